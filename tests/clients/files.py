@@ -613,9 +613,22 @@ def test_a_later_ttl_does_not_apply_to_a_large_file(c):
     refused("InvalidRequest", c.s3.create_multipart_upload, Bucket="later", Key="g")
 
 
-def test_a_full_disk_allows_deletes(c):
+def test_a_full_disk_allows_deletes_and_rollbacks(c):
     with ready_daemon(c.folder, "alone") as peer:
         assert fetch(f"http://127.0.0.1:{peer.http}/v1/files/full/f", "PUT", LARGE)[0] == 201
+        site = write_site(c, "full")
+        first, second, _ = (
+            json.loads(c.tool("site", "deploy", site, "full.example", "-o", "json",
+                              port=peer.http).stdout)["deployment"] for _ in range(3))
+
+        def rolls_back(port, wanted):
+            c.tool("site", "deploy", site, "full.example", port=port, code=1)
+            c.tool("site", "rollback", "full.example", port=port)
+            return wanted.encode() in fetch(f"http://127.0.0.1:{port}/v1/routes")[2]
+
+        c.tool("namespaces", "set", "sites", "quota_bytes=1", port=peer.http)
+        assert rolls_back(peer.http, second)
+        c.tool("namespaces", "set", "sites", "quota_bytes=0", port=peer.http)
     more_than_free = shutil.disk_usage(c.folder).free * 5 // 4 // MIB
     if more_than_free > MIB:
         print("SKIP a full disk: storage.min_free cannot exceed the free space of this disk")
@@ -624,6 +637,8 @@ def test_a_full_disk_allows_deletes(c):
                 "files.grace=1s") as peer:  # /readyz fails while it cannot write
         url = f"http://127.0.0.1:{peer.http}/v1"
         wait_until("the disk is full", lambda: fetch(f"{url}/files/full/g", "PUT", LARGE)[0] == 507)
+        assert rolls_back(peer.http, first)
+        c.tool("site", "rollback", "full.example", port=peer.http, code=3)  # it knows the route
         assert fetch(f"{url}/files/full/f", "DELETE")[0] == 204
         wait_until("the chunks are deleted",
                    lambda: not json.loads(fetch(f"{url}/kv/full")[2])["items"])

@@ -58,8 +58,8 @@ int cli_file_upload(struct file_client *client, const struct file_name *name, in
 int cli_file_download(struct file_client *client, const struct file_name *name, int fd,
                       json_t **file);
 /* cli_file_ask sends a request whose body, if any, is in memory. Besides a success, it accepts the
- * status `expected`, or 404 and 412 for CLI_FILE_REFUSALS. The caller closes `reply`. */
-#define CLI_FILE_REFUSALS (-1)
+ * status `expected`, which CLI_FILE_412_OR extends by 412. The caller closes `reply`. */
+#define CLI_FILE_412_OR(status) (-(status))
 int cli_file_ask(struct file_client *client, const struct cli_request *request,
                  struct cli_reply *reply, long expected);
 /* cli_file_try sends a request without a body, and prints nothing. It returns the status, or 0 if

@@ -86,9 +86,10 @@ int cli_file_ask(struct file_client *client, const struct cli_request *request,
 {
     unsigned failures = 0;
     CURLcode outcome = client_ask(client, request, reply, &failures);
-    bool is_expected = expected == CLI_FILE_REFUSALS ? reply->status == 404 || reply->status == 412
-                                                     : expected != 0 && reply->status == expected;
+    bool is_expected = reply->status == expected && expected != 0;
 
+    if (expected < 0)
+        is_expected = reply->status == 412 || reply->status == -expected;
     return is_expected ? CLI_DONE : client_check(client, outcome, reply);
 }
 

@@ -59,7 +59,8 @@ int cli_site_ask(struct site *site, struct file_name name, struct cli_request re
 /* cli_site_marker_read leaves `json` NULL if the marker does not exist. */
 int cli_site_marker_read(struct site *site, const char *id, struct site_marker *marker);
 /* cli_site_marker_write returns CLI_CONFLICT, without a message, if the stored marker has changed.
- */
+ * If the quota or the disks are full, it leaves the marker of a complete deployment as it is and
+ * succeeds, so that a rollback is still possible. */
 int cli_site_marker_write(struct site *site, struct site_marker *marker, const char *state);
 /* cli_site_deployments appends the markers to the array `rows`, the most recently changed first,
  * with the further members "id", "etag" and "modified". It appends the ids that have files to

@@ -88,14 +88,16 @@ static int route_read_latest(struct site *site, char id[SITE_ID_SIZE + 1])
     return code;
 }
 
+/* If the quota or the disks are full, the outdated record is deleted instead. */
 static int route_write_latest(struct site *site, const char *id)
 {
     struct cli_request request = {.method = "PUT", .type = "text/plain", .body = slice_text(id)};
+    struct file_name name = cli_site_name(site, SITE_LATEST, "");
     struct cli_reply reply;
-    int code = cli_site_ask(site, cli_site_name(site, SITE_LATEST, ""), request, &reply, 0);
+    int code = cli_site_ask(site, name, request, &reply, 507);
 
     cli_reply_close(&reply);
-    return code;
+    return reply.status == 507 ? cli_file_delete(&site->client, &name) : code;
 }
 
 int cli_site_route_await(struct site *site, bool *is_current)
@@ -229,7 +231,7 @@ int cli_site_switch(struct site *site, struct site_marker *marker)
     if (code != CLI_DONE && code != CLI_CONFLICT)
         return cli_fail(CLI_PARTIAL, NULL, "the deployment %s is live despite this error",
                         marker->id);
-    if (code == CLI_DONE || !cli_file_is_missing(&site->client, &name))
+    if (!cli_file_is_missing(&site->client, &name))
         return CLI_DONE; /* a conflict means that another command has chosen it too */
     (void)route_repair(site);
     return cli_fail(CLI_CONFLICT, NULL, "the site was removed during this command");

@@ -56,6 +56,8 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
                                   .type = "application/json",
                                   .if_match = marker->etag[0] ? marker->etag : NULL,
                                   .is_new = !marker->etag[0]};
+    bool was_complete =
+        marker->etag[0] && strcmp(cli_file_text(marker->json, "state"), SITE_UPLOADING) != 0;
     struct cli_reply reply;
     char *body = NULL;
     uint32_t nonce;
@@ -68,12 +70,13 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
     if (!body)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
     request.body = slice_text(body);
-    code = cli_site_ask(site, cli_site_name(site, marker->id, ""), request, &reply, 412);
+    code = cli_site_ask(site, cli_site_name(site, marker->id, ""), request, &reply,
+                        was_complete ? CLI_FILE_412_OR(507) : 412);
     if (code != CLI_DONE)
         code = code == CLI_CONFLICT ? CLI_FAILURE : code; /* that one has had its message */
     else if (reply.status == 412)
         code = CLI_CONFLICT;
-    else
+    else if (reply.status != 507)
         snprintf(marker->etag, sizeof(marker->etag), "%s", reply.etag);
     cli_reply_close(&reply);
     free(body);
@@ -169,7 +172,7 @@ int cli_site_discard(struct site *site, const char *id, const char *etag)
     struct cli_reply reply;
     int code = cli_site_ask(site, cli_site_name(site, id, ""),
                             (struct cli_request){.method = "DELETE", .if_match = etag}, &reply,
-                            CLI_FILE_REFUSALS);
+                            CLI_FILE_412_OR(404));
 
     cli_reply_close(&reply);
     return code == CLI_DONE ? store_sweep(site, id) : code;
