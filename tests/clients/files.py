@@ -603,6 +603,16 @@ def test_an_edit_through_redis_changes_the_entity_tag(c):
     assert c.api("/v1/files/edited/n", If_None_Match=etag)[::2] == (200, b"2")
 
 
+def test_the_commands_for_keys_refuse_a_large_file(c):
+    c.api("/v1/files/keyed/f", "PUT", LARGE[:2 * MIB])
+    context = c.api("/v1/kv/keyed/f")[1]["Gossamer-Context"]
+    for hint, *words in ((b"file put", "put", "keyed/f", "x"), (b"file rm", "del", "keyed/f"),
+                         (b"file put", "put", "keyed/f", "x", "--context", context),
+                         (b"file put", "edit", "keyed/f")):
+        assert hint in c.tool(*words, code=1).stderr
+    assert c.read("keyed", "f") == LARGE[:2 * MIB]
+
+
 def test_a_later_ttl_does_not_apply_to_a_large_file(c):
     c.api("/v1/files/later/f", "PUT", LARGE[:2 * MIB])
     c.tool("namespaces", "set", "later", "ttl=1s")

@@ -96,6 +96,15 @@ static void kv_near(const struct cli *cli)
     fputc('\n', stderr);
 }
 
+int cli_refuse_manifest(const struct cli *cli, const struct cli_reply *reply, const char *hint)
+{
+    if (strcmp(reply->type, FILE_MANIFEST_TYPE) != 0)
+        return CLI_DONE;
+    return cli_fail(CLI_FAILURE, hint,
+                    "%s is a large file, and its key holds only a list of chunks",
+                    cli->arguments[0]);
+}
+
 int cli_kv_get(struct cli *cli)
 {
     struct cli_request request = {.method = "GET"};
@@ -104,10 +113,8 @@ int cli_kv_get(struct cli *cli)
 
     if (code == CLI_NOT_FOUND && reply.status == 404)
         kv_near(cli);
-    if (code == CLI_DONE && strcmp(reply.type, FILE_MANIFEST_TYPE) == 0)
-        code = cli_fail(CLI_FAILURE, "download it with `gossamer file get`",
-                        "%s is a large file, and its key holds only a list of chunks",
-                        cli->arguments[0]);
+    if (code == CLI_DONE)
+        code = cli_refuse_manifest(cli, &reply, "download it with `gossamer file get`");
     if (code == CLI_DONE && isatty(STDOUT_FILENO) && !cli->is_json)
         kv_show(cli, &reply);
     else if (code == CLI_DONE && reply.body.size &&
@@ -171,9 +178,11 @@ static int kv_written(const struct cli *cli, struct cli_request *request, const 
 static int kv_replace(struct cli *cli, struct cli_request *request)
 {
     struct cli_reply seen = {0};
-    unsigned long count = cli->options[OPTION_CONTEXT] ? 0 : kv_values(cli, &seen);
-    int code = CLI_DONE;
+    unsigned long count = kv_values(cli, &seen);
+    int code = cli_refuse_manifest(cli, &seen, "replace it with `gossamer file put`");
 
+    if (code != CLI_DONE || cli->options[OPTION_CONTEXT])
+        count = 0;
     if (count > 1 && cli_is_asked(cli)) {
         code = cli_consent(
             cli,
@@ -248,6 +257,8 @@ int cli_kv_del(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE"};
     char path[CLI_URL_MAX];
+    struct cli_reply seen;
+    int code;
 
     if (cli->options[OPTION_PREFIX] && cli->options[OPTION_FENCE])
         return cli_fail(CLI_USAGE, NULL, "--fence cannot be used with --prefix");
@@ -255,7 +266,12 @@ int cli_kv_del(struct cli *cli)
         return cli_kv_erase(cli);
     if (cli_key_path(cli, path) != CLI_DONE)
         return CLI_USAGE;
-    return kv_written(cli, &request, cli_is_missing(cli) ? "no such key:" : "deleted");
+    (void)kv_values(cli, &seen);
+    code = cli_refuse_manifest(cli, &seen, "delete it with `gossamer file rm`");
+    if (code == CLI_DONE)
+        code = kv_written(cli, &request, seen.status == 404 ? "no such key:" : "deleted");
+    cli_reply_close(&seen);
+    return code;
 }
 
 /* --- lists */
