@@ -589,6 +589,25 @@ def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
     c.s3.delete_bucket(Bucket="emptied")
 
 
+def test_an_upload_from_a_pipe_survives_a_pause(c):
+    content = LARGE * 3
+    pauses = {"early": 1, "late": 2 * len(LARGE)}
+    with contextlib.ExitStack() as stack:
+        tools: Any = {path: stack.enter_context(subprocess.Popen(
+            [BUILD / "gossamer", "--addr", str(c.peers[0].http), "file", "put", "-",
+             f"paused/{path}"], stdin=subprocess.PIPE, stderr=subprocess.PIPE)) for path in pauses}
+        for path, size in pauses.items():
+            tools[path].stdin.write(content[:size])
+            tools[path].stdin.flush()
+        # The pause lasts until the peer has aborted an upload that stalled later.
+        assert c.api("/v1/files/paused/stalled", "PUT", content, peer=0,
+                     Content_Length=str(len(content) + 1))[0] == 408
+        for path, size in pauses.items():
+            errors = tools[path].communicate(content[size:])[1]
+            assert tools[path].returncode == 0, errors
+            assert c.read("paused", path) == content
+
+
 def test_paths_with_control_characters_are_listed_as_they_are(c):
     c.api("/v1/files/odd/a%0Ab", "PUT", b"")
     assert json.loads(c.api("/v1/files/odd")[2])["files"][0]["path"] == "a\nb"

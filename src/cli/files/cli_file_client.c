@@ -4,12 +4,26 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define IDLE_DEFAULT_MS 30000
-#define PROGRESS_WIDTH 20     /* characters of the bar */
-#define PROGRESS_NAME_MAX 24u /* bytes of the name before it */
+#define PROGRESS_WIDTH 20              /* characters of the bar */
+#define PROGRESS_NAME_MAX 24u          /* bytes of the name before it */
+#define AHEAD_SIZE ((size_t)8 << 20)   /* bytes; at the following rate they last for 68 minutes */
+#define TRICKLE_SIZE ((size_t)8 << 10) /* bytes */
+#define TRICKLE_S 4
+
+/* The bytes that an upload has read from a pipe, but not sent. A peer aborts an upload that falls
+ * below EDGE_BODY_RATE_MIN, so they are sent slowly while the producer pauses. */
+struct read_ahead {
+    uint8_t *ring; /* owned; AHEAD_SIZE bytes, or NULL if the source is a regular file */
+    size_t start, size;
+    bool is_ended;
+};
 
 /* One upload or download, across all of its attempts. */
 struct transfer {
@@ -19,9 +33,10 @@ struct transfer {
     CURL *curl;
     struct cli_reply reply;
     MD5_CTX md5;
-    int64_t done, size;  /* bytes; the size is -1 until it is known */
-    int64_t first;       /* download: where this attempt began. Upload: the offset in the source */
-    struct stat source;  /* upload: the source before it was read */
+    int64_t done, size; /* bytes; the size is -1 until it is known */
+    int64_t first;      /* download: where this attempt began. Upload: the offset in the source */
+    struct stat source; /* upload: the source before it was read */
+    struct read_ahead ahead;
     char etag[48];       /* download: of the version that is being read, with quotes */
     const char *failure; /* a problem that another peer would not solve */
     int error;           /* the same, as an errno value */
@@ -277,6 +292,40 @@ static bool upload_is_unchanged(const struct transfer *transfer)
            now.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
 }
 
+/* Reads until the ring is full or the input ends. If the ring is not empty, it stops at the
+ * deadline, unless that is 0. It returns false and sets errno on failure. */
+static bool ahead_fill(struct read_ahead *ahead, int fd, double deadline_s)
+{
+    while (ahead->size < AHEAD_SIZE && !ahead->is_ended &&
+           (deadline_s == 0 || ahead->size == 0 || cli_now_s() < deadline_s)) {
+        size_t end = (ahead->start + ahead->size) % AHEAD_SIZE;
+        ssize_t size;
+
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 500) <= 0)
+            continue;
+        size = read(fd, ahead->ring + end, (end < ahead->start ? ahead->start : AHEAD_SIZE) - end);
+        if (size < 0 && errno != EINTR)
+            return false;
+        ahead->size += size < 0 ? 0 : (size_t)size;
+        ahead->is_ended = size == 0;
+    }
+    return true;
+}
+
+/* Like read(), but returns at least a few bytes every TRICKLE_S seconds while it has any. */
+static ssize_t ahead_read(struct read_ahead *ahead, int fd, char *data, size_t size)
+{
+    if (!ahead_fill(ahead, fd, cli_now_s() + TRICKLE_S))
+        return -1;
+    if (ahead->size < AHEAD_SIZE && !ahead->is_ended)
+        size = MIN(size, TRICKLE_SIZE);
+    size = MIN(size, MIN(ahead->size, AHEAD_SIZE - ahead->start));
+    memcpy(data, ahead->ring + ahead->start, size);
+    ahead->start = (ahead->start + size) % AHEAD_SIZE;
+    ahead->size -= size;
+    return (ssize_t)size;
+}
+
 /* Aborting before the last byte leaves the stored file as it was. */
 static size_t upload_read(char *data, size_t one, size_t capacity, void *context)
 {
@@ -284,8 +333,10 @@ static size_t upload_read(char *data, size_t one, size_t capacity, void *context
     ssize_t size;
 
     (void)one;
-    while ((size = read(transfer->fd, data, capacity)) < 0 && errno == EINTR)
-        continue;
+    do
+        size = transfer->ahead.ring ? ahead_read(&transfer->ahead, transfer->fd, data, capacity)
+                                    : read(transfer->fd, data, capacity);
+    while (size < 0 && errno == EINTR);
     if (size < 0)
         transfer->error = errno;
     else if (S_ISREG(transfer->source.st_mode) && !upload_is_unchanged(transfer))
@@ -339,8 +390,12 @@ int cli_file_upload(struct file_client *client, const struct file_name *name, in
     request.type = cli_file_type(name->path);
     if (!request.type)
         request.type = client->type ? client->type : "application/octet-stream";
-    if (fstat(fd, &transfer.source) != 0)
+    if (fstat(fd, &transfer.source) != 0 ||
+        (!S_ISREG(transfer.source.st_mode) &&
+         (!(transfer.ahead.ring = malloc(AHEAD_SIZE)) || !ahead_fill(&transfer.ahead, fd, 0)))) {
+        free(transfer.ahead.ring);
         return transfer_fail(&transfer, CLI_FAILURE, "upload", strerror(errno));
+    }
     transfer.first = S_ISREG(transfer.source.st_mode) ? lseek(fd, 0, SEEK_CUR) : -1;
     /* The files of /proc and /sys have no blocks, and their sizes are not those of the content. */
     if (transfer.first == 0 && transfer.source.st_blocks > 0)
@@ -354,6 +409,7 @@ int cli_file_upload(struct file_client *client, const struct file_name *name, in
     } while (!transfer.error && !transfer.failure && (transfer.done == 0 || transfer.first >= 0) &&
              client_fails_over(client, outcome, transfer.reply.status, &failures));
     code = upload_finish(&transfer, outcome, file);
+    free(transfer.ahead.ring);
     cli_reply_close(&transfer.reply);
     return code;
 }
