@@ -410,13 +410,15 @@ int cli_unreachable(const struct cli_peer *peer, CURLcode outcome)
                     peer->socket[0] ? peer->socket : peer->base, curl_easy_strerror(outcome));
 }
 
-/* Tells whether the next peer may be asked: nothing was sent, or a question got no answer. */
+/* Returns whether a request may go to the next peer: nothing was sent, or a GET got no response. */
 static bool http_goes_on(const struct cli_request *request, const struct cli_reply *reply,
                          CURLcode outcome)
 {
+    bool is_lost = outcome == CURLE_OPERATION_TIMEDOUT || outcome == CURLE_SEND_ERROR ||
+                   outcome == CURLE_RECV_ERROR || outcome == CURLE_GOT_NOTHING;
+
     return outcome == CURLE_COULDNT_CONNECT ||
-           (outcome == CURLE_OPERATION_TIMEDOUT && reply->status == 0 &&
-            strcmp(request->method, "GET") == 0);
+           (is_lost && reply->status == 0 && strcmp(request->method, "GET") == 0);
 }
 
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply)

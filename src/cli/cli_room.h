@@ -213,6 +213,7 @@ struct cli_request {
     /* Sets further options, such as a streamed body, before the request is sent; may be NULL. */
     void (*prepare)(void *taker, CURL *curl);
     void *taker;
+    long expected;       /* an error status that cli_ask_patiently does not report; 0: none */
     bool is_quiet;       /* a peer that cannot be reached is no news */
     bool (*stops)(void); /* tells that nobody wants the answer any more; NULL: it is waited for */
 };

@@ -110,13 +110,15 @@ class Cluster:
     @contextlib.contextmanager
     def relay(self, before):
         """Yields a port that forwards to a peer. `before` sees the path and body of each request
-        first, and may return a status with which to refuse it."""
+        first, and may return a status with which to refuse it, or -1 to close the connection."""
         cluster = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def forward(self):
                 body = self.rfile.read(int(self.headers["Content-Length"] or 0))
                 status, headers, reply = before(self.path, body), {}, b"{}"
+                if status == -1:
+                    return
                 if not status:
                     status, headers, reply = cluster.api(
                         self.path, self.command, body or None, peer=0,
@@ -462,6 +464,29 @@ def test_a_restore_fails_if_its_bucket_is_emptied_and_the_next_one_repairs_the_f
     assert b"incomplete: wiped/f" in restore(lambda _, body: MANIFEST in body)
     c.tool("restore", backup)
     assert (c.read("wiped", "f"), len(c.keys("wiped"))) == (LARGE[:2 * MIB], 3)
+
+
+def test_a_backup_and_a_restore_fail_over_if_a_peer_closes_the_connection(c):
+    backup = c.folder / "dropped"
+    c.api("/v1/files/dropped/f", "PUT", b"x")
+
+    def run(text, *words):
+        """The first address drops the requests whose body contains `text`."""
+        bodies = []
+
+        def drop(_, body):
+            bodies.append(body)
+            return text in body and -1
+        with c.relay(drop) as port:
+            c.tool(*words, port=f"{port},{c.peers[0].http}")
+        assert text in bodies[-1]
+
+    run(b"", "backup", backup, "--ns", "dropped")
+    for text in (b"", b"conflict"):  # the first request, or the one that sets the settings
+        c.s3.delete_object(Bucket="dropped", Key="f")
+        c.s3.delete_bucket(Bucket="dropped")
+        run(text, "restore", backup)
+        assert c.read("dropped", "f") == b"x"
 
 
 def test_a_restore_sends_no_record_to_a_peer_without_files(c):

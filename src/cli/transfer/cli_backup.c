@@ -67,8 +67,7 @@ int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
         pause_ms(pause);
         pause = pause * 2 < PAUSE_MAX_MS ? pause * 2 : PAUSE_MAX_MS;
     }
-    if (code == CLI_DONE && reply->status >= 400 &&
-        (reply->status != 404 || strcmp(request->method, "HEAD") != 0))
+    if (code == CLI_DONE && reply->status >= 400 && reply->status != request->expected)
         code = cli_problem(&one, reply);
     return code;
 }

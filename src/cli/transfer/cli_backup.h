@@ -9,7 +9,7 @@
 #include "files.h"
 
 /* cli_ask_patiently repeats a request after temporary failures, at one address after the other, and
- * prints any error. A 404 for a HEAD request is not an error. */
+ * prints any error except request->expected. */
 int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
                       struct cli_reply *reply);
 /* cli_rows_append packs one more row; false: there is no room. */

@@ -286,7 +286,8 @@ static void check_extent(void *context, const uint8_t *id, uint64_t chunks)
         (void)snprintf(path, sizeof path, "/v1/kv/%.*s/%%00files/%s/%08x", (int)check->ns.size,
                        (const char *)check->ns.data, hex, i);
         check->code = cli_ask_patiently(
-            check->files->cli, &(struct cli_request){.method = "HEAD", .path = path}, &reply);
+            check->files->cli,
+            &(struct cli_request){.method = "HEAD", .path = path, .expected = 404}, &reply);
         check->is_short = reply.status == 404;
         cli_reply_close(&reply);
         if (check->code == CLI_DONE)

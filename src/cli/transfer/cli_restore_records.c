@@ -100,7 +100,8 @@ static int records_check_peer(struct cli_restore_records *records)
         return CLI_DONE;
     records->has_checked_peer = true;
     code = cli_ask_patiently(
-        records->cli, &(struct cli_request){.method = "HEAD", .path = "/v1/s3/keys"}, &reply);
+        records->cli,
+        &(struct cli_request){.method = "HEAD", .path = "/v1/s3/keys", .expected = 404}, &reply);
     if (code == CLI_DONE && reply.status == 404)
         code = cli_fail(CLI_CONFLICT, "upgrade all peers, then run the restore again",
                         "the peer runs a version that cannot restore files above 1 MiB");

@@ -16,9 +16,11 @@
 static json_t *settings_list(const struct cli *cli, int *code)
 {
     struct cli_reply reply;
-    json_t *json = NULL, *list;
+    json_t *json, *list;
 
-    *code = cli_get_json(cli, "/v1/namespaces", &json, &reply);
+    *code = cli_ask_patiently(cli, &(struct cli_request){.method = "GET", .path = "/v1/namespaces"},
+                              &reply);
+    json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
     list = json_incref(json_object_get(json, "namespaces"));
     json_decref(json);
     cli_reply_close(&reply);
@@ -75,17 +77,16 @@ int cli_settings_put(const struct cli *cli, struct archive *archive)
 static int settings_send(const struct cli *cli, const char *name, json_t *own, long *status)
 {
     char path[CLI_URL_MAX], *text = json_dumps(own, JSON_COMPACT);
-    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
+    struct cli_request request = {
+        .method = "PUT", .path = path, .type = "application/json", .expected = 409};
     struct cli_reply reply;
     int code = text ? cli_space_path(name, path) : CLI_FAILURE;
 
     *status = 0;
     if (code == CLI_DONE) {
         request.body = slice_text(text);
-        code = cli_ask(cli, &request, &reply);
+        code = cli_ask_patiently(cli, &request, &reply);
         *status = reply.status;
-        if (code == CLI_DONE && *status >= 400 && *status != 409)
-            code = cli_problem(cli, &reply);
         cli_reply_close(&reply);
     }
     free(text);
