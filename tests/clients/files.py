@@ -131,7 +131,7 @@ class Cluster:
                 self.wfile.write(b"" if self.command == "HEAD" else reply)
             do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
 
-        with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
             threading.Thread(target=server.serve_forever, args=(0.01,)).start()
             try:
                 yield server.server_port
@@ -224,6 +224,27 @@ def test_sync_continues_after_a_damaged_file(c):
     done = c.tool("file", "sync", "--download", "damaged", folder, "-o", "json", code=8)
     assert [row["path"] for row in json.loads(done.stdout)["skipped"]] == ["a", "b"]
     assert [path.read_bytes() for path in folder.iterdir()] == [b"intact"]
+
+
+def test_commands_for_many_files_send_several_requests_at_once(c):
+    folder = write_site(c, "parallel", 3)
+
+    def run(*words):
+        """Holds the second request for a file until the third has arrived."""
+        requests = []
+
+        def hold(request, _):
+            if request.endswith(".html"):
+                requests.append(request)
+                wait_until("the third request arrives", lambda: len(requests) != 2)
+        with c.relay(hold) as port:
+            c.tool(*words, port=port)
+        assert len(requests) == 3
+
+    run("site", "deploy", folder, "parallel.example")
+    run("site", "rm", "parallel.example", "--yes")
+    c.tool("file", "sync", folder, "parallel")
+    run("file", "rm", "-r", "parallel", "--yes")
 
 
 def test_listings_page_through_folders(c):

@@ -232,21 +232,16 @@ static int rm_folder(struct file_client *client, struct file_name *name)
     const struct cli *cli = client->cli;
     json_t *files = json_array();
     int code = rm_find_folder(client, name, files);
-    size_t count = json_array_size(files), done = 0;
-    struct file_name file = *name;
-    struct cli_bar bar;
+    size_t count = json_array_size(files), done;
+    struct file_batch batch = {
+        .items = files, .step = cli_file_delete_step, .context = name, .label = "deleting"};
 
     if (code == CLI_DONE && count == 0)
         code = cli_fail(CLI_NOT_FOUND, "omit --recursive to delete a single file",
                         "there are no files in %s/%s", name->bucket, name->path);
-    cli_bar_begin(&bar, "deleting", count);
-    while (code == CLI_DONE && done < count) {
-        snprintf(file.path, sizeof(file.path), "%s",
-                 cli_file_text(json_array_get(files, done), "path"));
-        code = cli_file_delete(client, &file);
-        done += code == CLI_DONE;
-        cli_bar_show(&bar, done, done == count && bar.shown_s > bar.started_s);
-    }
+    if (code == CLI_DONE)
+        code = cli_file_batch(client, &batch);
+    done = batch.done;
     json_decref(files);
     if (code != CLI_DONE)
         return done == 0 ? code

@@ -82,6 +82,20 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
 /* cli_file_collect is a visitor that appends the files of a page to the array `files`. */
 int cli_file_collect(void *files, json_t *page);
 
+/* --- cli_file_pool.c */
+
+/* Work for several threads, which call `step` for each item until it returns an error. */
+struct file_batch {
+    const json_t *items; /* an array */
+    int (*step)(struct file_client *client, void *context, const json_t *item);
+    void *context;
+    const char *label; /* of the progress bar; NULL: there is none */
+    size_t done;       /* the items that have succeeded */
+};
+int cli_file_batch(struct file_client *client, struct file_batch *batch);
+/* cli_file_delete_step deletes an entry of a listing. `folder` is a file_name in its bucket. */
+int cli_file_delete_step(struct file_client *client, void *folder, const json_t *file);
+
 /* --- cli_file_local.c */
 
 /* cli_file_parent opens the directory that contains `path` below `root`, without following symbolic

@@ -143,16 +143,11 @@ int cli_site_deployments(struct site *site, json_t *rows, json_t *folders)
 
 static int store_delete_page(void *client, json_t *page)
 {
-    const json_t *files = json_object_get(page, "files");
-    struct file_name name = {.bucket = SITE_BUCKET};
-    int code = CLI_DONE;
+    struct file_name bucket = {.bucket = SITE_BUCKET};
 
-    for (size_t i = 0; code == CLI_DONE && i < json_array_size(files); i++) {
-        snprintf(name.path, sizeof(name.path), "%s",
-                 cli_file_text(json_array_get(files, i), "path"));
-        code = cli_file_delete(client, &name);
-    }
-    return code;
+    return cli_file_batch(client, &(struct file_batch){.items = json_object_get(page, "files"),
+                                                       .step = cli_file_delete_step,
+                                                       .context = &bucket});
 }
 
 /* Deletes the files of a deployment if it has no marker. */

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -12,8 +11,6 @@
 #include <zlib.h>
 
 #define WELL_KNOWN ".well-known/"
-#define UPLOAD_THREADS 8u         /* an upload mostly waits for the disks of the peers */
-#define PROGRESS_FILES 1000u      /* between two lines that report progress */
 #define GZIP_SIZE_MIN 256         /* bytes */
 #define GZIP_SIZE_MAX (64L << 20) /* bytes; the compressed variant is made in memory */
 
@@ -67,6 +64,13 @@ int cli_site_scan(const struct site *site, int root, json_t *paths)
 
 /* --- uploading */
 
+/* What the threads of an upload share. */
+struct upload_batch {
+    struct file_name files, variants; /* the two folders of the deployment */
+    int root;
+    _Atomic json_int_t bytes;
+};
+
 static bool upload_is_compressible(const char *path, off_t size)
 {
     static const char *const words[] = {"text/", "json", "xml", "wasm", "/ttf", "/otf", "icon"};
@@ -94,58 +98,60 @@ static bool upload_compress(int from, int to)
     return out && gzclose(out) == Z_OK && size == 0;
 }
 
-static int upload_store(struct site *site, struct file_name name, const char *path, int fd)
+static int upload_store(struct file_client *client, struct file_name name, const char *path, int fd)
 {
     json_t *file;
     int code;
 
     (void)cli_file_name_append(&name, path); /* scan_add has checked it */
-    code = cli_file_upload(&site->client, &name, fd, &file);
+    code = cli_file_upload(client, &name, fd, &file);
     json_decref(file);
     return code;
 }
 
 /* A variant that saves less than a tenth is not stored. */
-static int upload_variant(struct site *site, const char *id, const char *path, int fd, off_t size)
+static int upload_variant(struct file_client *client, struct file_name folder, const char *path,
+                          int fd, off_t size)
 {
     int variant = memfd_create("gzip", MFD_CLOEXEC), code = CLI_DONE;
 
     if (variant < 0 || !upload_compress(fd, variant))
         code = cli_fail(CLI_FAILURE, NULL, "cannot compress %s: %s", path, strerror(errno));
     else if (lseek(variant, 0, SEEK_END) < size - size / 10 && lseek(variant, 0, SEEK_SET) == 0)
-        code = upload_store(site, cli_site_name(site, id, SITE_GZIP), path, variant);
+        code = upload_store(client, folder, path, variant);
     if (variant >= 0)
         close(variant);
     return code;
 }
 
-static int upload_open_file(struct site *site, const char *id, const char *path, int fd,
-                            json_int_t *bytes)
+static int upload_open_file(struct file_client *client, struct upload_batch *upload,
+                            const char *path, int fd)
 {
     struct stat before, after;
     int code;
 
     if (fstat(fd, &before) != 0 || !S_ISREG(before.st_mode))
         return cli_fail(CLI_FAILURE, NULL, "cannot publish %s: it is not a regular file", path);
-    *bytes += before.st_size;
-    code = upload_store(site, cli_site_name(site, id, SITE_FILES), path, fd);
+    upload->bytes += before.st_size;
+    code = upload_store(client, upload->files, path, fd);
     if (code == CLI_DONE && upload_is_compressible(path, before.st_size))
-        code = upload_variant(site, id, path, fd, before.st_size);
+        code = upload_variant(client, upload->variants, path, fd, before.st_size);
     if (code == CLI_DONE && (fstat(fd, &after) != 0 || after.st_size != before.st_size ||
                              memcmp(&after.st_mtim, &before.st_mtim, sizeof(after.st_mtim)) != 0))
         return cli_fail(CLI_FAILURE, NULL, "%s changed while it was being read", path);
     return code;
 }
 
-static int upload_path(struct site *site, const char *id, int root, const char *path,
-                       json_int_t *bytes)
+static int upload_step(struct file_client *client, void *context, const json_t *item)
 {
-    int parent = cli_file_parent(root, path, false);
+    struct upload_batch *upload = context;
+    const char *path = json_string_value(item);
+    int parent = cli_file_parent(upload->root, path, false);
     int fd = parent < 0 ? -1
                         : openat(parent, cli_file_base(path),
                                  O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int code = fd < 0 ? cli_fail(CLI_FAILURE, NULL, "cannot read %s: %s", path, strerror(errno))
-                      : upload_open_file(site, id, path, fd, bytes);
+                      : upload_open_file(client, upload, path, fd);
 
     if (fd >= 0)
         close(fd);
@@ -154,59 +160,17 @@ static int upload_path(struct site *site, const char *id, int root, const char *
     return code;
 }
 
-/* The work that the threads share. No upload begins after one has failed. */
-struct upload_queue {
-    const struct site *site;
-    const char *id;
-    const json_t *paths;
-    int root;
-    atomic_size_t next, done;
-    _Atomic json_int_t bytes;
-    atomic_int code;
-};
-
-/* Each thread fails over on its own, so it has a copy of the client. */
-static void upload_work(struct upload_queue *queue, bool hides_progress)
-{
-    size_t count = json_array_size(queue->paths), at;
-    struct site site = *queue->site;
-
-    site.client.hides_progress = hides_progress;
-    while (queue->code == CLI_DONE && (at = queue->next++) < count) {
-        const char *path = json_string_value(json_array_get(queue->paths, at));
-        json_int_t bytes = 0;
-        int code = upload_path(&site, queue->id, queue->root, path, &bytes);
-        size_t done = ++queue->done;
-
-        queue->bytes += bytes;
-        if (code != CLI_DONE)
-            queue->code = code;
-        else if (done % PROGRESS_FILES == 0)
-            fprintf(stderr, "uploaded %zu of %zu files\n", done, count);
-    }
-}
-
-static void *upload_thread(void *queue)
-{
-    upload_work(queue, true);
-    return NULL;
-}
-
 int cli_site_upload(struct site *site, int root, const json_t *paths, struct site_marker *marker)
 {
-    struct upload_queue queue = {
-        .site = site, .id = marker->id, .paths = paths, .root = root, .code = CLI_DONE};
-    pthread_t threads[UPLOAD_THREADS - 1];
-    unsigned count = 0;
+    struct upload_batch upload = {.files = cli_site_name(site, marker->id, SITE_FILES),
+                                  .variants = cli_site_name(site, marker->id, SITE_GZIP),
+                                  .root = root};
+    struct file_batch batch = {
+        .items = paths, .step = upload_step, .context = &upload, .label = "uploading"};
+    int code = cli_file_batch(&site->client, &batch);
 
-    while (count < UPLOAD_THREADS - 1 && count + 1 < json_array_size(paths) &&
-           pthread_create(&threads[count], NULL, upload_thread, &queue) == 0)
-        count++;
-    upload_work(&queue, false);
-    while (count > 0)
-        (void)pthread_join(threads[--count], NULL);
     (void)json_object_update_new(marker->json, json_pack("{s:I, s:I}", "files",
                                                          (json_int_t)json_array_size(paths),
-                                                         "bytes", (json_int_t)queue.bytes));
-    return queue.code == CLI_DONE ? cli_site_inventory_write(site, marker->id, paths) : queue.code;
+                                                         "bytes", (json_int_t)upload.bytes));
+    return code == CLI_DONE ? cli_site_inventory_write(site, marker->id, paths) : code;
 }
