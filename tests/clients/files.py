@@ -243,7 +243,7 @@ def test_commands_for_many_files_send_several_requests_at_once(c):
 
     run("site", "deploy", folder, "parallel.example")
     run("site", "rm", "parallel.example", "--yes")
-    c.tool("file", "sync", folder, "parallel")
+    run("file", "sync", folder, "parallel")
     run("file", "rm", "-r", "parallel", "--yes")
 
 

@@ -84,12 +84,14 @@ int cli_file_collect(void *files, json_t *page);
 
 /* --- cli_file_pool.c */
 
+typedef int file_step(struct file_client *client, void *context, const json_t *item);
 /* Work for several threads, which call `step` for each item until it returns an error. */
 struct file_batch {
     const json_t *items; /* an array */
-    int (*step)(struct file_client *client, void *context, const json_t *item);
+    file_step *step;
     void *context;
     const char *label; /* of the progress bar; NULL: there is none */
+    bool is_serial;    /* one thread handles the items in order */
     size_t done;       /* the items that have succeeded */
 };
 int cli_file_batch(struct file_client *client, struct file_batch *batch);

@@ -63,7 +63,7 @@ int cli_file_batch(struct file_client *client, struct file_batch *batch)
     if (!pool_step(&pool, client))
         return pool.code;
     pool.client = *client;
-    while (started < POOL_THREADS - 1 && started + 2 < count &&
+    while (!batch->is_serial && started < POOL_THREADS - 1 && started + 2 < count &&
            pthread_create(&threads[started], NULL, pool_thread, &pool) == 0)
         started++;
     while (pool_step(&pool, client))

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -21,12 +22,13 @@ struct sync {
     int root; /* the open directory; -1 in a dry run if it does not exist yet */
     bool is_download, is_dry;
     /* These map paths relative to the folder and the directory. All are owned. */
-    json_t *local;            /* to whether it is a regular file */
-    json_t *remote;           /* to its entry in the listing */
-    json_t *extra;            /* to true, for the files that --delete removes */
+    json_t *local;  /* to whether it is a regular file */
+    json_t *remote; /* to its entry in the listing */
+    json_t *extra;  /* to true, for the files that --delete removes */
+    /* The lock of stdout protects these three, which several threads may change. */
     json_t *copied, *deleted; /* arrays of such paths */
     json_t *skipped;          /* an array of {"path", "why"} */
-    size_t unchanged;
+    atomic_size_t unchanged;
 };
 
 /* JSON cannot hold a local name that is not UTF-8. */
@@ -37,11 +39,13 @@ static json_t *sync_json_path(const char *path)
 
 static int sync_skip(struct sync *sync, const char *path, const char *why)
 {
+    flockfile(stdout);
     fputs("skipped: ", stderr);
     cli_plain(stderr, slice_text(path), false);
     fprintf(stderr, ": %s\n", why);
     (void)json_array_append_new(sync->skipped,
                                 json_pack("{s:o, s:s}", "path", sync_json_path(path), "why", why));
+    funlockfile(stdout);
     return CLI_DONE;
 }
 
@@ -52,6 +56,7 @@ static int sync_note(const struct sync *sync, json_t *list, const char *path, in
 
     if (code != CLI_DONE)
         return cli_fail(code, "run the same command again to continue", "sync stopped at %s", path);
+    flockfile(stdout);
     (void)json_array_append_new(list, sync_json_path(path));
     if (!sync->client.cli->is_json) {
         printf("%s ", verb);
@@ -59,6 +64,7 @@ static int sync_note(const struct sync *sync, json_t *list, const char *path, in
         putchar('\n');
         (void)fflush(stdout);
     }
+    funlockfile(stdout);
     return CLI_DONE;
 }
 
@@ -101,7 +107,8 @@ static bool sync_md5_of_parts(int fd, struct slice manifest, unsigned long parts
 
 /* Compares `fd` with a file whose ETag is not the MD5 of its content. The file's key holds either a
  * manifest or, if another API has written it, the content itself. */
-static bool sync_matches_key(struct sync *sync, int fd, const json_t *file, uint64_t size)
+static bool sync_matches_key(struct file_client *client, const struct sync *sync, int fd,
+                             const json_t *file, uint64_t size)
 {
     char url[CLI_URL_MAX], path[CLI_URL_MAX], local[FILE_MD5_SIZE], remote[FILE_MD5_SIZE];
     const char *etag = cli_file_text(file, "etag");
@@ -113,7 +120,7 @@ static bool sync_matches_key(struct sync *sync, int fd, const json_t *file, uint
     snprintf(name.path, sizeof(name.path), "%s", cli_file_text(file, "path"));
     cli_file_url(&name, url);
     snprintf(path, sizeof(path), "/v1/kv%s", url + strlen("/v1/files"));
-    is_read = cli_file_try(&sync->client, "GET", path, &reply) == 200;
+    is_read = cli_file_try(client, "GET", path, &reply) == 200;
     if (strcmp(reply.type, FILE_MANIFEST_TYPE) == 0) {
         snprintf(remote, sizeof(remote), "%s", etag);
         is_read = is_read && sync_md5_of_parts(fd, slice_of(reply.body.data, reply.body.size),
@@ -126,7 +133,8 @@ static bool sync_matches_key(struct sync *sync, int fd, const json_t *file, uint
     return is_read && strcmp(MD5End(&md5, local), remote) == 0;
 }
 
-static bool sync_is_same(struct sync *sync, int fd, const json_t *file)
+static bool sync_is_same(struct file_client *client, const struct sync *sync, int fd,
+                         const json_t *file)
 {
     json_int_t size = json_integer_value(json_object_get(file, "size"));
     const char *etag = cli_file_text(file, "etag");
@@ -137,7 +145,7 @@ static bool sync_is_same(struct sync *sync, int fd, const json_t *file)
     if (!file || fstat(fd, &about) != 0 || about.st_size != size)
         return false;
     if (strchr(etag, '-'))
-        return sync_matches_key(sync, fd, file, (uint64_t)size);
+        return sync_matches_key(client, sync, fd, file, (uint64_t)size);
     return cli_file_md5(fd, 0, (uint64_t)size, &md5) && strcmp(MD5End(&md5, local), etag) == 0;
 }
 
@@ -168,8 +176,10 @@ static bool sync_is_special(const struct sync *sync, const char *path)
 
 /* --- copying */
 
-static int sync_upload(struct sync *sync, const char *path)
+static int sync_upload(struct file_client *client, void *context, const json_t *item)
 {
+    struct sync *sync = context;
+    const char *path = json_string_value(item);
     struct file_name name = sync->folder;
     const char *invalid =
         sync_is_special(sync, path) ? NOT_REGULAR : cli_file_name_append(&name, path);
@@ -178,12 +188,11 @@ static int sync_upload(struct sync *sync, const char *path)
 
     if (fd < 0)
         return sync_skip(sync, path, invalid ? invalid : strerror(errno));
-    if (sync_is_same(sync, fd, json_object_get(sync->remote, path)))
+    if (sync_is_same(client, sync, fd, json_object_get(sync->remote, path)))
         sync->unchanged++;
     else
-        code =
-            sync_note(sync, sync->copied, path,
-                      sync->is_dry ? CLI_DONE : cli_file_upload(&sync->client, &name, fd, &file));
+        code = sync_note(sync, sync->copied, path,
+                         sync->is_dry ? CLI_DONE : cli_file_upload(client, &name, fd, &file));
     json_decref(file);
     close(fd);
     return code;
@@ -223,8 +232,10 @@ static int sync_save(struct sync *sync, const char *path, const json_t *listed)
     return sync_note(sync, sync->copied, path, code);
 }
 
-static int sync_download(struct sync *sync, const char *path)
+static int sync_download(struct file_client *client, void *context, const json_t *item)
 {
+    struct sync *sync = context;
+    const char *path = json_string_value(item);
     const json_t *listed = json_object_get(sync->remote, path);
     bool is_same;
     int fd;
@@ -234,7 +245,7 @@ static int sync_download(struct sync *sync, const char *path)
     if (sync_is_special(sync, path))
         return sync_skip(sync, path, NOT_REGULAR);
     fd = json_object_get(sync->local, path) ? sync_open(sync, path) : -1;
-    is_same = fd >= 0 && sync_is_same(sync, fd, listed);
+    is_same = fd >= 0 && sync_is_same(client, sync, fd, listed);
     if (fd >= 0)
         close(fd);
     sync->unchanged += is_same;
@@ -266,15 +277,17 @@ static int sync_unlink(const struct sync *sync, const char *path)
     }
 }
 
-static int sync_delete(struct sync *sync, const char *path)
+static int sync_delete(struct file_client *client, void *context, const json_t *item)
 {
+    struct sync *sync = context;
+    const char *path = json_string_value(item);
     struct file_name name = sync->folder;
     int code = CLI_DONE;
 
     snprintf(name.path, sizeof(name.path), "%s",
              cli_file_text(json_object_get(sync->remote, path), "path"));
     if (!sync->is_dry)
-        code = sync->is_download ? sync_unlink(sync, path) : cli_file_delete(&sync->client, &name);
+        code = sync->is_download ? sync_unlink(sync, path) : cli_file_delete(client, &name);
     return sync_note(sync, sync->deleted, path, code);
 }
 
@@ -360,13 +373,23 @@ static int sync_list_local(struct sync *sync)
         "cannot open the directory %s: %s", sync->directory, strerror(errno));
 }
 
-static int sync_each(struct sync *sync, json_t *paths, int (*step)(struct sync *, const char *))
+/* Downloads run one at a time, because the signal handler knows only one temporary file. */
+static int sync_each(struct sync *sync, json_t *paths, file_step *step)
 {
+    json_t *items = json_array();
     int code = CLI_DONE;
 
     for (void *at = json_object_iter(paths); at && code == CLI_DONE;
          at = json_object_iter_next(paths, at))
-        code = step(sync, json_object_iter_key(at));
+        if (json_array_append_new(items, json_string_nocheck(json_object_iter_key(at))) != 0)
+            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (code == CLI_DONE)
+        code = cli_file_batch(&sync->client,
+                              &(struct file_batch){.items = items,
+                                                   .step = step,
+                                                   .context = sync,
+                                                   .is_serial = sync->is_download || sync->is_dry});
+    json_decref(items);
     return code;
 }
 
