@@ -71,10 +71,8 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, boo
 {
     const struct op *op = &task->op;
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
-    uint64_t turn = forward_turn(task, left), least = left < LAST_US_MAX ? left : LAST_US_MAX;
-
-    turn = is_last && turn < least ? least : turn;
-
+    uint64_t usual = forward_turn(task, left), least = left < LAST_US_MAX ? left : LAST_US_MAX;
+    uint64_t turn = is_last && usual < least ? least : usual;
     instant until = forward_takes_turns(op) ? node->now + turn - turn / MARGIN : task->deadline;
 
     ensure(task->kind == TASK_CLIENT && task->away.to == 0);
