@@ -94,6 +94,10 @@ enum cli_option {
     OPTION_DELETE,
     OPTION_BUCKET,
     OPTION_READ_ONLY,
+    OPTION_LIST,
+    OPTION_INCREMENTAL,
+    OPTION_FULL_EVERY,
+    OPTION_KEY_FILE,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */
