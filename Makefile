@@ -98,7 +98,7 @@ ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
 ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) \
 	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
 ROCKSDB_lto := $(ROCKSDB_release)
-LIBS_cli := -lcurl -lhiredis -lsmartcols -ledit -ljansson -lfyaml -lzstd -lz -lsodium -lmd -lxxhash $(LIBS_lua) -lm
+LIBS_cli := -lcurl -lexpat -lhiredis -lsmartcols -ledit -ljansson -lfyaml -lzstd -lz -lsodium -lmd -lxxhash $(LIBS_lua) -lm
 LIBS_test := -lcmocka -lm
 
 # ---------------------------------------------------------------- packages

@@ -32,3 +32,11 @@ LIMIT_sites := 300
 .PHONY: sites
 sites: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## static sites, with three peers
 	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/sites.py
+
+CHECK_STEPS += backups
+LIMIT_backups := 300
+
+# Only the command line tool is under test, so the peers run without sanitizers.
+.PHONY: backups
+backups: $(BUILD)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## incremental and encrypted backups, to directories and S3
+	@BUILD=$(BUILD) TOOL=$(BUILD)/$(FLAVOR)/gossamer python3 -B tests/clients/backups.py

@@ -5,6 +5,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -13,11 +15,16 @@
 #include <unistd.h>
 #include <zstd.h>
 
+#include "cli_s3.h"
 #include "hash.h"
 #include "rows.h"
 
 #define LEVEL 3 /* of zstd: its default */
 #define END_SIZE 20
+#define FLAG_ENCRYPTED 1u
+#define FLAG_INCREMENTAL 2u
+#define TAG_SIZE crypto_aead_chacha20poly1305_ietf_ABYTES
+#define PACKED_MAX (ZSTD_COMPRESSBOUND(ARCHIVE_BLOCK_MAX) + TAG_SIZE)
 
 static const uint8_t MAGIC[8] = {'G', 'O', 'S', 'S', 'A', 'R', 'C', '\n'};
 
@@ -37,7 +44,7 @@ static void archive_init(struct archive *archive, const char *path)
     memset(archive, 0, sizeof(*archive));
     snprintf(archive->path, sizeof(archive->path), "%s", path);
     buffer_init(&archive->raw, ARCHIVE_BLOCK_MAX);
-    buffer_init(&archive->packed, ARCHIVE_BLOCK_HEAD + ZSTD_COMPRESSBOUND(ARCHIVE_BLOCK_MAX));
+    buffer_init(&archive->packed, ARCHIVE_BLOCK_HEAD + PACKED_MAX);
 }
 
 /* The check of a block: its head without the check, and what follows, keyed with the one before. */
@@ -67,11 +74,45 @@ static bool archive_count(struct archive *archive, struct slice bytes)
            trouble(archive, "%s is damaged: a block contains an invalid row", archive->path);
 }
 
+unsigned archive_version(const struct archive *archive)
+{
+    return archive->is_encrypted || archive->is_incremental ? 2 : 1;
+}
+
+/* Starts the chain of checks and the digest, and derives the archive's key from its preface. */
+static void archive_begin(struct archive *archive, const uint8_t *preface, const uint8_t *key)
+{
+    memcpy(archive->salt, preface + 16, sizeof(archive->salt));
+    memcpy(archive->chain, archive->salt, sizeof(archive->chain));
+    crypto_generichash(archive->digest, ARCHIVE_DIGEST_SIZE, preface, ARCHIVE_PREFACE_SIZE, NULL,
+                       0);
+    if (key)
+        crypto_generichash(archive->key, ARCHIVE_KEY_SIZE, preface, ARCHIVE_PREFACE_SIZE, key,
+                           ARCHIVE_KEY_SIZE);
+}
+
+/* Encrypts or decrypts a block in place. `size` counts the bytes after its head, with the tag. The
+ * nonce is the block's offset, so a block that was moved does not decrypt. */
+static bool archive_crypt(const struct archive *archive, uint8_t *block, size_t size, bool encrypts)
+{
+    uint8_t nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES] = {0};
+    uint8_t *text = block + ARCHIVE_BLOCK_HEAD;
+
+    bytes_store_u64(nonce + 4, archive->at);
+    if (encrypts)
+        return crypto_aead_chacha20poly1305_ietf_encrypt(text, NULL, text, size - TAG_SIZE, block,
+                                                         12, NULL, nonce, archive->key) == 0;
+    return crypto_aead_chacha20poly1305_ietf_decrypt(text, NULL, NULL, text, size, block, 12, nonce,
+                                                     archive->key) == 0;
+}
+
 /* --- writing */
 
 static bool archive_write(struct archive *archive, struct slice bytes)
 {
-    if (fwrite(bytes.data, 1, bytes.size, archive->file) != bytes.size)
+    if (archive->s3 && !cli_s3_write(archive->s3, bytes))
+        return false;
+    if (archive->file && fwrite(bytes.data, 1, bytes.size, archive->file) != bytes.size)
         return trouble(archive, "cannot write %s: %s", archive->partial, strerror(errno));
     archive->at += bytes.size;
     return true;
@@ -98,13 +139,13 @@ static FILE *archive_private(const char *path)
     return file;
 }
 
-bool archive_create(struct archive *archive, const char *path)
+static bool archive_create_file(struct archive *archive, const char *path)
 {
-    uint8_t preface[ARCHIVE_PREFACE_SIZE] = {0};
     char *there = realpath(path, NULL); /* the file that a link names is replaced, not the link */
     struct stat status;
 
-    archive_init(archive, there ? there : path);
+    if (there)
+        snprintf(archive->path, sizeof(archive->path), "%s", there);
     free(there);
     if (strcmp(path, "-") == 0 || (stat(path, &status) == 0 && !S_ISREG(status.st_mode)))
         return trouble(archive, "cannot write a backup to %s: not a regular file", path);
@@ -116,11 +157,26 @@ bool archive_create(struct archive *archive, const char *path)
     }
     if (!archive->file)
         return trouble(archive, "cannot write %s: %s", archive->partial, strerror(errno));
-    if (getrandom(archive->chain, sizeof(archive->chain), 0) != sizeof(archive->chain))
+    return true;
+}
+
+bool archive_create(struct archive *archive, const char *path, const uint8_t *key,
+                    bool is_incremental)
+{
+    uint8_t preface[ARCHIVE_PREFACE_SIZE] = {0};
+
+    archive_init(archive, path);
+    archive->is_encrypted = key;
+    archive->is_incremental = is_incremental;
+    if (cli_s3_is_url(path) ? !(archive->s3 = cli_s3_connect(path, archive->trouble))
+                            : !archive_create_file(archive, path))
+        return false;
+    if (getrandom(preface + 16, sizeof(archive->salt), 0) != sizeof(archive->salt))
         return trouble(archive, "cannot get random bytes from the system");
     memcpy(preface, MAGIC, sizeof(MAGIC));
-    preface[9] = ARCHIVE_VERSION; /* u16 */
-    memcpy(preface + 16, archive->chain, sizeof(archive->chain));
+    preface[9] = (uint8_t)archive_version(archive); /* u16 */
+    preface[10] = (uint8_t)((key ? FLAG_ENCRYPTED : 0) | (is_incremental ? FLAG_INCREMENTAL : 0));
+    archive_begin(archive, preface, key);
     return archive_write(archive, slice_of(preface, sizeof(preface)));
 }
 
@@ -136,21 +192,41 @@ bool archive_put(struct archive *archive, enum archive_kind kind, struct slice b
     buffer_clear(&archive->packed, SIZE_MAX);
     block = bytes.size > ARCHIVE_BLOCK_MAX
                 ? NULL
-                : buffer_reserve(&archive->packed, ARCHIVE_BLOCK_HEAD + room);
+                : buffer_reserve(&archive->packed, ARCHIVE_BLOCK_HEAD + room + TAG_SIZE);
     if (!block)
         return trouble(archive, "a block of %zu bytes is too large", bytes.size);
     size = ZSTD_compress(block + ARCHIVE_BLOCK_HEAD, room, bytes.data, bytes.size, LEVEL);
     if (ZSTD_isError(size))
         return trouble(archive, "cannot compress: %s", ZSTD_getErrorName(size));
+    size += archive->is_encrypted ? TAG_SIZE : 0;
     head = writer_over(block, ARCHIVE_BLOCK_HEAD);
     write_u8(&head, (uint8_t)kind);
     write_u24(&head, 0);
     write_u32(&head, (uint32_t)bytes.size);
     write_u32(&head, (uint32_t)size);
+    if (archive->is_encrypted && !archive_crypt(archive, block, size, true))
+        return trouble(archive, "cannot encrypt a block");
     check = archive_check(archive, slice_of(block, ARCHIVE_BLOCK_HEAD + size));
     write_bytes(&head, check.bytes, sizeof(check.bytes));
     memcpy(archive->chain, check.bytes, sizeof(archive->chain));
     return archive_write(archive, slice_of(block, ARCHIVE_BLOCK_HEAD + size));
+}
+
+/* Makes the file's name durable. Opening a directory needs the permission to read it, and some file
+ * systems cannot sync one. */
+static bool archive_sync_name(const struct archive *archive)
+{
+    char path[ARCHIVE_PATH_MAX];
+    bool is_synced;
+    int fd;
+
+    memcpy(path, archive->path, sizeof(path));
+    fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return syncfs(fileno(archive->file)) == 0;
+    is_synced = fsync(fd) == 0 || errno == EINVAL;
+    close(fd);
+    return is_synced;
 }
 
 bool archive_finish(struct archive *archive)
@@ -163,11 +239,14 @@ bool archive_finish(struct archive *archive)
     write_u32(&end, archive->totals.blocks);
     if (!archive_put(archive, ARCHIVE_END, writer_done(&end)))
         return false;
+    if (archive->s3)
+        return cli_s3_commit(archive->s3);
     if (fflush(archive->file) != 0 || fsync(fileno(archive->file)) != 0 ||
         rename(archive->partial, archive->path) != 0)
         return trouble(archive, "cannot write %s: %s", archive->path, strerror(errno));
     archive->partial[0] = 0;
-    return true;
+    return archive_sync_name(archive) ||
+           trouble(archive, "cannot write %s: %s", archive->path, strerror(errno));
 }
 
 /* --- reading */
@@ -185,25 +264,48 @@ bool archive_is_other_file(const char *path)
     return got > 0 && (got < sizeof(MAGIC) || memcmp(start, MAGIC, sizeof(MAGIC)) != 0);
 }
 
-bool archive_open(struct archive *archive, const char *path)
+/* `got` is less than `size` only at the end of the archive. */
+static bool archive_read(struct archive *archive, uint8_t *into, size_t size, size_t *got)
+{
+    if (archive->s3)
+        return cli_s3_read(archive->s3, into, size, got);
+    *got = fread(into, 1, size, archive->file);
+    return !ferror(archive->file) ||
+           trouble(archive, "cannot read %s: %s", archive->path, strerror(errno));
+}
+
+bool archive_open(struct archive *archive, const char *path, const uint8_t *key)
 {
     uint8_t preface[ARCHIVE_PREFACE_SIZE];
+    unsigned version;
     size_t got;
 
     archive_init(archive, path);
-    archive->file = fopen(path, "rb");
-    if (!archive->file)
+    if (cli_s3_is_url(path) && !(archive->s3 = cli_s3_connect(path, archive->trouble)))
+        return false;
+    if (!archive->s3 && !(archive->file = fopen(path, "rb")))
         return trouble(archive, "cannot read %s: %s", path, strerror(errno));
-    got = fread(preface, 1, sizeof(preface), archive->file);
+    if (!archive_read(archive, preface, sizeof(preface), &got))
+        return false;
     if (got < sizeof(MAGIC) || memcmp(preface, MAGIC, sizeof(MAGIC)) != 0)
         return trouble(archive, "%s is not a Gossamer backup", path);
     if (got < sizeof(preface))
         return trouble(archive, "%s is truncated: its header is incomplete", path);
-    if (preface[8] != 0 || preface[9] != ARCHIVE_VERSION ||
-        memcmp(preface + 10, "\0\0\0\0\0", 6) != 0)
-        return trouble(archive, "%s has format version %u, but this program reads version %u", path,
-                       preface[8] * 256u + preface[9], ARCHIVE_VERSION);
-    memcpy(archive->chain, preface + 16, sizeof(archive->chain));
+    version = preface[8] * 256u + preface[9];
+    archive->is_encrypted = preface[10] & FLAG_ENCRYPTED;
+    archive->is_incremental = preface[10] & FLAG_INCREMENTAL;
+    if (version > 2)
+        return trouble(archive, "%s has format version %u, but this program reads versions 1 and 2",
+                       path, version);
+    if (version != archive_version(archive) || preface[10] > (FLAG_ENCRYPTED | FLAG_INCREMENTAL) ||
+        memcmp(preface + 11, "\0\0\0\0", 5) != 0)
+        return trouble(archive, "%s is damaged: its header is invalid", path);
+    if (archive->is_encrypted && !key)
+        return trouble(archive, "%s is encrypted; pass its key with --key-file", path);
+    /* Otherwise, anyone who can write to the storage could substitute an archive of their own. */
+    if (!archive->is_encrypted && key)
+        return trouble(archive, "%s is not encrypted, but --key-file was given", path);
+    archive_begin(archive, preface, key);
     archive->at = sizeof(preface);
     return true;
 }
@@ -220,9 +322,8 @@ static bool archive_fill(struct archive *archive, uint32_t *raw_size)
     block = buffer_reserve(&archive->packed, ARCHIVE_BLOCK_HEAD);
     if (!block)
         return trouble(archive, "out of memory");
-    got = fread(block, 1, ARCHIVE_BLOCK_HEAD, archive->file);
-    if (ferror(archive->file))
-        return trouble(archive, "cannot read %s: %s", archive->path, strerror(errno));
+    if (!archive_read(archive, block, ARCHIVE_BLOCK_HEAD, &got))
+        return false;
     if (got < ARCHIVE_BLOCK_HEAD)
         return trouble(archive, "%s is truncated at byte %llu: the end of the backup is missing",
                        archive->path, (unsigned long long)archive->at + got);
@@ -230,13 +331,14 @@ static bool archive_fill(struct archive *archive, uint32_t *raw_size)
     *raw_size = read_u32(&head);
     size = read_u32(&head);
     archive->packed.size = ARCHIVE_BLOCK_HEAD;
-    if (*raw_size > ARCHIVE_BLOCK_MAX || size > ZSTD_COMPRESSBOUND(ARCHIVE_BLOCK_MAX))
+    if (*raw_size > ARCHIVE_BLOCK_MAX || size > PACKED_MAX)
         return trouble(archive, "%s is damaged at byte %llu: invalid block size", archive->path,
                        (unsigned long long)archive->at);
     block = buffer_reserve(&archive->packed, size);
     if (!block)
         return trouble(archive, "out of memory");
-    got = fread(block, 1, size, archive->file);
+    if (!archive_read(archive, block, size, &got))
+        return false;
     if (got < size)
         return trouble(archive, "%s is truncated at byte %llu: the end of the backup is missing",
                        archive->path, (unsigned long long)archive->at + ARCHIVE_BLOCK_HEAD + got);
@@ -249,18 +351,24 @@ static bool archive_unpack(struct archive *archive, uint32_t raw_size)
 {
     struct slice block = slice_of(archive->packed.data, archive->packed.size);
     struct hash16 check = archive_check(archive, block);
-    size_t size;
-    uint8_t *room;
+    size_t size = block.size - ARCHIVE_BLOCK_HEAD;
+    uint8_t digest[ARCHIVE_DIGEST_SIZE], *room;
 
     if (memcmp(check.bytes, block.data + 12, sizeof(check.bytes)) != 0)
         return trouble(archive, "%s is damaged: the block at byte %llu has a bad checksum",
                        archive->path, (unsigned long long)archive->at);
+    crypto_generichash(digest, sizeof(digest), block.data, block.size, archive->digest,
+                       sizeof(digest));
+    memcpy(archive->digest, digest, sizeof(digest));
+    if (archive->is_encrypted && !archive_crypt(archive, archive->packed.data, size, false))
+        return trouble(archive, "cannot decrypt %s: the key is wrong, or the archive was altered",
+                       archive->path);
     buffer_clear(&archive->raw, SIZE_MAX);
     room = buffer_reserve(&archive->raw, raw_size + 1u);
     if (!room)
         return trouble(archive, "out of memory");
     size = ZSTD_decompress(room, raw_size, block.data + ARCHIVE_BLOCK_HEAD,
-                           block.size - ARCHIVE_BLOCK_HEAD);
+                           size - (archive->is_encrypted ? TAG_SIZE : 0));
     if (ZSTD_isError(size) || size != raw_size)
         return trouble(archive, "%s is damaged: the block at byte %llu cannot be decompressed",
                        archive->path, (unsigned long long)archive->at);
@@ -275,12 +383,16 @@ static bool archive_is_complete(struct archive *archive, struct slice end)
     struct reader in = reader_over(end);
     uint64_t rows = read_u64(&in), bytes = read_u64(&in);
     uint32_t blocks = read_u32(&in);
+    uint8_t extra;
+    size_t got;
 
     if (!reader_is_done(&in) || rows != archive->totals.rows || bytes != archive->totals.bytes ||
         blocks != archive->totals.blocks)
         return trouble(archive, "%s is damaged: its totals do not match its contents",
                        archive->path);
-    if (fgetc(archive->file) != EOF)
+    if (!archive_read(archive, &extra, 1, &got))
+        return false;
+    if (got > 0)
         return trouble(archive, "%s is damaged: there is extra data after the end of the backup",
                        archive->path);
     return true;
@@ -299,6 +411,10 @@ enum status archive_next(struct archive *archive, enum archive_kind *kind, struc
         return archive_is_complete(archive, *bytes) ? STATUS_END : STATUS_BAD;
     if (*kind == ARCHIVE_ROWS && !archive_count(archive, *bytes))
         return STATUS_BAD;
+    if (*kind == ARCHIVE_EDITS && !archive->is_incremental) {
+        (void)trouble(archive, "%s is damaged: it has edits but no parent", archive->path);
+        return STATUS_BAD;
+    }
     return STATUS_OK;
 }
 
@@ -308,7 +424,10 @@ void archive_close(struct archive *archive)
         (void)unlink(archive->partial);
     if (archive->file)
         fclose(archive->file);
+    cli_s3_close(archive->s3);
     archive->file = NULL;
+    archive->s3 = NULL;
+    sodium_memzero(archive->key, sizeof(archive->key));
     archive->partial[0] = 0;
     buffer_close(&archive->raw);
     buffer_close(&archive->packed);

@@ -1,4 +1,4 @@
-/* cli_backup.c: everything a cluster holds, or one namespace of it, into a file, page by page
+/* cli_backup.c: everything a cluster holds, or one namespace of it, into an archive, page by page
  * through any peer. A page that cannot be read at a quorum is asked for again, through the next
  * address if there are several; if it stays so the backup fails and leaves no file behind. */
 #include "cli_backup.h"
@@ -8,12 +8,26 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "rows.h"
+#include "cli_destination.h"
+#include "cli_s3.h"
 
 #define TRIES 10     /* of one page */
 #define PAUSE_MS 250 /* before the second; it grows up to PAUSE_MAX_MS */
 #define PAUSE_MAX_MS 4000
 #define PAGE_TIMEOUT_MS 30000
+#define FULL_EVERY 7 /* the default of --full-every */
+
+/* One run of `gossamer backup`. */
+struct backup {
+    const struct cli *cli;
+    struct cli_backup_key key;
+    unsigned long keep;   /* backups; 0 keeps all */
+    bool has_destination; /* otherwise, the argument is a file */
+    struct destination destination;
+    struct destination_plan plan;
+    struct chain_writer writer;
+    unsigned incomplete; /* large files that lack chunks in the archive */
+};
 
 /* --- one question, until it is answered */
 
@@ -101,25 +115,48 @@ static json_t *backup_header(const struct cli *cli, int *code)
     (void)gmtime_r(&now, &utc);
     strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%SZ", &utc);
     header = json_pack(
-        "{s:s, s:i, s:O?, s:O?, s:s, s:s?, s:s}", "program", "gossamer", "format", ARCHIVE_VERSION,
-        "cluster_id", json_object_get(self, "cluster_id"), "version",
-        json_object_get(self, "version"), "date", date, "namespace", cli->options[OPTION_NS],
-        "promise",
+        "{s:s, s:i, s:O?, s:O?, s:s, s:s?, s:s}", "program", "gossamer", "format", 1, "cluster_id",
+        json_object_get(self, "cluster_id"), "version", json_object_get(self, "version"), "date",
+        date, "namespace", cli->options[OPTION_NS], "promise",
         "contains every write acknowledged before this date, and possibly some later ones");
     json_decref(self);
     return header;
 }
 
-static int backup_begin(const struct cli *cli, struct archive *archive)
+static int backup_create(struct backup *backup, const json_t *header)
 {
+    struct destination_plan *plan = &backup->plan;
+    char text[32];
     int code = CLI_DONE;
-    json_t *header = backup_header(cli, &code);
-    char *text = header ? json_dumps(header, JSON_COMPACT) : NULL;
 
+    plan->cluster = cli_text(header, "cluster_id", text);
+    plan->ns = backup->cli->options[OPTION_NS];
+    if (backup->has_destination)
+        code = destination_plan(&backup->destination, plan);
+    else
+        snprintf(plan->path, sizeof(plan->path), "%s", backup->cli->arguments[0]);
+    if (code != CLI_DONE || chain_create(&backup->writer, plan->path, backup->key.bytes,
+                                         plan->parent[0] ? plan->parent : NULL))
+        return code;
+    return cli_fail(CLI_FAILURE,
+                    plan->parent[0] ? "a backup without --incremental needs no earlier one" : NULL,
+                    "%s", backup->writer.archive.trouble);
+}
+
+static int backup_begin(struct backup *backup)
+{
+    struct archive *archive = &backup->writer.archive;
+    int code = CLI_DONE;
+    json_t *header = backup_header(backup->cli, &code);
+    char *text;
+
+    if (code == CLI_DONE)
+        code = backup_create(backup, header);
+    (void)json_object_set_new(header, "format", json_integer(archive_version(archive)));
+    text = json_dumps(header, JSON_COMPACT);
     if (code == CLI_DONE && !text)
         code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-    if (code == CLI_DONE && (!archive_create(archive, cli->arguments[0]) ||
-                             !archive_put(archive, ARCHIVE_HEADER, slice_text(text))))
+    if (code == CLI_DONE && !archive_put(archive, ARCHIVE_HEADER, slice_text(text)))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     free(text);
     json_decref(header);
@@ -145,7 +182,7 @@ static void backup_path(const struct cli *cli, const char *next, char path[CLI_U
 }
 
 /* All rows at once, if there are few. */
-static bool backup_few(const struct cli *cli, struct archive *archive, int *code)
+static bool backup_few(const struct cli *cli, struct chain_writer *writer, int *code)
 {
     struct cli_bar bar;
     struct buffer rows;
@@ -155,10 +192,9 @@ static bool backup_few(const struct cli *cli, struct archive *archive, int *code
     cli_bar_begin(&bar, "backup", 1);
     buffer_init(&rows, ARCHIVE_BLOCK_MAX);
     is_done = cli_backup_few(cli, &rows);
-    if (is_done && rows.size > 0 &&
-        !archive_put(archive, ARCHIVE_ROWS, slice_of(rows.data, rows.size)))
-        *code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
-    bar.note = cli_backup_note(&archive->totals, bar.started_s, note);
+    if (is_done && rows.size > 0 && !chain_put(writer, slice_of(rows.data, rows.size)))
+        *code = cli_fail(CLI_FAILURE, NULL, "%s", writer->archive.trouble);
+    bar.note = cli_backup_note(&writer->totals, bar.started_s, note);
     if (is_done)
         cli_bar_show(&bar, 1, true);
     buffer_close(&rows);
@@ -166,7 +202,7 @@ static bool backup_few(const struct cli *cli, struct archive *archive, int *code
 }
 
 /* Sets `incomplete` to the number of large files that lack chunks in the archive. */
-static int backup_rows(const struct cli *cli, struct archive *archive, unsigned *incomplete)
+static int backup_rows(const struct cli *cli, struct chain_writer *writer, unsigned *incomplete)
 {
     char next[CLI_NEXT_MAX] = "", note[80];
     double started = cli_now_s();
@@ -175,10 +211,10 @@ static int backup_rows(const struct cli *cli, struct archive *archive, unsigned 
     struct cli_bar bar;
     int code = CLI_DONE;
 
-    if (backup_few(cli, archive, &code))
+    if (backup_few(cli, writer, &code))
         return code;
     cli_bar_begin(&bar, "backup", 1);
-    cli_large_open(&large, cli, archive);
+    cli_large_open(&large, cli, writer);
     while (code == CLI_DONE && !is_last) {
         struct cli_request request = {.method = "POST"};
         char path[CLI_URL_MAX];
@@ -197,7 +233,7 @@ static int backup_rows(const struct cli *cli, struct archive *archive, unsigned 
         if (code == CLI_DONE)
             code = cli_large_put(&large, slice_of(reply.body.data, reply.body.size), is_last);
         snprintf(next, sizeof(next), "%s", reply.next);
-        bar.note = cli_backup_note(&archive->totals, started, note);
+        bar.note = cli_backup_note(&writer->totals, started, note);
         cli_bar_show(&bar, done, code == CLI_DONE && is_last);
         cli_reply_close(&reply);
     }
@@ -207,71 +243,6 @@ static int backup_rows(const struct cli *cli, struct archive *archive, unsigned 
 }
 
 /* --- commands */
-
-int cli_archive_verify(const char *path, struct archive_totals *totals, json_t **header,
-                       cli_archive_visit *visit, void *context)
-{
-    struct archive *archive = calloc(1, sizeof(*archive));
-    enum status status = STATUS_BAD;
-    enum archive_kind kind;
-    struct slice bytes;
-    int code = CLI_DONE;
-
-    if (!archive)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    if (archive_open(archive, path))
-        while ((status = archive_next(archive, &kind, &bytes)) == STATUS_OK) {
-            if (kind == ARCHIVE_HEADER && header && !*header)
-                *header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
-            if (visit)
-                visit(context, kind, bytes);
-        }
-    if (status != STATUS_END)
-        code = cli_fail(CLI_FAILURE, "use another backup; nothing was restored from this one", "%s",
-                        archive->trouble);
-    *totals = archive->totals;
-    archive_close(archive);
-    free(archive);
-    return code;
-}
-
-static void backup_survey(void *files, enum archive_kind kind, struct slice bytes)
-{
-    struct reader in = reader_over(bytes);
-
-    for (struct row row; kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;)
-        cli_restored_files_survey(files, &row, true);
-}
-
-static int backup_verify(const struct cli *cli)
-{
-    struct archive_totals totals = {0};
-    struct cli_restored_files files;
-    json_t *header = NULL;
-    char room[32], more[32];
-    unsigned incomplete;
-    int code;
-
-    cli_restored_files_open(&files, cli);
-    code = cli_archive_verify(cli->arguments[0], &totals, &header, backup_survey, &files);
-    if (code == CLI_DONE && files.lacks_memory)
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-    if (code == CLI_DONE && (incomplete = cli_restored_files_report(&files)) > 0)
-        code = cli_fail(CLI_PARTIAL, "all other data in it can be restored",
-                        "%u files are incomplete in %s", incomplete, cli->arguments[0]);
-    cli_restored_files_close(&files);
-    if (code == CLI_DONE && cli->is_json)
-        code = cli_put_json(json_pack(
-            "{s:o?, s:I, s:I, s:O?, s:O?}", "file", json_string(cli->arguments[0]), "rows",
-            (json_int_t)totals.rows, "bytes", (json_int_t)totals.bytes, "cluster_id",
-            json_object_get(header, "cluster_id"), "date", json_object_get(header, "date")));
-    else if (code == CLI_DONE)
-        printf("%s is intact: %llu rows, %.1f MB, from cluster %s, taken %s\n", cli->arguments[0],
-               (unsigned long long)totals.rows, (double)totals.bytes / 1e6,
-               cli_text(header, "cluster_id", room), cli_text(header, "date", more));
-    json_decref(header);
-    return code;
-}
 
 /* A misspelt namespace is found out before all partitions are read for it. */
 static int backup_nothing(const struct cli *cli)
@@ -299,53 +270,113 @@ static int backup_consent(const struct cli *cli)
                        (long long)before.st_size);
 }
 
-int cli_backup(struct cli *cli)
+static int backup_options(struct backup *backup)
 {
-    struct archive *archive;
-    unsigned incomplete = 0;
-    bool may_be_empty;
-    uint64_t size;
-    int code;
+    const char *const *options = backup->cli->options, *path = backup->cli->arguments[0];
+    const char *keep = options[OPTION_KEEP], *every = options[OPTION_FULL_EVERY];
+    unsigned long *length = &backup->plan.length_max;
+    bool adds = keep || options[OPTION_INCREMENTAL];
 
-    if (cli->options[OPTION_VERIFY])
-        return backup_verify(cli);
-    code = backup_consent(cli);
-    if (code != CLI_DONE)
-        return code;
-    archive = calloc(1, sizeof(*archive));
-    if (!archive)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    code = backup_begin(cli, archive);
-    size = archive->at;
+    *length = options[OPTION_INCREMENTAL] ? FULL_EVERY : 1;
+    backup->has_destination = destination_is_path(path);
+    if (adds + !!options[OPTION_VERIFY] + !!options[OPTION_LIST] > 1)
+        return cli_fail(CLI_USAGE, NULL,
+                        "--verify and --list cannot be combined with each other, or with --keep or "
+                        "--incremental");
+    if (!backup->has_destination &&
+        (adds || options[OPTION_LIST] || (cli_s3_is_url(path) && !options[OPTION_VERIFY])))
+        return cli_fail(CLI_USAGE, "name a directory that exists, or s3://BUCKET/PREFIX",
+                        "%s is not a destination for backups", path);
+    if (keep && (!cli_number(keep, 1000000, &backup->keep) || backup->keep == 0))
+        return cli_fail(CLI_USAGE, NULL, "--keep takes a number of backups from 1 to 1000000");
+    if (every && (!options[OPTION_INCREMENTAL] || !cli_number(every, CHAIN_LENGTH_MAX, length) ||
+                  *length == 0))
+        return cli_fail(CLI_USAGE, NULL,
+                        "--full-every needs --incremental and a number from 1 to %u",
+                        CHAIN_LENGTH_MAX);
+    return CLI_DONE;
+}
+
+static int backup_write(struct backup *backup)
+{
+    const struct cli *cli = backup->cli;
+    struct chain_writer *writer = &backup->writer;
+    int code = backup_begin(backup);
+    uint64_t size = writer->archive.at;
+    bool may_be_empty;
+
     if (code == CLI_DONE)
-        code = cli_settings_put(cli, archive);
-    may_be_empty = !cli->options[OPTION_NS] || archive->at > size; /* it has settings */
+        code = cli_settings_put(cli, &writer->archive);
+    may_be_empty = !cli->options[OPTION_NS] || writer->archive.at > size; /* it has settings */
     if (code == CLI_DONE && !may_be_empty && cli_census_is_empty(cli, cli->options[OPTION_NS]))
         code = backup_nothing(cli);
     if (code == CLI_DONE)
-        code = backup_rows(cli, archive, &incomplete);
-    if (code == CLI_DONE && !may_be_empty && archive->totals.rows == 0)
+        code = backup_rows(cli, writer, &backup->incomplete);
+    if (code == CLI_DONE && !may_be_empty && writer->totals.rows == 0)
         code = backup_nothing(cli);
-    if (code == CLI_DONE && !archive_finish(archive))
-        code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
-    if (code == CLI_DONE && cli->is_json)
+    if (code == CLI_DONE && !chain_finish(writer))
+        code = cli_fail(CLI_FAILURE, NULL, "%s", writer->archive.trouble);
+    return code == CLI_DONE && backup->has_destination ? destination_confirm(&backup->destination)
+                                                       : code;
+}
+
+static int backup_report(const struct backup *backup)
+{
+    const struct destination_plan *plan = &backup->plan;
+    const struct chain_writer *writer = &backup->writer;
+    int code = CLI_DONE;
+
+    if (backup->cli->is_json)
         code = cli_put_json(
-            json_pack("{s:o?, s:I, s:I, s:I}", "file", json_string(cli->arguments[0]), "rows",
-                      (json_int_t)archive->totals.rows, "bytes", (json_int_t)archive->totals.bytes,
-                      "packed", (json_int_t)archive->at));
-    else if (code == CLI_DONE)
-        printf("%s: %llu rows, %.1f MB, %.1f MB compressed\n", cli->arguments[0],
-               (unsigned long long)archive->totals.rows, (double)archive->totals.bytes / 1e6,
-               (double)archive->at / 1e6);
+            json_pack("{s:o?, s:I, s:I, s:I, s:o*}", "file", json_string(plan->path), "rows",
+                      (json_int_t)writer->totals.rows, "bytes", (json_int_t)writer->totals.bytes,
+                      "packed", (json_int_t)writer->archive.at, "parent",
+                      plan->parent[0] ? json_string(plan->parent) : NULL));
+    else
+        printf("%s: %llu rows, %.1f MB, %.1f MB %s\n", plan->path,
+               (unsigned long long)writer->totals.rows, (double)writer->totals.bytes / 1e6,
+               (double)writer->archive.at / 1e6,
+               plan->parent[0] ? "of compressed changes" : "compressed");
     fflush(stdout);
-    if (code == CLI_DONE && incomplete > 0)
+    if (code == CLI_DONE && backup->incomplete > 0)
         code = cli_fail(CLI_PARTIAL,
                         "all other data is in the backup; if these files cannot be downloaded "
                         "either, upload them again or delete them",
                         "%u files are incomplete in the backup, because they lack chunks in the "
                         "cluster or were replaced too often",
-                        incomplete);
-    archive_close(archive);
-    free(archive);
+                        backup->incomplete);
+    return code;
+}
+
+/* A backup with incomplete files deletes no older ones, because those may still have the files. */
+static int backup_run(struct backup *backup)
+{
+    int code = cli_backup_key_read(backup->cli, &backup->key);
+
+    if (code == CLI_DONE && !backup->has_destination)
+        code = backup_consent(backup->cli);
+    if (code == CLI_DONE)
+        code = backup_write(backup);
+    if (code == CLI_DONE)
+        code = backup_report(backup);
+    if (code == CLI_DONE && backup->keep > 0)
+        code = destination_prune(&backup->destination, backup->keep);
+    chain_writer_close(&backup->writer);
+    return code;
+}
+
+int cli_backup(struct cli *cli)
+{
+    struct backup backup = {.cli = cli};
+    int code = backup_options(&backup);
+
+    if (code == CLI_DONE && cli->options[OPTION_VERIFY])
+        return cli_backup_verify(cli);
+    if (code == CLI_DONE && backup.has_destination)
+        code = destination_open(&backup.destination, cli->arguments[0]);
+    if (code == CLI_DONE)
+        code = cli->options[OPTION_LIST] ? destination_print(&backup.destination, cli)
+                                         : backup_run(&backup);
+    destination_close(&backup.destination);
     return code;
 }

@@ -4,7 +4,7 @@
 
 #include <time.h>
 
-#include "cli_archive.h"
+#include "cli_chain.h"
 #include "cli_room.h"
 #include "files.h"
 
@@ -59,7 +59,7 @@ struct cli_saved_files {
 /* Rows on their way into an archive (cli_backup_large.c). */
 struct cli_large {
     const struct cli *cli;
-    struct archive *archive;
+    struct chain_writer *writer;
     struct buffer rows; /* of the next block */
     struct buffer held; /* the row of a large value */
     json_t *pages;      /* an object: those of it that are in the archive */
@@ -67,7 +67,7 @@ struct cli_large {
     struct cli_saved_files files;
     int code;
 };
-void cli_large_open(struct cli_large *large, const struct cli *cli, struct archive *archive);
+void cli_large_open(struct cli_large *large, const struct cli *cli, struct chain_writer *writer);
 /* cli_large_put writes the next rows of a backup, each large value with all its pages. An exit
  * code; told already. */
 int cli_large_put(struct cli_large *large, struct slice rows, bool is_last);
@@ -151,11 +151,33 @@ void cli_restored_files_close(struct cli_restored_files *files);
 
 /* --- archives and settings */
 
-/* cli_archive_verify reads a whole archive and reports what is wrong with it. `header` may be NULL.
- * So may `visit`, which is called for each block. */
+/* The key of --key-file (cli_backup_key.c). */
+struct cli_backup_key {
+    const uint8_t *bytes; /* `buffer`, or NULL without that option */
+    uint8_t buffer[ARCHIVE_KEY_SIZE];
+};
+/* cli_backup_key_read also initializes libsodium. It returns an exit code. */
+int cli_backup_key_read(const struct cli *cli, struct cli_backup_key *key);
+
+/* The archive that a command reads (cli_backup_verify.c). */
+struct cli_backup_source {
+    char path[ARCHIVE_PATH_MAX];
+    struct cli_backup_key key;
+    /* What the verification found: */
+    uint8_t salt[HASH_SEED_SIZE];
+    struct archive_totals totals;
+    json_t *header; /* the caller frees it; may be NULL */
+};
+/* cli_archive_verify reads the whole archive that the first argument names, with its ancestors, and
+ * reports what is wrong with it. Of a destination, it takes the newest backup. It calls `visit` for
+ * each block, fills `source`, which must be all zeros, and returns an exit code. */
 typedef void cli_archive_visit(void *context, enum archive_kind kind, struct slice bytes);
-int cli_archive_verify(const char *path, struct archive_totals *totals, json_t **header,
+int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
                        cli_archive_visit *visit, void *context);
+/* cli_archive_reopen opens the verified archive again, and returns an exit code. */
+int cli_archive_reopen(const struct cli_backup_source *source, struct chain_reader *chain);
+/* cli_backup_verify runs `gossamer backup --verify`. */
+int cli_backup_verify(const struct cli *cli);
 /* cli_settings_put adds the settings of the cluster's namespaces, or of the one that is asked for,
  * to a new archive; cli_settings_set sets those of a SETTINGS block, of `ns` only unless that is
  * NULL. Exit codes; told already. */

@@ -67,8 +67,8 @@ static void large_append(struct cli_large *large, struct buffer *rows, const str
 static void large_flush(struct cli_large *large)
 {
     if (large->code == CLI_DONE && large->rows.size > 0 &&
-        !archive_put(large->archive, ARCHIVE_ROWS, slice_of(large->rows.data, large->rows.size)))
-        large->code = cli_fail(CLI_FAILURE, NULL, "%s", large->archive->trouble);
+        !chain_put(large->writer, slice_of(large->rows.data, large->rows.size)))
+        large->code = cli_fail(CLI_FAILURE, NULL, "%s", large->writer->archive.trouble);
     large->rows.size = 0;
 }
 
@@ -183,9 +183,9 @@ static void large_settle(struct cli_large *large)
     (void)json_object_clear(large->pages);
 }
 
-void cli_large_open(struct cli_large *large, const struct cli *cli, struct archive *archive)
+void cli_large_open(struct cli_large *large, const struct cli *cli, struct chain_writer *writer)
 {
-    *large = (struct cli_large){.cli = cli, .archive = archive, .pages = json_object()};
+    *large = (struct cli_large){.cli = cli, .writer = writer, .pages = json_object()};
     buffer_init(&large->held, ARCHIVE_BLOCK_MAX);
     buffer_init(&large->rows, ARCHIVE_BLOCK_MAX);
     cli_saved_files_open(&large->files);
@@ -212,6 +212,9 @@ int cli_large_put(struct cli_large *large, struct slice rows, bool is_last)
     if (large->code == CLI_DONE && status != STATUS_END)
         large->code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
                                "the response contains an invalid row");
+    large_flush(large);
+    if (large->code == CLI_DONE && is_last && !chain_end_scan(large->writer))
+        large->code = cli_fail(CLI_FAILURE, NULL, "%s", large->writer->archive.trouble);
     if (is_last)
         cli_saved_files_finish(large);
     if (large->code == CLI_DONE && is_last && large->held.size > 0)

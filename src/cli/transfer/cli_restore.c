@@ -21,6 +21,7 @@
 
 struct restore {
     const struct cli *cli;
+    struct cli_backup_source source;
     bool is_replacing;
     uint64_t number; /* random, not 0: makes new actors and chunk names */
     /* The selection: all keys, one namespace, or one key or prefix in it. */
@@ -426,7 +427,7 @@ static int restore_manifests(struct restore *restore)
     return code == CLI_DONE ? cli_restored_files_check(files, true) : code;
 }
 
-static int restore_rows(struct restore *restore, struct archive *archive, unsigned long total)
+static int restore_rows(struct restore *restore, struct chain_reader *chain)
 {
     enum status status = STATUS_OK;
     double started = cli_now_s();
@@ -438,15 +439,15 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
         if (getrandom(&restore->number, sizeof(restore->number), 0) != sizeof(restore->number))
             return cli_fail(CLI_FAILURE, NULL, "cannot get random bytes from the system");
     restore->files.number = restore->number;
-    cli_bar_begin(&bar, "restore", total);
+    cli_bar_begin(&bar, "restore", restore->source.totals.rows);
     while (code == CLI_DONE && status == STATUS_OK) {
         enum archive_kind kind;
         struct slice rows;
 
-        status = archive_next(archive, &kind, &rows);
+        status = chain_next(chain, &kind, &rows);
         if (status == STATUS_BAD)
             code = cli_fail(CLI_FAILURE, NULL, "%s; the backup changed after it was verified",
-                            archive->trouble);
+                            chain->archive.trouble);
         /* Replacing some keys does not replace the settings of their namespace. */
         if (status == STATUS_OK && kind == ARCHIVE_SETTINGS)
             code = cli_settings_set(restore->cli, rows, restore->ns[0] ? restore->ns : NULL,
@@ -460,7 +461,7 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
         if (status == STATUS_END)
             code = restore_manifests(restore);
         bar.note = cli_backup_note(&restore->done, started, note);
-        cli_bar_show(&bar, archive->totals.rows, status == STATUS_END);
+        cli_bar_show(&bar, chain->totals.rows, status == STATUS_END);
     }
     return code;
 }
@@ -519,7 +520,7 @@ static int restore_report(const struct restore *restore)
     if (cli->is_json)
         code = cli_put_json(
             json_pack("{s:o?, s:I, s:I, s:I, s:I, s:I, s:O, s:I}", "file",
-                      json_string(cli->arguments[0]), "rows", (json_int_t)rows, "bytes",
+                      json_string(restore->source.path), "rows", (json_int_t)rows, "bytes",
                       (json_int_t)restore->done.bytes, "written", (json_int_t)(rows - unchanged),
                       "deleted", (json_int_t)restore->deleted, "kept", (json_int_t)restore->kept,
                       "kept_keys", restore->kept_keys, "unchanged", (json_int_t)unchanged));
@@ -550,14 +551,10 @@ static int restore_report(const struct restore *restore)
 
 int cli_restore(struct cli *cli)
 {
-    struct archive *archive = calloc(1, sizeof(*archive));
     struct restore restore = {.cli = cli, .is_replacing = cli->options[OPTION_REPLACE] != NULL};
-    struct archive_totals totals = {0};
-    json_t *header = NULL;
+    struct chain_reader chain = {0};
     int code;
 
-    if (!archive)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
     restore.namespaces = json_object();
     restore.large = json_object();
     cli_restored_files_open(&restore.files, cli);
@@ -567,21 +564,21 @@ int cli_restore(struct cli *cli)
     buffer_init(&restore.markers, SIZE_MAX);
     code = restore_select(&restore);
     if (code == CLI_DONE)
-        code = cli_archive_verify(cli->arguments[0], &totals, &header, restore_survey, &restore);
+        code = cli_archive_verify(cli, &restore.source, restore_survey, &restore);
     if (code == CLI_DONE)
         code = restore_confirm(&restore);
-    if (code == CLI_DONE && !archive_open(archive, cli->arguments[0]))
-        code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     if (code == CLI_DONE)
-        code = restore_rows(&restore, archive, totals.rows);
+        code = cli_archive_reopen(&restore.source, &chain);
+    if (code == CLI_DONE)
+        code = restore_rows(&restore, &chain);
     if (code != CLI_DONE && restore.done.rows > 0)
         fprintf(stderr, "note: %llu rows were restored; it is safe to run the restore again\n",
                 (unsigned long long)restore.done.rows);
     if (code == CLI_DONE)
         code = restore_report(&restore);
     if (restore.done.rows > restore.unchanged && restore.seeded.size > 0)
-        restore_report_seeded(&restore, header);
-    json_decref(header);
+        restore_report_seeded(&restore, restore.source.header);
+    json_decref(restore.source.header);
     buffer_close(&restore.request);
     buffer_close(&restore.seeded);
     buffer_close(&restore.markers);
@@ -589,7 +586,6 @@ int cli_restore(struct cli *cli)
     json_decref(restore.large);
     cli_restored_files_close(&restore.files);
     json_decref(restore.namespaces);
-    archive_close(archive);
-    free(archive);
+    chain_close(&chain);
     return code;
 }

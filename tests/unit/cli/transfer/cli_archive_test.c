@@ -26,7 +26,7 @@ static void make(void)
     fd = mkstemp(name);
     assert_true(fd >= 0);
     close(fd);
-    assert_true(archive_create(&archive, name));
+    assert_true(archive_create(&archive, name, NULL, false));
     assert_true(archive_put(&archive, ARCHIVE_HEADER, slice_text("{\"format\":1}")));
     assert_true(archive_put(&archive, ARCHIVE_ROWS, rows_make(room, "a", "b")));
     assert_true(archive_put(&archive, ARCHIVE_ROWS, rows_make(room, "c", "d")));
@@ -41,7 +41,7 @@ static enum status read_all(uint64_t *rows)
     enum archive_kind kind;
     struct slice bytes;
 
-    if (archive_open(&archive, name))
+    if (archive_open(&archive, name, NULL))
         while ((status = archive_next(&archive, &kind, &bytes)) == STATUS_OK)
             continue;
     *rows = archive.totals.rows;
@@ -84,13 +84,13 @@ TEST(test_what_is_not_finished_has_no_name)
     make();
     unlink(name);
     snprintf(partial, sizeof(partial), "%s.partial", name);
-    assert_true(archive_create(&archive, name));
+    assert_true(archive_create(&archive, name, NULL, false));
     assert_true(archive_put(&archive, ARCHIVE_ROWS, rows_make(room, "a", "b")));
     assert_int_equal(access(partial, R_OK), 0);
     assert_int_not_equal(access(name, R_OK), 0);
     archive_close(&archive);
     assert_int_not_equal(access(partial, R_OK), 0);
-    assert_false(archive_create(&archive, "/nowhere/at/all"));
+    assert_false(archive_create(&archive, "/nowhere/at/all", NULL, false));
     assert_has(archive.trouble, "cannot write /nowhere/at/all.partial");
     archive_close(&archive);
 }
@@ -167,7 +167,7 @@ TEST(test_blocks_cannot_be_moved_or_left_out)
 TEST(test_what_is_no_rows_is_not_put)
 {
     make();
-    assert_true(archive_create(&archive, name));
+    assert_true(archive_create(&archive, name, NULL, false));
     assert_false(archive_put(&archive, ARCHIVE_ROWS, slice_text("no rows at all")));
     assert_has(archive.trouble, "invalid row");
     archive_close(&archive);
@@ -180,8 +180,8 @@ TEST(test_overlapping_backups_do_not_damage_the_file)
     uint64_t rows;
 
     make();
-    assert_true(archive_create(&archive, name));
-    assert_false(archive_create(&second, name));
+    assert_true(archive_create(&archive, name, NULL, false));
+    assert_false(archive_create(&second, name, NULL, false));
     assert_has(second.trouble, "another backup");
     archive_close(&second);
     assert_true(archive_put(&archive, ARCHIVE_HEADER, slice_text("{\"format\":1}")));

@@ -91,7 +91,7 @@ static const char *saved(const char *pages, struct told *told)
     stub_open(&stub);
     tool(told, "backup", file, "--ns", "large", "--addr", stub.addr, NULL);
     stub_close(&stub);
-    for (bool is_open = told->code == CLI_DONE && archive_open(&archive, file);
+    for (bool is_open = told->code == CLI_DONE && archive_open(&archive, file, NULL);
          is_open && archive_next(&archive, &kind, &rows) == STATUS_OK;)
         for (struct reader in = reader_over(rows);
              kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;) {

@@ -91,8 +91,8 @@ static void archive_of(struct slice rows)
     snprintf(name, sizeof(name), "/tmp/gossamer-res-XXXXXX");
     close(mkstemp(name));
     memset(&archive, 0, sizeof(archive));
-    assert_true(archive_create(&archive, name) && archive_put(&archive, ARCHIVE_ROWS, rows) &&
-                archive_finish(&archive));
+    assert_true(archive_create(&archive, name, NULL, false) &&
+                archive_put(&archive, ARCHIVE_ROWS, rows) && archive_finish(&archive));
     archive_close(&archive);
 }
 

@@ -1,0 +1,95 @@
+/* cli_backup_verify.c: finds the archive that a command names, and checks all of it. */
+#include "cli_backup.h"
+
+#include "cli_destination.h"
+#include "rows.h"
+
+static int verify_locate(const struct cli *cli, char path[ARCHIVE_PATH_MAX])
+{
+    struct destination destination;
+    int code;
+
+    snprintf(path, ARCHIVE_PATH_MAX, "%s", cli->arguments[0]);
+    if (!destination_is_path(path))
+        return CLI_DONE;
+    code = destination_open(&destination, path);
+    if (code == CLI_DONE)
+        code = destination_newest(&destination, cli, path);
+    if (code == CLI_DONE && !cli->options[OPTION_VERIFY])
+        fprintf(stderr, "note: the newest backup is %s\n", path);
+    destination_close(&destination);
+    return code;
+}
+
+int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
+                       cli_archive_visit *visit, void *context)
+{
+    int code = cli_backup_key_read(cli, &source->key);
+    enum status status = STATUS_BAD;
+    struct chain_reader chain;
+    enum archive_kind kind;
+    struct slice bytes;
+
+    if (code != CLI_DONE || (code = verify_locate(cli, source->path)) != CLI_DONE)
+        return code;
+    if (chain_open(&chain, source->path, source->key.bytes))
+        while ((status = chain_next(&chain, &kind, &bytes)) == STATUS_OK) {
+            if (kind == ARCHIVE_HEADER && !source->header)
+                source->header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+            visit(context, kind, bytes);
+        }
+    if (status != STATUS_END)
+        code = cli_fail(CLI_FAILURE, "nothing was restored from this backup", "%s",
+                        chain.archive.trouble);
+    source->totals = chain.totals;
+    memcpy(source->salt, chain.archive.salt, sizeof(source->salt));
+    chain_close(&chain);
+    return code;
+}
+
+int cli_archive_reopen(const struct cli_backup_source *source, struct chain_reader *chain)
+{
+    if (!chain_open(chain, source->path, source->key.bytes))
+        return cli_fail(CLI_FAILURE, NULL, "%s", chain->archive.trouble);
+    if (memcmp(chain->archive.salt, source->salt, sizeof(source->salt)) != 0)
+        return cli_fail(CLI_FAILURE, NULL, "%s was replaced after it was verified", source->path);
+    return CLI_DONE;
+}
+
+static void backup_survey(void *files, enum archive_kind kind, struct slice bytes)
+{
+    struct reader in = reader_over(bytes);
+
+    for (struct row row; kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;)
+        cli_restored_files_survey(files, &row, true);
+}
+
+int cli_backup_verify(const struct cli *cli)
+{
+    struct cli_backup_source source = {0};
+    struct cli_restored_files files;
+    char room[32], more[32];
+    unsigned incomplete;
+    int code;
+
+    cli_restored_files_open(&files, cli);
+    code = cli_archive_verify(cli, &source, backup_survey, &files);
+    if (code == CLI_DONE && files.lacks_memory)
+        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (code == CLI_DONE && (incomplete = cli_restored_files_report(&files)) > 0)
+        code = cli_fail(CLI_PARTIAL, "all other data in it can be restored",
+                        "%u files are incomplete in %s", incomplete, source.path);
+    cli_restored_files_close(&files);
+    if (code == CLI_DONE && cli->is_json)
+        code = cli_put_json(
+            json_pack("{s:o?, s:I, s:I, s:O?, s:O?}", "file", json_string(source.path), "rows",
+                      (json_int_t)source.totals.rows, "bytes", (json_int_t)source.totals.bytes,
+                      "cluster_id", json_object_get(source.header, "cluster_id"), "date",
+                      json_object_get(source.header, "date")));
+    else if (code == CLI_DONE)
+        printf("%s is intact: %llu rows, %.1f MB, from cluster %s, taken %s\n", source.path,
+               (unsigned long long)source.totals.rows, (double)source.totals.bytes / 1e6,
+               cli_text(source.header, "cluster_id", room), cli_text(source.header, "date", more));
+    json_decref(source.header);
+    return code;
+}

@@ -1,0 +1,310 @@
+"""Backs up a real peer to directories and to its own S3 listener, and restores into a second peer.
+
+KEYS=N sets the number of keys with which the size of an incremental backup is measured.
+"""
+import contextlib
+import fcntl
+import http.client
+import http.server
+import json
+import os
+import random
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import traceback
+from pathlib import Path
+
+from daemons import BUILD, daemon, free_port, wait_until
+
+TOOL = Path(os.environ.get("TOOL", BUILD / "gossamer")).resolve()
+KEYS = int(os.environ.get("KEYS", "2000"))
+MIB = 1 << 20
+SECRET = "0123456789abcdef"
+RANDOM = random.Random(1)
+
+
+def fetch(port, method, path, body=None, headers=None):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as link:
+        link.request(method, path, body, headers or {})
+        response = link.getresponse()
+        return response.status, response.headers, response.read()
+
+
+class Peer:
+    def __init__(self, stack, folder):
+        folder.mkdir()
+        self.folder, self.s3, self.resp = folder, free_port(), free_port()
+        self.daemon = stack.enter_context(daemon(
+            folder, "peer", f"s3.listen=127.0.0.1:{self.s3}", f"resp.listen=127.0.0.1:{self.resp}",
+            "resp.namespace=redis", "cluster.partitions=1024", "storage.engine=memory"))
+        self.http = self.daemon.http
+        wait_until("the peer is ready", lambda: fetch(self.http, "GET", "/readyz")[0] == 200)
+
+    def api(self, method, path, body=None):
+        status, _, reply = fetch(self.http, method, path, body)
+        assert status < 300 or status == 404, (path, status, reply)
+        return None if status == 404 else reply
+
+    def redis(self, *words):
+        """Returns the first line of the reply."""
+        with socket.create_connection(("127.0.0.1", self.resp)) as link:
+            parts = [f"*{len(words)}\r\n", *(f"${len(word)}\r\n{word}\r\n" for word in words)]
+            link.sendall("".join(parts).encode())
+            return link.makefile().readline().strip()
+
+    def tool(self, *words, code=0, port=None, **variables):
+        """Returns the JSON output, or the messages if the command is expected to fail."""
+        env = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
+        env |= {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{self.s3}", "AWS_ACCESS_KEY_ID": "all",
+                "AWS_SECRET_ACCESS_KEY": SECRET} | variables
+        done = subprocess.run(
+            [TOOL, "--addr", f"127.0.0.1:{port or self.http}", "-o", "json", *words],
+            check=False, capture_output=True, text=True, env=env, stdin=subprocess.DEVNULL)
+        assert done.returncode == code, done
+        assert SECRET not in done.stdout + done.stderr
+        return done.stderr if code else json.loads(done.stdout)
+
+    def directory(self, name):
+        (self.folder / name).mkdir()
+        return self.folder / name
+
+    def kinds(self, destination, *words):
+        """Returns the number and the first letter of the kind of each backup, such as "1f 2i"."""
+        return " ".join(f"{int(backup['name'][:6])}{backup['kind'][0]}"
+                        for backup in self.tool("backup", destination, "--list", *words)["backups"])
+
+
+@contextlib.contextmanager
+def relay(port, before):
+    """Yields a port that forwards to `port`, unless `before(method, path)` returns a status and
+    the code of an S3 error."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def forward(self):
+            body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+            if error := before(self.command, self.path):
+                status, reply = error[0], f"<Error><Code>{error[1]}</Code></Error>".encode()
+                headers = {"Content-Length": str(len(reply))}
+            else:
+                status, headers, reply = fetch(port, self.command, self.path, body, self.headers)
+            self.send_response_only(status)
+            for name, value in headers.items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(reply)
+        do_GET = do_PUT = do_POST = do_DELETE = forward
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            yield server.server_port
+        finally:
+            server.shutdown()
+
+
+def test_an_incremental_backup_restores_what_a_full_one_would(a, b):
+    folder, key = a.directory("exact"), a.folder / "exact.key"
+    key.write_text(SECRET * 4 + "\n")
+    backup = ("backup", folder, "--incremental", "--key-file", key)
+    files: dict[str, bytes | None] = {
+        name: RANDOM.randbytes(MIB + 9) for name in ("stays", "replaced", "deleted")}
+    fields = {f"field{i}": RANDOM.randbytes(200).hex() for i in range(1000)}
+    a.tool("namespaces", "set", "redis", "conflict=strong")
+    a.tool("namespaces", "set", "app", "conflict=lww", "ttl=1h")
+    assert a.redis("HSET", "hash", *(word for pair in fields.items() for word in pair)) == ":1000"
+    for name, content in files.items():
+        a.api("PUT", f"/v1/files/media/{name}", content)
+        a.api("PUT", f"/v1/kv/app/{name}", b"old")
+    full = a.tool(*backup)
+
+    assert a.redis("HDEL", "hash", "field7") == ":1"
+    a.api("DELETE", "/v1/kv/app/deleted")
+    a.api("PUT", "/v1/kv/app/replaced", b"new")
+    a.tool("namespaces", "set", "app", "ttl=2h")
+    assert a.tool(*backup)["packed"] < 100_000  # the hash alone compresses to 200,000 bytes
+
+    files |= {"replaced": RANDOM.randbytes(MIB + 1), "deleted": None}
+    a.api("PUT", "/v1/files/media/replaced", files["replaced"])
+    a.api("DELETE", "/v1/files/media/deleted")
+    wait_until("the tombstone is collected", lambda: not a.api(
+        "POST", "/v1/backup?ns=app&row=deleted"))
+    last = a.tool(*backup)
+    assert a.kinds(folder) == "1f 2i 3i"
+
+    Path(full["file"]).rename(folder / "aside")
+    assert a.kinds(folder) == "2b 3b"
+    assert "needs its parent" in b.tool("restore", folder, "--key-file", key, code=1)
+    assert "needs its parent" in a.tool(*backup, code=1)
+    assert b.api("GET", "/v1/namespaces/redis") is None
+    (folder / "aside").rename(full["file"])
+
+    assert "is encrypted" in b.tool("restore", folder, code=1)
+    assert b.tool("restore", folder, "--key-file", key)["rows"] == last["rows"]
+    assert {name: b.api("GET", f"/v1/files/media/{name}") for name in files} == files
+    assert [b.api("GET", f"/v1/kv/app/{name}") for name in files] == [b"old", b"new", None]
+    assert [b.redis("HEXISTS", "hash", name) for name in ("field6", "field7")] == [":1", ":0"]
+    assert b.redis("HLEN", "hash") == ":999"
+    assert b.tool("namespaces", "show", "app")["ttl"] == "2h"
+    b.tool("restore", full["file"], "--key-file", key, "--key", "app/deleted")
+    assert b.api("GET", "/v1/kv/app/deleted") == b"old"
+
+
+def test_changing_1_percent_of_the_keys_costs_at_most_3_percent(a, _):
+    for conflict in ("lww", "strong"):
+        folder, source = a.directory(conflict), a.folder / f"{conflict}.csv"
+        a.tool("namespaces", "set", conflict, f"conflict={conflict}")
+        source.write_text("key,value\n" + "".join(
+            f"key{i},{RANDOM.randbytes(50).hex()}\n" for i in range(KEYS)))
+        a.tool("import", source, "--ns", conflict, "--key", "key", "--value", "value")
+        backup = ("backup", folder, "--ns", conflict, "--incremental")
+        full = a.tool(*backup)
+        for i in RANDOM.sample(range(KEYS), KEYS // 100):
+            a.api("PUT", f"/v1/kv/{conflict}/key{i}", RANDOM.randbytes(50).hex())
+        sizes = [Path(done["file"]).stat().st_size for done in (a.tool(*backup), full)]
+        print(f"{KEYS} {conflict} keys: {sizes[0]} of {sizes[1]} bytes, {sizes[0] / sizes[1]:.2%}")
+        assert full["rows"] == KEYS and 0.01 <= sizes[0] / sizes[1] <= 0.03
+
+
+def test_retention_deletes_only_what_no_kept_backup_needs(a, b):
+    folder = a.directory("kept")
+    for peer in (a, b):
+        peer.api("PUT", "/v1/kv/kept/k", b"v")
+    a.api("PUT", "/v1/kv/kept_2/k", b"v")
+    others = [Path(b.tool("backup", folder, "--ns", "kept")["file"]), folder / "monday.gossamer",
+              Path(a.tool("backup", folder, "--ns", "kept_2")["file"])]
+    others[1].touch()
+    backup = ("backup", folder, "--ns", "kept", "--incremental", "--full-every", "3", "--keep", "2")
+    first = Path(a.tool(*backup)["file"])
+    first = first.rename(folder / f"{first.name[:7]}2999{first.name[11:]}")  # a wrong clock
+    others += [folder / f"{first.name}.copy", folder / f"000009{first.name[6:]}.partial"]
+    others[-2].touch()
+    (folder / f"000008{first.name[6:]}.partial").touch()  # of a backup that was killed
+    with others[-1].open("w") as running:
+        fcntl.flock(running, fcntl.LOCK_EX)
+        for expected in ([1, 2], [1, 2, 3], [1, 2, 3, 4], [4, 5]):
+            a.tool(*backup)
+            assert sorted(int(p.name[:6]) for p in {*folder.iterdir()} - {*others}) == expected
+    assert all(path.exists() for path in others)
+    assert "several clusters" in a.tool("restore", folder, code=2)
+    assert a.tool("backup", folder, "--verify", "--ns", "kept_2")["file"] == str(others[2])
+
+    before = a.kinds(folder)
+    with relay(a.http, lambda method, _: method == "POST" and (403, "Refused")) as port:
+        a.tool("backup", folder, "--ns", "kept", "--keep", "1", port=port, code=7)
+    assert a.kinds(folder) == before
+
+
+def test_a_backup_with_an_incomplete_file_deletes_nothing(a, _):
+    folder = a.directory("holed")
+    a.api("PUT", "/v1/files/holed/f", bytes(MIB + 1))
+    a.tool("backup", folder, "--ns", "holed")
+    chunk = json.loads(a.api("GET", "/v1/kv/holed"))["items"][0]["key"]
+    a.api("DELETE", f"/v1/kv/holed/{chunk}")
+    a.tool("backup", folder, "--ns", "holed", "--keep", "1", code=8)
+    assert a.kinds(folder) == "1f 2f"
+
+
+def test_two_backups_at_once_leave_no_broken_one(a, _):
+    folder = a.directory("race")
+    a.api("PUT", "/v1/kv/race/k", b"v")
+    backup = ("backup", folder, "--ns", "race", "--keep", "1")
+
+    def interrupted(*words, code=0):
+        """Runs a whole backup while another one has begun."""
+        pending = [backup]
+
+        def before(_, path):
+            if path == "/v1/namespaces" and pending:
+                a.tool(*pending.pop())
+        with relay(a.http, before) as port:
+            return a.tool(*backup, *words, port=port, code=code)
+
+    interrupted()
+    assert a.kinds(folder) == "1f 1f"
+    assert "was deleted meanwhile" in interrupted("--incremental", code=1)
+    assert a.kinds(folder) == "2f"
+
+
+def test_s3_holds_a_series_among_other_objects(a, b):
+    url, endpoint = "s3://store/a b+c", f"http://127.0.0.1:{a.s3}"
+    for i in range(1000):  # the backups are on the second page of the listing
+        a.api("PUT", f"/v1/files/store/a%20b%2Bc/-%02{i}", b"x")
+    assert "holds no backup" in a.tool("restore", url, code=3)
+    for i in range(4):
+        a.api("PUT", f"/v1/kv/series/{i}", b"v")
+        a.tool("backup", url, "--ns", "series", "--incremental", "--full-every", "2", "--keep", "1")
+    assert a.kinds(url + "/") == "3f 4i"
+    assert b.tool("restore", url, AWS_ENDPOINT_URL=endpoint)["written"] == 4
+    assert "SignatureDoesNot" in a.tool("backup", url, code=1, AWS_SECRET_ACCESS_KEY=SECRET * 2)
+    assert "NoSuchBucket" in a.tool("backup", "s3://missing", code=1)
+    for name, value in (("AWS_ENDPOINT_URL", ""), ("AWS_ACCESS_KEY_ID", ""),
+                        ("AWS_ENDPOINT_URL", endpoint.replace("//", f"//all:{SECRET}@")),
+                        ("AWS_SESSION_TOKEN", SECRET + "\r")):
+        assert name in a.tool("backup", url, code=1, **{name: value})
+
+
+def test_a_multipart_upload_is_retried_or_aborted(a, b):
+    content, requests = RANDOM.randbytes(17 * MIB), []
+    a.api("PUT", "/v1/files/large/f", content)
+    a.api("PUT", "/v1/files/parts/other", b"x")
+    backup = ("backup", "s3://parts", "--ns", "large")
+
+    def refuse(method, path):
+        requests.append(f"{method} {path}")
+        return "partNumber=2" in path and (403, "AccessDenied")
+    with relay(a.s3, refuse) as port:
+        error = a.tool(*backup, code=1, AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}")
+    assert "AccessDenied" in error
+    assert requests[-1].startswith("DELETE") and "uploadId=" in requests[-1]
+    assert a.kinds("s3://parts") == ""
+
+    errors = {"partNumber=2": (503, "SlowDown"), "?uploadId": (200, "InternalError")}
+    with relay(a.s3, lambda _, path: next(
+            (errors.pop(text) for text in errors if text in path), None)) as port:
+        done = a.tool(*backup, AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}")
+    assert not errors
+    b.tool("restore", done["file"], AWS_ENDPOINT_URL=f"http://127.0.0.1:{a.s3}")
+    assert b.api("GET", "/v1/files/large/f") == content
+
+
+def test_mistakes_in_options_and_key_files_write_nothing(a, _):
+    folder, key = a.directory("mistakes"), a.folder / "mistakes.key"
+    for words in (["--keep", "0"], ["--full-every", "2"], ["--incremental", "--full-every", "33"],
+                  ["--verify", "--keep", "1"], ["--ns", "a/b"], ["--key-file", SECRET * 4]):
+        a.tool("backup", folder, *words, code=2)
+    a.tool("backup", folder / "file", "--incremental", code=2)
+    for text in ("", SECRET * 3, SECRET * 5, SECRET * 3 + "g" * 16):
+        key.write_text(text)
+        assert "64 hexadecimal digits" in a.tool("backup", folder, "--key-file", key, code=2)
+    assert not [*folder.iterdir()]
+    a.api("PUT", "/v1/kv/mistakes/k", b"v")
+    key.write_text(SECRET * 4)
+    a.tool("backup", folder / "file", "--ns", "mistakes", "--key-file", key)
+    for encoding in ("utf-8-sig", "utf-16"):
+        key.write_text(SECRET.upper() * 4 + "\r\n", encoding)
+        a.tool("backup", folder / "file", "--verify", "--key-file", key)
+
+
+def main():
+    tests = [test for name, test in globals().items()
+             if name.startswith("test_") and all(word in name for word in sys.argv[1:])]
+    failed = 0
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        a, b = (Peer(stack, Path(folder, name)) for name in "ab")
+        a.api("PUT", "/v1/s3/keys/all", json.dumps({"name": "all", "secret_access_key": SECRET}))
+        for test in tests:
+            try:
+                test(a, b)
+            except Exception:
+                failed += 1
+                print("FAIL", test.__name__, traceback.format_exc())
+    print(f"{len(tests) - failed} passed, {failed} failed")
+    sys.exit(failed > 0)
+
+
+if __name__ == "__main__":
+    main()
