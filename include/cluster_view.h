@@ -50,6 +50,7 @@ struct result_self {
     struct node_id id;
     struct label name, host, zone;
     uint8_t cluster_id[CLUSTER_ID_SIZE];
+    uint64_t founding_id; /* differs between clusters with one key; 0: there is no cluster yet */
     uint8_t place_state;
     uint16_t weight;
     struct address mesh;

@@ -9,6 +9,7 @@ import http.server
 import json
 import os
 import random
+import shutil
 import socket
 import subprocess
 import sys
@@ -36,6 +37,8 @@ def fetch(port, method, path, body=None, headers=None):
 class Peer:
     def __init__(self, stack, folder):
         folder.mkdir()
+        for key in list(folder.parent.glob("*/cluster.key"))[:1]:  # separate clusters with one key
+            shutil.copy(key, folder)
         self.folder, self.s3, self.resp = folder, free_port(), free_port()
         self.daemon = stack.enter_context(daemon(
             folder, "peer", f"s3.listen=127.0.0.1:{self.s3}", f"resp.listen=127.0.0.1:{self.resp}",

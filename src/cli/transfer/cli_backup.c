@@ -115,8 +115,9 @@ static json_t *backup_header(const struct cli *cli, int *code)
     (void)gmtime_r(&now, &utc);
     strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%SZ", &utc);
     header = json_pack(
-        "{s:s, s:i, s:O?, s:O?, s:s, s:s?, s:s}", "program", "gossamer", "format", 1, "cluster_id",
-        json_object_get(self, "cluster_id"), "version", json_object_get(self, "version"), "date",
+        "{s:s, s:i, s:O?, s:O*, s:O?, s:s, s:s?, s:s}", "program", "gossamer", "format", 1,
+        "cluster_id", json_object_get(self, "cluster_id"), "founding_id",
+        json_object_get(self, "founding_id"), "version", json_object_get(self, "version"), "date",
         date, "namespace", cli->options[OPTION_NS], "promise",
         "contains every write acknowledged before this date, and possibly some later ones");
     json_decref(self);
@@ -129,7 +130,13 @@ static int backup_create(struct backup *backup, const json_t *header)
     char text[32];
     int code = CLI_DONE;
 
-    plan->cluster = cli_text(header, "cluster_id", text);
+    plan->cluster = json_string_value(json_object_get(header, "founding_id"));
+    if (!plan->cluster && backup->cli->options[OPTION_KEEP])
+        return cli_fail(CLI_CONFLICT, "upgrade the peer, or omit --keep",
+                        "the peer does not report which cluster it belongs to, so --keep could "
+                        "delete the backups of another one");
+    if (!plan->cluster) /* an older peer */
+        plan->cluster = cli_text(header, "cluster_id", text);
     plan->ns = backup->cli->options[OPTION_NS];
     if (backup->has_destination)
         code = destination_plan(&backup->destination, plan);

@@ -492,8 +492,8 @@ static void restore_report_seeded(const struct restore *restore, const json_t *h
 {
     struct reader in = reader_over(slice_of(restore->seeded.data, restore->seeded.size));
     json_t *self = cli_ask_peer(restore->cli, "", "/v1/self");
-    bool is_same =
-        json_equal(json_object_get(self, "cluster_id"), json_object_get(header, "cluster_id"));
+    const char *id = json_object_get(header, "founding_id") ? "founding_id" : "cluster_id";
+    bool is_same = json_equal(json_object_get(self, id), json_object_get(header, id));
 
     json_decref(self);
     if (is_same)

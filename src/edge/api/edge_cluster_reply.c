@@ -63,6 +63,9 @@ void edge_self_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "name", edge_json_label(&self->name));
     edge_json_put(body, "version", json_string(answer->edge->config.version));
     edge_json_put(body, "cluster_id", edge_json_hex(self->cluster_id, CLUSTER_ID_SIZE));
+    edge_json_put(body, "founding_id",
+                  self->founding_id ? json_sprintf("%016llx", (unsigned long long)self->founding_id)
+                                    : json_null());
     edge_json_put(body, "host", edge_json_label(&self->host));
     edge_json_put(body, "zone", edge_json_label(&self->zone));
     edge_json_put(body, "weight", edge_weight_json(self->weight));

@@ -25,6 +25,8 @@ void node_query_self(struct node *node, const struct op *op, struct result *resu
                                  .is_draining = node->is_draining,
                                  .is_ready = node_is_ready(node),
                                  .blocked = node->blocked_count};
+    if (node->is_founded)
+        self->founding_id = node->founding.stamp ^ id_prefix(&node->founding.founder);
     memcpy(self->cluster_id, node->keyring.cluster_id, CLUSTER_ID_SIZE);
     result->view.self = self;
 }
