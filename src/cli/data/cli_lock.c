@@ -51,12 +51,13 @@ static void lock_peer_add(struct cli_lock *lock, const char *address, size_t siz
 static void lock_learn(struct cli_lock *lock)
 {
     const char *scheme = strncmp(lock->peers[0], "https://", 8) == 0 ? "https://" : "";
-    const struct cli_request request = {.method = "GET", .path = "/v1/members", .is_quiet = true};
+    const struct cli_request request = {.method = "GET", .path = "/v1/members"};
     struct cli_reply reply;
     json_t *json = NULL, *member;
     size_t i;
 
-    if (cli_ask(lock->cli, &request, &reply) == CLI_DONE && reply.status == 200)
+    if (cli_lock_ask(lock, &request, "", lock->cli->timeout_ms, &reply) == CLI_DONE &&
+        reply.status == 200)
         json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
     json_array_foreach(json_object_get(json, "members"), i, member)
     {
@@ -118,7 +119,7 @@ int cli_lock_ask(struct cli_lock *lock, const struct cli_request *request, const
     char path[CLI_URL_MAX + 200];
     int code = CLI_UNREACHABLE;
 
-    snprintf(path, sizeof(path), "%s%s", lock->path, what);
+    snprintf(path, sizeof(path), "%s%s", request->path ? request->path : lock->path, what);
     asked.path = path;
     asked.is_quiet = true;
     cli.timeout_ms = timeout_ms;
@@ -255,6 +256,8 @@ enum cli_lock_state cli_lock_renew(struct cli_lock *lock)
         state = LOCK_IS_HELD;
     } else if (code == CLI_DONE && reply.status == 410) {
         state = LOCK_IS_LOST;
+    } else if (code == CLI_DONE && reply.status != 503) { /* another peer may accept the request */
+        lock->peer = (lock->peer + 1) % lock->peer_count;
     }
     cli_reply_close(&reply);
     return state;

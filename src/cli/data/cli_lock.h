@@ -46,7 +46,7 @@ int64_t cli_lock_now(void);
  * already. */
 int cli_lock_open(struct cli_lock *lock, const struct cli *cli);
 /* cli_lock_ask sends a request to the peers, one after the other, until one answers. `what` goes
- * behind the path. CLI_UNREACHABLE: nobody did. */
+ * after the request's path, which defaults to the lock's. CLI_UNREACHABLE: no peer answered. */
 int cli_lock_ask(struct cli_lock *lock, const struct cli_request *request, const char *what,
                  long timeout_ms, struct cli_reply *reply);
 /* cli_lock_take waits for the lock. `stops` tells that the user has enough of it: then our place is

@@ -274,12 +274,15 @@ static void under_hold(struct under *under, const char *const *words)
 {
     static const int handed[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGCHLD};
     sigset_t signals, before;
+    struct sigaction hangup;
     pid_t warden;
     bool is_kept;
 
     (void)sigemptyset(&signals);
     for (size_t i = 0; i < sizeof(handed) / sizeof(handed[0]); i++)
         (void)sigaddset(&signals, handed[i]);
+    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler == SIG_IGN) /* nohup */
+        (void)sigdelset(&signals, SIGHUP);
     (void)sigprocmask(SIG_BLOCK, &signals, &before);
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     (void)fflush(stdout);

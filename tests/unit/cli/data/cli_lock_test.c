@@ -32,6 +32,20 @@ TEST(test_somebody_else_has_it)
     stub_close(&stub);
 }
 
+/* A peer can refuse a renewal that another accepts, for example if only one requires a token. */
+TEST(test_a_refused_renewal_goes_to_the_next_peer)
+{
+    struct cli cli = {.command = cli_command_at(0)};
+    struct cli_lock lock = {.cli = &cli, .path = "/none", .peer_count = 2, .ttl_ms = 60000};
+    struct stub stub;
+
+    stub_open(&stub);
+    snprintf(lock.peers[0], sizeof lock.peers[0], "%s", stub.addr);
+    assert_int_equal(cli_lock_renew(&lock), LOCK_IS_SILENT);
+    assert_int_equal(lock.peer, 1);
+    stub_close(&stub);
+}
+
 TEST(test_what_is_no_lock)
 {
     struct told told;
