@@ -1,4 +1,5 @@
 /* cli.c: the table of commands. Help, did-you-mean and dispatch are made of it. */
+#include "cron/cli_cron.h"
 #include "data/cli_lock.h"
 
 #include <locale.h>
@@ -61,6 +62,10 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                       "text that identifies the lock holder to others, such as an address"},
     [OPTION_OBSERVE] = {"observe", 0, NULL,
                         "print each new leader without taking part in the election"},
+    [OPTION_ZONE] = {"zone", 0, "ZONE",
+                     "time zone of the schedule, such as Europe/Berlin (default UTC)"},
+    [OPTION_MAX_DELAY] = {"max-delay", 0, "TIME",
+                          "skip a scheduled run that cannot start within this time (default 1m)"},
     [OPTION_FENCE] = {"fence", 0, "LOCK:TOKEN",
                       "write only if the lock is still held with this fencing token"},
     [OPTION_MAN] = {"man", 0, NULL, "print the man page: `gossamer help --man | man -l -`"},
@@ -170,6 +175,8 @@ static const struct {
     {OPTION_LIMIT, "lock", "N", "number of clients that may hold the lock at once (default 1)"},
     {OPTION_TTL, "lock", "TIME", "the lock expires this long after its holder dies (default 10s)"},
     {OPTION_TTL, "elect", "TIME", "a leader that dies is replaced after this long (default 10s)"},
+    {OPTION_TTL, "cron", "TIME", "a runner that dies is replaced after this long (default 10s)"},
+    {OPTION_REPLACE, "cron", NULL, "change the job's schedule, zone and maximum delay"},
     {OPTION_TTL, "invite", "TIME", "how long the invite is valid (default 1h)"},
     {OPTION_TTL, "token add", "TIME", "how long the token is valid, such as 12h or 30d"},
     {OPTION_REPLACE, "kv import", NULL, "if a key appears several times, keep its last record"},
@@ -367,6 +374,15 @@ static const struct cli_command commands[] = {
      OPTION(TTL) | OPTION(WORDS) | OPTION(OBSERVE), 1, CLI_ARGUMENTS_MAX, cli_elect},
     {"locks", "NS[/PREFIX]", "list locks with their holders and waiters", "gossamer locks strong",
      0, 1, 1, cli_locks},
+    {"cron list", "[NS[/PREFIX]]", "list scheduled jobs with their last and next runs",
+     "gossamer cron list", 0, 0, 1, cli_cron_list},
+    {"cron rm", "NS/NAME", "remove a scheduled job and stop its runners",
+     "gossamer cron rm strong/report", 0, 1, 1, cli_cron_remove},
+    {"cron", "NS/NAME SCHEDULE -- PROGRAM...",
+     "run a program on a schedule, on one of the machines that run this command",
+     STRONG "gossamer cron strong/report '*/5 * * * *' -- ./report.sh",
+     OPTION(ZONE) | OPTION(MAX_DELAY) | OPTION(TTL) | OPTION(REPLACE), 3, CLI_ARGUMENTS_MAX,
+     cli_cron},
     {"namespaces list", "", "list namespaces that have their own settings",
      "gossamer namespaces list", OPTION(ALL), 0, 0, cli_space_list},
     {"namespaces show", "NS", "show the effective settings of a namespace",
