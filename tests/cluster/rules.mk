@@ -27,6 +27,10 @@ cluster: $(CLUSTER_TESTS) $(CLUSTER_SHIM) $(BUILD)/asan/gossamerd $(BUILD)/asan/
 cells: $(BUILD)/$(FLAVOR)/test/cluster/cells_test $(BUILD)/gossamerd ## 64 real peers with cells of 8: every key from every peer
 	@CELLS_PEERS=$(or $(PEERS),64) CELLS_KEYS=$(or $(KEYS),500) GOSSAMERD=$(or $(GOSSAMERD),$(BUILD)/gossamerd) $<
 
+.PHONY: cron-ticks
+cron-ticks: $(BUILD)/$(FLAVOR)/test/cluster/cron_test all ## 1,000 ticks of scheduled jobs, with kills and partitions
+	@BUILD=$(BUILD) CRON_JOBS=10 CRON_SECONDS=100 GOSSAMERD=$(or $(GOSSAMERD),$(BUILD)/gossamerd) $<
+
 FLIPS ?= 2000
 .PHONY: flips
 flips: $(BUILD)/$(FLAVOR)/test/cluster/flips_test $(BUILD)/gossamerd ## bits flip in the files of a real peer
