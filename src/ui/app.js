@@ -4,6 +4,7 @@ import { $, el, show, to, unescaped } from "./dom.js";
 import { makeFind } from "./find.js";
 import { listen, start } from "./store.js";
 import { showDrafts } from "./value.js";
+import * as cron from "./cron.js";
 import * as events from "./events.js";
 import * as file from "./file.js";
 import * as files from "./files.js";
@@ -26,6 +27,7 @@ const VIEWS = {
   file,
   sql,
   services,
+  cron,
   events,
   thread: trace,
   trace,
@@ -38,6 +40,7 @@ const TABS = [
   ["files", "Files", ["file"]],
   ["sql", "SQL", []],
   ["services", "Services", []],
+  ["cron", "Cron", []],
   ["events", "Events", []],
 ];
 

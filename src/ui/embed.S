@@ -21,6 +21,7 @@ ui_files:
     file ask.js
     file chart.js
     file collection.js
+    file cron.js
     file deeds.js
     file dom.js
     file events.js

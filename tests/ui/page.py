@@ -18,6 +18,7 @@ from pathlib import Path
 
 import buckets
 import console
+import cron
 import drafts
 import entries
 import hands
@@ -478,6 +479,7 @@ def main() -> int:
         *names.SHARED,
         *console.SHARED,
         *buckets.SHARED,
+        *cron.SHARED,
         test_safe,
         test_sixth,
         test_dead,

@@ -3,5 +3,5 @@ CHECK_STEPS += ui
 LIMIT_ui := 360
 
 .PHONY: ui
-ui: $(BUILD)/gossamerd ## the page at /ui/, in headless Chromium
+ui: $(BUILD)/gossamerd $(BUILD)/gossamer ## the page at /ui/, in headless Chromium
 	@BUILD=$(BUILD) python3 tests/ui/page.py
