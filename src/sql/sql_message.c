@@ -254,6 +254,45 @@ static bool warn_of_aliases(struct buffer *out, const struct work *work,
     return true;
 }
 
+/* Returns the next column that SELECT * shows, from `*at` on, or NULL. */
+static const struct sql_column *table_next_shown(const struct sql_table *table, uint32_t *at)
+{
+    while (*at < table->count) {
+        const struct sql_column *column = &table->columns[(*at)++];
+
+        if (sql_is_declared(column) && !column->is_hidden)
+            return column;
+    }
+    return NULL;
+}
+
+/* Returns whether SELECT * gives two tables as many columns, but not the same ones in order. */
+static bool tables_are_misaligned(const struct sql_table *first, const struct sql_table *second)
+{
+    bool differs = false;
+
+    for (uint32_t i = 0, j = 0;;) {
+        const struct sql_column *a = table_next_shown(first, &i), *b = table_next_shown(second, &j);
+
+        if (!a || !b)
+            return differs && !a && !b;
+        differs |= strcasecmp(a->name, b->name) != 0;
+    }
+}
+
+/* A compound statement pairs columns by their position, which documents do not define. */
+static bool plan_pairs_other_fields(const struct sql_plan *plan)
+{
+    if (!plan->has_star ||
+        !sql_tokens_find(plan->given.first, plan->given.end, "union except intersect"))
+        return false;
+    for (uint32_t i = 0; i < plan->input_count; i++)
+        for (uint32_t j = 0; j < i; j++)
+            if (tables_are_misaligned(&plan->inputs[i].table, &plan->inputs[j].table))
+                return true;
+    return false;
+}
+
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out)
 {
     static const char *const TEXTS[COUNT_MIXED] = {
@@ -294,6 +333,10 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
                   warn_of_aliases(out, work, &plan->given_reduce, &input->output))) &&
                 warn_of_aliases(out, work, &plan->given, &input->table);
     }
+    if (is_ok && plan_pairs_other_fields(plan))
+        is_ok = warning_put(out, "SELECT * gives these namespaces different columns, or another "
+                                 "order, and a compound statement pairs them by position; name the "
+                                 "columns");
     if (is_ok && is_mixed && !is_explained)
         is_ok =
             warning_put(out, "the statement compares a number with text such as '25', which "

@@ -12,6 +12,7 @@
 #include "sql_private.h"
 
 #define SAMPLE_DOCUMENTS 1000u
+#define POSITION_DIGITS 8u        /* they precede the name of each listed field */
 #define STREAM_BYTES (256u << 10) /* of gathered rows, from which a stream sends them */
 
 struct query {
@@ -154,14 +155,15 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
 /* Gathers the names of the fields: first of a sample, and the next time of all documents. */
 static void query_list_fields(struct query *query, struct sql_input *input)
 {
-    char map[NS_SIZE_MAX + 192];
+    char map[NS_SIZE_MAX + 256];
 
     for (uint32_t i = 0; i < input->table.count; i++)
         input->table.columns[i].is_needed = i == SQL_FIELDS;
     (void)snprintf(map, sizeof(map),
-                   "SELECT DISTINCT j.value FROM (SELECT DISTINCT \"#fields\" AS f FROM \"%s\"), "
-                   "json_each(f) AS j LIMIT %u",
-                   input->table.name, SQL_COLUMNS_MAX);
+                   "SELECT substr(1000000000 + max(j.key), -%u) || j.value FROM (SELECT DISTINCT "
+                   "\"#fields\" AS f FROM \"%s\"), json_each(f) AS j GROUP BY j.value ORDER BY 1 "
+                   "LIMIT %u",
+                   POSITION_DIGITS, input->table.name, SQL_COLUMNS_MAX);
     query->is_listing = true;
     query_gather(query, input, map);
 }
@@ -435,19 +437,58 @@ static bool query_verify(struct query *query, bool is_complete)
     return is_confirmed;
 }
 
+static struct slice field_name(const struct slice *field)
+{
+    return slice_of(field->data + POSITION_DIGITS, field->size - POSITION_DIGITS);
+}
+
+static int field_by_position(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+static int field_by_name(const void *a, const void *b)
+{
+    int order = slice_compare(field_name(a), field_name(b));
+
+    return order ? order : field_by_position(b, a);
+}
+
+/* Declares the listed fields by their highest position in any document, and then by name. That
+ * order does not depend on which replica has listed what. */
+static void query_learn_fields(struct query *query)
+{
+    struct sql_input *input = query->input;
+    struct slice *fields = malloc((input->rows.count + 1ull) * sizeof(*fields));
+    const uint8_t *at = input->cells.data;
+    size_t count = 0, distinct = 0;
+    struct sql_cell cell;
+
+    if (!fields) {
+        (void)sql_fail_rows(&query->base.error);
+        return;
+    }
+    for (uint32_t i = 0; i < input->rows.count; i++) {
+        at = sql_cell_take(at, &cell);
+        if (cell.type == SQLITE_TEXT && cell.bytes.size >= POSITION_DIGITS)
+            fields[count++] = cell.bytes;
+    }
+    qsort(fields, count, sizeof(*fields), field_by_name);
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || !slice_equal(field_name(&fields[i]), field_name(&fields[distinct - 1])))
+            fields[distinct++] = fields[i];
+    qsort(fields, distinct, sizeof(*fields), field_by_position);
+    for (size_t i = 0; i < distinct; i++)
+        sql_plan_learn(&query->plan, input, field_name(&fields[i]));
+    free(fields);
+}
+
 static void query_listed(struct query *query)
 {
     struct sql_input *input = query->input;
-    const uint8_t *at = input->cells.data;
     size_t count = input->table.count;
 
-    for (uint32_t i = 0; i < input->rows.count; i++) {
-        struct sql_cell name;
-
-        at = sql_cell_take(at, &name);
-        if (name.type == SQLITE_TEXT)
-            sql_plan_learn(&query->plan, input, name.bytes);
-    }
+    query_learn_fields(query);
     for (uint32_t i = SQL_BUILT_IN; i < count; i++)
         if (input->table.columns[i].state == COLUMN_ASSUMED)
             input->table.columns[i].state = COLUMN_WATCHED;

@@ -307,6 +307,26 @@ TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_the_columns_of_a_star_have_a_stable_order)
+{
+    static const char *const DOCUMENTS[] = {"{\"item\":1,\"price\":1}",
+                                            "{\"item\":1,\"price\":1,\"tax\":2}",
+                                            "{\"item\":1,\"price\":1,\"discount\":3}"};
+
+    open_users();
+    for (unsigned i = 0; i < 3; i++) {
+        sql_fixture_put(&fixture, "jan", (char[]){(char)('a' + i), 0}, DOCUMENTS[i]);
+        sql_fixture_put(&fixture, "feb", (char[]){(char)('a' + i), 0}, DOCUMENTS[2 - i]);
+    }
+    sql_fixture_put(&fixture, "mar", "a", "{\"price\":1,\"item\":1,\"tax\":2,\"discount\":3}");
+    expect_field("SELECT * FROM jan", "columns", "['key','item','price','discount','tax']");
+    expect_field("SELECT * FROM feb", "columns", "['key','item','price','discount','tax']");
+    expect_warning("SELECT * FROM jan UNION ALL SELECT * FROM feb", NULL);
+    expect_warning("SELECT * FROM jan UNION ALL SELECT * FROM mar", "pairs them by position");
+    expect_warning("SELECT * FROM jan, mar", NULL);
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_infinities_of_both_signs_in_one_map_make_the_sum_null)
 {
     open_users();
