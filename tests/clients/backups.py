@@ -287,6 +287,11 @@ def test_mistakes_in_options_and_key_files_write_nothing(a, _):
     a.api("PUT", "/v1/kv/mistakes/k", b"v")
     key.write_text(SECRET * 4)
     a.tool("backup", folder / "file", "--ns", "mistakes", "--key-file", key)
+    series = ("backup", a.directory("encrypted"), "--ns", "mistakes", "--keep", "1")
+    older = Path(a.tool(*series, "--key-file", key)["file"]).read_bytes()
+    Path(a.tool(*series, "--key-file", key)["file"]).write_bytes(older)
+    assert "replaced" in a.tool("restore", series[1], "--key-file", key, code=1)
+    assert "are encrypted" in a.tool(*series, code=2)
     for encoding in ("utf-8-sig", "utf-16"):
         key.write_text(SECRET.upper() * 4 + "\r\n", encoding)
         a.tool("backup", folder / "file", "--verify", "--key-file", key)

@@ -138,6 +138,7 @@ static int backup_create(struct backup *backup, const json_t *header)
     if (!plan->cluster) /* an older peer */
         plan->cluster = cli_text(header, "cluster_id", text);
     plan->ns = backup->cli->options[OPTION_NS];
+    plan->is_encrypted = backup->key.bytes != NULL;
     if (backup->has_destination)
         code = destination_plan(&backup->destination, plan);
     else
@@ -160,6 +161,8 @@ static int backup_begin(struct backup *backup)
     if (code == CLI_DONE)
         code = backup_create(backup, header);
     (void)json_object_set_new(header, "format", json_integer(archive_version(archive)));
+    if (backup->has_destination)
+        (void)json_object_set_new(header, "id", json_string(backup->destination.added.id));
     text = json_dumps(header, JSON_COMPACT);
     if (code == CLI_DONE && !text)
         code = cli_fail(CLI_FAILURE, NULL, "out of memory");

@@ -21,6 +21,17 @@ static int verify_locate(const struct cli *cli, char path[ARCHIVE_PATH_MAX])
     return code;
 }
 
+/* An archive that was chosen as the newest of a destination must be the one that its name says. */
+static bool verify_has_own_name(const struct cli *cli, const struct cli_backup_source *source)
+{
+    const char *id = json_string_value(json_object_get(source->header, "id"));
+    const char *name = strrchr(source->path, '/');
+    char named[9];
+
+    return !destination_is_path(cli->arguments[0]) ||
+           (id && sscanf(name, "/%*[0-9]_%*[0-9TZ]_%8[0-9a-f]", named) == 1 && !strcmp(named, id));
+}
+
 int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
                        cli_archive_visit *visit, void *context)
 {
@@ -39,8 +50,13 @@ int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
             visit(context, kind, bytes);
         }
     if (status != STATUS_END)
-        code = cli_fail(CLI_FAILURE, "nothing was restored from this backup", "%s",
-                        chain.archive.trouble);
+        code =
+            cli_fail(CLI_FAILURE,
+                     cli->options[OPTION_VERIFY] ? NULL : "nothing was restored from this backup",
+                     "%s", chain.archive.trouble);
+    else if (!verify_has_own_name(cli, source))
+        code = cli_fail(CLI_FAILURE, "name an archive that `gossamer backup --list` shows",
+                        "%s was replaced by another backup", source->path);
     source->totals = chain.totals;
     memcpy(source->salt, chain.archive.salt, sizeof(source->salt));
     chain_close(&chain);

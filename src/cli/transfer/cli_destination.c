@@ -282,6 +282,18 @@ static void destination_sweep(const struct destination *destination)
         closedir(directory);
 }
 
+static bool entry_is_encrypted(const struct destination *destination,
+                               const struct destination_entry *entry)
+{
+    char path[ARCHIVE_PATH_MAX];
+    struct archive archive;
+    bool is_encrypted =
+        !archive_open(&archive, entry_path(destination, entry, path), NULL) && archive.is_encrypted;
+
+    archive_close(&archive);
+    return is_encrypted;
+}
+
 int destination_plan(struct destination *destination, struct destination_plan *plan)
 {
     struct destination_entry *added = &destination->added, parsed;
@@ -295,6 +307,9 @@ int destination_plan(struct destination *destination, struct destination_plan *p
     strftime(added->date, sizeof(added->date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
     newest = series_newest(destination, added);
     added->number = newest ? newest->number + 1 : 1;
+    if (newest && !plan->is_encrypted && entry_is_encrypted(destination, newest))
+        return cli_fail(CLI_USAGE, "pass --key-file, or choose another destination",
+                        "the backups in %s are encrypted", destination->path);
     snprintf(added->parent_id, sizeof(added->parent_id), NO_PARENT);
     if (newest && plan->length_max > 1 && newest->length < plan->length_max) {
         memcpy(added->parent_id, newest->id, sizeof(newest->id));

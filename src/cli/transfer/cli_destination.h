@@ -43,6 +43,7 @@ int destination_newest(const struct destination *destination, const struct cli *
 /* Where the next backup goes. */
 struct destination_plan {
     const char *cluster, *ns; /* ns is NULL for all namespaces */
+    bool is_encrypted;
     unsigned long length_max; /* of its chain; 1 asks for a full backup */
     char path[ARCHIVE_PATH_MAX], parent[ARCHIVE_PATH_MAX]; /* the results; parent may be "" */
 };
