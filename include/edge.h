@@ -33,6 +33,7 @@
 
 struct edge;
 struct edge_conn;
+struct flow;
 
 /* --- listeners */
 
@@ -144,6 +145,14 @@ typedef struct edge_memory edge_memory_of(void *context);
 /* Called when a request on one connection has closed another one, or has given it output. */
 typedef void edge_closed(void *context, struct edge_conn *conn);
 
+enum edge_audit_event {
+    AUDIT_RECORDED, /* edge_audit_flush has work; there is no text */
+    AUDIT_DELAYED,  /* an entry could not be stored at once; reported once for each */
+    AUDIT_LOST      /* an entry will never be stored */
+};
+/* Receives an event of the audit log, with the entry as one line of JSON in ASCII. */
+typedef void edge_audit_hook(void *context, enum edge_audit_event event, const char *entry);
+
 /* Pointers are borrowed for the lifetime of the front end. */
 struct edge_config {
     struct label name;          /* of this peer */
@@ -176,6 +185,7 @@ struct edge_config {
     edge_member_at *member;     /* NULL: no members are known */
     edge_memory_of *memory;     /* NULL: unknown */
     edge_closed *closed;        /* NULL: requests cannot affect other connections */
+    edge_audit_hook *audit;     /* may be NULL */
     void *context;              /* passed to all of these callbacks */
     uint64_t seed;              /* for generated keys and trace ids; not for secrets */
     /* /metrics reports the sum. The front end writes [0], and reads the others unless NULL. */
@@ -215,6 +225,12 @@ void edge_trace_policy(struct edge *edge, uint64_t slow_us, uint32_t share);
  * `*from` that are still kept; the caller frees the text. It returns NULL if memory runs out. */
 uint64_t edge_traces_count(const struct edge *edge);
 char *edge_traces_otlp(const struct edge *edge, uint64_t *from);
+
+/* edge_audit_flush returns a flow that stores the waiting entries of the audit log, or NULL if
+ * there are none. The flow ends at the first failure. The driver runs one at a time, to its end.
+ * edge_audit_defer reports the waiting entries as delayed, and returns whether there are any. */
+struct flow *edge_audit_flush(struct edge *edge);
+bool edge_audit_defer(struct edge *edge);
 
 /* Receives the id of a service instance, and its record in the format of catalog.h. */
 typedef void edge_registration(void *context, struct slice id, struct slice record);

@@ -106,6 +106,9 @@ const struct metrics *node_metrics(struct node *node);
 bool node_is_ordered(const struct node *node, struct slice ns);
 /* node_may_store returns false if this peer certainly holds no key of a namespace. */
 bool node_may_store(const struct node *node, struct slice ns);
+/* node_is_unused returns whether this peer has no row and knows no other member. Its first row
+ * would keep it from joining another cluster. */
+bool node_is_unused(const struct node *node);
 /* node_takes_batches returns whether the node can run local batches (txn.h) in a namespace now. */
 bool node_takes_batches(struct node *node, struct slice ns);
 /* node_is_joined returns whether the node knows its cluster's peers and namespaces. */

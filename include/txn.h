@@ -71,6 +71,8 @@ uint8_t txn_record_replicas(struct slice ns);
 
 /* Holds the records of files.h. It is strong, and is not backed up. */
 #define FILES_NAMESPACE "_files"
+/* Holds the audit log. It is not backed up, restored, listed or counted. */
+#define AUDIT_NAMESPACE "_audit"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
 

@@ -100,6 +100,7 @@ enum cli_option {
     OPTION_INCREMENTAL,
     OPTION_FULL_EVERY,
     OPTION_KEY_FILE,
+    OPTION_SINCE,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */
@@ -533,6 +534,7 @@ int cli_invite(struct cli *cli);
 int cli_tokens_list(struct cli *cli);
 int cli_tokens_add(struct cli *cli);
 int cli_tokens_revoke(struct cli *cli);
+int cli_audit(struct cli *cli);
 int cli_weight(struct cli *cli);
 int cli_ring_preview(struct cli *cli);
 int cli_drain(struct cli *cli);

@@ -84,6 +84,7 @@ void edge_delete(struct edge *edge)
             LISTENERS[i].protocol->stop(edge);
         free(edge->states[i]);
     }
+    edge_audit_close(edge);
     for (uint32_t i = 0; i < edge->spare_count; i++) {
         buffer_close(&edge->spares[i].input);
         buffer_close(&edge->spares[i].output);

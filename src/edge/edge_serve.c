@@ -81,6 +81,7 @@ static void serve_local(struct edge_conn *conn, uint32_t number)
 {
     struct edge_answer answer;
 
+    edge_audit_request(conn, http_slot_at(&conn->ring, number));
     edge_conn_answer(conn, number, &answer, 0);
     answer.slot->route->reply(&answer, NULL);
     edge_conn_finish(conn, &answer, false);
@@ -161,6 +162,7 @@ static bool serve_skip_line(struct edge_conn *conn)
 static bool serve_finish_op(struct edge_conn *conn, struct http_slot *slot, struct slice body)
 {
     struct edge_call call = {.edge = conn->edge,
+                             .conn = conn,
                              .slot = slot,
                              .route = slot->route,
                              .site = http_conn(conn)->site,
@@ -199,6 +201,7 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
         slot->flow->op.trace = slot->trace;
     else /* the route of a flow sets the kind, because a write may begin with a read */
         slot->kind = http_conn(conn)->op.kind;
+    edge_audit_request(conn, slot);
     slot->base.state = SLOT_OPEN;
     slot->asked = conn->now;
     conn->is_stream = slot->is_stream;
@@ -272,6 +275,7 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
     bool has_body = head->is_chunked || head->length, is_last;
     struct edge_fault *fault = &conn->edge->fault;
     struct edge_call call = {.edge = conn->edge,
+                             .conn = conn,
                              .head = head,
                              .head_bytes = slice_of(edge_conn_unread(conn).data, head_size),
                              .site = http_conn(conn)->site,
@@ -293,6 +297,7 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
     is_last = head->is_closing || conn->limit_reason ||
               (verdict != VERDICT_OP && has_body && head->seen[EDGE_FIELD_EXPECT]);
     call.slot->is_last = is_last;
+    http_conn(conn)->token = call.token ? token_id(call.token) : 0;
     serve_drop_chunked(conn);
     conn->start += head_size;
     http_conn(conn)->scan = (struct edge_scan){0};

@@ -217,7 +217,8 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
     if (host->is_stopping) {
         bool is_left = host_proxy_leave(host->proxy);
 
-        if ((host_http_drain(host->http) && is_left && host_is_drained(host)) ||
+        if ((host_http_drain(host->http) && is_left && host_is_drained(host) &&
+             !host->is_auditing) ||
             host->now >= host->stop_at)
             host_last_step(host);
     }

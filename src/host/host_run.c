@@ -17,6 +17,7 @@
 #include "field.h"
 #include "hash.h"
 #include "host_absence.h"
+#include "host_audit.h"
 #include "host_members.h"
 #include "host_loop.h"
 #include "host_collector.h"
@@ -126,6 +127,7 @@ static int host_start_rooms(struct host *host, struct host_sockets *sockets, con
     bool is_whole;
 
     config.configure = host_reload;
+    config.audit = host_audit;
     host->edge = edge_new(&config);
     host->udp = host_udp_open(host, sockets->udp, sockets->mesh_count);
     host->links = host_links_open(host, sockets->tcp, sockets->mesh_count, HOST_LINKS_MAX);

@@ -361,6 +361,7 @@ def tokens(call: Checker) -> None:
     other = call("POST /v1/tokens", {"name": "app", "scopes": ["read"], "ttl": "1h"})
     call("GET /v1/tokens")
     call("DELETE /v1/tokens/" + other["id"])
+    call("GET /v1/audit?limit=1")
     del call.headers["Authorization"]
 
 

@@ -137,6 +137,8 @@ void front_close(struct sim *sim);
 /* --- sim_edge_conn.c */
 void front_net_open(struct front *front);
 void front_net_close(struct front *front);
+/* Returns the front end of a running peer, or NULL if no client has connected since its boot. */
+struct edge *front_net_edge(const struct front *front, uint32_t peer);
 /* Tells whether no peer has a request of a client in flight or unread. */
 bool front_net_is_idle(const struct front *front);
 /* Connects the client to a running peer; NULL if too many connections are open. */

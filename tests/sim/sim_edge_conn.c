@@ -351,6 +351,11 @@ bool front_net_is_idle(const struct front *front)
     return true;
 }
 
+struct edge *front_net_edge(const struct front *front, uint32_t peer)
+{
+    return front->net->edges[peer];
+}
+
 void front_net_open(struct front *front)
 {
     json_object_seed(1);

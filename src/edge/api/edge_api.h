@@ -11,6 +11,12 @@ extern const struct edge_routes edge_api_routes;
 /* edge_call_begin decides from the head; afterwards the head is not needed any more. */
 enum edge_verdict edge_call_begin(struct edge_call *call);
 
+/* --- edge_audit_routes.c */
+/* edge_audit_action returns the action as which a route of Gossamer's API is audited, or NULL. */
+const char *edge_audit_action(const struct edge_route *route);
+/* edge_audit_request begins the audit of a complete and valid request, if it needs one. */
+void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot);
+
 /* --- edge_batch.c */
 /* edge_batch_begin refuses a body that is no list of operations, or begins the answer; from then on
  * edge_batch_step gives them out one by one, and WAITs while one on the same key is out. */

@@ -53,6 +53,10 @@ void edge_files_get_reply(struct edge_answer *answer, const struct result *resul
 void edge_files_delete_reply(struct edge_answer *answer, const struct result *result);
 void edge_files_list_reply(struct edge_answer *answer, const struct result *result);
 
+/* --- edge_audit_routes.c */
+enum edge_verdict edge_audit_list(struct edge_call *call);
+void edge_audit_list_reply(struct edge_answer *answer, const struct result *result);
+
 /* --- edge_s3_keys.c */
 enum edge_verdict edge_s3_key(struct edge_call *call);
 enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body);

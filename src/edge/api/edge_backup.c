@@ -108,10 +108,11 @@ static void edge_backup_cursor(struct edge_answer *answer, const struct result *
 }
 
 /* A restored record would make the collector delete chunks whose file is restored later. Access
- * keys are secrets, and are left out like tokens. */
+ * keys are secrets, and are left out like tokens. A restore must not change the audit log. */
 static bool edge_backup_includes(const struct result_item *row)
 {
     return !slice_equal(row->ns, slice_text(FILES_NAMESPACE)) &&
+           !slice_equal(row->ns, slice_text(AUDIT_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(S3_KEYS_NAMESPACE));
 }
 
@@ -190,6 +191,23 @@ enum edge_verdict edge_restore_page(struct edge_call *call)
     return VERDICT_OP;
 }
 
+/* Copies the rows without those of the audit log, which a backup through an older peer includes.
+ * slot->limit counts them, and the reply reports them as unchanged. */
+static enum edge_verdict edge_restore_skip_audit(struct edge_call *call, struct slice body)
+{
+    struct buffer *kept = &call->slot->base.body;
+    struct reader in = reader_over(body);
+    struct row row;
+
+    kept->max = RESTORE_BODY_MAX;
+    for (size_t at = 0; row_read(&in, &row) == STATUS_OK; at = in.at)
+        if (!slice_equal(row.ns, slice_text(AUDIT_NAMESPACE)) &&
+            !buffer_append(kept, body.data + at, in.at - at))
+            return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    call->op->restore.rows = slice_of(kept->data, kept->size);
+    return VERDICT_OP;
+}
+
 enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
 {
     struct reader in = reader_over(body);
@@ -197,12 +215,12 @@ enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
     struct row row;
 
     while ((status = row_read(&in, &row)) == STATUS_OK)
-        continue;
+        call->slot->limit += slice_equal(row.ns, slice_text(AUDIT_NAMESPACE));
     if (status != STATUS_END)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the body is not in the packed row format");
     call->op->restore.rows = body;
-    return VERDICT_OP;
+    return call->slot->limit > 0 ? edge_restore_skip_audit(call, body) : VERDICT_OP;
 }
 
 /* `key` is the NS/KEY that a strong namespace cannot take. */
@@ -265,8 +283,9 @@ void edge_restore_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     body = json_object();
-    edge_json_put(body, "rows", json_integer(result->restore.row_count));
-    edge_json_put(body, "unchanged", json_integer(result->restore.known_count));
+    edge_json_put(body, "rows", json_integer(result->restore.row_count + answer->slot->limit));
+    edge_json_put(body, "unchanged",
+                  json_integer(result->restore.known_count + answer->slot->limit));
     edge_json_put(body, "kept", json_integer(result->restore.kept_count));
     edge_json_put(body, "kept_keys", edge_restore_kept(result));
     edge_json_reply(answer, 200, result, body);

@@ -36,6 +36,8 @@ struct edge_conn *edge_conn_new(struct edge *edge, enum edge_listener_id id, boo
 
 void edge_conn_delete(struct edge_conn *conn)
 {
+    if (conn->audit)
+        edge_audit_end(conn, AUDIT_UNKNOWN);
     edge_hold(conn->edge, conn->held, 0);
     conn->edge->subscribers -= conn->is_subscriber;
     metric_add(conn->edge->config.metrics[0], METRIC_HTTP_CONNECTIONS, UINT64_MAX);

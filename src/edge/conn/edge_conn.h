@@ -92,6 +92,7 @@ struct edge_conn {
     size_t held;                  /* this connection's share of edge->held */
     const char *limit_reason;     /* of edge_conn_over_limit, or NULL */
     struct address local, remote; /* of edge_conn_set_addresses; family 0 if unknown */
+    struct audit_entry *audit;    /* owned; of the audited request in flight, or NULL */
 };
 
 struct edge_protocol {
@@ -157,6 +158,7 @@ struct edge {
     struct edge_fault fault;   /* scratch: why the present request is refused */
     size_t held;               /* bytes of EDGE_BUDGET that are in use */
     uint32_t subscribers;
+    struct edge_audit *audit; /* owned; NULL until the first audited request */
     uint32_t spare_count;
     struct edge_spare spares[EDGE_SPARES_MAX]; /* owned; a stack */
     const struct edge_listener *listeners;     /* the table */
@@ -232,6 +234,22 @@ unsigned edge_auth_granted(const struct token *token);
 bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault *fault);
 /* edge_protect_locks makes an unconditional delete skip a key that is a held lock. */
 void edge_protect_locks(struct op *op);
+
+/* --- edge_audit.c: the audit log. A connection has at most one audited request in flight. */
+enum audit_outcome { AUDIT_OK, AUDIT_FAILED, AUDIT_UNKNOWN };
+#define AUDIT_ID_SIZE 41u /* the time of an entry's first request, a dash and 16 hex digits */
+/* edge_audit_begin marks the present request as audited, once its client is authorized. `action` is
+ * a literal. `token` is the id of the client's API token or 0, and `s3_key` the id of its access
+ * key or empty. edge_audit_target then appends to the name of what the request changes. */
+void edge_audit_begin(struct edge_conn *conn, const char *action, uint64_t token,
+                      struct slice s3_key);
+void edge_audit_target(struct edge_conn *conn, struct slice text);
+/* edge_audit_end records the request of conn->audit, which must not be NULL. */
+void edge_audit_end(struct edge_conn *conn, enum audit_outcome outcome);
+/* edge_audit_recent puts the entries that are in memory into an object, under their ids. */
+void edge_audit_recent(const struct edge *edge, json_t *entries);
+/* edge_audit_close reports the entries that are not stored as lost, and frees all. */
+void edge_audit_close(struct edge *edge);
 
 /* --- edge_peer.c: what protocols need to know about this peer and its cluster */
 /* edge_is_strong returns whether the keys of a namespace are linearizable. */

@@ -24,6 +24,21 @@ bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_op *ac
     return true;
 }
 
+/* Audits the deletion of a range. The ranges of one transaction share an entry. */
+static void kv_audit(const struct edge_call *call, const struct table_range *range)
+{
+    struct edge_conn *conn = call->conn;
+
+    if (conn->audit)
+        edge_audit_target(conn, slice_text(", "));
+    else
+        edge_audit_begin(conn, call->route->finish == etcd_delete ? "range.delete" : "range.txn",
+                         http_conn(conn)->token, SLICE_NONE);
+    edge_audit_target(conn, range->from);
+    edge_audit_target(conn, slice_text(" to "));
+    edge_audit_target(conn, range->to);
+}
+
 bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_op *act)
 {
     bool wants_old;
@@ -33,6 +48,8 @@ bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_op 
         !etcd_field_flag(in, object, "prev_kv", &wants_old))
         return false;
     act->flags = wants_old ? TABLE_OLD : 0;
+    if (act->range.to.size > 0)
+        kv_audit(in->call, &act->range);
     return true;
 }
 

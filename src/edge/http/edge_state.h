@@ -108,6 +108,7 @@ struct edge_param {
 /* A request between its first byte and its op. */
 struct edge_call {
     struct edge *edge;
+    struct edge_conn *conn; /* NULL for an operation of a batch */
     struct http_slot *slot;
     const struct edge_route *route;
     const struct edge_routes *site; /* NULL: Gossamer's own */
@@ -197,6 +198,7 @@ struct http_conn {
     bool is_ended;        /* the client sends no more, but some requests have not begun */
     struct edge_scan scan;
     struct op op;              /* of the request in PHASE_BODY */
+    uint64_t token;            /* the id of its API token, or 0 */
     uint64_t body_size;        /* Content-Length */
     uint64_t body_left;        /* of it, not yet skipped (discarding) or taken */
     struct edge_body *chunked; /* owned; NULL unless a chunked body is read */

@@ -58,6 +58,11 @@ RESP_BUILD(resp_config_build)
     for (uint32_t i = 2; i < call->count; i += 2)
         if (!config_take(call, call->args[i], call->args[i + 1], &wish))
             return RESP_FAULT;
+    edge_audit_begin(call->conn, "config.set", call->resp->token, SLICE_NONE);
+    for (uint32_t i = 2; i < call->count; i += 2) {
+        edge_audit_target(call->conn, slice_text(i > 2 ? ", " : ""));
+        edge_audit_target(call->conn, call->args[i]);
+    }
     resp_peer(edge)->notify = wish.notify;
     resp_peer(edge)->slow_us = wish.slow_us;
     resp_peer(edge)->slow_max = (uint32_t)wish.slow_max;

@@ -58,6 +58,8 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
     enum resp_join join = resp_join(call);
 
     resp_slow_note(call);
+    if (call->conn->audit)
+        edge_audit_end(call->conn, verdict == RESP_FAULT ? AUDIT_FAILED : AUDIT_OK);
     resp_batch_close(call->resp);
     if (verdict == RESP_FAULT && call->resp->multi == MULTI_MADE)
         resp_forget_all(call->resp);

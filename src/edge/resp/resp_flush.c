@@ -108,6 +108,8 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
     flush_add(call, flush, selected);
     if (flush->databases[0].pass == PASS_UNCOVERED)
         return false;
+    edge_audit_begin(call->conn, is_all ? "flushall" : "flushdb", call->resp->token, SLICE_NONE);
+    edge_audit_target(call->conn, is_all ? SLICE_NONE : selected);
     for (unsigned number = 0; is_all && number <= RESP_DATABASE_LAST; number++) {
         char name[16];
         struct slice ns;

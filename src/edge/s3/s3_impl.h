@@ -147,6 +147,7 @@ struct s3_form {
 struct s3_request {
     struct edge_transfer transfer;
     struct edge *edge;
+    struct edge_conn *conn;
     const struct s3_operation *operation;
     enum edge_method method;
     struct slice bucket, key;

@@ -212,8 +212,24 @@ static bool route_start(struct s3_request *request)
     return s3_body_collect(request, request->operation->start);
 }
 
+/* Audits the changes to a bucket itself. POST changes its objects. */
+static void route_audit(const struct s3_request *request)
+{
+    const struct s3_operation *operation = request->operation;
+
+    if (operation->target != TARGET_BUCKET || !(request->method & (EDGE_PUT | EDGE_DELETE)))
+        return;
+    edge_audit_begin(request->conn,
+                     strcmp(operation->selector, "cors") == 0 ? "bucket.cors"
+                     : request->method == EDGE_PUT            ? "bucket.create"
+                                                              : "bucket.delete",
+                     0, request->signature.key_id);
+    edge_audit_target(request->conn, request->bucket);
+}
+
 static bool route_authenticated(struct s3_request *request)
 {
+    route_audit(request);
     if (request->operation->target == TARGET_SERVICE || request->operation->flags & S3_NEW_BUCKET)
         return route_start(request);
     return s3_check_bucket(request, route_start);
@@ -233,6 +249,7 @@ static enum edge_verdict route_build(struct edge_call *call)
     if (!request)
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     request->method = call->head->method;
+    request->conn = call->conn;
     edge_download_init(&request->download, call);
     request->write.condition = request->download.read.condition;
     s3_settle(request, route_read(request, call) && s3_cors_check(request, route_authenticate));

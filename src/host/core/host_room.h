@@ -84,6 +84,8 @@ struct host {
     struct host_services *services;
     struct files_config files;
     struct host_collector *collector;
+    ev_timer audit;           /* until the next attempt to store audit entries */
+    bool is_auditing;         /* that timer or an attempt is running; a stop waits for it */
     struct host_order *order; /* NULL: namespaces of Redis clients stay as they are */
     struct host_scale *scale; /* NULL: nobody is to be called */
     struct host_otlp *otlp;   /* NULL: nobody collects traces */

@@ -584,6 +584,8 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     }
     if (conn->is_long_lived || listener->id == LISTENER_CONSUL)
         host_conn_reached(conn->edge, fd, from);
+    else
+        edge_conn_set_addresses(conn->edge, &(struct address){0}, from);
     conn->http = http;
     conn->opened = http->host->now;
     if (!listener->is_unix) {

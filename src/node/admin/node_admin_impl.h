@@ -71,6 +71,8 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
 /* node_spaces_once gives for what all copies that are there sum up to what one copy of each does.
  */
 uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replicas);
+/* node_spaces_replicas returns how many replicas the keys of a namespace have. */
+uint32_t node_spaces_replicas(struct node *node, struct slice ns);
 
 /* node_factor.c */
 struct node_factor_plan {

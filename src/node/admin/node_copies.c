@@ -8,6 +8,8 @@
  * So nobody waits, and where nobody asks nothing is counted. What is not told yet, or by whoever
  * sees other owners, is reckoned. */
 #include "node_admin_impl.h"
+#include "repair/node_repair.h"
+#include "txn.h"
 
 #define ASK_US INSTANT_S(1)
 #define KNOWN_US INSTANT_S(10) /* so long keys are as many as they were when all was known */
@@ -93,6 +95,7 @@ static struct node_copies_told copies_own(struct node *node)
     if (!node_is_counted(node) || node->is_recovering)
         return own;
     own.partitions = node->copies->spoken;
+    own.audit = node_audit_keys(node);
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         unsigned level = copies_level(node->copies, p);
 
@@ -179,6 +182,18 @@ static struct copies_ratio copies_ratio(struct node *node)
     return weighed.live > 0 ? weighed : even;
 }
 
+/* Subtracts the entries of the audit log. Their levels are unknown, so the largest loses them. */
+static void copies_skip_audit(struct node *node, struct node_copies_told *sum)
+{
+    uint32_t replicas = node_spaces_replicas(node, slice_text(AUDIT_NAMESPACE));
+    uint64_t entries = node_spaces_once(node, sum->audit, replicas) >> node_cell_view(node);
+    uint64_t *most = sum->keys;
+
+    for (unsigned i = 0; i < COPIES_LEVELS; i++)
+        most = sum->keys[i] > *most ? &sum->keys[i] : most;
+    *most -= entries < *most ? entries : *most;
+}
+
 /* Adds what the others told last to what we speak for. */
 static struct node_copies_told copies_sum(struct node *node)
 {
@@ -190,9 +205,12 @@ static struct node_copies_told copies_sum(struct node *node)
         if (peer->copies.basis != sum.basis || !node_peer_is_reachable(node, peer->id8))
             continue;
         sum.partitions += peer->copies.partitions;
+        sum.audit += peer->copies.audit;
         for (unsigned i = 0; i < COPIES_LEVELS; i++)
             sum.keys[i] += peer->copies.keys[i];
     }
+    if (sum.audit > 0)
+        copies_skip_audit(node, &sum);
     return sum;
 }
 
@@ -253,7 +271,7 @@ void node_copies_message(struct node *node, uint64_t peer, const struct message_
     struct message reply = {.kind = MESSAGE_MESH, .mesh = {.is_reply = 1, .about = MESH_KEYS}};
     struct reader in = reader_over(mesh->facts);
     struct node_peer *known = node_peer(node, peer);
-    uint8_t room[FACTS_SIZE];
+    uint8_t room[FACTS_SIZE + 8];
     struct writer out = writer_over(room, sizeof(room));
     struct node_copies_told told;
 
@@ -263,6 +281,7 @@ void node_copies_message(struct node *node, uint64_t peer, const struct message_
         told = (struct node_copies_told){.basis = mesh->basis, .partitions = read_u32(&in)};
         for (unsigned i = 0; i < COPIES_LEVELS; i++)
             told.keys[i] = read_u64(&in);
+        told.audit = reader_left(&in) > 0 ? read_u64(&in) : 0;
         if (!in.is_bad)
             known->copies = told;
         return;
@@ -272,6 +291,8 @@ void node_copies_message(struct node *node, uint64_t peer, const struct message_
     write_u32(&out, told.partitions);
     for (unsigned i = 0; i < COPIES_LEVELS; i++)
         write_u64(&out, told.keys[i]);
+    if (told.audit > 0) /* older peers neither send nor read it */
+        write_u64(&out, told.audit);
     reply.mesh.basis = told.basis;
     reply.mesh.facts = writer_done(&out);
     (void)node_send_plain(node, peer, &reply);

@@ -159,7 +159,7 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
     uint64_t time_us = node_pace_mark(node);
     struct mesh_sample now = node_pace_now(node, time_us);
 
-    write_u64(&out, node->keys - sync_dead_total(node->sync));
+    write_u64(&out, node->keys - sync_dead_total(node->sync) - node_audit_keys(node));
     write_u64(&out, node->bytes);
     node_conflicts_show(node, &conflicts);
     write_u64(&out, conflicts.found.total);

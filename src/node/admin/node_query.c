@@ -18,7 +18,7 @@ void node_query_self(struct node *node, const struct op *op, struct result *resu
                                  .http_port = node->config.http_port,
                                  .incarnation = node_own_incarnation(node),
                                  .uptime_s = (node->now - node->started) / 1000000u,
-                                 .keys = node->keys,
+                                 .keys = node->keys - node_audit_keys(node),
                                  .bytes = node->bytes,
                                  .is_read_only = node->is_read_only || node_full_is(node),
                                  .is_recovering = node->is_recovering,

@@ -5,6 +5,7 @@
 
 #include "node_admin_impl.h"
 #include "repair/node_repair.h"
+#include "txn.h"
 
 /* The rows of one class that this peer holds, and those in partitions of which it is a replica. */
 struct spaces_share {
@@ -81,6 +82,8 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task,
 
         *is_counting |= read_u8(&in) != 0;
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
+            if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)))
+                continue;
             if (rows)
                 rows[count] = row;
             count++;
@@ -119,7 +122,7 @@ uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replic
     return (sum ? sum : 1) << node_cell_view(node);
 }
 
-static uint32_t spaces_replicas(struct node *node, struct slice ns)
+uint32_t node_spaces_replicas(struct node *node, struct slice ns)
 {
     struct place_owners owners;
 
@@ -142,7 +145,7 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
     count = spaces_merge(rows, count);
     node_copies_follow(node);
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t replicas = spaces_replicas(node, rows[i].name);
+        uint32_t replicas = node_spaces_replicas(node, rows[i].name);
 
         if (!rows[i].full.set)
             node_space_settings(node, rows[i].name, &rows[i].full);

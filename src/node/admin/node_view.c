@@ -130,7 +130,7 @@ const struct metrics *node_metrics(struct node *node)
         metric_add(&node->metrics, gauges[node_rank_told(node, swim_at(node->swim, i))], 1);
     metric_set(&node->metrics, METRIC_EJECTIONS, balance_ejections(node->balance));
     metric_set(&node->metrics, METRIC_LOCAL_HEALTH, swim_health(node->swim));
-    metric_set(&node->metrics, METRIC_KEYS, node->keys);
+    metric_set(&node->metrics, METRIC_KEYS, node->keys - node_audit_keys(node));
     metric_set(&node->metrics, METRIC_WATCHERS, 0);
     for (uint32_t i = 0; i < node->watches->count; i++)
         metric_add(&node->metrics, METRIC_WATCHERS, node->watches->items[i]->origin == 0);

@@ -48,6 +48,11 @@ bool node_is_joined(const struct node *node)
     return node->is_booted && node->is_founded && !node->is_place_due;
 }
 
+bool node_is_unused(const struct node *node)
+{
+    return node->keys == 0 && (!node->swim || swim_count(node->swim) <= 1);
+}
+
 bool node_is_ready(const struct node *node)
 {
     unsigned state = node_place_state(node);

@@ -49,6 +49,7 @@ struct node_copies_told {
     uint64_t basis;               /* the owners it goes by, and who of them is there */
     uint32_t partitions;          /* so many */
     uint64_t keys[COPIES_LEVELS]; /* by enum copies_level, less 1 */
+    uint64_t audit;               /* rows of the audit log in all its partitions */
 };
 
 /* What the node keeps per peer beside the rooms. Found by id8, never iterated by address. */

@@ -89,6 +89,9 @@ void node_scrub_loaded(struct node *node, struct node_read *read, const struct e
 void node_sizes_reset(struct node *node, bool is_missing);
 /* node_sizes_are_whole tells whether all is counted; if nobody began, that begins now. */
 bool node_sizes_are_whole(struct node *node);
+/* node_audit_keys returns how many rows of the audit log this peer holds. Counts of keys that are
+ * shown to users leave them out. */
+uint64_t node_audit_keys(const struct node *node);
 /* node_sizes_write appends for each namespace: size u8 | name | keys u64 | bytes u64, at most
  * SIZES_FACTS_MAX bytes; node_sizes_read takes one, false for damage. */
 void node_sizes_write(const struct node *node, struct writer *out);

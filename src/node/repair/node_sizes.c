@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "node_repair_impl.h"
+#include "txn.h"
 
 #define SIZES_FORMAT 1u
 
@@ -102,6 +103,14 @@ bool node_may_store(const struct node *node, struct slice ns)
     const struct node_sizes *sizes = node->sizes;
 
     return sizes->missing_count > 0 || sizes->rest.keys > 0 || map_get(&sizes->by_name, ns);
+}
+
+uint64_t node_audit_keys(const struct node *node)
+{
+    const struct node_size *size = map_get(&node->sizes->by_name, slice_text(AUDIT_NAMESPACE));
+    uint64_t keys = size && size->keys > 0 ? (uint64_t)size->keys : 0;
+
+    return keys < node->keys ? keys : node->keys;
 }
 
 /* --- told to others, and to the next start */

@@ -1,0 +1,72 @@
+/* cli_audit.c: `gossamer audit` reads all pages of the audit log. */
+#include "cli_room.h"
+
+static const struct cli_column audit_columns[] = {
+    {"TIME", "time", false},  {"ACTION", "action", false},     {"TARGET", "target", false},
+    {"WHO", "who", false},    {"OUTCOME", "outcome", false},   {"FROM", "from", false},
+    {"COUNT", "count", true}, {"LISTENER", "listener", false}, {"PEER", "peer", false},
+    {"LAST", "last", false}};
+
+static void audit_param(struct writer *path, const char *name, const char *value)
+{
+    if (!value)
+        return;
+    write_slice(path, slice_text(name));
+    cli_escape(path, slice_text(value), false);
+}
+
+/* Appends the page after the one in `page`, or the first if that is NULL, and replaces `page`. */
+static int audit_read(const struct cli *cli, json_t **page, json_t *entries)
+{
+    char text[CLI_URL_MAX] = "", patience[CLI_PATIENCE_MAX];
+    struct writer path = writer_over((uint8_t *)text, sizeof text - 1);
+    struct cli_reply reply;
+    int code;
+
+    write_slice(&path, slice_text("/v1/audit?limit=1000"));
+    audit_param(&path, "&since=", cli->options[OPTION_SINCE]);
+    audit_param(&path, "&consistency=", cli->options[OPTION_CONSISTENCY]);
+    audit_param(&path, "&next=", json_string_value(json_object_get(*page, "next")));
+    write_slice(&path, slice_text(cli_patience(cli, '&', patience)));
+    json_decref(*page);
+    *page = NULL;
+    code = cli_get_json(cli, text, page, &reply);
+    cli_reply_close(&reply);
+    (void)json_array_extend(entries, json_object_get(*page, "entries"));
+    return code;
+}
+
+static int audit_show(json_t *entries)
+{
+    json_t *entry;
+    size_t at;
+
+    json_array_foreach(entries, at, entry)
+    {
+        char text[2][32];
+        bool has_name = json_string_length(json_object_get(entry, "name")) > 0;
+
+        (void)json_object_set_new(entry, "who",
+                                  json_sprintf("%s%s%s", cli_text(entry, "auth", text[0]),
+                                               has_name ? ":" : "",
+                                               has_name ? cli_text(entry, "name", text[1]) : ""));
+    }
+    return cli_list(entries, audit_columns, sizeof audit_columns / sizeof *audit_columns,
+                    "there are no audit entries");
+}
+
+int cli_audit(struct cli *cli)
+{
+    json_t *entries = json_array(), *page = NULL;
+    int code;
+
+    do
+        code = audit_read(cli, &page, entries);
+    while (code == CLI_DONE && json_is_string(json_object_get(page, "next")));
+    if (code == CLI_DONE)
+        code = cli->is_json ? cli_put_json(json_pack("{s:O}", "entries", entries))
+                            : audit_show(entries);
+    json_decref(page);
+    json_decref(entries);
+    return code;
+}
