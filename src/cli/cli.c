@@ -516,7 +516,9 @@ static bool cli_token(struct cli *cli)
         return false;
     while (size < file.size && file.data[size] > ' ' && file.data[size] < 0x7F)
         size++;
-    cli->token = size ? strndup((const char *)file.data, size) : NULL;
+    cli->token = size ? calloc(1, size + 1) : NULL;
+    if (cli->token)
+        memcpy(cli->token, file.data, size);
     buffer_close(&file);
     return true;
 }
