@@ -25,11 +25,8 @@ static int verify_locate(const struct cli *cli, char path[ARCHIVE_PATH_MAX])
 static bool verify_has_own_name(const struct cli *cli, const struct cli_backup_source *source)
 {
     const char *id = json_string_value(json_object_get(source->header, "id"));
-    const char *name = strrchr(source->path, '/');
-    char named[9];
 
-    return !destination_is_path(cli->arguments[0]) ||
-           (id && sscanf(name, "/%*[0-9]_%*[0-9TZ]_%8[0-9a-f]", named) == 1 && !strcmp(named, id));
+    return !destination_is_path(cli->arguments[0]) || (id && destination_has_id(source->path, id));
 }
 
 int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,

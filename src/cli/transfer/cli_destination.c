@@ -75,6 +75,13 @@ bool destination_is_path(const char *path)
     return name_has_suffix(path, "/") || (stat(path, &status) == 0 && S_ISDIR(status.st_mode));
 }
 
+bool destination_has_id(const char *path, const char *id)
+{
+    struct destination_entry entry;
+
+    return name_parse(strrchr(path, '/') + 1, "", &entry) && strcmp(entry.id, id) == 0;
+}
+
 /* --- listing */
 
 static bool listing_add(void *context, const char *name, uint64_t size)

@@ -31,6 +31,8 @@ struct destination {
 
 /* destination_is_path returns whether a path names a destination, and not one archive. */
 bool destination_is_path(const char *path);
+/* destination_has_id returns whether a path from destination_newest names this id. */
+bool destination_has_id(const char *path, const char *id);
 /* destination_open lists the archives. The caller closes the destination even after a failure. */
 int destination_open(struct destination *destination, const char *path);
 void destination_close(struct destination *destination);
