@@ -139,6 +139,10 @@ struct crdt_order {
     uint64_t forgotten;                 /* the same for all other actors; 0: none */
     struct dot fence; /* lock of the last write that was made under one, and the latest token */
     struct dot lock;  /* the transaction that has the key: nobody else reads or changes it */
+    /* These are 0 unless the namespace has history (docs/internals/history.md#strong-keys). */
+    uint64_t time;       /* from which this revision is current */
+    uint64_t closed;     /* the next revision is later than this too */
+    struct dot previous; /* the revision before this one, and its time */
 };
 
 /* crdt_order_version returns the version of a row, 0: it has none. crdt_order_ballot returns the
@@ -170,6 +174,15 @@ uint64_t crdt_order_locked(const struct crdt_object *object);
 /* crdt_order_revision returns what clients see of the version of such a row; 0: it never had a
  * value. */
 uint64_t crdt_order_revision(const struct crdt_object *object);
+/* crdt_object_time returns the time from which a row is current: that of its revision, or if the
+ * key is not strong, of its latest write. crdt_object_closed returns the time after which the next
+ * write of the row will be. */
+uint64_t crdt_object_time(const struct crdt_object *object);
+uint64_t crdt_object_closed(const struct crdt_object *object);
+/* The expiry of a tombstone that also deletes the history of its row. */
+#define CRDT_PURGED 2u
+/* crdt_object_is_purged returns whether a row has such a tombstone, and no value. */
+bool crdt_object_is_purged(const struct crdt_object *object);
 /* The answer of an operation that restored a value: this text, then the archived revision (u64). */
 #define CRDT_RESTORED "restored"
 #define CRDT_RESTORED_SIZE (sizeof(CRDT_RESTORED) - 1)

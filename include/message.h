@@ -86,6 +86,7 @@ struct self_record {
 #define FEATURE_SCALES 8u         /* calls somebody when one needs more instances, or fewer */
 #define FEATURE_MESH 16u          /* answers MESH */
 #define FEATURE_CHANNELS 32u      /* passes on what is published */
+#define FEATURE_HISTORY 64u       /* retains versions, and answers HISTORY */
 #define FEATURE_TXN_REPLICAS 256u /* finds transaction records in _txn1 to _txn7 */
 #define FEATURE_SQL 1024u         /* answers SQL_MAP and INDEXES */
 #define FEATURE_BULK 2048u        /* accepts a second link for large messages */
@@ -166,6 +167,8 @@ enum balance_policy {
 };
 /* Whether others may stand in for owners in a write (docs/internals/absence.md#sloppy-quorums). */
 enum sloppy_policy { SLOPPY_DEFAULT, SLOPPY_NO, SLOPPY_YES };
+/* A HISTORY message only informs, or asks for HISTORY_STORED once the policy is durable. */
+enum history_step { HISTORY_TELL, HISTORY_ASK, HISTORY_STORED };
 struct space_settings {
     uint8_t set;         /* SPACE_* bits */
     uint8_t replicas;    /* owners of each key */

@@ -50,6 +50,15 @@ enum op_kind {
     /* Runs a query (sql, sql). A large result comes in several parts, each after EVENT_TAKEN. */
     OP_SQL = 47,
     OP_INDEXES = 48, /* with `ns`, adds or drops an index; then lists all (indexes, indexes) */
+    /* History. OP_GET, OP_COLLECTION, OP_LIST, OP_SCAN and OP_SQL read the past if `at` is set. */
+    OP_VERSIONS = 49, /* lists the versions of a row, the newest first (versions, versions) */
+    /* Removes a key with its history, or one version (purge, -). The former needs all replicas.
+     * After a failure, a repeat continues it. `is_unchanged`: there was nothing to remove. */
+    OP_PURGE = 50,
+    /* Makes all strong namespaces retain versions for a backup, for two minutes at a time. The
+     * result's `revision` is the time to read. FOREIGN: a peer is older. UNSUPPORTED: the cluster
+     * has cells. FULL: too many backups run. NO_HISTORY: it has ended. (snapshot, -) */
+    OP_SNAPSHOT = 51,
     /* The settings of the namespace `ns`; "_default" names the defaults: */
     OP_SPACE_GET = 15,    /* (-, spaces) */
     OP_SPACE_PUT = 16,    /* replaces them; CONDITION_ABSENT: only if it has none (space, spaces) */
@@ -91,7 +100,7 @@ enum op_kind {
      * run, and set the wall clock, before it takes this client's next request. (-, -) */
     OP_PAUSE = 45,
 };
-#define OP_KINDS (OP_INDEXES + 1)
+#define OP_KINDS (OP_SNAPSHOT + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -185,6 +194,13 @@ enum op_retime {
     RETIME_CURRENT /* it then applies to the new value; older peers treat it as RETIME_READ */
 };
 
+/* Which version an OP_GET reads. */
+enum op_past {
+    PAST_AT,         /* the one at op.at, or the current one */
+    PAST_VERSION,    /* kv.version */
+    PAST_LAST_VALUE, /* the newest that has a value, for a row that is written only once */
+};
+
 struct op_kv {
     struct slice body;    /* the value to write, or the argument of the update */
     struct slice meta;    /* the metadata of the value (enum meta_tag) */
@@ -211,6 +227,9 @@ struct op_kv {
         bool locks_reads;      /* SCRIPT_COMMIT: it locks its keys even if it only reads */
         bool will_take;        /* with wait_ms: the client will consume what it waits for */
     } txn;                     /* an UPDATE_TXN from a client */
+    struct dot version;        /* PAST_VERSION: the id in a struct result_version */
+    uint64_t closes;           /* OP_GET between peers: as in the message */
+    enum op_past past;         /* OP_GET */
     enum update_kind update;   /* OP_UPDATE */
     enum op_retime retime;     /* OP_PUT, UPDATE_EXPIRY */
     enum value_type only_type; /* OP_DELETE: deletes only values of this type; 0: all */
@@ -226,6 +245,8 @@ struct op_kv {
     bool is_again;      /* another owner may already have applied the write `once` */
     bool returns_value; /* the result reflects all earlier writes, and holds the new value */
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */
+    bool keeps_chunks;  /* OP_GET of the past: a large collection is returned as its root */
+    bool is_backup;     /* OP_GET of the past: as in a scan */
     bool is_fresh;      /* OP_GET: it bypasses the cache of hot keys */
     bool is_verify;     /* OP_LOOKUP: it asks each owner what it holds */
 };
@@ -249,6 +270,7 @@ struct op_list {
      * NO_ORDER: as for OP_NSLOCK. */
     bool is_snapshot;
     bool marks_empty; /* a set or map without elements is listed as a tombstone */
+    bool is_raw;      /* with op.at: the heads, with `is_apart` for those that must be read */
     bool is_count;    /* a snapshot only counts the keys, and has no limit */
 };
 #define LIST_SNAPSHOT_MAX 100000u
@@ -269,6 +291,13 @@ struct op_erase {
     bool is_repeat;            /* or may have, without knowing it */
 };
 
+/* Which rows of its key a scan reads. */
+enum scan_rows {
+    SCAN_ELEMENTS,
+    SCAN_VERSIONS,  /* the versions of the row `key`, including the current one */
+    SCAN_WHOLE_KEY, /* its own row, its elements and all their versions */
+};
+
 /* With a key, it reads the elements of that collection. Without one, it reads the rows of
  * `partition`: those of `ns`, or all. */
 struct op_scan {
@@ -279,6 +308,21 @@ struct op_scan {
     bool is_onward;        /* it continues with the next partitions until the page is full */
     bool is_single_row;    /* it reads only the row `key` */
     bool is_degraded_only; /* it reads only degraded partitions */
+    enum scan_rows rows;
+    /* The rest apply with op.at. */
+    bool is_backup;   /* it is the time of an OP_SNAPSHOT, and applies only to strong namespaces */
+    bool with_absent; /* rows that were created later are included, with an empty object */
+    bool is_raw;      /* it returns the heads (node_scan_is_doubt) */
+};
+
+struct op_versions {
+    struct dot from; /* `next` of the previous result; zero: the current version */
+    uint32_t limit;  /* 1 to LIST_LIMIT_DEFAULT */
+};
+
+struct op_snapshot {
+    uint64_t id; /* random, chosen by the client */
+    enum { SNAPSHOT_OPEN, SNAPSHOT_RENEW, SNAPSHOT_CLOSE } step;
 };
 
 struct op_sql {
@@ -357,6 +401,10 @@ struct op_service {
 
 struct op_space {
     struct space_settings settings; /* OP_SPACE_PUT */
+    /* OP_SPACE_PUT: unlike the settings, these two stay as they are unless they are given. */
+    uint64_t history_ms;    /* 0: off */
+    uint64_t history_bytes; /* 0: no limit */
+    bool has_history, has_history_bytes;
     bool is_forced;  /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
     bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
 };
@@ -436,6 +484,8 @@ struct op {
     struct slice idempotency;     /* the idempotency key; empty: none */
     uint64_t client;              /* a hash of the client's address, the same at every peer */
     uint64_t lock;                /* the id of the namespace lock under which it runs; 0: none */
+    uint64_t at;                  /* a read shows this time (op_time_of); 0: the present */
+    uint32_t writer;              /* token_writer of the client's token; 0: it has none */
     struct hash16 trace;          /* the trace id; zero: none */
     union {
         struct op_kv kv;
@@ -445,6 +495,8 @@ struct op {
         struct op_erase erase;
         struct op_scan scan;
         struct op_restore restore;
+        struct op_versions versions;
+        struct op_snapshot snapshot;
         struct op_sql sql;
         struct op_space space;
         struct op_publish publish;
@@ -463,6 +515,9 @@ struct op {
             struct slice names;  /* of the namespaces, separated by spaces */
             struct slice prefix; /* only the keys that begin with this */
         } nslock;
+        struct {
+            struct dot version; /* of a strong key: only its contents are erased; zero: all */
+        } purge;
         struct {
             struct slice field; /* in lower case */
             bool is_drop;
@@ -490,6 +545,19 @@ struct op {
         } block;
     };
 };
+
+#define HISTORY_FOREVER_MS (UINT64_C(1) << 47) /* as history_ms */
+
+/* op_time_of returns the end of a millisecond since 1970, for op.at. op_time_ms is the inverse. */
+static inline uint64_t op_time_of(uint64_t ms)
+{
+    return ms << 16 | UINT16_MAX;
+}
+
+static inline uint64_t op_time_ms(uint64_t time)
+{
+    return time >> 16;
+}
 
 /* op_is_kv returns whether a request is of the family `kv`. */
 static inline bool op_is_kv(const struct op *op)
@@ -586,7 +654,20 @@ struct result_scan {
     struct slice next;
     uint32_t item_count;
     uint32_t partition, partition_count;
-    bool is_truncated; /* more rows may follow */
+    bool is_truncated;     /* more rows may follow */
+    bool has_all_replicas; /* with op.at: every replica has answered */
+};
+
+struct result_version {
+    /* Its revision, or 0 if the key is not strong, and its time, which as op.at reads it. The time
+     * is 0 if a strong key was written before its history began. */
+    struct dot id;
+    struct result_value value; /* without its body */
+    int64_t number;            /* of a counter or a HyperLogLog */
+    uint32_t siblings;
+    uint32_t writer;    /* as in struct op; 0: none, or it is not known */
+    struct slice token; /* the name of that token */
+    bool is_current;
 };
 
 struct result_list {
@@ -655,7 +736,10 @@ struct result_space {
     uint64_t keys, bytes;       /* if sizes were requested; each key counts once */
     uint64_t used;              /* bytes of its quota, as last reported; 0 without a quota */
     uint64_t created_ms;        /* when `replicas` or `conflict=strong` was last set; 0: never */
-    uint8_t replicas_next;      /* the replication factor to which it is changing; 0: none */
+    uint64_t history_ms, history_bytes; /* as in struct op_space */
+    uint64_t history_used;              /* bytes of retained versions, approximately */
+    uint64_t since_ms;                  /* the earliest time that can be read; 0: none yet */
+    uint8_t replicas_next; /* the replication factor to which it is changing; 0: none */
 };
 
 /* Each kind sets the parts that it is about, and leaves the others NULL. */
@@ -696,6 +780,7 @@ struct result {
     const struct result_absent *absent;
     struct slice session;       /* the next session token, if the request had one */
     uint64_t quota, quota_used; /* STATUS_QUOTA: the bytes that the namespace may hold, and holds */
+    uint64_t since_ms;          /* STATUS_NO_HISTORY: the earliest time that can be read; 0: none */
 
     /* The state of the key that was read, written or watched; zero if there is no such key. */
     struct slice context; /* the causal context, as text */
@@ -723,6 +808,11 @@ struct result {
         const struct result_gossip *gossip;
         const struct result_mesh *mesh;
         const struct result_sql *sql; /* NULL if the query was refused at once */
+        struct {
+            const struct result_version *items;
+            struct dot next; /* zero: there are no more */
+            uint32_t count;
+        } versions;
         struct {
             const struct result_index *items;
             uint32_t count;

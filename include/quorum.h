@@ -76,6 +76,10 @@ struct quorum_list_request {
     /* If not 0, a strong key is unsettled unless it is unlocked, and this many peers have its
      * latest revision. An unsettled key is listed even if it appears to be deleted. */
     uint8_t settled_min;
+    /* If not 0, a key is unsettled if it has changed since this time. So is a strong key, unless
+     * `final_min` peers have the same unlocked row; 0: it always is. */
+    uint64_t at;
+    uint8_t final_min;
     uint64_t wall_ms; /* what has expired by now is not listed */
     /* It ends with CONFLICT where a transaction has a key whose name is between these stamps. */
     uint64_t taken_from, taken_to;

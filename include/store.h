@@ -103,6 +103,10 @@ struct store {
 struct slice store_name_key(struct slice name);
 /* store_name_is_element tells whether a row name has a path. */
 bool store_name_is_element(struct slice name);
+/* The first byte of the path of a retained version. Such rows follow all elements of their key. */
+#define STORE_PATH_VERSION 0xFFu
+bool store_name_is_version(struct slice name);
+bool store_key_is_version(struct slice row_key);
 /* store_name_is_sound tells whether a name from outside may become a row: at most
  * ROW_NAME_SIZE_MAX bytes, its key 1 to KEY_SIZE_MAX. */
 bool store_name_is_sound(struct slice name);

@@ -33,6 +33,11 @@ void token_text(const uint8_t secret[TOKEN_HASH_SIZE], char text[TOKEN_TEXT_SIZE
 void token_hash(struct slice text, uint8_t hash[TOKEN_HASH_SIZE]);
 /* token_id returns what names a token where its secret must not be shown. */
 uint64_t token_id(const struct token *token);
+/* token_writer returns the first half of the id, which the history of a key records. */
+static inline uint32_t token_writer(const struct token *token)
+{
+    return (uint32_t)(token_id(token) >> 32);
+}
 /* token_is_live tells whether it permits anything at this time. */
 bool token_is_live(const struct token *token, uint64_t wall_ms);
 /* token_covers tells whether a key of a namespace, or all that begins with `key`, is in its reach.

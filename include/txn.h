@@ -114,9 +114,14 @@ struct txn_message {
     uint64_t wall_ms; /* the time at which expiry is evaluated */
     bool is_then;     /* TXN_APPLY: which branch */
     uint8_t type;     /* as in a part */
+    uint64_t time;    /* TXN_APPLY: the commit time, if a key has history; otherwise 0 */
     struct slice then, other;
 };
-#define TXN_MESSAGE_SIZE 31u /* bytes of a message without its slices */
+#define TXN_MESSAGE_SIZE 39u /* bytes of a message without its slices, at most */
+
+/* txn_branch_put encodes the branch and the commit time, for a message or a transaction record. */
+void txn_branch_put(struct writer *out, bool is_then, uint64_t time);
+bool txn_branch_take(struct reader *in, uint64_t *time);
 
 /* txn_message_put encodes a message. txn_message_take decodes one, or returns false. */
 void txn_message_put(struct writer *out, const struct txn_message *message);
@@ -135,6 +140,7 @@ enum txn_response {
     TXN_FINISHED,
     TXN_COMMITTED, /* COMMIT, ABORT: it has committed. ABORT also returns the record. */
     TXN_DELETED,   /* LOCK of a large deletion: the key is locked and deleted | the answer. */
+    TXN_LOCKED_AT, /* In a namespace with history: the commit time must be later than u64 | vote. */
 };
 
 #endif

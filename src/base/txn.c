@@ -3,12 +3,14 @@
  *   part     ns size u8 | ns | key size u16 | key | type u8 | then size u32 | then
  *            | other size u32 | other
  *   answer   size u32 | bytes
- *   ask      step u8 | actor u64 | stamp u64 | wall ms u64 | then u8 | type u8 | size u32 | then
- *            | other */
+ *   ask      step u8 | actor u64 | stamp u64 | wall ms u64 | branch | type u8 | size u32 | then
+ *            | other
+ *   branch   u8 (1: `then`; 2: a time follows) [| commit time u64] */
 #include "txn.h"
 
 #include "ensure.h"
 
+#define BRANCH_TIME 2u
 #define PART_FIXED 12u /* bytes of a part beside its slices */
 
 size_t txn_part_size(const struct txn_part *part)
@@ -99,13 +101,28 @@ uint8_t txn_record_replicas(struct slice ns)
                : 0;
 }
 
+void txn_branch_put(struct writer *out, bool is_then, uint64_t time)
+{
+    write_u8(out, (uint8_t)(is_then | (time ? BRANCH_TIME : 0)));
+    if (time)
+        write_u64(out, time);
+}
+
+bool txn_branch_take(struct reader *in, uint64_t *time)
+{
+    uint8_t flags = read_u8(in);
+
+    *time = flags & BRANCH_TIME ? read_u64(in) : 0;
+    return flags & 1;
+}
+
 void txn_message_put(struct writer *out, const struct txn_message *ask)
 {
     write_u8(out, (uint8_t)ask->step);
     write_u64(out, ask->name.actor);
     write_u64(out, ask->name.stamp);
     write_u64(out, ask->wall_ms);
-    write_u8(out, ask->is_then);
+    txn_branch_put(out, ask->is_then, ask->time);
     write_u8(out, ask->type);
     write_u32(out, (uint32_t)ask->then.size);
     write_slice(out, ask->then);
@@ -120,7 +137,7 @@ bool txn_message_take(struct slice bytes, struct txn_message *ask)
     ask->name.actor = read_u64(&in);
     ask->name.stamp = read_u64(&in);
     ask->wall_ms = read_u64(&in);
-    ask->is_then = read_u8(&in);
+    ask->is_then = txn_branch_take(&in, &ask->time);
     ask->type = read_u8(&in);
     ask->then = read_slice(&in, read_u32(&in));
     ask->other = read_slice(&in, reader_left(&in));

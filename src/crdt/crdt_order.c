@@ -14,6 +14,9 @@
  *              [| number u64] [| size varint | answers]
  *   dot        actor u64 | stamp u64
  *
+ * In a namespace with history, the m dots end with four that have the actors ORDER_TIMES + 0 to 3.
+ * Their stamps are `time`, `closed` and `previous`. Older releases read them as forgotten ids.
+ *
  * Stamps and revisions of operations are differences to the operation before, those of the first to
  * the value's revision; the lowest bit is the sign. Each write carries up to 32 of them: that is
  * 200 bytes instead of 800.
@@ -31,6 +34,8 @@
 #define ORDER_FIXED 50 /* bytes of metadata beside lists and the client's, with fence and lock */
 #define ORDER_ONCE 37  /* bytes of one, at most, beside its answers */
 #define ORDER_DOT 16
+#define ORDER_TIMES UINT64_C(0xD47E000000000000)
+#define ORDER_TIMES_COUNT 4u
 #define ORDER_FENCED 0x80u
 #define ORDER_SHORT 0x80u  /* with the number of operations: they are written as above */
 #define ORDER_LOCKED 0x40u /* same: a transaction has the key */
@@ -179,8 +184,12 @@ static void order_read(struct slice *meta, struct crdt_order *order)
     flags = read_u8(&in);
     for (uint8_t i = 0; i < (flags & ~ORDER_FENCED); i++) {
         struct dot dot = order_read_dot(&in);
+        uint64_t *times[] = {&order->time, &order->closed, &order->previous.actor,
+                             &order->previous.stamp};
 
-        if (i < CRDT_FORGOT_MAX)
+        if (dot.actor - ORDER_TIMES < ORDER_TIMES_COUNT)
+            *times[dot.actor - ORDER_TIMES] = dot.stamp;
+        else if (order->forgot_count < CRDT_FORGOT_MAX)
             order->forgot[order->forgot_count++] = dot;
     }
     if (flags & ORDER_FENCED)
@@ -197,8 +206,8 @@ static struct crdt_value order_show(const struct crdt_value *value, struct crdt_
 
     order->version = order->revision = value->stamp; /* the lists are too large to clear */
     order->count = order->forgot_count = 0;
-    order->forgotten = 0;
-    order->fence = order->lock = (struct dot){0};
+    order->forgotten = order->time = order->closed = 0;
+    order->fence = order->lock = order->previous = (struct dot){0};
     if (shown.meta.size > 0)
         order_read(&shown.meta, order);
     shown.actor = CRDT_SHOWN_ACTOR;
@@ -213,6 +222,8 @@ static uint64_t order_changed(const struct crdt_order *order)
 {
     uint64_t changed = order->forgotten;
 
+    if (order->time != 0)
+        return order->time;
     for (unsigned i = order->count; i-- > 0;)
         if (order->done[i].revision == order->revision)
             return order->done[i].id.stamp;
@@ -320,6 +331,38 @@ uint64_t crdt_order_revision(const struct crdt_object *object)
                                                 : value->stamp;
 
     return revision > 1 ? revision : 0;
+}
+
+static uint64_t order_time(const struct crdt_object *object, bool is_closed)
+{
+    CRDT_SCRATCH struct crdt_order order;
+
+    if (!crdt_order_is_closed(object) || !order_value(object))
+        return crdt_object_stamp_max(object);
+    (void)order_show(order_value(object), &order);
+    return is_closed && order.closed > order.time ? order.closed : order.time;
+}
+
+uint64_t crdt_object_time(const struct crdt_object *object)
+{
+    return order_time(object, false);
+}
+
+uint64_t crdt_object_closed(const struct crdt_object *object)
+{
+    return order_time(object, true);
+}
+
+bool crdt_object_is_purged(const struct crdt_object *object)
+{
+    bool is_purged = false;
+
+    for (unsigned i = 0; i < object->value_count; i++) {
+        if (object->values[i].kind != CRDT_TOMBSTONE)
+            return false;
+        is_purged |= object->values[i].expires == CRDT_PURGED;
+    }
+    return is_purged;
 }
 
 /* --- operations that are in the value */
@@ -463,9 +506,9 @@ void crdt_order_adopt(struct crdt_object *object, struct crdt_order *order, uint
 
 /* --- back into a row */
 
-static size_t order_size(const struct crdt_order *order)
+static size_t order_size(const struct crdt_order *order, unsigned times)
 {
-    size_t size = ORDER_FIXED + CRDT_FORGOT_MAX * ORDER_DOT + order->count * ORDER_ONCE;
+    size_t size = ORDER_FIXED + (CRDT_FORGOT_MAX + times) * ORDER_DOT + order->count * ORDER_ONCE;
 
     for (unsigned i = 0; i < order->count; i++)
         size += order->done[i].answers.size + (order->done[i].answers.size > 0 ? 2u : 0u);
@@ -501,7 +544,10 @@ static void order_write_once(struct writer *meta, const struct crdt_order *order
 void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint64_t version,
                       uint8_t room[META_SIZE_MAX])
 {
-    const size_t fixed = ORDER_FIXED + CRDT_FORGOT_MAX * ORDER_DOT;
+    const uint64_t stamps[] = {order->time, order->closed, order->previous.actor,
+                               order->previous.stamp};
+    const unsigned times = order->time || order->closed ? ORDER_TIMES_COUNT : 0;
+    const size_t fixed = ORDER_FIXED + (CRDT_FORGOT_MAX + times) * ORDER_DOT;
     struct crdt_value *value = &object->values[0];
     struct writer meta = writer_over(room, META_SIZE_MAX);
 
@@ -510,18 +556,21 @@ void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint
     ensure(object->value_count <= 1 && value->meta.size <= META_SIZE_MAX - fixed);
     for (unsigned i = 0; i < order->count; i++)
         if (order->done[i].answers.size > CRDT_ANSWERS_SHORT &&
-            order_size(order) + value->meta.size > META_SIZE_MAX)
+            order_size(order, times) + value->meta.size > META_SIZE_MAX)
             order->done[i].answers = SLICE_NONE;
-    while (order_size(order) + value->meta.size > META_SIZE_MAX)
+    while (order_size(order, times) + value->meta.size > META_SIZE_MAX)
         order_forget(order, 0);
     write_u64(&meta, order->revision);
     write_u8(&meta, (uint8_t)(order->count | ORDER_SHORT | (order->lock.stamp ? ORDER_LOCKED : 0)));
     for (unsigned i = 0; i < order->count; i++)
         order_write_once(&meta, order, i);
     write_u64(&meta, order->forgotten);
-    write_u8(&meta, (uint8_t)(order->forgot_count | (order->fence.stamp ? ORDER_FENCED : 0)));
+    write_u8(&meta,
+             (uint8_t)((order->forgot_count + times) | (order->fence.stamp ? ORDER_FENCED : 0)));
     for (unsigned i = 0; i < order->forgot_count; i++)
         order_write_dot(&meta, &order->forgot[i]);
+    for (unsigned i = 0; i < times; i++)
+        order_write_dot(&meta, &(struct dot){ORDER_TIMES + i, stamps[i]});
     if (order->fence.stamp)
         order_write_dot(&meta, &order->fence);
     if (order->lock.stamp)

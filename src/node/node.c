@@ -9,6 +9,7 @@
 #include "watch/node_watch.h"
 #include "channel/node_channel.h"
 #include "hint/node_hint.h"
+#include "history/node_past.h"
 #include "gc/node_gc.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
@@ -39,6 +40,7 @@ static void node_second(struct node *node)
     node_pace_tick(node);
     node_available_tick(node);
     node_roots_tick(node);
+    node_policies_tick(node);
     node_erase_next(node);
 }
 

@@ -1,6 +1,7 @@
 /* node_above.c: the receivers of the upward calls that core/node_above.h lists. */
 #include "node_room.h"
 #include "bulk/node_bulk.h"
+#include "history/node_past.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
@@ -21,6 +22,7 @@ static void above_linked(struct node *node, struct node_link *link)
     node_join_check(node, link);
     node_sequence_linked(node, link);
     node_sql_linked(node, link->peer);
+    node_policies_linked(node, link->peer);
 }
 
 const struct node_above node_above = {.propose = node_strong_propose,

@@ -110,7 +110,7 @@ static void ask_write(struct node *node, struct node_task *task)
 
 static void ask_list(struct node *node, struct node_task *task)
 {
-    if (task->op.list.with_values || task->op.list.marks_empty)
+    if (task->op.at == 0 && (task->op.list.with_values || task->op.list.marks_empty))
         node_group_begin(node, task);
     else
         node_task_begin(node, task);
@@ -120,7 +120,7 @@ static void ask_list(struct node *node, struct node_task *task)
 
 static void ask_get(struct node *node, const struct op *op, ticket asker)
 {
-    if (op->wait_ms == 0)
+    if (op->wait_ms == 0 || op->at != 0)
         ask_task(node, op, asker, ask_row);
     else if (ask_admit(node, op, asker))
         node_watch_begin(node, op, asker);
@@ -128,7 +128,7 @@ static void ask_get(struct node *node, const struct op *op, ticket asker)
 
 static void ask_keys(struct node *node, const struct op *op, ticket asker)
 {
-    if (op->list.is_snapshot && ask_is_open(node) &&
+    if (op->list.is_snapshot && op->at == 0 && ask_is_open(node) &&
         node_nslock_check(node, op->ns) != STATUS_UNSUPPORTED)
         node_nslock_ask(node, op, asker);
     else
@@ -245,6 +245,9 @@ static const struct ask_kind {
     [OP_SQL] = {.serve = node_sql_ask, .needs_open = true},
     [OP_INDEXES] = {.serve = node_index_ask, .needs_open = true},
     [OP_RESTORE] = {.begin = ask_row},
+    [OP_VERSIONS] = {.begin = ask_row},
+    [OP_PURGE] = {.begin = ask_row},
+    [OP_SNAPSHOT] = {.begin = node_task_begin},
     [OP_SPACE_GET] = {.answer = node_space_query},
     [OP_SPACE_PUT] = {.serve = ask_space},
     [OP_SPACE_LIST] = {.serve = ask_space},

@@ -5,13 +5,14 @@
  *                  +---> SCANNING -----+   no founding: are there rows all the same?
  *
  * Rows of `sys` as they are read: clock, founding (twice), founding/parted (node_cell.c),
- * gc/<partition>, hlc, incarnation, indexes, member/<id>, owed, place/<id>, seeds, sequence,
- * service/<home><id>, space/<name>, sums/<page>. Datagrams are answered from READING on; client
- * work and replica work wait for OPEN.
+ * gc/<partition>, history, history/<name>, hlc, incarnation, indexes, member/<id>, owed,
+ * place/<id>, seeds, sequence, service/<home><id>, space/<name>, sums/<page>. Datagrams are
+ * answered from READING on; client work and replica work wait for OPEN.
  */
 #include "node_room.h"
 #include "quota/node_quota.h"
 #include "hint/node_hint.h"
+#include "history/node_past.h"
 #include "gc/node_gc.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
@@ -194,6 +195,8 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         node_join_keep(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_INDEXES))) {
         node_index_load(node, body);
+    } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_FLOOR))) {
+        node_policies_load(node, row->key, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_OWED))) {
         node_owed_row(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_SEQUENCE))) {

@@ -5,6 +5,7 @@
 #include "watch/node_watch.h"
 #include "bulk/node_bulk.h"
 #include "gc/node_gc.h"
+#include "history/node_past.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "request/node_request.h"
@@ -40,6 +41,8 @@ static void write_finish(struct node *node, struct node_write *write, const stru
     if (status == STATUS_OK && done.places > node->places_synced)
         node->places_synced = done.places;
     node_sequence_stored(node, done.ticket, status);
+    if (!done.is_object)
+        node_policies_stored(node, done.ticket, status);
     node_full_learn(node, &done, status);
     if (status == STATUS_NO_SPACE)
         status = node_write_refused(node, &done);
@@ -149,7 +152,8 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
                      const struct crdt_object *object)
 {
     write->newest = node_watch_is_asked(node) ? crdt_object_stamp_max(object) : 0;
-    write->is_quiet |= row_stays_absent(node, write, object);
+    write->is_quiet |= row_stays_absent(node, write, object) || store_key_is_version(row_key);
+    node_gc_note_history(node, write->partition, row_key, object);
     node_gc_touch(node, write->partition, row_key);
     node_gc_written(node, row_key, object);
     write->gc_due = node_gc_note(node, write->partition, object);

@@ -7,6 +7,7 @@
 #include "channel/node_channel.h"
 #include "gc/node_gc.h"
 #include "hint/node_hint.h"
+#include "history/node_past.h"
 #include "keys/node_keys.h"
 #include "move/node_move.h"
 #include "repair/node_repair.h"
@@ -30,7 +31,13 @@ static void op_begin(struct node *node, struct node_task *task)
 {
     if (!node_request_prepare(node, task))
         return;
-    if (task->op.kind == OP_SCAN)
+    if (node_past_handles(&task->op))
+        node_past_begin(node, task);
+    else if (task->op.kind == OP_SNAPSHOT)
+        node_snapshot_begin(node, task);
+    else if (op_changes_space(&task->op) && task->list.awaits_history)
+        node_space_await_history(node, task);
+    else if (task->op.kind == OP_SCAN)
         node_scan_begin(node, task);
     else if (task->op.kind == OP_RESTORE)
         node_restore_begin(node, task);

@@ -262,7 +262,11 @@ void node_sync_emit(void *context, const struct sync_output *output)
     struct node_fact *fact;
 
     if (output->kind == SYNC_SEND) {
-        (void)node_send_plain(node, output->peer, output->message);
+        struct message message = *output->message;
+
+        if (message.kind == MESSAGE_AE_DIFF)
+            message.ae_diff.floor = node->history.floor;
+        (void)node_send_plain(node, output->peer, &message);
         return;
     }
     if (output->kind == SYNC_PULLED || output->kind == SYNC_GIVEN) {

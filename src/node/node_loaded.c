@@ -32,7 +32,8 @@ static void row_loaded(struct node *node, struct node_read *read, const struct e
     }
     map_remove(&node->read_by_key, row_key);
     while ((link = list_pop_front(&read->tasks)))
-        node_task_loaded(node, list_entry(link, struct node_task, in_load), status, object);
+        node_task_loaded(node, list_entry(link, struct node_task, in_load), row_key, status,
+                         object);
     node_read_end(node, read);
 }
 

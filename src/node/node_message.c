@@ -4,6 +4,7 @@
 #include "watch/node_watch.h"
 #include "channel/node_channel.h"
 #include "hint/node_hint.h"
+#include "history/node_past.h"
 #include "gc/node_gc.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
@@ -155,6 +156,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_nslock_message(node, peer, message);
     else if (message->kind >= MESSAGE_SQL_MAP && message->kind <= MESSAGE_INDEXES)
         node_sql_message(node, peer, frame, message);
+    else if (message->kind == MESSAGE_HISTORY)
+        node_policies_message(node, peer, &message->history);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
     else
@@ -174,6 +177,8 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
         return false; /* those three announce its upgrade */
     node_traced_came(node, peer, message);
     node_pace_came(node, peer, frame, message);
+    if (message->kind == MESSAGE_AE_DIFF) /* a new replica gets the floor with its rows */
+        node_history_raise(node, message->ae_diff.floor);
     if (message->kind == MESSAGE_SCANNED)
         node_restore_epoch(node, frame->request, message->scanned.gc);
     return true;

@@ -106,7 +106,7 @@ void node_pipeline_begin(struct node *node, struct node_task *task)
         node_pipeline_stored(node, task, STATUS_OK);
         return;
     }
-    node_atomic_join(node, first);
+    node_atomic_join(node, first, true);
     node_task_go(task, STEP_WRITE);
     task->coord.is_sent = true;
 }

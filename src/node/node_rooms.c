@@ -5,6 +5,7 @@
 #include "watch/node_watch.h"
 #include "channel/node_channel.h"
 #include "hint/node_hint.h"
+#include "history/node_past.h"
 #include "gc/node_gc.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
@@ -45,7 +46,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG | FEATURE_MESH |
                     FEATURE_CHANNELS | FEATURE_NOTIFY | FEATURE_TXN_REPLICAS | FEATURE_WITNESS};
     record->features |= FEATURE_SQL | FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK |
-                        FEATURE_REPLICAS | node->config.features;
+                        FEATURE_REPLICAS | FEATURE_HISTORY | node->config.features;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
     ensure(wire_self_encode(record, node->keyring.cluster_id, &out) == STATUS_OK);
@@ -328,6 +329,7 @@ static void rooms_release(struct node *node)
         blob_drop(&write->record);
         blob_drop(&read->row_key);
         blob_drop(&read->until);
+        blob_drop(&read->head_key);
         buffer_close(&read->rows);
         buffer_close(&read->epochs);
     }
@@ -355,6 +357,7 @@ void node_delete(struct node *node)
     node_roots_close(node);
     node_nslocks_close(node);
     node_sql_close(node);
+    node_policies_close(node);
     node_gc_delete(node);
     node_hints_delete(node);
     swim_delete(node->swim);

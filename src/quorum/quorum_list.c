@@ -92,7 +92,8 @@ static void list_send(struct quorum *quorum, const struct quorum_op *op, struct 
     output.prefix = slice_of(listing->prefix, listing->prefix_size);
     output.after = slice_of(listing->after, listing->after_size);
     output.limit = listing->is_checking ? LIST_LIMIT_MAX : listing->ask;
-    if (listing->copies_min > 0 && listing->settled_min == 0 && !listing->is_checking)
+    if (listing->copies_min > 0 && listing->settled_min == 0 && listing->at == 0 &&
+        !listing->is_checking)
         output.gone_ms = listing->wall_ms;
     if (listing->is_checking)
         output.keys = slice_of(listing->doubts.data, listing->doubts.size);
@@ -123,6 +124,8 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->has_epochs = request->has_epochs;
     listing->settled_min = request->settled_min;
     buffer_init(&listing->doubts, LIST_DOUBTS_MAX);
+    listing->at = request->at;
+    listing->final_min = request->final_min;
     listing->wall_ms = request->wall_ms;
     listing->taken_from = request->taken_from;
     listing->taken_to = request->taken_to;
@@ -240,6 +243,30 @@ static bool list_is_unsettled(struct quorum *quorum, const struct quorum_listing
                                           (same < listing->copies_min && same < copies));
 }
 
+/* Returns whether the copies of the next key do not show what it was at the listing's time. */
+static bool list_needs_past(struct quorum *quorum, const struct quorum_listing *listing,
+                            struct slice key)
+{
+    struct slice first = SLICE_NONE;
+    bool is_strong = false, is_apart = false;
+    unsigned copies = 0;
+
+    for (unsigned i = 0; i < listing->peer_count; i++) {
+        const struct quorum_page *page = &listing->pages[i];
+
+        if (!page->has_row || !slice_equal(page->key, key))
+            continue;
+        if (crdt_object_decode_head(page->object, &quorum->b) != STATUS_OK)
+            ensure_unreachable(); /* page_is_valid */
+        if (crdt_object_time(&quorum->b) > listing->at || crdt_order_is_locked(&quorum->b))
+            return true;
+        is_strong |= crdt_order_version(&quorum->b) > 0;
+        is_apart |= copies++ > 0 && !slice_equal(page->object, first);
+        first = page->object;
+    }
+    return is_strong && (is_apart || listing->final_min == 0 || copies < listing->final_min);
+}
+
 /* Fills the items of one page of the answer. Returns how many; `is_truncated`: there may be more,
  * behind `reach`. */
 static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing,
@@ -278,6 +305,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         is_unsettled =
             listing->settled_min > 0 && ((count == 0 && is_bounded && slice_equal(key, bound)) ||
                                          list_is_unsettled(quorum, listing, key));
+        is_unsettled |= listing->at != 0 && list_needs_past(quorum, listing, key);
         /* Heads that cannot be merged would be two contents under one dot; one of them stands. */
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
         is_doubtful |= is_mixed && quorum->a.value_count > 1;

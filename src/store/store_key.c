@@ -33,6 +33,23 @@ bool store_name_is_element(struct slice name)
     return store_name_key(name).size < name.size;
 }
 
+bool store_name_is_version(struct slice name)
+{
+    size_t at = store_name_key(name).size + 1;
+
+    return at < name.size && name.data[at] == STORE_PATH_VERSION;
+}
+
+bool store_key_is_version(struct slice row_key)
+{
+    size_t at = PREFIX_SIZE;
+
+    while (at < row_key.size && row_key.data[at] >= PREFIX_CLASSES)
+        at++;
+    return at < row_key.size &&
+           store_name_is_version(slice_of(row_key.data + at + 1, row_key.size - at - 1));
+}
+
 bool store_name_is_sound(struct slice name)
 {
     size_t size = store_name_key(name).size;

@@ -95,6 +95,7 @@ bool node_space_asks_all(struct node *node, const struct op *op);
  * if a listing finds the namespace empty. */
 void node_space_change(struct node *node, struct node_task *task);
 /* Continues a change of settings with the listing that it started. */
+void node_space_await_history(struct node *node, struct node_task *task);
 void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done);
 
 /* --- node_view.c */

@@ -8,10 +8,12 @@
  *
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
 #include "node_admin_impl.h"
+#include "history/node_past.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
 
 #define SPACE_DEFAULT "_default"
+#define HISTORY_POLL_US INSTANT_MS(5)
 /* The peer switches Consul's keys to CONSUL_KV_NS once that is strong. This shares a feature bit,
  * because both features came in the same version. */
 #define FEATURE_CONSUL_KV_NS FEATURE_TXN_REPLICAS
@@ -19,6 +21,8 @@
 static void space_show(struct node *node, const struct space_record *record,
                        struct result_space *shown)
 {
+    const struct history_policy *policy =
+        node_policy(node, slice_of(record->name, record->name_size));
     uint8_t planned;
 
     shown->name = effects_copy(node->fx, slice_of(record->name, record->name_size));
@@ -32,6 +36,12 @@ static void space_show(struct node *node, const struct space_record *record,
     shown->replicas_next = planned == shown->full.replicas ? 0 : planned;
     shown->created_ms = crdt_stamp_ms(record->replicas_stamp);
     shown->used = node_quota_used(node, shown->name);
+    if (!policy || policy->keep_ms == 0)
+        return;
+    shown->history_ms = policy->keep_ms;
+    shown->history_bytes = policy->bytes_max;
+    shown->history_used = node_policy_bytes(policy);
+    shown->since_ms = node_policy_is_complete(policy) ? crdt_stamp_ms(policy->horizon) + 1 : 0;
 }
 
 static bool space_is_there(const struct space_record *record)
@@ -99,6 +109,24 @@ static void space_mark_default(struct node *node)
     (void)(node_space_write(node, slice_text(SPACE_DEFAULT), &settings, false) == STATUS_OK);
 }
 
+static bool space_sets_history(const struct op *op)
+{
+    return op->kind == OP_SPACE_PUT && (op->space.has_history || op->space.has_history_bytes);
+}
+
+static enum status space_store_history(struct node *node, const struct op *op)
+{
+    const struct history_policy *policy = node_policy(node, op->ns);
+    uint64_t keep_ms = op->space.has_history ? op->space.history_ms : policy ? policy->keep_ms : 0;
+    uint64_t bytes = op->space.has_history_bytes ? op->space.history_bytes
+                     : policy                    ? policy->bytes_max
+                                                 : 0;
+
+    if (keep_ms == 0 ? op->space.history_bytes > 0 : op->ns.data[0] == '_')
+        return STATUS_NO_HISTORY;
+    return node_policy_set(node, op->ns, keep_ms, bytes);
+}
+
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
  * the namespace would have to be empty. */
 static enum status space_store(struct node *node, const struct op *op, bool is_empty)
@@ -112,6 +140,10 @@ static enum status space_store(struct node *node, const struct op *op, bool is_e
         return status;
     if (!is_empty && node_space_moves(node, op->ns, &plan.settings, false))
         return STATUS_CONFLICT;
+    if (space_sets_history(op) && (status = space_store_history(node, op)) != STATUS_OK)
+        return status;
+    if (node_space_moves(node, op->ns, &plan.settings, false))
+        node_policy_restart(node, op->ns); /* its rows get another place or another meaning */
     status = node_space_write(node, op->ns, &plan.settings, false);
     if (status == STATUS_OK && plan.resize.replicas > 0) {
         node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, plan.resize.class),
@@ -164,7 +196,7 @@ bool node_space_asks_all(struct node *node, const struct op *op)
 {
     return op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
            space_check(node, op) == STATUS_OK &&
-           (space_is_ordered(op) || space_needs_listing(node, op));
+           (space_is_ordered(op) || space_sets_history(op) || space_needs_listing(node, op));
 }
 
 /* The end of a change that had to look first. */
@@ -172,6 +204,12 @@ static void space_end(struct node *node, struct node_task *task, enum status sta
 {
     struct node_outcome outcome = {.status = status};
 
+    if (task->op.kind == OP_SPACE_PUT && status == STATUS_OK &&
+        !node_policy_confirm(node, task->op.ns)) {
+        task->list.awaits_history = true;
+        node_task_pause_for(node, task, HISTORY_POLL_US);
+        return;
+    }
     if (task->op.kind == OP_SPACE_PUT && (status == STATUS_OK || status == STATUS_MISMATCH) &&
         !task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
@@ -187,6 +225,11 @@ static void space_end(struct node *node, struct node_task *task, enum status sta
     node_finish(node, task, &outcome);
 }
 
+void node_space_await_history(struct node *node, struct node_task *task)
+{
+    space_end(node, task, STATUS_OK);
+}
+
 static void space_write(struct node *node, struct node_task *task, bool is_empty)
 {
     const struct op *op = &task->op;
@@ -195,6 +238,8 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
 
     ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
     if (op->kind == OP_SPACE_DELETE) {
+        if (is_empty)
+            (void)node_policy_set(node, op->ns, 0, 0);
         space_end(node, task,
                   is_empty ? node_space_write(node, op->ns, &none, true) : STATUS_CONFLICT);
         return;

@@ -124,6 +124,10 @@ void node_scan_asked(struct node *node, uint64_t peer, const struct frame *frame
                      const struct message *message);
 /* Continues such a query with rows from the disk. */
 void node_scan_loaded(struct node *node, struct node_read *read, const struct event *event);
+/* Finishes a scan with outcome->page, for its client or its parent. */
+void node_scan_reply(struct node *node, struct node_task *task, const struct node_outcome *outcome);
+/* Returns whether a raw scan for a past time has withheld a head, because it is not final. */
+bool node_scan_is_doubt(struct slice object);
 /* Reads a page of rows from a quorum. */
 void node_scan_begin(struct node *node, struct node_task *task);
 

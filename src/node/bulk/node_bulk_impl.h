@@ -70,6 +70,19 @@ void node_restore_changed(struct node *node, struct node_task *change,
 void node_scan_note_silent(struct node *node, const struct node_task *task,
                            const struct quorum_output *done);
 
+/* node_scan_past.c */
+/* Makes a scan for a past time ask all replicas, unless one is down or has failed it. */
+void node_scan_widen(struct node *node, struct node_task *task, struct quorum_request *request);
+/* Returns whether a scan or listing for a past time starts again after `status`, or has failed. */
+bool node_past_repeats(struct node *node, struct node_task *task, enum status status,
+                       bool *asks_quorum);
+/* Returns the rows of a raw scan, in which the heads that are not final are withheld. */
+struct slice node_scan_withhold(struct node *node, const struct node_task *task,
+                                const struct quorum_output *done);
+/* Keeps a head, which the replica has read before its versions, as one of them in read->rows. */
+enum status node_scan_keep_head(struct node *node, struct node_read *read, struct slice row_key,
+                                struct slice head);
+
 /* node_span.c */
 bool node_span_is_wide(const struct node *node, const struct node_task *task);
 void node_span_begin(struct node *node, struct node_task *task,

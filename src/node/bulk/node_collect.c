@@ -77,7 +77,7 @@ static unsigned collect_types(struct node *node, const struct node_group *group)
 {
     if (crdt_object_decode(blob_slice(group->head), &node->object_c) != STATUS_OK)
         return 0;
-    (void)crdt_object_expire(&node->object_c, node_wall_ms(node));
+    (void)crdt_object_expire(&node->object_c, node_op_time_ms(node, &group->parent->op));
     return crdt_object_types(&node->object_c);
 }
 
@@ -195,7 +195,7 @@ bool node_collect_show(struct node *node, struct node_group *group)
 
     if (group->stage != GROUP_PAGE || outcome.status != STATUS_OK)
         return false;
-    if (group->row_count > 0 && op.consistency != CONSISTENCY_ONE &&
+    if (group->row_count > 0 && op.consistency != CONSISTENCY_ONE && op.at == 0 &&
         !(collect_types(node, group) & CRDT_ROOT_TYPES))
         lost_type = group->rows.data[6]; /* the first byte of the first path */
     outcome.object = effects_copy(node->fx, blob_slice(group->head));

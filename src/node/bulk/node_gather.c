@@ -62,19 +62,13 @@ static struct result_item *gather_items(struct node *node, const struct node_tas
 static void gather_tell(struct node *node, struct node_task *task, uint32_t partition,
                         struct slice next)
 {
-    struct node_outcome outcome = {.status = STATUS_OK};
+    struct result_scan page = {.next = effects_copy(node->fx, next),
+                               .partition = partition,
+                               .partition_count = place_partition_count(node->place)};
 
-    if (!task->is_cancelled) {
-        struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
-
-        result->scan.items = gather_items(node, task, &result->scan.item_count);
-        result->scan.partition = partition;
-        result->scan.partition_count = place_partition_count(node->place);
-        result->scan.is_truncated = partition < result->scan.partition_count;
-        result->scan.next = effects_copy(node->fx, next);
-        result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
-    }
-    node_task_end(node, task);
+    page.items = gather_items(node, task, &page.item_count);
+    page.is_truncated = partition < page.partition_count;
+    node_scan_reply(node, task, &(struct node_outcome){.page = &page});
 }
 
 void node_gather_end(struct node *node, struct node_task *task)

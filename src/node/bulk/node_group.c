@@ -110,6 +110,8 @@ struct op node_group_op(const struct node_group *group, enum op_kind kind)
                     .sloppy = parent->sloppy,
                     .ns = parent->ns,
                     .key = parent->key,
+                    .at = parent->at,
+                    .writer = parent->writer,
                     .trace = parent->trace};
 
     if (node_op_is_write(&op))
@@ -252,6 +254,8 @@ void node_group_heard(struct node *node, struct node_task *child,
     struct node_group *group = node_group_of(node, child);
     struct op op = child->op; /* its slices end with the task */
 
+    if (outcome->page && outcome->status == STATUS_OK)
+        node_group_scanned(node, child, &(struct result){.scan = *outcome->page});
     node_task_end(node, child);
     if (!group)
         return;

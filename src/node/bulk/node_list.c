@@ -70,6 +70,13 @@ static void list_ask_all(struct node *node, struct node_task *task,
     if (request->peer_count - up_count > request->may_miss &&
         list_covers(node, task->id, up, up_count))
         request->may_miss = (uint16_t)(request->peer_count - up_count);
+    task->list.asks_all = task->op.at && !task->list.asks_quorum && up_count == request->peer_count;
+    if (!task->list.asks_all)
+        return;
+    request->may_miss = 0; /* as in node_scan_past.c */
+    request->covers = NULL;
+    request->final_min = (uint8_t)(size + extra);
+    request->deadline = node->now + (task->deadline - node->now) / 2 + 1;
 }
 
 /* Peers of older versions answer a script at its commit point, a moment before its keys change. So
@@ -78,7 +85,7 @@ static void list_ask_all(struct node *node, struct node_task *task,
 static void list_awaits(struct node *node, struct node_task *task,
                         struct quorum_list_request *request)
 {
-    if (!node_is_ordered(node, task->op.ns) || task->op.lock ||
+    if (!node_is_ordered(node, task->op.ns) || task->op.lock || task->op.at ||
         node->now - task->started >= TAKEN_US || node->now + TAKEN_US >= task->deadline)
         return;
     if (task->list.began == 0)
@@ -103,7 +110,8 @@ void node_list_begin(struct node *node, struct node_task *task)
                                           .ns = task->op.ns,
                                           .prefix = list->prefix,
                                           .after = list->after,
-                                          .wall_ms = node_wall_ms(node),
+                                          .wall_ms = node_op_time_ms(node, &task->op),
+                                          .at = task->op.at,
                                           .is_lww =
                                               node_space_is_lww(node, task->op.ns, SLICE_NONE),
                                           .is_packed = task->kind == TASK_SPAN,
@@ -114,6 +122,10 @@ void node_list_begin(struct node *node, struct node_task *task)
     task->list.ahead_ms = node->clocks.ahead_ms;
     list_awaits(node, task, &request);
     task->list.is_wide = node_span_is_wide(node, task);
+    if (task->list.is_wide && task->op.at) {
+        node_task_fail(node, task, STATUS_UNSUPPORTED);
+        return;
+    }
     if (task->list.is_wide)
         node_span_begin(node, task, &request);
     else
@@ -186,13 +198,14 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
                                    .required = done->required,
                                    .total = done->total};
 
-    if (node_list_repeats(node, task, done->status))
+    if (node_past_repeats(node, task, done->status, &task->list.asks_quorum) ||
+        node_list_repeats(node, task, done->status))
         return;
     if (task->kind == TASK_SPAN) {
         node_span_done(node, task, done);
         return;
     }
-    if (task->done) {
+    if (task->done && !task->op.list.is_raw) {
         list_group(node, task, done, &outcome);
         return;
     }
@@ -202,12 +215,19 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
     for (uint32_t i = 0; i < done->item_count; i++) {
         items[i].key = effects_copy(node->fx, done->items[i].key);
         items[i].siblings = done->items[i].siblings;
+        items[i].is_apart = done->items[i].is_unsettled;
         node_value_show(&done->items[i].winner, &items[i].value);
         items[i].value.meta = effects_copy(node->fx, items[i].value.meta);
     }
     for (uint8_t i = 0; i < done->role_count; i++)
         if (!done->roles[i].is_answered)
             node_outcome_lacks(&outcome, done->roles[i].id8);
+    if (task->done) {
+        outcome.page = &(struct result_scan){
+            .items = items, .item_count = done->item_count, .is_truncated = done->is_truncated};
+        node_finish(node, task, &outcome);
+        return;
+    }
     if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
@@ -235,6 +255,7 @@ void node_list_send(struct node *node, const struct quorum_output *ask)
                  .after = ask->after,
                  .gone_ms = ask->gone_ms,
                  .keys = ask->keys,
+                 .at = task && task->op.kind == OP_LIST ? task->op.at : 0,
                  .trace = node_trace_of(node, ask->id)}};
 
     if (message.list.span > 0)

@@ -206,6 +206,8 @@ void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame
         status = STATUS_RECOVERING;
     if (status == STATUS_LAYOUT)
         node_table_soon(node, peer);
+    if (status == STATUS_OK)
+        status = node_history_admits(node, list->ns, list->at);
     if (status == STATUS_OK) {
         if (!slice_has_prefix(list->ns, slice_text("_")))
             node_watch_log_open(node); /* a client that lists keys may watch them next */

@@ -18,32 +18,41 @@ static struct slice scan_behind(struct slice row_key, uint8_t *room)
     return out.is_full ? SLICE_NONE : writer_done(&out);
 }
 
-/* The rows of a collection: behind the key, a zero byte; up to the key and a one. Or the one row
- * of that name. */
+/* Returns a row key of the task's partition, followed by `size` bytes of `suffix`. */
+static struct slice scan_bound(struct node *node, const struct node_task *task, struct slice name,
+                               const char *suffix, size_t size)
+{
+    uint8_t *buffer = effects_alloc(node->fx, name.size + NS_SIZE_MAX + 9 + size);
+    struct slice key = store_key_obj(task->hash_prefix, task->op.ns, name, buffer);
+
+    memcpy(buffer + key.size, suffix, size);
+    return slice_of(buffer, key.size + size);
+}
+
+/* Sets the range to some rows of a key. Its own row is followed by its elements, whose names
+ * continue with a zero byte, and then by the retained versions. */
 static bool scan_collection(struct node *node, const struct node_task *task,
                             struct quorum_request *request)
 {
-    uint8_t *room = effects_alloc(node->fx, 2 * (STORE_KEY_SIZE_MAX + 1)), *until;
-    struct slice key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-    struct writer after = writer_over(room + STORE_KEY_SIZE_MAX + 1, STORE_KEY_SIZE_MAX + 1);
+    const struct op_scan *scan = &task->op.scan;
+    struct slice key = task->op.key, after;
+    uint8_t name[VERSION_NAME_MAX];
 
-    until = effects_alloc(node->fx, key.size + 1);
-    memcpy(until, key.data, key.size);
-    until[key.size] = 1;
-    request->until = slice_of(until, key.size + 1);
-    request->from = scan_behind(key, room);
-    if (task->op.scan.is_single_row) {
-        request->until = request->from;
-        request->from = key;
+    request->ns = task->op.at ? task->op.ns : SLICE_NONE;
+    request->from = scan_bound(node, task, key, "", !scan->is_single_row && !scan->rows);
+    if (scan->is_single_row) {
+        request->until = scan_bound(node, task, key, "", 1);
         return true;
     }
-    write_slice(&after, slice_of(until, key.size - task->op.key.size));
-    write_slice(&after, task->op.scan.after);
-    write_u8(&after, 0);
-    if (after.is_full)
+    request->until = scan->rows == SCAN_ELEMENTS ? scan_bound(node, task, key, "\0\xff", 2)
+                     : scan->rows == SCAN_WHOLE_KEY
+                         ? scan_bound(node, task, key, "\1", 1)
+                         : scan_bound(node, task, node_version_prefix(key, 0, name), "\xff", 1);
+    if (scan->after.size > ROW_NAME_SIZE_MAX)
         return false;
-    if (slice_compare(writer_done(&after), request->from) > 0)
-        request->from = writer_done(&after);
+    after = scan_bound(node, task, scan->after, "", 1);
+    if (slice_compare(after, request->from) > 0)
+        request->from = after;
     return slice_compare(request->from, request->until) < 0;
 }
 
@@ -149,6 +158,7 @@ void node_scan_begin(struct node *node, struct node_task *task)
         node_coord_request(node, task, &request, owners);
         if (task->op.scan.is_degraded_only)
             scan_ask_survivors(node, task->op.scan.partition, &request, owners);
+        node_scan_widen(node, task, &request);
         node_balance_order(node, task, &request, owners);
         request.ns = range.ns;
         request.key = SLICE_NONE;
@@ -160,12 +170,13 @@ void node_scan_begin(struct node *node, struct node_task *task)
         status =
             request.base_count ? quorum_scan(node->quorum, node->now, &request) : STATUS_NOT_READY;
     }
-    if (status != STATUS_OK)
+    if (status != STATUS_OK && !node_past_repeats(node, task, status, &task->scan.asks_quorum))
         node_task_fail(node, task, status);
 }
 
 void node_scan_send(struct node *node, const struct quorum_output *ask)
 {
+    const struct node_task *task = node_task_find(node, ask->id);
     struct frame head = {
         .priority = 1, .request = ask->id, .deadline_ms = node_late_spell(ask->deadline)};
     struct message message = {.kind = MESSAGE_SCAN,
@@ -177,6 +188,13 @@ void node_scan_send(struct node *node, const struct quorum_output *ask)
                                        .bytes = ask->bytes_max,
                                        .trace = node_trace_of(node, ask->id)}};
 
+    if (task) {
+        message.scan.at = task->op.at;
+        message.scan.is_backup = task->op.scan.is_backup;
+        message.scan.with_versions = task->op.scan.rows != SCAN_ELEMENTS;
+    }
+    if (task && task->op.scan.rows == SCAN_VERSIONS)
+        message.scan.head = scan_bound(node, task, task->op.key, "", 0);
     if (ask->to == node->self)
         node_scan_asked(node, node->self, &head, &message);
     else
@@ -198,27 +216,38 @@ void node_scan_note_silent(struct node *node, const struct node_task *task,
     }
 }
 
-void node_scan_done(struct node *node, struct node_task *task, const struct quorum_output *done)
+void node_scan_reply(struct node *node, struct node_task *task, const struct node_outcome *outcome)
 {
+    struct result *result;
+
+    if (task->done) {
+        node_finish(node, task, outcome);
+        return;
+    }
+    if (!task->is_cancelled) {
+        result = node_reply_client(node, &task->op, task->ticket, outcome);
+        result->scan = *outcome->page;
+        result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
+    }
+    node_task_end(node, task);
+}
+
+static void scan_page_done(struct node *node, struct node_task *task,
+                           const struct quorum_output *done)
+{
+    struct result_item *items = effects_alloc(node->fx, done->item_count * sizeof(*items) + 1);
+    struct result_scan page = {.items = items,
+                               .next = done->reach,
+                               .partition = place_partition(node->place, task->hash_prefix),
+                               .partition_count = place_partition_count(node->place),
+                               .has_all_replicas = task->scan.asks_all};
     struct node_outcome outcome = {.status = done->status,
                                    .acks = done->acks,
                                    .required = done->required,
-                                   .total = done->total};
-    struct result_item *items = effects_alloc(node->fx, done->item_count * sizeof(*items) + 1);
+                                   .total = done->total,
+                                   .page = &page};
     struct reader in = reader_over(done->object);
-    struct result *result;
 
-    ensure(task->step == STEP_SCAN && task->op.kind == OP_SCAN);
-    node_scan_note_silent(node, task, done);
-    if (done->status == STATUS_LAYOUT) {
-        node_locate_forget(node, task->hash_prefix);
-        node_task_pause(node, task);
-        return;
-    }
-    if (done->status == STATUS_OK && task->op.scan.is_onward && task->op.key.size == 0) {
-        node_gather(node, task, done);
-        return;
-    }
     for (uint8_t i = 0; i < done->role_count; i++)
         if (!done->roles[i].is_answered)
             node_outcome_lacks(&outcome, done->roles[i].id8);
@@ -232,31 +261,29 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
             items[i].ns.size == 0)
             outcome.status = STATUS_CORRUPT; /* no row of ours is named so */
     }
-    if (task->done) {
-        struct result page = {.scan.items = items,
-                              .scan.item_count = done->item_count,
-                              .scan.is_truncated = done->is_truncated,
-                              .scan.next = done->reach};
+    page.item_count = outcome.status == STATUS_OK ? done->item_count : 0;
+    page.is_truncated = outcome.status == STATUS_OK && done->is_truncated;
+    node_scan_reply(node, task, &outcome);
+}
 
-        outcome.page = &page.scan;
-        if (task->done == node_group_heard && outcome.status == STATUS_OK)
-            node_group_scanned(node, task, &page);
-        node_finish(node, task, &outcome);
+void node_scan_done(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    struct quorum_output rows = *done;
+
+    ensure(task->step == STEP_SCAN && task->op.kind == OP_SCAN);
+    node_scan_note_silent(node, task, done);
+    if (done->status == STATUS_LAYOUT)
+        node_locate_forget(node, task->hash_prefix);
+    if (node_past_repeats(node, task, done->status, &task->scan.asks_quorum))
         return;
-    }
-    if (!task->is_cancelled) {
-        bool is_ok = outcome.status == STATUS_OK;
-
-        result = node_reply_client(node, &task->op, task->ticket, &outcome);
-        result->scan.items = items;
-        result->scan.item_count = is_ok ? done->item_count : 0;
-        result->scan.is_truncated = is_ok && done->is_truncated;
-        result->scan.next = done->reach;
-        result->scan.partition = place_partition(node->place, task->hash_prefix);
-        result->scan.partition_count = place_partition_count(node->place);
-        result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
-    }
-    node_task_end(node, task);
+    if (done->status == STATUS_OK && task->op.at != 0 && task->op.scan.rows == SCAN_ELEMENTS)
+        rows.object = node_scan_withhold(node, task, done);
+    if (done->status == STATUS_LAYOUT)
+        node_task_pause(node, task);
+    else if (done->status == STATUS_OK && task->op.scan.is_onward && task->op.key.size == 0)
+        node_gather(node, task, &rows);
+    else
+        scan_page_done(node, task, &rows);
 }
 
 /* --- answering */
@@ -328,6 +355,24 @@ static struct slice scan_epochs(struct node *node, const struct node_read *read,
     return writer_done(&out);
 }
 
+/* Reads the versions from read->until on, after their head. They end with the time 0. */
+static void scan_read_versions(struct node *node, struct node_read *read, struct slice head_key)
+{
+    uint8_t name[VERSION_NAME_MAX], until[STORE_KEY_SIZE_MAX + 1];
+    struct store_range range = {.family = STORE_OBJ,
+                                .from = blob_slice(read->until),
+                                .rows_max = read->limit,
+                                .bytes_max = SCAN_BYTES_MAX};
+    struct slice ns, key;
+    uint64_t prefix;
+
+    ensure(store_key_split(head_key, &prefix, &ns, &key) == STATUS_OK); /* scan_read */
+    range.until = store_key_obj(prefix, ns, node_version_prefix(key, 0, name), until);
+    until[range.until.size++] = 0xff;
+    blob_drop(&read->head_key);
+    node_read_page(node, read, &range);
+}
+
 static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
                              const struct message_scan *scan)
 {
@@ -336,22 +381,46 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
                                 .until = scan->until,
                                 .rows_max = scan->limit,
                                 .bytes_max = scan->bytes};
+    uint8_t after_head[STORE_KEY_SIZE_MAX + 1];
+    struct slice ns, key, head = SLICE_NONE;
+    enum status status = STATUS_MISSING;
     struct node_read *read;
+    uint64_t prefix;
+    uint32_t limit = scan->limit == 0 || scan->limit > SCAN_ROWS_MAX ? SCAN_ROWS_MAX : scan->limit;
 
-    if (range.rows_max == 0 || range.rows_max > SCAN_ROWS_MAX)
-        range.rows_max = SCAN_ROWS_MAX;
+    range.rows_max = limit;
     if (range.bytes_max > SCAN_BYTES_MAX)
         range.bytes_max = SCAN_BYTES_MAX;
+    if (scan->head.size > 0 && store_key_split(scan->head, &prefix, &ns, &key) != STATUS_OK)
+        return STATUS_BAD;
+    if (scan->head.size > 0)
+        status = node_row_get(node, scan->head, false, &head);
+    if (status == STATUS_COLD) {
+        range.from = scan->head;
+        range.until = scan_behind(scan->head, after_head);
+    } else if (status != STATUS_OK && status != STATUS_MISSING) {
+        return status;
+    }
     read = node_read_start(node, READ_ROWS, &range);
     if (!read)
         return STATUS_OVERLOAD;
     read->peer = peer;
     read->request = request;
+    read->limit = limit;
+    read->at = scan->at;
+    read->is_backup = scan->is_backup;
+    read->with_versions = scan->with_versions;
     if (scan->from.size >= 8)
         read->partition = (uint16_t)place_partition(node->place, bytes_load_u64(scan->from.data));
     scan_note_epochs(node, read, scan->until);
     if (scan->ns.size)
         read->row_key = blob_keep(scan->ns);
+    if (scan->head.size > 0)
+        read->until = blob_keep(scan->from);
+    if (status == STATUS_COLD)
+        read->head_key = blob_keep(scan->head);
+    else if (scan->head.size > 0)
+        read->is_bad = node_scan_keep_head(node, read, scan->head, head) != STATUS_OK;
     return STATUS_OK;
 }
 
@@ -366,16 +435,33 @@ void node_scan_asked(struct node *node, uint64_t peer, const struct frame *frame
         (scan->from.size < 8 || node_lacks_prefix(node, bytes_load_u64(scan->from.data))))
         answer.status = STATUS_RECOVERING;
     if (answer.status == STATUS_OK)
+        answer.status =
+            node_history_admits(node, scan->is_backup ? SLICE_NONE : scan->ns, scan->at);
+    if (answer.status == STATUS_OK)
         answer.status = scan_read(node, peer, frame->request, scan);
     if (answer.status != STATUS_OK)
         scan_answer(node, peer, frame->request, &answer);
 }
 
+/* Appends the head in read->rows if it sorts before `row_key`, or if that is empty. */
+static void scan_pack_head(struct node_read *read, struct slice row_key, struct writer *out)
+{
+    struct reader in = reader_over(slice_of(read->rows.data, read->rows.size));
+    int order = row_key.size > 0 ? slice_compare(read_slice(&in, read_u16(&in)), row_key) : -1;
+
+    if (order < 0)
+        write_bytes(out, read->rows.data, read->rows.size);
+    if (order <= 0)
+        read->rows.size = 0;
+}
+
 /* Packs what was read. OK; CORRUPT: a row of ours cannot be read, so this page must not count: who
  * trusts it would take the row for missing. */
-static enum status scan_pack(struct node *node, const struct event *event, struct slice ns,
+static enum status scan_pack(struct node *node, struct node_read *read, const struct event *event,
                              struct writer *out)
 {
+    struct slice ns = blob_slice(read->row_key);
+
     for (uint32_t i = 0; i < event->loaded.count; i++) {
         const struct store_row *row = &event->loaded.rows[i];
         struct slice body, row_ns, name;
@@ -387,21 +473,28 @@ static enum status scan_pack(struct node *node, const struct event *event, struc
             node_row_quarantine(node, row->key);
             return STATUS_CORRUPT;
         }
-        if (ns.size && !slice_equal(ns, row_ns))
+        if (read->head_key)
+            return node_scan_keep_head(node, read, row->key, body);
+        if ((ns.size && !slice_equal(ns, row_ns)) ||
+            (!read->with_versions && store_name_is_version(name)))
             continue;
+        if (read->rows.size > 0)
+            scan_pack_head(read, row->key, out);
         write_u16(out, (uint16_t)row->key.size);
         write_slice(out, row->key);
         write_u32(out, (uint32_t)body.size);
         write_slice(out, body);
     }
-    return STATUS_OK;
+    if (read->rows.size > 0 && event->loaded.status == STATUS_END)
+        scan_pack_head(read, SLICE_NONE, out);
+    return read->is_bad ? STATUS_CORRUPT : STATUS_OK;
 }
 
 void node_scan_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     struct quorum_answer answer = {.from = node->self, .status = event->loaded.status};
     struct writer out;
-    size_t size = 1;
+    size_t size = 1 + read->rows.size;
 
     for (uint32_t i = 0; i < event->loaded.count; i++)
         size += 6 + event->loaded.rows[i].key.size + event->loaded.rows[i].value.size;
@@ -409,8 +502,15 @@ void node_scan_loaded(struct node *node, struct node_read *read, const struct ev
     answer.is_last = answer.status == STATUS_END;
     if (answer.is_last)
         answer.status = STATUS_OK;
+    if (answer.status == STATUS_OK) /* the horizon may have moved during the read */
+        answer.status = node_history_admits(
+            node, read->is_backup ? SLICE_NONE : blob_slice(read->row_key), read->at);
     if (answer.status == STATUS_OK)
-        answer.status = scan_pack(node, event, blob_slice(read->row_key), &out);
+        answer.status = scan_pack(node, read, event, &out);
+    if (answer.status == STATUS_OK && read->head_key) {
+        scan_read_versions(node, read, effects_copy(node->fx, blob_slice(read->head_key)));
+        return;
+    }
     if (answer.status == STATUS_OK) {
         answer.items = writer_done(&out);
         answer.gc = sync_number(node->sync, read->partition);

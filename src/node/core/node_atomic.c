@@ -7,7 +7,7 @@
  * do for a cold row, until the write has finished. */
 #include "node_core_impl.h"
 
-void node_atomic_join(struct node *node, uint32_t first)
+void node_atomic_join(struct node *node, uint32_t first, bool is_isolated)
 {
     struct effects *fx = node->fx;
     struct effect joined = {.kind = EFFECT_WRITE};
@@ -32,6 +32,7 @@ void node_atomic_join(struct node *node, uint32_t first)
         rows += effect->write.count;
         write = pool_at(&node->writes, (uint32_t)effect->write.write);
         write->is_joined = true;
+        write->is_isolated = is_isolated;
         *link = write->ticket;
         link = &write->next_joined;
     }
@@ -51,5 +52,5 @@ bool node_atomic_holds(const struct node *node, struct slice row_key)
 {
     const struct node_write *write = node->atomic_writes > 0 ? node_row_write(node, row_key) : NULL;
 
-    return write && write->is_joined;
+    return write && write->is_isolated;
 }

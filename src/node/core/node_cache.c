@@ -114,6 +114,8 @@ static bool head_is_enough(struct node *node, const struct node_task *task)
     struct crdt_object *theirs = &node->object_b;
     struct hash16 digest;
 
+    if (node_retain_applies(node, task))
+        return false;
     if (task->kind == TASK_CLIENT || task->kind == TASK_OP)
         return task->op.kind == OP_PUT && task->op.kv.context.size == 0 && !task->object &&
                node_task_merges(task) && !crdt_object_has_removal(ours);

@@ -11,8 +11,9 @@
 /* --- node_atomic.c */
 
 /* Joins all writes among the effects from index `first` on into one atomic write. There must be
- * at least one. Each of them still finishes in node_stored, with the same status. */
-void node_atomic_join(struct node *node, uint32_t first);
+ * at least one. Each of them still finishes in node_stored, with the same status. Unless they are
+ * isolated, their rows can be loaded meanwhile, like those of any write. */
+void node_atomic_join(struct node *node, uint32_t first, bool is_isolated);
 /* Returns the newest queued write of a row, or NULL. */
 const struct node_write *node_row_write(const struct node *node, struct slice row_key);
 /* Returns whether a row must not be loaded, because an atomic write of it is in flight. */
@@ -201,6 +202,8 @@ uint8_t node_op_type_byte(const struct op *op);
 /* Names the operation: equal for every try, different for every namespace, key and client token.
  * All clients are one as long as there is one token. */
 void node_idempotency_name(struct node *node, struct node_task *task);
+/* Returns whether it is a delete that leaves no history. */
+bool node_op_is_purge(const struct op *op);
 /* Tells whether an operation writes: it has an outcome, and may have an idempotency key. */
 bool node_op_is_write(const struct op *op);
 /* Returns whether a write has no id for a Paxos round. */
@@ -256,8 +259,8 @@ bool node_all_said(struct node *node, enum node_said what, uint64_t number,
                    const struct message *ask, instant *ask_at);
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
-/* Returns whether a peer with these features cannot read the placement list, because a replication
- * factor was changed. node_peer_is_too_old returns the same for a known member. */
+/* Returns whether a peer with these features cannot be a replica, because a replication factor was
+ * changed or history is on. node_peer_is_too_old returns the same for a known member. */
 bool node_is_too_old(const struct node *node, uint32_t features);
 bool node_peer_is_too_old(const struct node *node, uint64_t id8);
 /* Records for the status and the log that such a peer was refused. */
@@ -296,6 +299,38 @@ void node_persist_soon(struct node *node);
 /* Writes what changed since the last time: the member and placement lists as a whole, they are
  * small; the clock's limit and the incarnation when they are due. */
 void node_persist(struct node *node);
+
+/* --- node_policy.c */
+
+/* Returns the policy with this name, or NULL. */
+struct history_policy *node_policy(const struct node *node, struct slice name);
+bool node_policy_is_backup(const struct history_policy *policy);
+bool node_policy_is_complete(const struct history_policy *policy);
+/* Returns whether the versions of a namespace are retained, also if only for a backup. */
+bool node_history_is_on(const struct node *node, struct slice ns);
+/* These return the time from which versions are retained, and from which they can be read, or
+ * UINT64_MAX. An empty `ns` stands for the backups. */
+uint64_t node_history_horizon(const struct node *node, struct slice ns);
+uint64_t node_history_since(const struct node *node, struct slice ns);
+bool node_history_covers(const struct node *node, struct slice ns, uint64_t time);
+/* Returns the wall clock time at which a read evaluates expiry. */
+uint64_t node_op_time_ms(const struct node *node, const struct op *op);
+/* Raises the floor, and writes it to the disk. node_history_save_floor repeats a failed write. */
+void node_history_raise(struct node *node, uint64_t time);
+void node_history_save_floor(struct node *node);
+/* Prepares this replica for a read at `time`; 0 is the present. LAYOUT: ask again. */
+enum status node_history_admits(struct node *node, struct slice ns, uint64_t time);
+/* Returns the time for a change of a strong key, above `after` and above the floor. */
+uint64_t node_history_next_time(struct node *node, uint64_t after);
+/* Returns whether rows with this name have versions. Idempotency records have none. */
+bool node_history_keeps_row(struct slice name);
+/* Returns a bit for a namespace, which others may share. */
+uint64_t node_history_bit(struct slice ns);
+/* Returns whether history needs a retained version or a dead head. Unless the row is unrelated,
+ * `bit` is set to that of its namespace. */
+enum history_need { HISTORY_UNRELATED, HISTORY_NEEDED, HISTORY_OVER };
+enum history_need node_history_need(const struct node *node, struct slice row_key,
+                                    const struct crdt_object *object, uint64_t *bit);
 
 /* --- node_read.c */
 
@@ -346,6 +381,15 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
                                  const struct node_outcome *outcome);
 /* Encodes a session token in the arena of this step. */
 void node_session_put(struct node *node, const struct crdt_session *session, struct slice *text);
+
+/* --- node_retain.c */
+
+/* Retains a copy from another replica that will not become the head here. `head` is what does. */
+void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
+                      const struct crdt_object *head);
+/* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
+bool node_policy_mark(struct history_policy *policy, struct history_mark mark);
+uint64_t node_policy_bytes(const struct history_policy *policy);
 
 /* --- node_send.c */
 
@@ -479,6 +523,7 @@ struct node_task *node_task_find(struct node *node, uint64_t id);
 bool node_task_runs(const struct node_task *task);
 /* Gives back what a task keeps. */
 void node_task_free(struct node_task *task);
+void node_task_free_past(struct node_task *task);
 /* Ends a task without a word. */
 void node_task_end(struct node *node, struct node_task *task);
 /* Gives a task its own copy of an operation; false: no memory. */
@@ -506,8 +551,8 @@ void node_finish(struct node *node, struct node_task *task, const struct node_ou
 /* The timer of a task is due: its deadline, or the end of an attempt or of a pause. */
 void node_task_expired(struct node *node, struct node_task *task);
 /* Continues a task with a row from the disk, or with a newer one that was queued meanwhile. */
-void node_task_loaded(struct node *node, struct node_task *task, enum status status,
-                      struct slice object);
+void node_task_loaded(struct node *node, struct node_task *task, struct slice row_key,
+                      enum status status, struct slice object);
 /* Continues the task `id` after its write was committed or has failed. */
 void node_task_stored(struct node *node, uint64_t id, enum status status);
 /* Returns whether an operation needs a quorum read, either as its result or before its write. */
@@ -566,5 +611,25 @@ bool node_gc_is_new(const struct node *node, uint32_t partition, uint64_t id8);
 /* What this peer says of its ballot in a partition. */
 struct slice node_sloppy_says(struct node *node, uint32_t partition,
                               uint8_t room[SYNC_BALLOT_SIZE_MAX]);
+
+/* --- node_version.c. Results live until the end of the step. */
+
+/* Describes an encoded head as a version. False: it is damaged. */
+bool node_version_of(struct node *node, struct slice head, struct version *version);
+/* Returns the name of a version's row. The prefix sorts just before all versions up to `time`. */
+struct slice node_version_name(struct slice head, const struct version *version,
+                               uint8_t buffer[VERSION_NAME_MAX]);
+struct slice node_version_prefix(struct slice head, uint64_t time,
+                                 uint8_t buffer[VERSION_NAME_MAX]);
+/* Builds the row of a version, and returns it encoded; empty: it would be too large. */
+struct slice node_version_wrap(struct node *node, const struct version *version, uint32_t writer,
+                               struct crdt_object *row);
+/* Decodes a scanned row into `row`, and describes it. False: it is no version. */
+bool node_version_open(struct node *node, const struct result_item *item, struct crdt_object *row,
+                       struct version *version);
+/* Returns whether a value of such a row holds a version, rather than erasing it. */
+bool node_version_is_intact(const struct crdt_value *value);
+/* Returns the writer of the version with this time, if it replaced the one in `row`; or 0. */
+uint32_t node_version_writer(const struct crdt_object *row, uint64_t time);
 
 #endif

@@ -35,6 +35,20 @@ struct node_link *node_link_for(struct node *node, uint64_t id8);
 void node_relay_ended(struct node *node, struct node_link *link);
 void node_relay_lost(struct node *node, uint64_t id8);
 
+/* node_retain.c */
+/* Returns whether the task may overwrite a head whose versions are retained. */
+bool node_retain_applies(const struct node *node, const struct node_task *task);
+/* Notes the head that such a task has loaded. COLD: the row `cold` must be read first, and passed
+ * to node_retain_found. */
+enum status node_retain_prepare(struct node *node, struct node_task *task, struct slice head,
+                                struct slice *cold);
+void node_retain_found(struct node *node, struct node_task *task, struct slice row_key,
+                       enum status status, struct slice row);
+/* Queues the retained row of the head that `next` replaces. NOT_MODIFIED: none is needed. */
+enum status node_retain(struct node *node, const struct node_task *task, struct slice bytes,
+                        const struct crdt_object *next);
+void node_retain_changed(struct node *node, struct slice row_key);
+
 /* node_send.c */
 void node_send_bytes(struct node *node, const struct node_link *link, struct slice bytes);
 bool node_send_open(struct node *node, struct node_link *link);

@@ -95,6 +95,11 @@ bool node_op_is_write(const struct op *op)
     return op->kind == OP_PUT || op->kind == OP_DELETE || op->kind == OP_UPDATE;
 }
 
+bool node_op_is_purge(const struct op *op)
+{
+    return op->kind == OP_DELETE && op->kv.expires_ms == CRDT_PURGED;
+}
+
 bool node_op_is_eventual_write(const struct op *op)
 {
     return node_op_is_write(op) && op->kv.once.stamp == 0;

@@ -1,8 +1,9 @@
 /* node_persist.c: what must outlive the process: rows of `sys`, read at a start by node_boot.c. */
 #include "node_core_impl.h"
 
-#define PERSIST_US INSTANT_S(1) /* at most one write of the member list in this time */
-#define HLC_AHEAD_MS 10000u     /* the clock begins there after a start */
+#define PERSIST_US INSTANT_S(1)    /* at most one write of the member list in this time */
+#define HLC_AHEAD_HISTORY_MS 2000u /* the same if the clock dates the versions of keys */
+#define HLC_AHEAD_MS 10000u        /* the clock begins there after a start */
 
 void node_persist_row(struct node *node, struct store_row *row, struct slice key, struct slice body)
 {
@@ -156,6 +157,7 @@ void node_persist(struct node *node)
     uint64_t promised = 0, places_changed = node->is_dirty ? node->places_changed : 0;
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
+    uint64_t ahead_ms = node->history.on_count > 0 ? HLC_AHEAD_HISTORY_MS : HLC_AHEAD_MS;
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
     bool is_clock_due =
         crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms || node->is_full;
@@ -165,7 +167,9 @@ void node_persist(struct node *node)
         return;
     rows = effects_alloc(node->fx, (lists + 9) * sizeof(*rows));
     if (is_clock_due) {
-        node->hlc_limit_ms = crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS;
+        if (node->hlc_limit_ms < crdt_stamp_ms(node->clock.last) + ahead_ms ||
+            ahead_ms == HLC_AHEAD_MS)
+            node->hlc_limit_ms = crdt_stamp_ms(node->clock.last) + ahead_ms;
         persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));
         promised = persist_promised(node, &rows[count++]);
     }

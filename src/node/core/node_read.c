@@ -71,6 +71,7 @@ void node_read_end(struct node *node, struct node_read *read)
     ensure(read->ticket != 0 && list_is_empty(&read->tasks));
     blob_drop(&read->row_key);
     blob_drop(&read->until);
+    blob_drop(&read->head_key);
     buffer_close(&read->rows);
     buffer_close(&read->epochs);
     read->ticket = 0;

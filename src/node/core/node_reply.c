@@ -113,7 +113,7 @@ void node_value_show(const struct crdt_value *value, struct result_value *shown)
 static uint64_t reply_time(struct node *node, const struct op *op, const struct crdt_object *object,
                            enum status status)
 {
-    uint64_t now = node_wall_ms(node), gone;
+    uint64_t now = node_op_time_ms(node, op), gone;
 
     if (status != STATUS_OK || op->kind != OP_UPDATE || op->kv.update < UPDATE_COUNTER ||
         op->kv.update > UPDATE_HLL)
@@ -190,6 +190,8 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     result->acks = outcome->acks;
     result->required = outcome->required;
     result->total = outcome->total;
+    if (outcome->status == STATUS_NO_HISTORY && node_history_since(node, op->ns) != UINT64_MAX)
+        result->since_ms = crdt_stamp_ms(node_history_since(node, op->ns)) + 1;
     result->etag = outcome->etag;
     result->expires_ms = outcome->expires;
     result->revision = outcome->revision;

@@ -43,6 +43,8 @@
 #define NODE_TRIAL UINT32_MAX           /* partition of a write that looks for room: none has it */
 #define NODE_LOOKUP_JOIN 1ull           /* number of the lookup for ourselves: no task has it */
 #define NODE_SYS_CELL "founding/parted" /* behind the founding, before the lists */
+#define NODE_SYS_FLOOR "history"        /* node_policy.c */
+#define NODE_SYS_POLICY "history/"      /* node_policies.c */
 #define NODE_SYS_OWED "owed"            /* node_owed.c */
 #define NODE_SYS_PROMISED "promised"    /* node_strong_absent.c */
 #define NODE_SYS_SEEDS "seeds"          /* node_join_keep */
@@ -70,6 +72,7 @@ struct node_write {
     uint64_t ticket, task; /* task 0: nobody waits */
     uint64_t next_joined;  /* the ticket of the next write in the same effect; 0: none */
     bool is_joined;        /* it is part of an atomic write (node_atomic.c) */
+    bool is_isolated;      /* and tasks wait for its row until it has finished */
     bool is_object;
     bool is_delete; /* of the row and its index row; `record` is empty */
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */
@@ -111,6 +114,9 @@ struct node_read {
     size_t key_from, key_at; /* READ_LIST: the part of `row_key` that is being read */
     uint32_t named;          /* READ_LIST: keys of `row_key` before `key_from` */
     instant ends;            /* READ_LIST: when the page stops growing */
+    uint64_t at;             /* READ_ROWS: as in the message, like the next two */
+    bool is_backup, with_versions;
+    struct blob *head_key; /* READ_ROWS: it is read into `rows`, and then the range from `until` */
 };
 
 /* What the engine itself refused (node_damage.c). */
@@ -284,6 +290,7 @@ struct node {
     struct node_txns *txns;     /* owned: changes of several keys as one; NULL: there was none */
     struct node_leases *leases; /* owned: of tables we own; NULL: there was none */
     instant lease_ended;        /* when we last had one end; 0: never */
+    struct node_history history;
     struct metrics metrics;
     uint8_t datagram[DATAGRAM_SIZE_MAX]; /* room to open one packet */
     /* room to decode, for one user at a time: a what is there, b what comes, c what is shown */

@@ -171,8 +171,8 @@ static void write_rows(const struct node_write *write, const struct node_task *t
         rows[i].may_use_reserve = rows[0].may_use_reserve;
 }
 
-enum status node_write_object(struct node *node, struct node_task *task, struct slice bytes,
-                              const struct crdt_object *object, const struct hash16 *before)
+static enum status write_object(struct node *node, struct node_task *task, struct slice bytes,
+                                const struct crdt_object *object, const struct hash16 *before)
 {
     SCRATCH uint8_t key[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
@@ -213,6 +213,23 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
     return STATUS_OK;
 }
 
+enum status node_write_object(struct node *node, struct node_task *task, struct slice bytes,
+                              const struct crdt_object *object, const struct hash16 *before)
+{
+    uint32_t first = node->fx->count;
+    enum status retained = task->old.retained && !write_is_promise(task)
+                               ? node_retain(node, task, bytes, object)
+                               : STATUS_NOT_MODIFIED;
+    enum status status = retained == STATUS_OK || retained == STATUS_NOT_MODIFIED
+                             ? write_object(node, task, bytes, object, before)
+                             : retained;
+
+    task->old.retained = NULL;
+    if (retained == STATUS_OK && status == STATUS_OK)
+        node_atomic_join(node, first, false);
+    return status;
+}
+
 enum status node_write_now(struct node *node, const struct node_task *task, struct slice row_key,
                            const struct crdt_object *object, const struct hash16 *before)
 {
@@ -249,6 +266,7 @@ void node_row_changed(struct node *node, struct slice row_key)
 
     if (read)
         read->is_stale = true;
+    node_retain_changed(node, row_key);
 }
 
 void node_store_reopen(struct node *node)
@@ -299,6 +317,7 @@ bool node_object_is_split(const struct crdt_object *object)
     unsigned count = 0;
 
     for (uint16_t i = 0; i < object->value_count; i++)
-        count += object->values[i].kind == CRDT_VALUE;
+        count +=
+            object->values[i].kind == CRDT_VALUE && !node_version_is_intact(&object->values[i]);
     return count > 1;
 }

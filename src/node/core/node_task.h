@@ -8,6 +8,7 @@
 #include "list.h"
 #include "op.h"
 
+#include "node_history.h"
 #include "node_outcome.h"
 #include "node_timer.h"
 
@@ -51,6 +52,10 @@ struct task_old {
     uint32_t size, headed;  /* its bytes without the key; the same if we have but its head */
     uint64_t revision;      /* of a key with one order; 0: it never had a value */
     uint64_t gone;          /* when nothing in it lives any more; 0: that was not looked at */
+    /* In a namespace with history (node_retain.c): */
+    struct retained *retained; /* valid only in the step that has loaded the row */
+    struct version_row version_row;
+    bool awaits_version_row;
 };
 
 /* Where an operation is that another owner runs for us (node_away.c). */
@@ -143,6 +148,7 @@ struct task_round {
     struct round_chunks *chunks; /* of a large value; NULL: none */
     bool is_full;                /* replicas refused the last attempt for lack of space */
     bool is_unpromised;          /* this peer could not store its own promise of `ballot` */
+    bool is_settled;             /* the version that the prepare has found is chosen */
     bool is_read_only;           /* this attempt has no ballot and refuses every change */
     uint8_t tries;
     uint8_t batch_size; /* when the chunks of the version began to be written */
@@ -176,6 +182,8 @@ struct task_handlers {
     void (*finish)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
 };
 
+#define DATED_NOTHING 1u
+
 struct node_task {
     struct node_timer timer; /* deadline, or the end of a pause or of one try */
     struct list in_load;     /* waiting for the same cold row, or for a group */
@@ -195,6 +203,8 @@ struct node_task {
     uint8_t pauses;       /* because layouts differed */
     uint8_t locates;      /* STEP_LOCATE: the state of its lookup */
     bool may_use_reserve; /* replicas store what it writes although their disks are nearly full */
+    uint64_t dated;       /* TASK_ROUND, TASK_PUT: as in PUT_OBJ */
+    struct past *past;    /* owned; NULL unless it reads the past */
     struct task_old old;
     /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
     struct blob *events;
@@ -229,9 +239,11 @@ struct node_task {
                     bool is_filling;     /* rows are being started */
                 } restore;               /* OP_RESTORE */
                 struct {
-                    uint32_t used; /* bytes of `object` in use */
-                    uint32_t last; /* partition that is read with this page */
-                } scan;            /* OP_SCAN */
+                    uint32_t used;    /* bytes of `object` in use */
+                    uint32_t last;    /* partition that is read with this page */
+                    bool asks_all;    /* for a past time, this attempt asks all replicas; */
+                    bool asks_quorum; /* such an attempt has failed */
+                } scan;               /* OP_SCAN */
                 struct {
                     uint32_t open, silent; /* peers that may answer, and that cannot be asked */
                 } jobs;                    /* OP_JOBS */
@@ -254,8 +266,10 @@ struct node_task {
                     uint64_t layout;  /* under which the peers were asked */
                     int64_t ahead_ms; /* the correction of this peer's clock at that time */
                     bool is_wide;     /* of several cells */
-                    bool is_set;      /* settings are written: who has not heard of them? */
-                } list;               /* OP_LIST, and what looks for a namespace's keys */
+                    bool asks_all, asks_quorum; /* as for a scan */
+                    bool awaits_history;        /* settings are written, and history begins */
+                    bool is_set; /* settings are written: who has not heard of them? */
+                } list;          /* OP_LIST, and what looks for a namespace's keys */
             };
         };
         struct {                   /* TASK_MERGE, TASK_GIVE, TASK_ROW: a row on its way */

@@ -1,5 +1,7 @@
 /* node_tasks.c: the pool of tasks, their request numbers and deadlines, and the calls that continue
  * a task through the handlers of its kind (node_dispatch.c). */
+#include <stdlib.h>
+
 #include "node_core_impl.h"
 
 #define PAUSE_US INSTANT_MS(20) /* while tables are compared: a few round trips */
@@ -86,8 +88,20 @@ struct node_task *node_task_find(struct node *node, uint64_t id)
     return id != 0 && task->id == id ? task : NULL;
 }
 
+void node_task_free_past(struct node_task *task)
+{
+    if (!task->past)
+        return;
+    buffer_close(&task->past->rows);
+    buffer_close(&task->past->results);
+    buffer_close(&task->past->after);
+    free(task->past);
+    task->past = NULL;
+}
+
 void node_task_free(struct node_task *task)
 {
+    node_task_free_past(task);
     blob_drop(&task->memory);
     blob_drop(&task->object);
     blob_drop(&task->events);
@@ -263,9 +277,28 @@ bool node_task_merges(const struct node_task *task)
     ensure_unreachable();
 }
 
+/* Makes a task wait for a cold row. False: it cannot. */
+static bool task_wait(struct node *node, struct node_task *task, struct slice row_key)
+{
+    node_task_go(task, STEP_LOAD);
+    return (task->memory || node_task_keep(task, &task->op)) && node_row_wait(node, task, row_key);
+}
+
 static void task_row(struct node *node, struct node_task *task, enum status status,
                      struct slice object)
 {
+    task->old.retained = NULL;
+    if ((status == STATUS_OK || status == STATUS_MISSING) && node->history.on_count > 0 &&
+        node_retain_applies(node, task)) {
+        struct slice cold;
+        enum status found = node_retain_prepare(node, task, object, &cold);
+
+        task->old.awaits_version_row = found == STATUS_COLD && task_wait(node, task, cold);
+        if (task->old.awaits_version_row)
+            return;
+        status = found == STATUS_OK ? status : STATUS_OVERLOAD;
+        task->old.retained = found == STATUS_OK ? task->old.retained : NULL;
+    }
     if (status == STATUS_CORRUPT)
         node->above->row_corrupt(node, task);
     task->old.size = status != STATUS_OK ? 0
@@ -281,24 +314,25 @@ void node_task_load(struct node *node, struct node_task *task)
         row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
     enum status status = STATUS_COLD;
 
+    task->old.awaits_version_row = false;
     if (!node_row_read(node, row_key) && !node_atomic_holds(node, row_key))
         status = node_head_row(node, task, row_key, &object);
-    if (status != STATUS_COLD) {
+    if (status != STATUS_COLD)
         task_row(node, task, status, object);
-        return;
-    }
-    node_task_go(task, STEP_LOAD);
-    if ((!task->memory && !node_task_keep(task, &task->op)) || !node_row_wait(node, task, row_key))
+    else if (!task_wait(node, task, row_key))
         task_row(node, task, STATUS_OVERLOAD, SLICE_NONE);
 }
 
-void node_task_loaded(struct node *node, struct node_task *task, enum status status,
-                      struct slice object)
+void node_task_loaded(struct node *node, struct node_task *task, struct slice row_key,
+                      enum status status, struct slice object)
 {
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice queued,
-        row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    struct slice queued;
 
+    if (task->old.awaits_version_row) {
+        node_retain_found(node, task, row_key, status, object);
+        node_task_load(node, task);
+        return;
+    }
     if (node_task_merges(task) && store_pending_get(node->pending, row_key)) {
         status = node_row_get(node, row_key, true, &queued);
         object = queued;

@@ -35,7 +35,8 @@ bool node_gc_new(struct node *node)
     gc->ended = calloc(place_partition_max(node->place), sizeof(*gc->ended));
     gc->due = calloc(place_partition_max(node->place), sizeof(*gc->due));
     gc->reported = calloc(place_partition_max(node->place), sizeof(*gc->reported));
-    return gc->again && gc->ended && gc->due && gc->reported;
+    gc->history = calloc(place_partition_max(node->place), sizeof(*gc->history));
+    return gc->again && gc->ended && gc->due && gc->reported && gc->history;
 }
 
 void node_gc_delete(struct node *node)
@@ -50,6 +51,7 @@ void node_gc_delete(struct node *node)
     free(node->gc->ended);
     free(node->gc->due);
     free(node->gc->reported);
+    free(node->gc->history);
     free(node->gc);
     node->gc = NULL;
 }

@@ -42,6 +42,16 @@ void node_gc_anew(struct node *node);
 /* A row of `sys` read at the start. A purge that was cut short leaves rows missing. */
 void node_gc_boot_row(struct node *node, struct slice key, struct slice body);
 
+/* --- node_gc_history.c */
+
+/* Notes a row that is being written, in case history needs it. */
+void node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
+                          const struct crdt_object *object);
+/* Schedules rounds where namespaces with these bits (node_history_bit) have such rows. */
+void node_gc_release_history(struct node *node, uint64_t namespaces);
+/* Assumes that every partition has some, because they were not noted before a start. */
+void node_gc_recall_history(struct node *node);
+
 /* --- node_gc_level.c */
 
 /* The number of the last round in the partition of a key. */

@@ -34,6 +34,10 @@ void node_gc_dropped(struct node *node, struct gc_round *round, uint64_t write, 
 void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice row_key,
                           const struct gc_item *item);
 
+/* node_gc_history.c */
+/* Returns whether history needs the row in node->object_a, and notes that. */
+bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice row_key);
+
 /* node_gc_level.c */
 void node_gc_purge_more(struct node *node, struct gc_round *round);
 void node_gc_purge_page(struct node *node, struct gc_round *round, bool is_last);

@@ -162,13 +162,18 @@ static bool gc_needs_round(struct node *node, const struct store_row *row)
            node_space_is_strong(node, ns, key);
 }
 
-/* Nothing live, no chunks, no transaction that is about to write, and nothing on its way to the
- * disk. */
+/* Nothing live or needed as history, no chunks, no transaction that is about to write, and nothing
+ * on its way to the disk. */
 static bool gc_is_done_with(struct node *node, const struct gc_round *round,
                             const struct store_row *row)
 {
-    return crdt_object_is_dead(&node->object_a, node->wall_ms) && !gc_needs_round(node, row) &&
-           !crdt_order_is_locked(&node->object_a) && !gc_is_queued(node, round, row);
+    uint64_t bit;
+    enum history_need need = node_history_need(node, row->key, &node->object_a, &bit);
+
+    return need != HISTORY_NEEDED &&
+           (need == HISTORY_OVER || crdt_object_is_dead(&node->object_a, node->wall_ms)) &&
+           !gc_needs_round(node, row) && !crdt_order_is_locked(&node->object_a) &&
+           !gc_is_queued(node, round, row);
 }
 
 /* Returns whether the row is the tombstone that WATCH has given an absent key, and its time is not
@@ -236,6 +241,12 @@ static void gc_row_read(struct node *node, struct gc_round *round, const struct 
     node_task_begin(node, task);
 }
 
+static bool gc_has_expired(const struct node *node)
+{
+    return !crdt_object_is_dead(&node->object_a, 0) &&
+           crdt_object_is_dead(&node->object_a, node->wall_ms);
+}
+
 /* Takes a row into our own round. False: there is no room for more. */
 static bool gc_row_own(struct node *node, struct gc_round *round, const struct store_row *row)
 {
@@ -253,7 +264,13 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
         return true;
     }
     is_over = gc_is_done_with(node, round, row);
-    if (is_over && !crdt_object_is_dead(&node->object_a, 0))
+    if (node_gc_holds_history(node, round->partition, row->key) &&
+        !crdt_order_is_locked(&node->object_a) && !gc_needs_round(node, row)) {
+        if (gc_has_expired(node))
+            node_watch_expired(node, round->partition, row->key);
+        return true;
+    }
+    if (is_over && gc_has_expired(node))
         node_watch_expired(node, round->partition, row->key);
     if (!is_over && !gc_is_queued(node, round, row))
         node_gc_marks_own(node, round, item);
@@ -299,7 +316,7 @@ static void gc_row_asked(struct node *node, struct gc_round *round, const struct
         else /* the other replicas will remember only the timestamp that was proposed */
             item->is_kept |= crdt_order_latest(&node->object_a) > round->ballot.stamp;
         /* The proposer may have just started, and not know yet which peers watch. */
-        if (!item->is_kept && item->marks == 0 && !crdt_object_is_dead(&node->object_a, 0))
+        if (!item->is_kept && item->marks == 0 && gc_has_expired(node))
             node_watch_expired(node, round->partition, row->key);
         return;
     }

@@ -101,18 +101,22 @@ struct node_gc {
     struct gc_round rounds[GC_ROUNDS_MAX];
     uint32_t open; /* rounds that are not free: every write asks, and mostly there are none */
     uint32_t serial;
-    uint32_t cursor;         /* partition looked at next */
-    struct gc_key after;     /* in `going`: rows behind it were not looked at */
-    struct blob *root;       /* owned; in `going`: as in its last round */
-    uint32_t going;          /* partition + 1 whose rest comes next; 0: none */
-    instant *again;          /* owned: per partition, no round of ours before */
-    uint32_t *ended;         /* owned: per partition, actors ended in this process */
-    uint64_t *due;           /* owned: per partition, wall ms at which a row may be over; 0: none */
-    uint64_t *reported;      /* owned: per partition, the newest timestamp in the voters' rows */
-    bool is_awaiting;        /* somebody who was forgotten may return */
-    uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */
-    bool is_rich;            /* our last round brought much: the next comes sooner */
-    struct node_timer timer; /* the tick */
+    uint32_t cursor;     /* partition looked at next */
+    struct gc_key after; /* in `going`: rows behind it were not looked at */
+    struct blob *root;   /* owned; in `going`: as in its last round */
+    uint32_t going;      /* partition + 1 whose rest comes next; 0: none */
+    instant *again;      /* owned: per partition, no round of ours before */
+    uint32_t *ended;     /* owned: per partition, actors ended in this process */
+    uint64_t *due;       /* owned: per partition, wall ms at which a row may be over; 0: none */
+    uint64_t *reported;  /* owned: per partition, the newest timestamp in the voters' rows */
+    struct gc_history {
+        uint64_t namespaces;   /* those with rows that history needs, as node_history_bit */
+        uint32_t held;         /* the dead rows among them, as of the last round */
+    } * history;               /* owned: per partition */
+    bool is_awaiting;          /* somebody who was forgotten may return */
+    uint32_t unseen;           /* owners given up elsewhere, since the last change of the layout */
+    bool is_rich;              /* our last round brought much: the next comes sooner */
+    struct node_timer timer;   /* the tick */
     uint8_t written[1u << 16]; /* by key hash: when a strong key was last written here */
 };
 

@@ -123,8 +123,10 @@ static bool gc_start(struct node *node, uint32_t partition)
     memcpy(round->owners, owners, count * sizeof(*owners));
     round->layout = place_layout(node->place);
     round->number = sync_ballot_next(sync_ballot(node->sync, partition), owners, count);
-    if (!is_going)
-        node->gc->due[partition] = 0; /* what is left is found again */
+    if (!is_going) { /* what is left is found again */
+        node->gc->due[partition] = 0;
+        node->gc->history[partition].held = 0;
+    }
     if (is_going) {
         round->root = node->gc->root;
         node->gc->root = NULL;
@@ -150,7 +152,8 @@ static bool gc_next(struct node *node)
 
         gc->cursor = partition + 1 < count ? partition + 1 : 0;
         if (gc->again[partition] > node->now ||
-            (sync_dead(node->sync, partition) == 0 && !node_gc_is_due(node, partition)))
+            (sync_dead(node->sync, partition) <= gc->history[partition].held &&
+             !node_gc_is_due(node, partition)))
             continue;
         if (gc_start(node, partition))
             return true;
@@ -175,7 +178,8 @@ static bool gc_is_much_due(const struct node *node)
 static bool gc_is_pressed(const struct node *node)
 {
     return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
-           (node->gc->is_rich || sync_dead_total(node->sync) > GC_MANY || gc_is_much_due(node));
+           (node->gc->is_rich || gc_is_much_due(node) ||
+            (sync_dead_total(node->sync) > GC_MANY && node->history.on_count == 0));
 }
 
 void node_gc_wake(struct node *node)

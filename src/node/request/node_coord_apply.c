@@ -88,6 +88,8 @@ static enum status coord_replace(struct node *node, struct node_task *task,
         if (status != STATUS_OK)
             return status;
         value = crdt_value_of_removal(value.body);
+        if (node_op_is_purge(op) && value.body.size == 0)
+            value.expires = CRDT_PURGED;
     }
     task->coord.dot = node_actor_dot(node, task, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);

@@ -357,6 +357,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     struct node_task *task = node_task_find(node, frame->request);
     struct node_outcome outcome;
 
+    node_history_raise(node, reply->floor);
     if (task && forward_is_late_success(task, peer, reply)) {
         forward_outcome(node, reply, &outcome);
         node_hot_answered(node, task, &outcome);

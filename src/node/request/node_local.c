@@ -66,8 +66,9 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
 
 bool node_local_get(struct node *node, const struct op *op, ticket asker)
 {
-    return op->kind == OP_GET && op->session.size == 0 && node_space_needs_one(node, op) &&
-           node_clock_is_known(node) && local_get(node, op, asker);
+    return op->kind == OP_GET && op->session.size == 0 && op->at == 0 && op->kv.past == PAST_AT &&
+           node_space_needs_one(node, op) && node_clock_is_known(node) &&
+           local_get(node, op, asker);
 }
 
 bool node_local_may_write(struct node *node, struct slice ns)
@@ -94,7 +95,7 @@ bool node_local_is_free(struct node *node, struct node_task *task, struct slice 
 {
     SCRATCH struct place_owners owners;
 
-    if (!node_key_is_in_cell(node, task->hash_prefix) ||
+    if (!node_key_is_in_cell(node, task->hash_prefix) || node_history_is_on(node, task->op.ns) ||
         node_lacks_prefix(node, task->hash_prefix) || node_gc_is_purging(node, task->hash_prefix) ||
         local_is_queued(node, task, row_key) || node_row_read(node, row_key) ||
         node_row_is_quarantined(node, row_key))

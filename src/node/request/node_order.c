@@ -90,7 +90,7 @@ void node_order_note(struct node *node, struct node_task *task, const struct quo
 
 /* Tells whether a read has to end in a round: owners show different versions, none as yet, one
  * whose time is up, one that a transaction is about to replace, or one that is read with its pages.
- * The check for orphaned chunks always does. */
+ * The check for orphaned chunks always does, and so does a read that closes the key. */
 bool node_order_is_open(struct node *node, const struct node_task *task,
                         const struct quorum_output *done)
 {
@@ -99,7 +99,7 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
     if (task->op.kind != OP_GET || task->op.consistency == CONSISTENCY_ONE ||
         !node_space_is_strong(node, task->op.ns, task->op.key))
         return false;
-    return !done->is_settled || task->kind == TASK_RECORD ||
+    return !done->is_settled || task->kind == TASK_RECORD || task->op.kv.closes != 0 ||
            (crdt_object_decode(done->object, object) == STATUS_OK &&
             (crdt_order_is_locked(object) || crdt_order_is_before(object) ||
              node_value_has_chunks(node, object) ||

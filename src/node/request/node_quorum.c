@@ -10,6 +10,8 @@ static void quorum_describe(struct node *node, uint64_t request, struct message_
     const struct node_task *task = node_task_find(node, request);
 
     put->reserve = task && task->may_use_reserve;
+    put->dated = task ? task->dated : 0;
+    put->writer = task && node_history_is_on(node, task->op.ns) ? task->op.writer : 0;
     if (task && node_task_runs(task)) {
         put->sequenced_by = task->coord.sequenced.actor;
         put->sequenced_kind = task->coord.sequenced.kind;
@@ -123,6 +125,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         layout = message->obj.layout;
         balance_heard(node->balance, node->now, peer, message->obj.load);
         answer.gc = message->obj.gc;
+        node_history_raise(node, message->obj.floor);
         quorum_refused(node, frame->request, message->obj.promised);
         if (!node_verify_answered(node, frame->request, &answer)) {
             if (node_gc_is_apart(node, frame->request, &answer))

@@ -105,6 +105,8 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     task->request = request;
     task->gc = put->gc;
     task->may_use_reserve = put->reserve;
+    task->dated = put->dated;
+    task->op.writer = put->writer;
     task->is_fallback = is_fallback;
     task->sequenced = (struct sequenced){put->sequenced_by, put->sequenced_kind};
     node_task_hash(node, task);
@@ -240,7 +242,10 @@ static enum status replica_write(struct node *node, struct node_task *task,
     out = effects_writer(node->fx, size);
     if (crdt_object_encode(ours, &out) != STATUS_OK)
         ensure_unreachable();
-    return node_write_object(node, task, writer_done(&out), ours, before);
+    status = node_write_object(node, task, writer_done(&out), ours, before);
+    if (status == STATUS_OK && !slice_equal(writer_done(&out), replica_object(task)))
+        node_retain_copy(node, task, replica_object(task), ours);
+    return status;
 }
 
 /* Merges the asker's object into ours and writes the result if that changed anything. */
@@ -267,6 +272,8 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     if (status == STATUS_OK && crdt_object_dominates(ours, theirs) &&
         !store_pending_get(node->pending, row_key)) {
         replica_note_siblings(node, task, ours, theirs);
+        if (node->history.on_count > 0 && !slice_equal(row, replica_object(task)))
+            node_retain_copy(node, task, replica_object(task), ours);
         replica_knew(node, task);
         return;
     }

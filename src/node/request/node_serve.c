@@ -75,6 +75,8 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
                     .client = asked->client,
                     .kv.once = {asked->once_by, asked->once},
                     .kv.over = asked->over,
+                    .kv.closes = asked->closes,
+                    .writer = asked->writer,
                     .kv.fence = {asked->fence_of, asked->fence},
                     .kv.is_again = asked->again,
                     .trace = asked->trace};

@@ -116,6 +116,7 @@ static void reply_edge(struct node *node, const struct node_task *task,
                      .context = outcome->context,
                      .session = outcome->session,
                      .load = node_load(node),
+                     .floor = node->history.floor,
                      .object = outcome->object}};
 
     for (uint8_t i = 0; i < outcome->route_count; i++) {

@@ -7,7 +7,8 @@
  *   after a start: promised up to here <-'
  *
  * A ballot above the bound is written into the row. So is one for a row whose deletion is not yet
- * durable: after a crash that row would be back, without the later promise.
+ * durable: after a crash that row would be back, without the later promise. So is every ballot in
+ * a namespace with history, where a scan must find the keys that a minority may have created.
  *
  * Rows share slots. Each slot has the highest ballot with its row, and the next highest for all
  * other rows. A ballot that is too high only costs a retry; one too low could lose a write. */
@@ -40,7 +41,8 @@ bool node_strong_absent_promise(struct node *node, const struct node_task *task,
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
     struct strong_absent *slot, next = {.ballot = ballot};
 
-    if (ballot >= node->promised_synced || store_pending_get(node->pending, row_key) ||
+    if (ballot >= node->promised_synced || node_history_is_on(node, task->op.ns) ||
+        store_pending_get(node->pending, row_key) ||
         (!node->absent && !(node->absent = calloc(ABSENT_SLOTS, sizeof(*node->absent)))))
         return false;
     slot = absent_at(node, row_key, &next.row);

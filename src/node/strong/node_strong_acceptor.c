@@ -31,6 +31,7 @@ static void acceptor_send(struct node *node, uint64_t to, uint64_t request,
 
     message.obj.layout = node->place ? place_layout(node->place) : 0;
     message.obj.load = node_load(node);
+    message.obj.floor = node->history.floor;
     node_send_reply(node, to, request, &message);
 }
 
@@ -141,6 +142,8 @@ static void acceptor_repair(struct node *node, struct node_task *task, uint64_t 
             node_replica_stored(node, task, status);
         return;
     }
+    if (crdt_order_version(&node->object_a) > version)
+        node_retain_copy(node, task, blob_slice(task->object), &node->object_a);
     if (crdt_order_version(&node->object_a) >= version)
         node_replica_stored(node, task, STATUS_OK);
     else
@@ -154,7 +157,8 @@ static enum status acceptor_may_accept(struct node *node, struct node_task *task
     if (node_gc_is_stale(node, task->origin, task->hash_prefix, task->gc))
         return STATUS_STALE;
     return crdt_order_ballot(version) < node_strong_promised(node, task) ||
-                   version < crdt_order_version(&node->object_a)
+                   version < crdt_order_version(&node->object_a) ||
+                   !node_strong_is_dated(node, task)
                ? STATUS_CONFLICT
                : STATUS_OK;
 }

@@ -57,7 +57,8 @@ static enum status apply_change(struct node *node, struct node_task *task,
 
     if (status != STATUS_OK)
         return status;
-    if (task->op.kind == OP_DELETE && crdt_object_is_dead(object, node_wall_ms(node)))
+    if (task->op.kind == OP_DELETE && !node_op_is_purge(&task->op) &&
+        crdt_object_is_dead(object, node_wall_ms(node)))
         return node_condition_holds(&task->op, node_seen(node, &task->op, object))
                    ? STATUS_MISSING
                    : STATUS_PRECONDITION;
@@ -216,7 +217,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     struct crdt_once once = {.revision = version};
     bool is_changed = false;
     bool was_expired = object->value_count > 0 && object->values[0].kind == CRDT_TOMBSTONE &&
-                       object->values[0].expires != 0;
+                       object->values[0].expires > CRDT_PURGED;
 
     task->coord.adds_data = false;
     if (known) {
@@ -414,58 +415,101 @@ static void apply_encode(struct node *node, struct node_task *round, struct crdt
     blob_drop(&old);
 }
 
+/* Applies one task of the batch. Returns whether the row must be written. `shown` is the encoded
+ * row, as long as nothing has changed it. */
+static bool apply_task(struct node *node, struct node_task *round, struct node_task *task,
+                       struct crdt_order *order, struct blob **shown)
+{
+    struct crdt_object *object = &node->object_b;
+
+    if (!node_task_runs(task))
+        return true; /* a repair rewrites the row */
+    if (node_participant_waits(node, task, object)) {
+        list_remove(&task->in_load);
+        list_push_back(&round->round.parked, &task->in_load);
+        return false;
+    }
+    if (task->op.kv.closes != 0) {
+        task->coord.verdict = STATUS_OK;
+        node_strong_close_key(node, task, order);
+        return true;
+    }
+    if (task->op.kind == OP_GET) {
+        apply_get(node, round, task, object, *shown);
+        return task->kind == TASK_RECORD; /* node_chunks_check relies on a write */
+    }
+    if (!apply_one(node, task, object, order, round->round.version + 1))
+        return false;
+    round->round.version++;
+    *shown = NULL;
+    node_strong_unpark(round, false);
+    return true;
+}
+
+/* Moves waiting tasks into the batch. Returns whether the row must be written. */
+static bool apply_batch(struct node *node, struct node_task *round, struct strong_base *base,
+                        struct crdt_order *order, struct blob *shown)
+{
+    struct node_task *task;
+    unsigned count = 0;
+    bool is_new = false;
+
+    while (count++ < CRDT_ONCE_MAX && (task = apply_next(node, round, order))) {
+        uint64_t revision = order->revision;
+        bool waits = node_strong_ends_batch(node, round, base, task);
+
+        list_push_back(&round->round.batch, &task->in_load);
+        is_new |= !waits && apply_task(node, round, task, order, &shown);
+        if (order->revision != revision && order->revision > 1) {
+            base->is_changed = true;
+            base->by = task;
+        }
+        if (waits || (node_task_runs(task) && task->coord.verdict == STATUS_COLD)) {
+            list_remove(&task->in_load); /* until the next round, or its chunks have been fetched */
+            list_push_front(&round->round.waiting, &task->in_load);
+            break;
+        }
+    }
+    return is_new;
+}
+
 bool node_strong_apply(struct node *node, struct node_task *round)
 {
     struct crdt_object *object = &node->object_b;
     struct crdt_order order;
     /* After a prepare, the version may already be outdated for tasks that arrived later. Only a
      * successful accept proves that it was the latest. */
-    bool is_new = round->round.phase != ROUND_LOAD, is_expired;
-    unsigned count = 0;
+    bool is_new = round->round.phase != ROUND_LOAD;
     struct blob *shown = round->object;
-    struct node_task *task;
+    struct strong_base base = {0};
 
+    round->dated = node_history_is_on(node, round->op.ns) ? DATED_NOTHING : 0;
+    round->op.writer = 0;
     if (crdt_object_decode(blob_slice(shown), object) != STATUS_OK)
         crdt_object_clear(object);
     if (!crdt_order_is_closed(object))
         shown = NULL; /* the row predates its strong namespace */
+    base.is_chosen = round->dated == 0 || !is_new || round->round.is_settled;
     if (apply_first(node, object, &order, round->round.version + 1)) {
         round->round.version++;
         is_new = true;
+        base.is_chosen = round->dated == 0;
     }
     if (order.version <= 1 && node_strong_collected(node, round) > order.forgotten)
         order.forgotten = node_strong_collected(node, round); /* some acceptors may have no row */
-    is_expired =
-        order.lock.stamp == 0 && apply_expiry(node, object, &order, round->round.version + 1);
-    apply_note_expiry(node, round, order.revision, is_expired);
-    if (is_expired) {
+    base.revision = order.revision;
+    base.is_changed = base.is_chosen && order.lock.stamp == 0 &&
+                      apply_expiry(node, object, &order, round->round.version + 1);
+    apply_note_expiry(node, round, order.revision, base.is_changed);
+    if (base.is_changed) {
         round->round.version++;
         is_new = true;
         shown = NULL;
     }
-    while (count++ < CRDT_ONCE_MAX && (task = apply_next(node, round, &order))) {
-        list_push_back(&round->round.batch, &task->in_load);
-        if (!node_task_runs(task)) {
-            is_new = true; /* a repair rewrites the row */
-        } else if (node_participant_waits(node, task, object)) {
-            list_remove(&task->in_load);
-            list_push_back(&round->round.parked, &task->in_load);
-        } else if (task->op.kind == OP_GET) {
-            apply_get(node, round, task, object, shown);
-            is_new |= task->kind == TASK_RECORD; /* node_chunks_check relies on a write */
-        } else if (apply_one(node, task, object, &order, round->round.version + 1)) {
-            round->round.version++;
-            is_new = true;
-            shown = NULL;
-            node_strong_unpark(round, false);
-        }
-        if (node_task_runs(task) && task->coord.verdict == STATUS_COLD) {
-            list_remove(&task->in_load); /* until its chunks have been fetched */
-            list_push_front(&round->round.waiting, &task->in_load);
-            break;
-        }
-    }
+    is_new |= apply_batch(node, round, &base, &order, shown);
     apply_note_lock(node, round, &order.lock);
+    if (base.is_changed)
+        node_strong_date(node, round, &base, &order);
     if (!is_new)
         return false;
     apply_encode(node, round, &order);
@@ -533,6 +577,10 @@ void node_strong_reply(struct node *node, struct node_task *round, const struct 
     while ((link = list_pop_front(&batch))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 
+        if (task->op.kv.closes != 0) {
+            blob_drop(&task->object);
+            task->object = blob_take(round->object);
+        }
         if (node_task_runs(task))
             reply_to_task(node, task, &outcome);
         else

@@ -101,6 +101,31 @@ bool node_participant_blocks(struct node *node, struct node_task *task,
 bool node_participant_waits(struct node *node, struct node_task *task,
                             const struct crdt_object *object);
 
+/* --- node_strong_time.c */
+
+/* The version to which a round applies its batch. */
+struct strong_base {
+    uint64_t revision;
+    bool is_chosen;             /* a quorum is known to have accepted it */
+    bool is_changed;            /* the batch has made a new revision */
+    const struct node_task *by; /* the last change that has; NULL: only an expiry */
+};
+/* Returns a time for a revision or a lock that the round proposes. */
+uint64_t node_strong_next_time(struct node *node, struct node_task *round,
+                               const struct crdt_order *order);
+/* Returns whether an acceptor's history allows the version that a task proposes or delivers. */
+bool node_strong_is_dated(const struct node *node, const struct node_task *task);
+/* Returns whether a task closes the key up to a time that its next revision could still have. */
+bool node_strong_must_wait(const struct node_task *task, const struct crdt_order *order);
+void node_strong_close_key(struct node *node, const struct node_task *task,
+                           struct crdt_order *order);
+/* Returns whether a task must wait for the next round, so that history has each version. */
+bool node_strong_ends_batch(const struct node *node, const struct node_task *round,
+                            const struct strong_base *base, const struct node_task *task);
+/* Gives the revision that a batch has made its time, and links it to the base. */
+void node_strong_date(struct node *node, struct node_task *round, const struct strong_base *base,
+                      struct crdt_order *order);
+
 /* --- node_strong_lease.c */
 
 struct table;

@@ -14,7 +14,8 @@
  * A large deletion (docs/internals/transactions.md#large-deletions) has no record, because a lock
  * would rewrite each value. LOCK deletes the value in the same write, and APPLY only unlocks. If
  * APPLY finds every lock in place, no client has seen a partial deletion. An older peer takes an
- * ordinary lock and deletes the key at APPLY, which is just as correct. */
+ * ordinary lock and deletes the key at APPLY, which is just as correct. So does every peer in a
+ * namespace with history, where all keys must get the same time. */
 #include "edit.h"
 #include "node_strong_impl.h"
 #include "table.h"
@@ -90,6 +91,8 @@ bool node_participant_blocks(struct node *node, struct node_task *task,
 
     if (order->lock.stamp == 0 || !node_task_runs(task))
         return false;
+    if (task->op.kv.closes != 0)
+        return node_strong_must_wait(task, order) && task->op.kv.closes > HISTORY_ANY_TIME;
     if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN)
         return !key_is_read_before(node, task, object, order) &&
                !key_spares_delete(node, task, order);
@@ -233,6 +236,7 @@ static bool key_steps_hold(const struct node_task *task)
 static enum status key_lock(struct node *node, struct node_task *task, struct crdt_object *object,
                             struct crdt_order *order, const struct txn_message *message)
 {
+    struct node_task *round = node_strong_round(node, task);
     struct slice answers = SLICE_NONE;
     enum status other, then;
     uint32_t other_size;
@@ -256,7 +260,11 @@ static enum status key_lock(struct node *node, struct node_task *task, struct cr
                                         : then != STATUS_OK || key_steps_hold(task);
     if (!holds && message->type == UPDATE_EDIT)
         answers = key_answer(task);
-    out = effects_writer(node->fx, 19 + answers.size);
+    out = effects_writer(node->fx, 27 + answers.size);
+    if (round->dated != 0) {
+        order->closed = node_strong_next_time(node, round, order);
+        write_u64(&out, order->closed);
+    }
     write_u8(&out, holds);
     write_u8(&out, (uint8_t)then);
     write_u8(&out, (uint8_t)other);
@@ -267,7 +275,7 @@ static enum status key_lock(struct node *node, struct node_task *task, struct cr
         write_u64(&out, order->revision);
     order->lock = message->name;
     task->coord.is_quiet = true;
-    key_respond(node, task, TXN_LOCKED, writer_done(&out));
+    key_respond(node, task, round->dated != 0 ? TXN_LOCKED_AT : TXN_LOCKED, writer_done(&out));
     return STATUS_OK;
 }
 
@@ -332,6 +340,7 @@ static enum status key_apply(struct node *node, struct node_task *task, struct c
         return status; /* no memory, or corruption: recovery will retry */
     task->coord.is_quiet |= status == STATUS_NOT_MODIFIED;
     order->lock = (struct dot){0};
+    order->closed = order->closed > message->time ? order->closed : message->time;
     key_respond(node, task, TXN_APPLIED, key_answer(task));
     return STATUS_OK;
 }
@@ -378,7 +387,7 @@ enum status node_participant_apply(struct node *node, struct node_task *task,
     task->coord.is_created = false;
     if (message.step == TXN_COMMIT || message.step == TXN_ABORT) {
         status = key_decide(node, task, object, order, &message);
-    } else if (key_is_delete(&message)) {
+    } else if (key_is_delete(&message) && !node_history_is_on(node, task->op.ns)) {
         status = key_lock_and_delete(node, task, object, order, &message);
     } else if (message.step == TXN_TRY_LOCK || message.step == TXN_LOCK) {
         status = key_lock(node, task, object, order, &message);

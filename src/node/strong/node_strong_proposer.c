@@ -144,6 +144,8 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
                (round_batch_size(round) < round->round.batch_size ||
                 node_chunks_are_old(node, round))) {
         node_round_retry(node, round, STATUS_LAYOUT); /* a task has failed, or the chunks are old */
+    } else if (round->round.phase == ROUND_CHUNKS_STORED && !node_strong_is_dated(node, round)) {
+        node_round_retry(node, round, STATUS_LAYOUT);
     } else if (round->round.phase == ROUND_CHUNKS_STORED) {
         if (crdt_object_decode(blob_slice(round->object), &node->object_b) != STATUS_OK)
             ensure_unreachable(); /* node_strong_apply */
@@ -342,6 +344,16 @@ static bool round_is_tied(struct node *node, const struct node_task *round, stru
            crdt_stamp_ms(crdt_order_version(&node->object_a)) == crdt_stamp_ms(round->round.ballot);
 }
 
+/* Returns whether this peer has seen a quorum accept the version that a prepare has found. */
+static bool round_has_chosen(struct node *node, const struct node_task *round, struct slice latest)
+{
+    uint64_t row;
+    const struct strong_chosen *chosen = node_strong_chosen(node, round, &row);
+
+    return chosen->row == row && crdt_object_decode(latest, &node->object_a) == STATUS_OK &&
+           chosen->version == crdt_order_version(&node->object_a);
+}
+
 /* Returns whether a quorum has promised a ballot for a transaction record that does not exist, and
  * no request for it has arrived yet. */
 static bool round_is_early(struct node *node, const struct node_task *round,
@@ -373,6 +385,7 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
         node_round_start(node, round);
     } else if (round->round.phase == ROUND_PREPARE) {
         round->gc = done->gc;
+        round->round.is_settled = done->is_settled || round_has_chosen(node, round, done->object);
         blob_drop(&round->object);
         round->object = blob_keep(done->object);
         round->round.phase = ROUND_PREPARED;

@@ -37,6 +37,7 @@ static void txn_start(struct node *node, struct node_txn *txn, bool will_lock)
 {
     node_txn_name(node, txn, will_lock && !txn->is_delete);
     txn->wall_ms = node_wall_ms(node);
+    txn->time = 0;
     txn->has_conflict = txn->may_lose_lock = false;
     for (uint32_t i = 0; i < txn->count; i++) {
         txn->keys[i].is_requested = txn->keys[i].is_locked = false;
@@ -85,6 +86,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     node_txn_add_time(node, task, txn->count);
     task->txn = txn->number;
     txn->client = task;
+    txn->writer = task->op.writer;
     txn->is_delete = task->op.kv.txn.is_drop;
     txn->is_optional = task->op.kv.txn.is_optional;
     if (task->op.wait_ms || node_txn_is_read_only(node, txn)) {
@@ -151,6 +153,13 @@ static void txn_locked(struct node *node, struct node_txn *txn, struct txn_key *
         return;
     }
     key->is_locked = true;
+    if (response == TXN_LOCKED_AT) {
+        uint64_t closed = read_u64(in);
+
+        /* The floor covers a lock that was proposed before a read, but chosen after it. */
+        closed = closed > node->history.floor ? closed : node->history.floor;
+        txn->time = txn->time > closed ? txn->time : closed + 1;
+    }
     if (response == TXN_DELETED) {
         key->holds = true;
         key->answer = blob_copy(read_slice(in, reader_left(in)));
@@ -211,7 +220,8 @@ static void txn_value_read(struct node_txn *txn, struct txn_key *key, struct rea
 /* Recovery has found a commit record. Applies the transaction that it contains. */
 static void txn_redo(struct node *node, const struct node_txn *stuck, struct reader *in)
 {
-    bool is_then = read_u8(in) != 0;
+    uint64_t time;
+    bool is_then = txn_branch_take(in, &time);
     uint64_t wall_ms = read_u64(in);
     enum status error;
     struct node_txn *txn = node_txn_new(node, read_slice(in, reader_left(in)), &error);
@@ -221,6 +231,7 @@ static void txn_redo(struct node *node, const struct node_txn *stuck, struct rea
     txn->phase = PHASE_APPLY;
     txn->name = stuck->name;
     txn->is_then = is_then;
+    txn->time = time;
     txn->wall_ms = wall_ms;
     txn_run(node, txn);
 }

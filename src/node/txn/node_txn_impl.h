@@ -7,7 +7,7 @@
 #include "request/node_request.h"
 
 #define BACKGROUND_US INSTANT_S(5) /* timeout of messages without a client */
-#define TXN_RECORD_FIXED 9u        /* bytes of a record before the request: then u8 | wall ms u64 */
+#define TXN_RECORD_FIXED 17u       /* bytes of a record before the request: branch | wall ms u64 */
 
 /* The order matters: code compares phases with PHASE_BACK_OFF and PHASE_COMMIT. */
 enum txn_phase {
@@ -59,6 +59,8 @@ struct node_txn {
     struct dot name;
     uint64_t name_floor; /* its next name must have a later timestamp */
     uint64_t wall_ms;
+    uint64_t time;   /* of the commit, if a key has history; otherwise 0 */
+    uint32_t writer; /* as in struct op */
     struct blob *request;
     bool is_running;     /* txn_run is on the stack */
     uint8_t passes;      /* PHASE_READ: how often all keys have been read */

@@ -83,6 +83,7 @@ static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
                     .kv.update = UPDATE_TXN,
                     .kv.returns_value = true,
                     .is_brief = true,
+                    .writer = txn->writer,
                     .ns = part.ns,
                     .key = part.key};
 
@@ -107,6 +108,7 @@ void node_txn_send_next(struct node *node, struct node_txn *txn)
                                   .name = txn->name,
                                   .wall_ms = txn->wall_ms,
                                   .is_then = txn->is_then,
+                                  .time = txn->phase == PHASE_APPLY ? txn->time : 0,
                                   .type = key->part.type};
 
     if (txn_skips(txn, key))

@@ -182,7 +182,7 @@ struct slice node_txn_record_value(struct node *node, const struct node_txn *txn
 {
     struct writer out = effects_writer(node->fx, TXN_RECORD_FIXED + txn->request->size);
 
-    write_u8(&out, txn->is_then);
+    txn_branch_put(&out, txn->is_then, txn->time);
     write_u64(&out, txn->wall_ms);
     write_slice(&out, blob_slice(txn->request));
     return writer_done(&out);

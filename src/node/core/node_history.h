@@ -1,0 +1,99 @@
+/* node_history.h: the state and the row format of history (docs/internals/history.md). Core retains
+ * the versions that a write replaces. The folder `history` manages the policies and reads the past.
+ *
+ *   time       An HLC timestamp. A version is current from its time until that of the next one.
+ *   head       The row of a key or of an element, which holds its current version.
+ *   retained   A replaced version, in an immutable row next to its head.
+ *   policy     Makes replicas retain versions: of one namespace, or for one backup, of all strong
+ *              namespaces.
+ *   horizon    The earliest time that a policy allows to be read.
+ *   floor      The latest time that this peer has served a read for. It takes part in no change
+ *              with an earlier time. */
+#ifndef GOSSAMER_NODE_HISTORY_H
+#define GOSSAMER_NODE_HISTORY_H
+
+#include "bounds.h"
+#include "bytes.h"
+#include "hash.h"
+#include "types.h"
+
+#define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
+#define HISTORY_MARKS_MAX 128u
+#define HISTORY_SLOTS 4096u
+/* As the time of a read, it requires neither a policy nor a stable result. */
+#define HISTORY_ANY_TIME 1u
+#define VERSION_NAME_MAX (KEY_SIZE_MAX + 50u)
+#define VERSION_CURRENT ((uint64_t)INT64_MAX) /* `until` of a head that a scan shows as a version  \
+                                               */
+
+/* Records that about `bytes` of history were written up to `time`. */
+struct history_mark {
+    uint64_t time, bytes;
+};
+
+struct history_policy {
+    uint8_t name[NS_SIZE_MAX]; /* of the namespace; that of a backup begins with an underscore */
+    uint8_t name_size;
+    /* The settings. The latest `stamp` wins. */
+    uint64_t stamp;
+    uint64_t keep_ms; /* 0: the policy is off. For a backup, the length of its lease. */
+    uint64_t bytes_max;
+    /* These only grow. The policy is complete if `confirmed` is above `stopped`. */
+    uint64_t stopped;   /* when some peer may last have failed to retain a version */
+    uint64_t confirmed; /* every quorum knows the policy, and of a `stopped` just below this */
+    uint64_t horizon;
+    struct history_mark marks[HISTORY_MARKS_MAX]; /* ascending, and all after the horizon */
+    uint32_t mark_count;
+    /* The rest is not sent to other peers. */
+    uint64_t unmarked; /* this peer's bytes since its last mark */
+    bool has_new_mark;
+    uint64_t saved_by; /* the ticket of the write that stores it; 0: it is durable */
+    instant changed_at, asked_at;
+    uint64_t acks[LIST_PEERS_MAX]; /* the peers that know of `stopped` */
+    uint32_t ack_count;
+};
+
+struct node_history {
+    struct history_policy *policies[HISTORY_POLICIES_MAX]; /* owned */
+    uint32_t count, on_count;
+    uint64_t floor, floor_saved;
+    uint64_t floor_written, floor_ticket; /* of the write in flight */
+    uint32_t changes[HISTORY_SLOTS];      /* counts the changes of retained rows, by hash */
+};
+
+/* One version of a head, as a retained row stores it. */
+struct version {
+    uint64_t time;
+    uint64_t revision;   /* of a strong key; otherwise 0 */
+    struct dot previous; /* strong keys: the revision and the time of the version before; 0: none */
+    uint64_t until;      /* when it was replaced, or later */
+    bool is_erased;      /* only the fields above are left */
+    bool is_purged;
+    struct slice object; /* encoded; empty if the key did not exist */
+};
+
+/* What a replica knows of a retained row that it is about to write. */
+struct version_row {
+    uint64_t id;      /* a hash of the row key; 0: nothing is known */
+    uint32_t changes; /* of its slot at that time */
+    uint32_t size;    /* 0: the row does not exist */
+    uint64_t until;   /* UINT64_MAX: it is erased or purged */
+    struct hash16 fingerprint;
+};
+
+/* The state of a task that reads the past (history/node_past.h). */
+struct past {
+    uint8_t stage;
+    bool is_running;
+    enum status status;
+    uint32_t open, steps; /* children in flight, and started */
+    struct dot wanted;    /* the next version of a strong key: its revision and its time */
+    uint64_t low;         /* a search for `wanted` has found nothing useful up to this time */
+    uint64_t newest;      /* the time of the first version that was merged */
+    struct buffer rows, results, after;
+    size_t at; /* in `rows` */
+    uint32_t count, partition, partition_count;
+    bool is_truncated;
+};
+
+#endif

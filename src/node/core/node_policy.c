@@ -1,0 +1,161 @@
+/* node_policy.c: what the history policies and the floor mean for reads, writes and garbage
+ * collection (node_history.h). history/node_policies.c changes the policies. */
+#include "node_core_impl.h"
+#include "chunk.h"
+
+#define TIME_AHEAD_MS 1000u /* peers correct their wall clocks if they differ by more */
+
+bool node_policy_is_backup(const struct history_policy *policy)
+{
+    return policy->name[0] == '_';
+}
+
+bool node_policy_is_complete(const struct history_policy *policy)
+{
+    return policy->keep_ms > 0 && policy->confirmed > policy->stopped;
+}
+
+struct history_policy *node_policy(const struct node *node, struct slice name)
+{
+    for (uint32_t i = 0; i < node->history.count; i++) {
+        struct history_policy *policy = node->history.policies[i];
+
+        if (slice_equal(slice_of(policy->name, policy->name_size), name))
+            return policy;
+    }
+    return NULL;
+}
+
+/* Returns the earliest horizon of the policies for a namespace, or UINT64_MAX. */
+static uint64_t policy_horizon(const struct node *node, struct slice ns, bool only_complete)
+{
+    uint64_t horizon = UINT64_MAX;
+
+    for (uint32_t i = 0; node->history.on_count > 0 && i < node->history.count; i++) {
+        const struct history_policy *policy = node->history.policies[i];
+
+        if (policy->keep_ms > 0 && policy->horizon < horizon &&
+            (!only_complete || node_policy_is_complete(policy)) &&
+            (node_policy_is_backup(policy)
+                 ? ns.size == 0 || place_spaces_is_strong(node->spaces, ns)
+                 : slice_equal(slice_of(policy->name, policy->name_size), ns)))
+            horizon = policy->horizon;
+    }
+    return horizon;
+}
+
+uint64_t node_history_horizon(const struct node *node, struct slice ns)
+{
+    return policy_horizon(node, ns, false);
+}
+
+uint64_t node_history_since(const struct node *node, struct slice ns)
+{
+    return policy_horizon(node, ns, true);
+}
+
+bool node_history_is_on(const struct node *node, struct slice ns)
+{
+    return node->history.on_count > 0 && policy_horizon(node, ns, false) != UINT64_MAX;
+}
+
+bool node_history_covers(const struct node *node, struct slice ns, uint64_t time)
+{
+    return time == HISTORY_ANY_TIME || time >= node_history_since(node, ns);
+}
+
+uint64_t node_op_time_ms(const struct node *node, const struct op *op)
+{
+    return op->at ? crdt_stamp_ms(op->at) : node_wall_ms(node);
+}
+
+/* --- the floor */
+
+void node_history_save_floor(struct node *node)
+{
+    struct node_history *history = &node->history;
+    struct store_row *row;
+    struct node_write *write;
+    uint8_t body[8];
+
+    if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
+        node->is_read_only || node->phase != NODE_OPEN)
+        return;
+    row = effects_alloc(node->fx, sizeof(*row));
+    bytes_store_u64(body, history->floor);
+    node_persist_row(node, row, slice_text(NODE_SYS_FLOOR), slice_of(body, sizeof(body)));
+    write = node_write_start(node, row, 1);
+    history->floor_ticket = write ? write->ticket : 0;
+    history->floor_written = history->floor;
+}
+
+void node_history_raise(struct node *node, uint64_t time)
+{
+    if (time <= node->history.floor || time > CRDT_STAMP_MAX / 2)
+        return;
+    node->history.floor = time;
+    crdt_clock_observe(&node->clock, node->wall_ms, time);
+    node_history_save_floor(node);
+}
+
+/* Commits are ordered, so a durable floor also means that all earlier changes are visible. */
+enum status node_history_admits(struct node *node, struct slice ns, uint64_t time)
+{
+    if (time <= HISTORY_ANY_TIME)
+        return STATUS_OK;
+    if (!node_history_covers(node, ns, time))
+        return STATUS_LAYOUT;
+    node_history_raise(node, time);
+    return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
+}
+
+/* The HLC orders a client's successive writes, but it runs ahead after a restart. */
+uint64_t node_history_next_time(struct node *node, uint64_t after)
+{
+    uint64_t time = node_stamp(node);
+
+    if (crdt_stamp_ms(time) > node->wall_ms + TIME_AHEAD_MS)
+        time = crdt_stamp_of(node->wall_ms);
+    after = after > node->history.floor ? after : node->history.floor;
+    return time > after ? time : after + 1;
+}
+
+/* --- garbage collection */
+
+uint64_t node_history_bit(struct slice ns)
+{
+    return UINT64_C(1) << hash_xxh64(0, ns.data, ns.size) % 64;
+}
+
+bool node_history_keeps_row(struct slice name)
+{
+    size_t size = store_name_key(name).size;
+
+    return name.size < size + 2 || chunk_name_of_row(name) ||
+           (name.data[size + 1] != 0 && name.data[size + 1] != STORE_PATH_VERSION);
+}
+
+/* A listing of the past finds a key by its head, so a tombstone stays as long as its versions. */
+enum history_need node_history_need(const struct node *node, struct slice row_key,
+                                    const struct crdt_object *object, uint64_t *bit)
+{
+    struct slice ns, name;
+    uint64_t prefix, until, gone;
+
+    if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+        return HISTORY_UNRELATED;
+    if (store_name_is_version(name)) {
+        *bit = node_history_bit(ns);
+        return crdt_object_stamp_max(object) > node_history_horizon(node, ns) &&
+                       !crdt_object_is_dead(object, 0)
+                   ? HISTORY_NEEDED
+                   : HISTORY_OVER;
+    }
+    if (!node_history_is_on(node, ns) || !node_history_keeps_row(name) ||
+        crdt_object_is_purged(object) || (gone = crdt_object_gone(object)) > node->wall_ms)
+        return HISTORY_UNRELATED;
+    *bit = node_history_bit(ns);
+    until = crdt_object_closed(object);
+    until = until > crdt_stamp_of(gone) ? until : crdt_stamp_of(gone);
+    return until > node_history_horizon(node, ns) ? HISTORY_NEEDED : HISTORY_UNRELATED;
+}

@@ -1,0 +1,195 @@
+/* node_retain.c: a replica keeps every version that it overwrites (node_history.h). An acknowledged
+ * version is thus on a quorum for good, at each replica as its head or as a retained row.
+ *
+ * The retained row is written in the same commit as the new head. It may exist already, because
+ * anti-entropy copies such rows, and the partition's digest must then replace its fingerprint. So a
+ * task looks that row up when it loads the head, and may have to wait for the disk again. */
+#include "node_core_impl.h"
+
+#define MARKS_PER_LIMIT 32u       /* the precision of history_bytes */
+#define MARKS_UNLIMITED 8u        /* without a limit, a mark is this part of the total, */
+#define MARK_BYTES_MIN (1u << 20) /* and at least this */
+
+/* The version that a task has loaded. It lives until the end of the step. */
+struct retained {
+    struct version version;
+    struct slice name, row_key;
+};
+
+static uint32_t *retain_changes(struct node *node, struct slice row_key)
+{
+    return &node->history.changes[hash_xxh64(0, row_key.data, row_key.size) % HISTORY_SLOTS];
+}
+
+static uint64_t retain_id(struct slice row_key)
+{
+    return hash_xxh64(1, row_key.data, row_key.size) | 1;
+}
+
+void node_retain_changed(struct node *node, struct slice row_key)
+{
+    if (node->history.count > 0 && store_key_is_version(row_key))
+        ++*retain_changes(node, row_key);
+}
+
+/* A damaged row counts as absent, like any that a write replaces. */
+void node_retain_found(struct node *node, struct node_task *task, struct slice row_key,
+                       enum status status, struct slice row)
+{
+    struct version_row *known = &task->old.version_row;
+    SCRATCH struct crdt_object object;
+
+    *known =
+        (struct version_row){.id = retain_id(row_key), .changes = *retain_changes(node, row_key)};
+    if (status != STATUS_OK || crdt_object_decode(row, &object) != STATUS_OK)
+        return;
+    known->size = (uint32_t)row.size;
+    known->until = crdt_object_stamp_max(&object);
+    known->fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row_key, &object);
+    for (unsigned i = 0; i < object.value_count; i++)
+        if (!node_version_is_intact(&object.values[i]))
+            known->until = UINT64_MAX;
+}
+
+bool node_retain_applies(const struct node *node, const struct node_task *task)
+{
+    return node_history_is_on(node, task->op.ns) && task->kind != TASK_PROMISE &&
+           node_task_merges(task) && node_history_keeps_row(task->op.key);
+}
+
+enum status node_retain_prepare(struct node *node, struct node_task *task, struct slice head,
+                                struct slice *cold)
+{
+    struct retained *old = effects_alloc(node->fx, sizeof(*old));
+    const struct version_row *known = &task->old.version_row;
+    size_t size = task->op.key.size + VERSION_NAME_MAX - KEY_SIZE_MAX;
+    SCRATCH uint8_t name[VERSION_NAME_MAX];
+    struct slice row;
+    enum status status;
+
+    if (!node_version_of(node, head, &old->version))
+        return STATUS_OK; /* nothing is left of a damaged head */
+    old->name = effects_copy(node->fx, node_version_name(task->op.key, &old->version, name));
+    old->row_key = store_key_obj(task->hash_prefix, task->op.ns, old->name,
+                                 effects_alloc(node->fx, size + NS_SIZE_MAX + 9));
+    task->old.retained = old;
+    if (known->id == retain_id(old->row_key) &&
+        known->changes == *retain_changes(node, old->row_key) &&
+        !store_pending_get(node->pending, old->row_key))
+        return STATUS_OK;
+    status = node_row_get(node, old->row_key, true, &row);
+    *cold = old->row_key;
+    if (status == STATUS_COLD || status == STATUS_IO)
+        return status;
+    node_retain_found(node, task, old->row_key, status, row);
+    return STATUS_OK;
+}
+
+/* Counts retained bytes for history_bytes. Each replica counts its share of a row. */
+static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
+{
+    struct history_policy *policy = node_policy(node, ns);
+    uint64_t step;
+
+    if (!policy || policy->keep_ms == 0)
+        return;
+    policy->unmarked += bytes / place_replicas(node->place, node_class(node, ns));
+    step = policy->bytes_max / MARKS_PER_LIMIT;
+    if (policy->bytes_max == 0 && policy->unmarked >= MARK_BYTES_MIN)
+        step = node_policy_bytes(policy) / MARKS_UNLIMITED;
+    if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
+        return;
+    node_policy_mark(policy, (struct history_mark){node_stamp(node), policy->unmarked});
+    policy->unmarked = 0;
+    policy->has_new_mark = true;
+}
+
+uint64_t node_policy_bytes(const struct history_policy *policy)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < policy->mark_count; i++)
+        bytes += policy->marks[i].bytes;
+    return bytes;
+}
+
+/* If the marks are full, the two oldest become the later one of them. */
+bool node_policy_mark(struct history_policy *policy, struct history_mark mark)
+{
+    struct history_mark *marks = policy->marks;
+    uint32_t at = 0;
+
+    while (at < policy->mark_count && marks[at].time < mark.time)
+        at++;
+    if (mark.time <= policy->horizon || (at == 0 && policy->mark_count == HISTORY_MARKS_MAX))
+        return false;
+    if (at < policy->mark_count && marks[at].time == mark.time) {
+        if (marks[at].bytes >= mark.bytes)
+            return false;
+        marks[at] = mark;
+        return true;
+    }
+    if (policy->mark_count == HISTORY_MARKS_MAX) {
+        *(at == 1 ? &mark.bytes : &marks[1].bytes) += marks[0].bytes;
+        memmove(marks, marks + 1, --policy->mark_count * sizeof(*marks));
+        at--;
+    }
+    memmove(marks + at + 1, marks + at, (policy->mark_count++ - at) * sizeof(*marks));
+    marks[at] = mark;
+    return true;
+}
+
+/* Returns whether a version must be kept when `next` replaces it, and sets its `until`. The absence
+ * of a key is kept only to record the token of its first write. */
+static bool retain_is_needed(const struct node *node, const struct op *op, struct version *version,
+                             const struct crdt_object *next)
+{
+    version->until = crdt_object_time(next);
+    return version->until > node_history_horizon(node, op->ns) && !crdt_object_is_purged(next) &&
+           (version->object.size > 0 || op->writer != 0) &&
+           (version->revision == 0 || version->revision != crdt_order_revision(next));
+}
+
+enum status node_retain(struct node *node, const struct node_task *task, struct slice bytes,
+                        const struct crdt_object *next)
+{
+    const struct version_row *known = &task->old.version_row;
+    struct retained *old = task->old.retained;
+    SCRATCH struct crdt_object row;
+    struct node_task writer = {.kind = TASK_MERGE, .hash_prefix = task->hash_prefix};
+
+    if (!retain_is_needed(node, &task->op, &old->version, next) ||
+        slice_equal(bytes, old->version.object) || known->until >= old->version.until)
+        return STATUS_NOT_MODIFIED;
+    if (pool_used(&node->writes) + 3 > node->writes.capacity)
+        return STATUS_OVERLOAD;
+    bytes = node_version_wrap(node, &old->version, task->op.writer, &row);
+    if (bytes.size == 0)
+        return STATUS_TOO_LARGE;
+    writer.op.ns = task->op.ns;
+    writer.op.key = old->name;
+    writer.old.size = known->size;
+    retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size);
+    return node_write_object(node, &writer, bytes, &row, &known->fingerprint);
+}
+
+void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
+                      const struct crdt_object *head)
+{
+    SCRATCH uint8_t name[VERSION_NAME_MAX];
+    SCRATCH struct crdt_object row;
+    struct op op = {.ns = task->op.ns};
+    struct node_task *merge;
+    struct version version;
+
+    if (!node_retain_applies(node, task) || !node_version_of(node, copy, &version) ||
+        !retain_is_needed(node, &op, &version, head))
+        return;
+    op.key = node_version_name(task->op.key, &version, name);
+    copy = node_version_wrap(node, &version, 0, &row);
+    merge = copy.size > 0 ? node_replica_task(node, TASK_REPAIR, &op, copy) : NULL;
+    if (!merge)
+        return; /* the sender has it too */
+    merge->gc = task->gc;
+    node_task_load(node, merge);
+}

@@ -1,0 +1,154 @@
+/* node_version.c: the rows of retained versions (node_history.h).
+ *
+ *   name    key | 0 | 0xFF | hash of the head's name | ~time | revision
+ *           | revision and time of the previous version | hash of the contents      (u64 each)
+ *   value   the encoded object, under the dot (VERSION_ACTOR + writer, until)
+ *
+ * The versions of a head are adjacent, and the newest sorts first. All replicas give one version
+ * the same name and contents, so their rows merge like any others. `writer` identifies the token of
+ * the write that replaced the version. An object above VALUE_SIZE_MAX continues in a second value.
+ * An ordinary write of the row erases the version, and a delete purges it. */
+#include "node_core_impl.h"
+
+#define VERSION_ACTOR (UINT64_C(1) << 48)
+#define VERSION_REST (UINT64_C(1) << 32) /* in the actor of the second value */
+#define VERSION_FIELDS_SIZE 40u          /* of a name, from ~time on */
+
+struct slice node_version_prefix(struct slice head, uint64_t time, uint8_t buffer[VERSION_NAME_MAX])
+{
+    struct writer out = writer_over(buffer, VERSION_NAME_MAX);
+
+    write_slice(&out, store_name_key(head));
+    write_u8(&out, 0);
+    write_u8(&out, STORE_PATH_VERSION);
+    write_u64(&out, hash_xxh64(0, head.data, head.size));
+    write_u64(&out, ~time);
+    return writer_done(&out);
+}
+
+struct slice node_version_name(struct slice head, const struct version *version,
+                               uint8_t buffer[VERSION_NAME_MAX])
+{
+    struct writer out = writer_over(buffer, VERSION_NAME_MAX);
+
+    out.size = node_version_prefix(head, version->time, buffer).size;
+    write_u64(&out, version->revision);
+    write_u64(&out, version->previous.actor);
+    write_u64(&out, version->previous.stamp);
+    write_u64(&out, hash_xxh64(0, version->object.data, version->object.size));
+    return writer_done(&out);
+}
+
+/* Leaves only what all replicas have in common for one revision of a strong key. */
+static void version_of_strong(struct node *node, struct crdt_object *object,
+                              struct version *version)
+{
+    SCRATCH struct crdt_order order;
+
+    crdt_order_open(object, &order);
+    if (order.revision <= 1) {
+        crdt_object_clear(object);
+        return;
+    }
+    version->time = order.time;
+    version->revision = order.revision;
+    version->previous = order.previous;
+    order.count = order.forgot_count = 0;
+    order.forgotten = order.closed = 0;
+    order.lock = (struct dot){0};
+    crdt_order_close(object, &order, order.revision, effects_alloc(node->fx, META_SIZE_MAX));
+}
+
+bool node_version_of(struct node *node, struct slice head, struct version *version)
+{
+    SCRATCH struct crdt_object object;
+    struct writer out;
+
+    *version = (struct version){.until = VERSION_CURRENT, .object = head};
+    if (crdt_object_decode(head, &object) != STATUS_OK)
+        return false;
+    if (!crdt_order_is_closed(&object)) {
+        version->time = crdt_object_time(&object);
+        return true;
+    }
+    version_of_strong(node, &object, version);
+    out = effects_writer(node->fx, crdt_object_size(&object) + 1);
+    if (crdt_object_encode(&object, &out) != STATUS_OK)
+        ensure_unreachable();
+    version->object = writer_done(&out);
+    return true;
+}
+
+struct slice node_version_wrap(struct node *node, const struct version *version, uint32_t writer,
+                               struct crdt_object *row)
+{
+    struct reader in = reader_over(version->object);
+    struct writer out;
+
+    crdt_object_clear(row);
+    do {
+        uint16_t at = row->value_count++;
+        size_t size = reader_left(&in) < VALUE_SIZE_MAX ? reader_left(&in) : VALUE_SIZE_MAX;
+        uint64_t actor = VERSION_ACTOR | at * VERSION_REST | writer;
+
+        row->values[at] = (struct crdt_value){.actor = actor,
+                                              .stamp = version->until,
+                                              .kind = CRDT_VALUE,
+                                              .body_size = (uint32_t)size,
+                                              .body = read_slice(&in, size)};
+        row->entries[row->entry_count++] = (struct crdt_entry){
+            .actor = actor, .seen = version->until, .value_first = at, .value_count = 1};
+    } while (reader_left(&in) > 0);
+    if (crdt_object_size(row) > OBJECT_SIZE_MAX)
+        return SLICE_NONE;
+    out = effects_writer(node->fx, crdt_object_size(row));
+    if (crdt_object_encode(row, &out) != STATUS_OK)
+        ensure_unreachable();
+    return writer_done(&out);
+}
+
+bool node_version_is_intact(const struct crdt_value *value)
+{
+    return value->actor >> 48 == 1;
+}
+
+uint32_t node_version_writer(const struct crdt_object *row, uint64_t time)
+{
+    for (unsigned i = 0; i < row->entry_count; i++)
+        if (row->entries[i].actor >> 48 == 1 && row->entries[i].seen == time &&
+            (uint32_t)row->entries[i].actor != 0)
+            return (uint32_t)row->entries[i].actor;
+    return 0;
+}
+
+bool node_version_open(struct node *node, const struct result_item *item, struct crdt_object *row,
+                       struct version *version)
+{
+    const struct crdt_value *last;
+    struct reader in = reader_over(item->key);
+
+    if (item->key.size < VERSION_FIELDS_SIZE ||
+        crdt_object_decode(item->object, row) != STATUS_OK || row->value_count == 0)
+        return false;
+    in.at = item->key.size - VERSION_FIELDS_SIZE;
+    *version = (struct version){.time = ~read_u64(&in), .until = crdt_object_stamp_max(row)};
+    version->revision = read_u64(&in);
+    version->previous.actor = read_u64(&in);
+    version->previous.stamp = read_u64(&in);
+    for (unsigned i = 0; i < row->value_count; i++) {
+        version->is_erased |= !node_version_is_intact(&row->values[i]);
+        version->is_purged |= row->values[i].kind == CRDT_TOMBSTONE;
+    }
+    if (version->is_erased)
+        return true;
+    last = &row->values[row->value_count - 1];
+    version->object = row->values[0].body;
+    if (last->actor & VERSION_REST) {
+        struct writer out = effects_writer(node->fx, version->object.size + last->body.size);
+
+        write_slice(&out, version->object);
+        write_slice(&out, last->body);
+        version->object = writer_done(&out);
+    }
+    return true;
+}

@@ -1,0 +1,122 @@
+/* node_past.c: starts the requests that concern history, and runs their children. */
+#include <stdlib.h>
+
+#include "node_past_impl.h"
+
+#define FUTURE_MS 2000u /* a client's clock may be this far ahead; the request then waits */
+
+bool node_past_handles(const struct op *op)
+{
+    return op->kind == OP_VERSIONS || op->kind == OP_PURGE ||
+           (op->kind == OP_GET && op->kv.past != PAST_AT) ||
+           (op->at != 0 && (op->kind == OP_GET || (op->kind == OP_SCAN && !op->scan.is_raw) ||
+                            (op->kind == OP_LIST && !op->list.is_raw)));
+}
+
+/* Checks that the time of a request can be read. False: the task waits, or has failed. */
+static bool past_is_readable(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+    bool is_backup = op->kind == OP_SCAN && op->scan.is_backup;
+
+    if (op->at == 0)
+        return true;
+    if (!node_history_covers(node, is_backup ? SLICE_NONE : op->ns, op->at))
+        node_task_fail(node, task, STATUS_NO_HISTORY);
+    else if (op->at <= node->clock.last || crdt_stamp_ms(op->at) < node->wall_ms)
+        return true;
+    else if (crdt_stamp_ms(op->at) > node->wall_ms + FUTURE_MS)
+        node_task_fail(node, task, STATUS_FUTURE);
+    else
+        node_task_pause_for(node, task, INSTANT_MS(crdt_stamp_ms(op->at) - node->wall_ms + 1));
+    return false;
+}
+
+void node_past_begin(struct node *node, struct node_task *task)
+{
+    node_task_free_past(task);
+    if (!past_is_readable(node, task))
+        return;
+    task->past = calloc(1, sizeof(*task->past));
+    if (!task->past) {
+        node_task_fail(node, task, STATUS_MEMORY);
+        return;
+    }
+    task->past->rows.max = task->past->results.max = LIST_BYTES_MAX * 8u;
+    task->past->after.max = STORE_KEY_SIZE_MAX;
+    node_task_go(task, STEP_GROUP);
+    if (task->op.kind == OP_PURGE)
+        node_purge_begin(node, task);
+    else if (task->op.kind == OP_SCAN || task->op.kind == OP_LIST)
+        node_past_page_begin(node, task);
+    else
+        node_past_key_begin(node, task);
+}
+
+struct op node_past_op(const struct node_task *task, enum op_kind kind)
+{
+    struct op op = {.kind = kind,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .sloppy = SLOPPY_NO,
+                    .is_brief = true,
+                    .ns = task->op.ns,
+                    .key = task->op.key,
+                    .at = task->op.at ? task->op.at : HISTORY_ANY_TIME,
+                    .trace = task->op.trace};
+
+    if (kind == OP_SCAN)
+        op.scan = (struct op_scan){.is_raw = true};
+    return op;
+}
+
+void node_past_child(struct node *node, struct node_task *task, const struct op *op,
+                     node_task_done *done, uint32_t part)
+{
+    struct node_task *child = node_own_task(node, op, task->deadline);
+
+    if (!child) {
+        task->past->status = STATUS_OVERLOAD;
+        (void)node_past_fails(node, task);
+        return;
+    }
+    node_task_child(child, done, task->id, part);
+    child->may_retry = true;
+    task->past->open++;
+    task->past->steps++;
+    node_task_begin(node, child);
+}
+
+struct node_task *node_past_parent(struct node *node, const struct node_task *child,
+                                   const struct node_outcome *outcome)
+{
+    struct node_task *task = node_task_find(node, child->parent);
+
+    if (!task)
+        return NULL;
+    task->past->open--;
+    if (task->past->status == STATUS_OK)
+        task->past->status = outcome->status;
+    return task;
+}
+
+bool node_past_fails(struct node *node, struct node_task *task)
+{
+    const struct past *past = task->past;
+
+    if (past->status == STATUS_OK || past->open > 0 || past->is_running)
+        return false;
+    node_task_fail(node, task, past->status);
+    return true;
+}
+
+void node_past_continue(struct past *past, const struct result_scan *page)
+{
+    struct slice ns, name;
+    uint64_t prefix;
+
+    past->after.size = 0;
+    past->is_truncated = page->is_truncated;
+    if (page->is_truncated && (store_key_split(page->next, &prefix, &ns, &name) != STATUS_OK ||
+                               !buffer_append(&past->after, name.data, name.size)))
+        past->status = STATUS_MEMORY;
+}

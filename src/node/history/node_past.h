@@ -1,0 +1,42 @@
+/* node_past.h: history as clients see it (docs/internals/history.md): the policies that turn it on,
+ * reads at a past time, lists of versions, and their removal. core/node_history.h defines the
+ * terms.
+ *
+ * All of it is built from scans, which raise the floor of the replicas that answer. A head is
+ * final at a time if no version up to that time can still be added to it. */
+#ifndef GOSSAMER_NODE_PAST_H
+#define GOSSAMER_NODE_PAST_H
+
+#include "bulk/node_bulk.h"
+
+/* --- node_policies.c */
+
+/* Changes the policy of a namespace; a `keep_ms` of 0 turns it off. OK; FULL; FOREIGN: a peer is
+ * older; UNSUPPORTED: the cluster has cells. */
+enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_ms,
+                            uint64_t bytes_max);
+/* Discards the history of a namespace, and starts it again if it is on. */
+void node_policy_restart(struct node *node, struct slice name);
+/* Takes the next step to complete a policy. Returns true if it is complete or off. */
+bool node_policy_confirm(struct node *node, struct slice name);
+/* Starts or continues an OP_SNAPSHOT. */
+void node_snapshot_begin(struct node *node, struct node_task *task);
+void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message);
+/* Sends all policies over a new link, ahead of any write. */
+void node_policies_linked(struct node *node, uint64_t peer);
+/* Loads a row of `sys` that holds a policy or the floor. */
+void node_policies_load(struct node *node, struct slice key, struct slice body);
+/* A write has finished, which may have held a policy or the floor. */
+void node_policies_stored(struct node *node, uint64_t write, enum status status);
+/* Called each second: moves the horizons, and ends the policies of abandoned backups. */
+void node_policies_tick(struct node *node);
+void node_policies_close(struct node *node);
+
+/* --- node_past.c */
+
+/* Returns whether a request reads the past, lists versions, or removes them. */
+bool node_past_handles(const struct op *op);
+/* Starts such a request, or its next attempt. */
+void node_past_begin(struct node *node, struct node_task *task);
+
+#endif

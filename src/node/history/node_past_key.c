@@ -1,0 +1,304 @@
+/* node_past_key.c: reads one head at a past time, or lists its versions.
+ *
+ * A strong key's retained rows may include versions that a minority accepted and that were never
+ * chosen. Each version names the one before it, and is proposed only when that one is chosen. So
+ * the reader follows these links from a final head:
+ *
+ *   HEAD: read the head --not final--> CLOSE: a Paxos round --> FOLLOW the links <--> PROBE
+ *
+ * A missing link is an error, never an older version. In a long history, a PROBE skips ahead by
+ * binary search: the version that any row names as its predecessor is chosen.
+ *
+ * An eventual key has no such order. Its state at a time is the MERGE of all states up to it. */
+#include "node_past_impl.h"
+
+#define ROWS_FEW 16u
+#define STEPS_LINEAR 3u /* before the first probe */
+#define GAP_PAUSE_US INSTANT_MS(50)
+
+enum stage { STAGE_HEAD, STAGE_CLOSE, STAGE_FOLLOW, STAGE_PROBE, STAGE_MERGE, STAGE_FIND };
+
+static node_task_done key_heard;
+
+static void key_finish(struct node *node, struct node_task *task, struct slice object)
+{
+    if (task->op.kind == OP_VERSIONS)
+        node_versions_reply(node, task, NULL);
+    else
+        node_finish(node, task, &(struct node_outcome){.object = effects_keep(node->fx, object)});
+}
+
+static bool key_is_backup(const struct node_task *task)
+{
+    return task->op.kind == OP_GET && task->op.kv.is_backup;
+}
+
+/* Scans the versions up to `time`, newest first, or continues the previous scan if that is 0. */
+static void key_scan(struct node *node, struct node_task *task, enum stage stage,
+                     const uint64_t *time)
+{
+    struct past *past = task->past;
+    struct op op = node_past_op(task, OP_SCAN);
+    uint8_t name[VERSION_NAME_MAX];
+
+    past->stage = (uint8_t)stage;
+    op.scan.rows = SCAN_VERSIONS;
+    op.scan.after = time ? node_version_prefix(task->op.key, *time, name)
+                         : slice_of(past->after.data, past->after.size);
+    op.scan.limit = task->op.kind == OP_VERSIONS ? task->op.versions.limit + ROWS_FEW
+                    : time                       ? ROWS_FEW
+                                                 : SCAN_ROWS_MAX;
+    node_past_child(node, task, &op, key_heard, 0);
+}
+
+/* --- strong keys */
+
+static void key_read_head(struct node *node, struct node_task *task)
+{
+    struct op op = node_past_op(task, OP_SCAN);
+
+    op.scan.is_single_row = true;
+    op.scan.is_backup = key_is_backup(task);
+    task->past->stage = STAGE_HEAD;
+    node_past_child(node, task, &op, key_heard, 0);
+}
+
+/* The round also gives the head to lagging replicas, which then retain their own. */
+static void key_close(struct node *node, struct node_task *task)
+{
+    struct op op = node_past_op(task, OP_GET);
+
+    op.kv.closes = op.at;
+    op.at = 0;
+    task->past->stage = STAGE_CLOSE;
+    node_past_child(node, task, &op, key_heard, 0);
+}
+
+/* Takes the next chosen version. Returns false if the task has finished. */
+static bool key_take(struct node *node, struct node_task *task, const struct version *version)
+{
+    struct past *past = task->past;
+    bool is_listing = task->op.kind == OP_VERSIONS;
+
+    if (is_listing && !node_versions_add(node, task, version)) {
+        node_versions_reply(node, task, &past->wanted);
+        return false;
+    }
+    past->wanted = version->is_purged ? (struct dot){0} : version->previous;
+    if (is_listing && version->time <= node_history_horizon(node, task->op.ns))
+        past->wanted = (struct dot){0}; /* the one before was replaced before the horizon */
+    if (is_listing || (version->time > task->op.at && past->wanted.actor != 0))
+        return true;
+    key_finish(node, task, version->time <= task->op.at ? version->object : SLICE_NONE);
+    return false;
+}
+
+static void key_from_head(struct node *node, struct node_task *task, struct slice head)
+{
+    struct version version;
+
+    if (!node_version_of(node, head, &version)) {
+        node_task_fail(node, task, STATUS_CORRUPT);
+        return;
+    }
+    task->past->low = task->op.at;
+    if (key_take(node, task, &version))
+        key_scan(node, task, STAGE_FOLLOW, &task->past->wanted.stamp);
+}
+
+/* Continues with a probe halfway to the wanted time, or else with the wanted version itself. */
+static void key_search(struct node *node, struct node_task *task)
+{
+    struct past *past = task->past;
+    uint64_t middle = past->low + (past->wanted.stamp - past->low) / 2;
+
+    if (past->stage == STAGE_FOLLOW && past->steps > STEPS_LINEAR && task->op.kind == OP_GET &&
+        past->wanted.stamp > past->low)
+        key_scan(node, task, STAGE_PROBE, &middle);
+    else
+        key_scan(node, task, STAGE_FOLLOW, &past->wanted.stamp);
+}
+
+/* The replicas that answered lack a chosen version. Another one has it, or one has it as its head,
+ * or garbage collection has just removed it. */
+static void key_gap(struct node *node, struct node_task *task)
+{
+    task->was_unreachable = true;
+    node_task_pause_for(node, task, GAP_PAUSE_US);
+}
+
+static void key_follow(struct node *node, struct node_task *task, const struct result_scan *page)
+{
+    struct past *past = task->past;
+    SCRATCH struct crdt_object row;
+    struct version version;
+    bool has_moved = false, has_passed = !page->is_truncated;
+
+    for (uint32_t i = 0; i < page->item_count; i++) {
+        if (!node_version_open(node, &page->items[i], &row, &version))
+            continue;
+        node_versions_note_writer(task, &row);
+        has_passed |= version.time < past->wanted.stamp;
+        if (past->wanted.actor == 0 || version.revision != past->wanted.actor ||
+            version.time != past->wanted.stamp)
+            continue;
+        if (!key_take(node, task, &version))
+            return;
+        has_moved = true;
+        has_passed = !page->is_truncated;
+    }
+    if (past->wanted.actor == 0)
+        key_finish(node, task, SLICE_NONE);
+    else if (has_passed)
+        key_gap(node, task);
+    else if (has_moved)
+        key_search(node, task);
+    else
+        key_scan(node, task, STAGE_FOLLOW, NULL);
+}
+
+static void key_probed(struct node *node, struct node_task *task, const struct result_scan *page)
+{
+    struct past *past = task->past;
+    SCRATCH struct crdt_object row;
+    struct version version;
+
+    if (page->item_count > 0 && node_version_open(node, page->items, &row, &version) &&
+        !version.is_purged && version.previous.stamp > task->op.at)
+        past->wanted = version.previous;
+    else
+        past->low += (past->wanted.stamp - past->low) / 2;
+    key_search(node, task);
+}
+
+/* --- eventual keys */
+
+/* Merges the states of a page into task->object. If all replicas have answered, the states of one
+ * request timeout contain every write that a quorum had acknowledged. */
+static void key_merge(struct node *node, struct node_task *task, const struct result_scan *page)
+{
+    struct crdt_object *merged = &node->object_a, *state = &node->object_b;
+    uint64_t horizon = node_history_horizon(node, task->op.ns);
+    struct past *past = task->past;
+    struct version version;
+    bool is_enough = false;
+
+    if (crdt_object_decode(blob_slice(task->object), merged) != STATUS_OK)
+        ensure_unreachable();
+    for (uint32_t i = 0; i < page->item_count; i++) {
+        if (!node_version_open(node, &page->items[i], state, &version) || version.until <= horizon)
+            continue;
+        past->newest = past->newest ? past->newest : version.time;
+        is_enough = page->has_all_replicas &&
+                    version.time + crdt_stamp_of(REQUEST_TIMEOUT_MAX_MS) < past->newest;
+        if (crdt_object_decode(version.object, state) != STATUS_OK ||
+            (!crdt_object_dominates(merged, state) &&
+             crdt_object_merge(merged, state) != STATUS_OK))
+            past->status = STATUS_CORRUPT;
+    }
+    if (task->object)
+        effects_hold_blob(node->fx, task->object); /* `merged` points into it */
+    task->object = node_object_blob(merged);
+    if (node_past_fails(node, task))
+        return;
+    if (page->is_truncated && !is_enough)
+        key_scan(node, task, STAGE_MERGE, NULL);
+    else
+        key_finish(node, task, blob_slice(task->object));
+}
+
+/* Returns whether a version is the one that an OP_GET names by other means than a time. */
+static bool key_matches(struct node *node, const struct op *op, const struct version *version)
+{
+    if (op->kv.past == PAST_VERSION)
+        return version->time == op->kv.version.stamp && version->revision == op->kv.version.actor;
+    return crdt_object_decode(version->object, &node->object_b) == STATUS_OK &&
+           !crdt_object_is_dead(&node->object_b, 0);
+}
+
+/* Looks for one version, or lists those of an eventual key. Neither needs the links. */
+static void key_find(struct node *node, struct node_task *task, const struct result_scan *page)
+{
+    uint64_t horizon = node_history_horizon(node, task->op.ns);
+    SCRATCH struct crdt_object row;
+    struct version version = {.time = UINT64_MAX};
+
+    for (uint32_t i = 0; i < page->item_count; i++) {
+        if (!node_version_open(node, &page->items[i], &row, &version))
+            continue;
+        node_versions_note_writer(task, &row);
+        if (version.until <= horizon && version.until != VERSION_CURRENT)
+            continue;
+        if (task->op.kind == OP_GET && key_matches(node, &task->op, &version)) {
+            key_finish(node, task, version.object);
+            return;
+        }
+        if (task->op.kind == OP_VERSIONS && !node_versions_add(node, task, &version)) {
+            node_versions_reply(node, task, &(struct dot){0, version.time});
+            return;
+        }
+    }
+    if (page->is_truncated && !(task->op.kind == OP_GET && task->op.kv.past == PAST_VERSION &&
+                                version.time < task->op.kv.version.stamp))
+        key_scan(node, task, STAGE_FIND, NULL);
+    else
+        key_finish(node, task, SLICE_NONE);
+}
+
+/* --- the steps */
+
+static void key_heard(struct node *node, struct node_task *child,
+                      const struct node_outcome *outcome)
+{
+    struct node_task *task = node_past_parent(node, child, outcome);
+    const struct result_scan *page = outcome->page;
+
+    node_task_end(node, child);
+    if (task && page && outcome->status == STATUS_OK)
+        node_past_continue(task->past, page);
+    if (!task || node_past_fails(node, task))
+        return;
+    if (task->past->stage == STAGE_CLOSE)
+        key_from_head(node, task, outcome->object);
+    else if (!page)
+        ensure_unreachable();
+    else if (task->past->stage == STAGE_FOLLOW)
+        key_follow(node, task, page);
+    else if (task->past->stage == STAGE_PROBE)
+        key_probed(node, task, page);
+    else if (task->past->stage == STAGE_MERGE)
+        key_merge(node, task, page);
+    else if (task->past->stage == STAGE_FIND)
+        key_find(node, task, page);
+    else if (page->item_count > 0 && node_scan_is_doubt(page->items[0].object))
+        key_close(node, task);
+    else
+        key_from_head(node, task, page->item_count > 0 ? page->items[0].object : SLICE_NONE);
+}
+
+void node_past_key_begin(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+    bool is_strong = node_space_is_strong(node, op->ns, op->key);
+    struct dot from = op->kind == OP_VERSIONS       ? op->versions.from
+                      : op->kv.past == PAST_VERSION ? op->kv.version
+                                                    : (struct dot){0};
+
+    blob_drop(&task->object);
+    if (from.actor == 0 && from.stamp == 0)
+        from.stamp = VERSION_CURRENT;
+    if (op->kind == OP_GET ? op->kv.past != PAST_AT : !is_strong) {
+        key_scan(node, task, STAGE_FIND, &from.stamp);
+    } else if (!is_strong) {
+        key_scan(node, task, STAGE_MERGE, &op->at);
+    } else if (from.actor != 0) {
+        task->past->wanted = from;
+        key_scan(node, task, STAGE_FOLLOW, &from.stamp);
+    } else if (task->was_unreachable) {
+        key_close(node, task);
+    } else if (op->kind == OP_GET && op->kv.body.size > 0) {
+        key_from_head(node, task, op->kv.body);
+    } else {
+        key_read_head(node, task);
+    }
+}

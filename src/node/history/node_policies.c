@@ -1,0 +1,466 @@
+/* node_policies.c: changes, replicates and stores the history policies (core/node_history.h).
+ *
+ *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
+ *            | n x (time | bytes)                                                   (u64 each)
+ *
+ * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
+ * it is turned on. So a peer that receives a write from a peer that retains versions does so too.
+ *
+ * A policy that was turned on is incomplete until a quorum of every partition has stored it. Its
+ * horizon is then set to the present. Horizons move only by a change of the policy, and not with
+ * the clock, so a wrong clock cannot make a peer read versions that others have collected. */
+#include <stdlib.h>
+
+#include "node_past_impl.h"
+#include "field.h"
+#include "gc/node_gc.h"
+
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 48u + 16u * HISTORY_MARKS_MAX)
+#define ASK_US INSTANT_MS(20)
+#define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
+#define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
+#define HORIZON_STEPS 16u         /* in one period of retention; each starts a GC round */
+#define BACKUP_LEASE_MS 120000u
+#define BACKUP_KEPT_MS 600000u /* after its last change, a backup's policy is forgotten */
+#define BACKUPS_MAX 16u
+
+static struct slice policy_name(const struct history_policy *policy)
+{
+    return slice_of(policy->name, policy->name_size);
+}
+
+static struct slice policy_encode(struct node *node, const struct history_policy *policy)
+{
+    struct writer out = effects_writer(node->fx, POLICY_SIZE_MAX);
+
+    write_u8(&out, policy->name_size);
+    write_slice(&out, policy_name(policy));
+    write_u64(&out, policy->stamp);
+    write_u64(&out, policy->keep_ms);
+    write_u64(&out, policy->bytes_max);
+    write_u64(&out, policy->stopped);
+    write_u64(&out, policy->confirmed);
+    write_u64(&out, policy->horizon);
+    for (uint32_t i = 0; i < policy->mark_count; i++) {
+        write_u64(&out, policy->marks[i].time);
+        write_u64(&out, policy->marks[i].bytes);
+    }
+    return writer_done(&out);
+}
+
+static bool policy_decode(struct slice bytes, struct history_policy *policy)
+{
+    struct reader in = reader_over(bytes);
+    struct slice name = read_slice(&in, read_u8(&in));
+
+    if (name.size - 1 >= NS_SIZE_MAX)
+        return false;
+    *policy = (struct history_policy){.name_size = (uint8_t)name.size, .stamp = read_u64(&in)};
+    memcpy(policy->name, name.data, name.size);
+    policy->keep_ms = read_u64(&in);
+    policy->bytes_max = read_u64(&in);
+    policy->stopped = read_u64(&in);
+    policy->confirmed = read_u64(&in);
+    policy->horizon = read_u64(&in);
+    while (reader_left(&in) >= 16 && policy->mark_count < HISTORY_MARKS_MAX) {
+        policy->marks[policy->mark_count].time = read_u64(&in);
+        policy->marks[policy->mark_count++].bytes = read_u64(&in);
+    }
+    return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX;
+}
+
+/* --- the disk and the other peers */
+
+static uint64_t policy_write(struct node *node, const struct history_policy *policy, bool is_delete)
+{
+    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
+    struct writer key = effects_writer(node->fx, sizeof(NODE_SYS_POLICY) + NS_SIZE_MAX);
+    struct node_write *write;
+
+    write_slice(&key, slice_text(NODE_SYS_POLICY));
+    write_slice(&key, policy_name(policy));
+    node_persist_row(node, row, writer_done(&key), policy_encode(node, policy));
+    row->is_delete = is_delete;
+    row->value = is_delete ? SLICE_NONE : row->value;
+    write = node->is_read_only || node->phase != NODE_OPEN ? NULL : node_write_start(node, row, 1);
+    return write ? write->ticket : UINT64_MAX; /* the next tick tries again */
+}
+
+static void policy_send(struct node *node, uint64_t peer, const struct history_policy *policy,
+                        enum history_step step)
+{
+    (void)node_send_plain(
+        node, peer,
+        &(struct message){.kind = MESSAGE_HISTORY,
+                          .history = {.step = step, .policy = policy_encode(node, policy)}});
+}
+
+static void policy_send_all(struct node *node, const struct history_policy *policy,
+                            enum history_step step)
+{
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
+
+        if (id8 != node->self && node_peer_is_reachable(node, id8))
+            policy_send(node, id8, policy, step);
+    }
+}
+
+void node_policies_linked(struct node *node, uint64_t peer)
+{
+    for (uint32_t i = 0; i < node->history.count; i++)
+        policy_send(node, peer, node->history.policies[i], HISTORY_TELL);
+}
+
+void node_policies_stored(struct node *node, uint64_t write, enum status status)
+{
+    struct node_history *history = &node->history;
+
+    for (uint32_t i = 0; i < history->count; i++)
+        if (history->policies[i]->saved_by == write)
+            history->policies[i]->saved_by = status == STATUS_OK ? 0 : UINT64_MAX;
+    if (history->floor_ticket != write)
+        return;
+    history->floor_ticket = 0;
+    if (status != STATUS_OK)
+        return;
+    history->floor_saved = history->floor_written;
+    node_history_save_floor(node);
+}
+
+/* --- merging */
+
+static void policy_remove(struct node *node, uint32_t at)
+{
+    struct node_history *history = &node->history;
+
+    (void)policy_write(node, history->policies[at], true);
+    free(history->policies[at]);
+    history->policies[at] = history->policies[--history->count];
+}
+
+/* Adds a policy that is off. A full list forgets the one that has been off the longest. */
+static struct history_policy *policy_add(struct node *node, struct slice name)
+{
+    struct node_history *history = &node->history;
+    struct history_policy **all = history->policies, *policy;
+    uint32_t oldest = HISTORY_POLICIES_MAX;
+
+    for (uint32_t i = 0; history->count == HISTORY_POLICIES_MAX && i < history->count; i++)
+        if (all[i]->keep_ms == 0 &&
+            (oldest == history->count || all[i]->stamp < all[oldest]->stamp))
+            oldest = i;
+    if (oldest < HISTORY_POLICIES_MAX)
+        policy_remove(node, oldest);
+    policy = history->count < HISTORY_POLICIES_MAX ? calloc(1, sizeof(*policy)) : NULL;
+    if (!policy)
+        return NULL;
+    memcpy(policy->name, name.data, name.size);
+    policy->name_size = (uint8_t)name.size;
+    return all[history->count++] = policy;
+}
+
+static bool policy_raise(uint64_t *ours, uint64_t theirs)
+{
+    if (theirs <= *ours)
+        return false;
+    *ours = theirs;
+    return true;
+}
+
+/* Moves the horizon past the oldest marks until the rest are within the limit. */
+static void policy_trim(struct history_policy *policy)
+{
+    uint64_t bytes = node_policy_bytes(policy);
+    uint32_t count = 0;
+
+    while (count < policy->mark_count && (policy->marks[count].time <= policy->horizon ||
+                                          (policy->bytes_max > 0 && bytes > policy->bytes_max))) {
+        (void)policy_raise(&policy->horizon, policy->marks[count].time);
+        bytes -= policy->marks[count++].bytes;
+    }
+    policy->mark_count -= count;
+    memmove(policy->marks, policy->marks + count, policy->mark_count * sizeof(*policy->marks));
+}
+
+static bool policy_is_newer(const struct history_policy *a, const struct history_policy *b)
+{
+    return a->stamp != b->stamp       ? a->stamp > b->stamp
+           : a->keep_ms != b->keep_ms ? a->keep_ms > b->keep_ms
+                                      : a->bytes_max > b->bytes_max;
+}
+
+/* Merges `other` into a policy. Returns whether that has changed. */
+static bool policy_join(struct node *node, struct history_policy *policy,
+                        const struct history_policy *other)
+{
+    bool was_on = policy->keep_ms > 0, is_changed = policy_is_newer(other, policy);
+    uint64_t horizon = policy->horizon;
+
+    if (is_changed) {
+        policy->stamp = other->stamp;
+        policy->keep_ms = other->keep_ms;
+        policy->bytes_max = other->bytes_max;
+    }
+    if (policy_raise(&policy->stopped, other->stopped) || was_on != (policy->keep_ms > 0)) {
+        policy->changed_at = node->now;
+        policy->ack_count = 0;
+        is_changed = true;
+    }
+    if (node_policy_is_backup(policy) && policy->stopped > 0)
+        policy->keep_ms = 0; /* a late renewal cannot bring collected versions back */
+    is_changed |= policy_raise(&policy->confirmed, other->confirmed);
+    (void)policy_raise(&policy->horizon, other->horizon);
+    for (uint32_t i = 0; i < other->mark_count; i++)
+        is_changed |= node_policy_mark(policy, other->marks[i]);
+    policy_trim(policy);
+    node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
+    if (was_on && (policy->keep_ms == 0 || policy->horizon > horizon))
+        node_gc_release_history(node, node_policy_is_backup(policy)
+                                          ? UINT64_MAX
+                                          : node_history_bit(policy_name(policy)));
+    return is_changed || policy->horizon > horizon;
+}
+
+/* Applies a change that this peer has made to a copy of a policy. */
+static void policy_publish(struct node *node, struct history_policy *policy,
+                           const struct history_policy *change)
+{
+    (void)policy_join(node, policy, change);
+    policy->has_new_mark = false;
+    policy->saved_by = policy_write(node, policy, false);
+    policy_send_all(node, policy, HISTORY_TELL);
+}
+
+static bool policy_is_forgotten(const struct node *node, const struct history_policy *policy)
+{
+    return node_policy_is_backup(policy) && policy->keep_ms == 0 &&
+           crdt_stamp_ms(policy->stamp) + BACKUP_KEPT_MS < node->wall_ms;
+}
+
+void node_policies_load(struct node *node, struct slice key, struct slice body)
+{
+    struct history_policy stored, *policy;
+
+    if (slice_equal(key, slice_text(NODE_SYS_FLOOR)) && body.size == 8) {
+        node->history.floor_saved = bytes_load_u64(body.data);
+        node_history_raise(node, node->history.floor_saved);
+    } else if (node->spaces && policy_decode(body, &stored) &&
+               ((policy = node_policy(node, policy_name(&stored))) ||
+                (policy = policy_add(node, policy_name(&stored))))) {
+        (void)policy_join(node, policy, &stored);
+        node_gc_recall_history(node);
+    }
+}
+
+static void policy_note_ack(struct history_policy *policy, uint64_t peer)
+{
+    for (uint32_t i = 0; i < policy->ack_count; i++)
+        if (policy->acks[i] == peer)
+            return;
+    if (policy->ack_count < LIST_PEERS_MAX)
+        policy->acks[policy->ack_count++] = peer;
+}
+
+void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message)
+{
+    struct history_policy theirs, *policy;
+    bool was_on;
+
+    if (!policy_decode(message->policy, &theirs) || policy_is_forgotten(node, &theirs))
+        return;
+    policy = node_policy(node, policy_name(&theirs));
+    if (!policy && !(policy = policy_add(node, policy_name(&theirs))))
+        return;
+    was_on = policy->keep_ms > 0;
+    if (policy_join(node, policy, &theirs))
+        policy->saved_by = policy_write(node, policy, false);
+    if (was_on != (policy->keep_ms > 0))
+        policy_send_all(node, policy, HISTORY_TELL);
+    if (message->step == HISTORY_ASK && policy->saved_by == 0)
+        policy_send(node, peer, policy, HISTORY_STORED);
+    if (message->step == HISTORY_STORED && theirs.keep_ms > 0 && theirs.stopped == policy->stopped)
+        policy_note_ack(policy, peer);
+}
+
+/* --- turning a policy on and off */
+
+/* Returns the settings of a policy, with a timestamp that makes them the latest. */
+static struct history_policy policy_change(struct node *node, const struct history_policy *policy)
+{
+    return (struct history_policy){.stamp =
+                                       crdt_clock_next(&node->clock, node->wall_ms, policy->stamp),
+                                   .keep_ms = policy->keep_ms,
+                                   .bytes_max = policy->bytes_max};
+}
+
+static void policy_stop(struct history_policy *change, const struct history_policy *policy)
+{
+    change->stopped = change->stamp > policy->confirmed ? change->stamp : policy->confirmed;
+}
+
+enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_ms,
+                            uint64_t bytes_max)
+{
+    struct history_policy *policy = node_policy(node, name), change;
+
+    if (keep_ms == 0 && (!policy || policy->keep_ms == 0))
+        return STATUS_OK;
+    if (keep_ms > 0 && !node_all_have(node, FEATURE_HISTORY))
+        return STATUS_FOREIGN;
+    if (keep_ms > 0 && node_cell_depth(node) > 0)
+        return STATUS_UNSUPPORTED;
+    if (!policy && !(policy = policy_add(node, name)))
+        return STATUS_FULL;
+    change = policy_change(node, policy);
+    change.keep_ms = keep_ms;
+    change.bytes_max = keep_ms > 0 ? bytes_max : 0;
+    if (keep_ms == 0)
+        policy_stop(&change, policy);
+    policy_publish(node, policy, &change);
+    return STATUS_OK;
+}
+
+void node_policy_restart(struct node *node, struct slice name)
+{
+    struct history_policy *policy = node_policy(node, name), change;
+
+    if (!policy || policy->keep_ms == 0)
+        return;
+    change = policy_change(node, policy);
+    policy_stop(&change, policy);
+    policy_publish(node, policy, &change);
+}
+
+/* Returns whether the peers that have stored a policy are a quorum wherever it applies. */
+static bool policy_has_quorums(struct node *node, const struct history_policy *policy)
+{
+    unsigned classes = 0;
+
+    if (!node_policy_is_backup(policy))
+        classes = 1u << node_class(node, policy_name(policy));
+    for (uint32_t i = 0; node_policy_is_backup(policy) && i < place_spaces_count(node->spaces);
+         i++) {
+        const struct space_record *space = place_spaces_at(node->spaces, i);
+
+        if (space->settings.set & SPACE_STRONG)
+            classes |= 1u << node_class(node, slice_of(space->name, space->name_size));
+    }
+    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        if (classes >> class & 1 &&
+            !node_list_covers(node, class, CONSISTENCY_QUORUM, policy->acks, policy->ack_count))
+            return false;
+    return true;
+}
+
+bool node_policy_confirm(struct node *node, struct slice name)
+{
+    struct history_policy *policy = node_policy(node, name);
+
+    if (!policy || policy->keep_ms == 0 || node_policy_is_complete(policy))
+        return true;
+    if (policy->saved_by == 0)
+        policy_note_ack(policy, node->self);
+    if ((policy->ack_count >= swim_alive_count(node->swim) ||
+         node->now >= policy->changed_at + STRAGGLER_US) &&
+        policy_has_quorums(node, policy)) {
+        policy_publish(node, policy,
+                       &(struct history_policy){.confirmed = policy->stopped + 1,
+                                                .horizon = node_stamp(node)});
+        return true;
+    }
+    if (node->now >= policy->asked_at + ASK_US) {
+        policy->asked_at = node->now;
+        policy_send_all(node, policy, HISTORY_ASK);
+    }
+    return false;
+}
+
+/* --- backups */
+
+static uint32_t policy_count_backups(const struct node *node)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < node->history.count; i++)
+        count += node_policy_is_backup(node->history.policies[i]) &&
+                 node->history.policies[i]->keep_ms > 0;
+    return count;
+}
+
+/* The policy of a backup is named after its id. Its horizon is the time of the snapshot. */
+void node_snapshot_begin(struct node *node, struct node_task *task)
+{
+    const struct op_snapshot *snapshot = &task->op.snapshot;
+    char text[1 + 2 * sizeof(snapshot->id)] = "_";
+    struct slice name = slice_of(text, sizeof(text));
+    const struct history_policy *policy;
+    enum status status = STATUS_OK;
+    uint8_t id[sizeof(snapshot->id)];
+
+    bytes_store_u64(id, snapshot->id);
+    field_put_hex(id, sizeof(id), text + 1);
+    policy = node_policy(node, name);
+    if (snapshot->step == SNAPSHOT_CLOSE)
+        status = node_policy_set(node, name, 0, 0);
+    else if (policy ? policy->keep_ms == 0 : snapshot->step == SNAPSHOT_RENEW)
+        status = STATUS_NO_HISTORY;
+    else if (!policy && policy_count_backups(node) >= BACKUPS_MAX)
+        status = STATUS_FULL;
+    else if (!policy || snapshot->step == SNAPSHOT_RENEW)
+        status = node_policy_set(node, name, BACKUP_LEASE_MS, 0);
+    if (status == STATUS_OK && snapshot->step == SNAPSHOT_OPEN &&
+        !node_policy_confirm(node, name)) {
+        node_task_pause_for(node, task, ASK_US / 4);
+        return;
+    }
+    policy = node_policy(node, name);
+    node_finish(node, task,
+                &(struct node_outcome){.status = status, .revision = policy ? policy->horizon : 0});
+}
+
+/* --- time */
+
+/* A minority leaves the policies alone, because its clocks may be wrong. */
+static void policy_tick(struct node *node, struct history_policy *policy)
+{
+    uint64_t step = policy->keep_ms / HORIZON_STEPS;
+
+    if (policy->keep_ms == 0 || !node_clock_is_known(node) ||
+        !node_has_majority(node, node_peer_is_reachable))
+        return;
+    if (node_policy_is_backup(policy)) {
+        if (crdt_stamp_ms(policy->stamp) + policy->keep_ms < node->wall_ms)
+            (void)node_policy_set(node, policy_name(policy), 0, 0);
+    } else if (!node_policy_is_complete(policy)) {
+        if (node->now >= policy->changed_at + TAKE_OVER_US)
+            (void)node_policy_confirm(node, policy_name(policy));
+    } else if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step) {
+        policy_publish(
+            node, policy,
+            &(struct history_policy){.horizon = crdt_stamp_of(node->wall_ms - policy->keep_ms)});
+    } else if (policy->has_new_mark) {
+        policy_publish(node, policy, &(struct history_policy){0});
+    }
+}
+
+void node_policies_tick(struct node *node)
+{
+    node_history_save_floor(node);
+    for (uint32_t i = node->history.count; i-- > 0;) {
+        struct history_policy *policy = node->history.policies[i];
+
+        if (policy->saved_by == UINT64_MAX)
+            policy->saved_by = policy_write(node, policy, false);
+        policy_tick(node, policy);
+        if (policy_is_forgotten(node, policy))
+            policy_remove(node, i);
+    }
+}
+
+void node_policies_close(struct node *node)
+{
+    while (node->history.count > 0)
+        free(node->history.policies[--node->history.count]);
+    node->history.on_count = 0;
+}

@@ -1,0 +1,129 @@
+/* node_purge.c: removes a key with its history, or the contents of one version.
+ *
+ * A purge deletes all rows of the key: the head, its elements and chunks, and their versions. Its
+ * tombstones are marked, so replicas do not retain what they replace. It needs all replicas,
+ * because one that is down would keep its copy, and ends after a pass in which they all show
+ * nothing else.
+ *
+ * An erased version keeps its row, whose name links the versions before and after it. */
+#include "node_past_impl.h"
+
+#define PASS_PAUSE_US INSTANT_MS(10)
+
+static void purge_run(struct node *node, struct node_task *task);
+
+static bool purge_is_erase(const struct op *op)
+{
+    return op->purge.version.actor != 0;
+}
+
+/* Returns whether a scanned row still has to be overwritten. */
+static bool purge_wants(struct node *node, const struct op *op, const struct result_item *item)
+{
+    struct crdt_object *row = &node->object_a;
+    struct version version;
+
+    if (purge_is_erase(op))
+        return node_version_open(node, item, row, &version) &&
+               version.revision == op->purge.version.actor &&
+               (!version.is_erased || item->is_apart);
+    return crdt_object_decode(item->object, row) != STATUS_OK || item->is_apart ||
+           !(crdt_object_is_purged(row) ||
+             (crdt_object_is_dead(row, 0) && crdt_object_has_removal(row)) ||
+             (crdt_order_is_closed(row) && crdt_order_revision(row) == 0));
+}
+
+static void purge_heard(struct node *node, struct node_task *child,
+                        const struct node_outcome *outcome)
+{
+    struct node_task *task = node_past_parent(node, child, outcome);
+    const struct result_scan *page = outcome->status == STATUS_OK ? outcome->page : NULL;
+
+    for (uint32_t i = 0; task && page && i < page->item_count; i++) {
+        struct slice name = page->items[i].key;
+        uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
+
+        if (purge_wants(node, &task->op, &page->items[i]) &&
+            (!buffer_append(&task->past->rows, size, 2) ||
+             !buffer_append(&task->past->rows, name.data, name.size)))
+            task->past->status = STATUS_MEMORY;
+    }
+    if (task && page) {
+        node_past_continue(task->past, page);
+        task->past->is_truncated &= !purge_is_erase(&task->op);
+    }
+    node_task_end(node, child);
+    if (task)
+        purge_run(node, task);
+}
+
+static void purge_scan(struct node *node, struct node_task *task)
+{
+    struct op op = node_past_op(task, OP_SCAN);
+    uint8_t name[VERSION_NAME_MAX];
+    struct past *past = task->past;
+
+    past->rows.size = past->at = 0;
+    past->is_truncated = false;
+    if (purge_is_erase(&task->op)) {
+        op.scan.rows = SCAN_VERSIONS;
+        op.scan.after = node_version_prefix(op.key, task->op.purge.version.stamp, name);
+        op.scan.limit = PAST_OPEN_MAX;
+    } else {
+        op.at = 0;
+        op.consistency = CONSISTENCY_ALL;
+        op.scan.rows = SCAN_WHOLE_KEY;
+        op.scan.after = slice_of(past->after.data, past->after.size);
+    }
+    node_past_child(node, task, &op, purge_heard, 0);
+}
+
+static void purge_row(struct node *node, struct node_task *task)
+{
+    struct past *past = task->past;
+    struct reader in = {.data = past->rows.data, .size = past->rows.size, .at = past->at};
+    struct op op = node_past_op(task, purge_is_erase(&task->op) ? OP_PUT : OP_DELETE);
+
+    op.at = 0;
+    op.key = read_slice(&in, read_u16(&in));
+    op.kv.ttl_ms = CRDT_EXPIRES_MAX;
+    if (op.kind == OP_DELETE) {
+        op.consistency = CONSISTENCY_ALL;
+        op.condition = CONDITION_NONE_MATCH; /* not a lock that is held */
+        op.kv.is_emptied = true;
+        op.kv.expires_ms = CRDT_PURGED;
+    }
+    past->at = in.at;
+    past->count++;
+    task->coord.is_created = true;
+    node_past_child(node, task, &op, purge_heard, 0);
+}
+
+/* A child that finishes at once re-enters this function; the outer loop then continues. */
+static void purge_run(struct node *node, struct node_task *task)
+{
+    struct past *past = task->past;
+
+    if (past->is_running)
+        return;
+    past->is_running = true;
+    while (past->status == STATUS_OK && past->at < past->rows.size && past->open < PAST_OPEN_MAX)
+        purge_row(node, task);
+    past->is_running = false;
+    if (past->open > 0 || node_past_fails(node, task))
+        return;
+    if (past->is_truncated)
+        purge_scan(node, task);
+    else if (past->count > 0 && !purge_is_erase(&task->op))
+        node_task_pause_for(node, task, PASS_PAUSE_US);
+    else
+        node_finish(node, task, &(struct node_outcome){.is_unchanged = !task->coord.is_created});
+}
+
+void node_purge_begin(struct node *node, struct node_task *task)
+{
+    if (node_all_have(node, FEATURE_HISTORY))
+        purge_scan(node, task);
+    else
+        node_task_fail(node, task, STATUS_FOREIGN);
+}
