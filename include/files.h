@@ -52,7 +52,17 @@ enum file_attribute {
     FILE_CHECKSUM_PLAN = 9, /* of a multipart upload: how its checksum is to be computed */
 };
 
+/* The place of a value or a tombstone among the versions of a bucket with versioning. */
+struct file_version {
+    uint8_t id[FILE_ID_SIZE];      /* all zero: the null version */
+    uint8_t removed[FILE_ID_SIZE]; /* the earlier values with this id no longer exist */
+    bool has_id, has_removed;
+    bool is_void; /* a tombstone that is not a delete marker */
+};
+
 struct file_info {
+    struct file_version version;
+    uint64_t revision, written_ms; /* of the value that was read */
     uint64_t size, modified_ms;
     uint8_t md5[FILE_MD5_SIZE]; /* of the content; with `parts`, of the MD5s of the parts */
     uint16_t parts;             /* 0: it was not uploaded in parts */
@@ -72,6 +82,12 @@ struct file_condition {
     uint64_t modified_since, unmodified_since;
     /* S3's conditions of a delete: the exact time as above, and the size plus 1; 0: none. */
     uint64_t modified_at, size;
+};
+
+/* Selects a file of the past. All zero: the present. */
+struct file_past {
+    uint64_t at;        /* as in struct op */
+    struct dot version; /* if it is not zero: the id in a struct result_version */
 };
 
 /* --- stored keys and values, for restores */
@@ -169,16 +185,21 @@ struct file_write {
     file_join *join; /* may be NULL */
     file_edit *edit;
     void *edit_context;
-    bool touches; /* file_update sets the modification time */
+    bool touches;                /* file_update and file_revert set the modification time */
+    struct file_past past;       /* what file_revert copies */
+    struct file_version version; /* to store with the file, or with its tombstone */
+    uint64_t versioned_ms;       /* file_update: as in struct file_versioning */
     /* The flow has no op, and waits for file_write_feed, file_write_end or file_write_cancel. */
     bool wants_content;
     /* Outcome. */
     struct file_info info;
     bool is_created;
     /* Private. */
-    enum { WRITE_CONTENT, WRITE_DELETE, WRITE_UPDATE, WRITE_COMPLETE } kind;
+    enum { WRITE_CONTENT, WRITE_DELETE, WRITE_UPDATE, WRITE_COMPLETE, WRITE_REVERT } kind;
     _Alignas(8) uint8_t md5[96];
     struct buffer chunk, meta, value, extents, upload_value;
+    struct slice source;        /* the extents that file_revert copies */
+    uint64_t pinned, fenced;    /* the revisions that file_remove requires; pinned 0: none */
     uint32_t written, reserved; /* chunks that are stored, and that the record covers */
     uint32_t parts_read, restarts;
     uint64_t upload_revision;
@@ -200,6 +221,10 @@ void file_write_cancel(struct file_write *write);
 void file_delete(struct file_write *write);
 /* file_update replaces the attributes of a file through `edit`. */
 void file_update(struct file_write *write);
+/* file_revert writes the file as it was at `past` again, with its entity tag and its attributes.
+ * It needs `id`, and copies every chunk. FILE_MISSING: there was no file, and nothing is changed.
+ */
+void file_revert(struct file_write *write);
 void file_write_close(struct file_write *write);
 
 /* --- multipart uploads */
@@ -226,6 +251,7 @@ struct file_read {
     struct file_flow base;
     /* Parameters. */
     struct file_condition condition;
+    struct file_past past;
     file_select *select; /* NULL: the whole file */
     /* Outcome. The slices are valid until the next result, and `attributes` of a chunked file for
      * as long as the flow. */
@@ -260,6 +286,7 @@ struct file_list {
     struct slice prefix, delimiter;
     struct slice after; /* a path or a common prefix; the listing begins after it */
     uint32_t limit;     /* of visits */
+    uint64_t at;        /* of file_list_start, as in struct op */
     file_visit *visit;
     file_upload_visit *visit_upload;
     file_part_visit *visit_part;
@@ -282,6 +309,22 @@ void file_list_uploads(struct file_list *list);
 /* file_list_parts lists the parts of an upload whose numbers are above `after`. */
 void file_list_parts(struct file_list *list, const uint8_t upload[FILE_ID_SIZE], uint16_t after);
 
+/* --- purging */
+
+struct file_purge {
+    struct file_flow base;
+    /* Outcome. */
+    bool is_unchanged; /* there was nothing to remove */
+    /* Private. */
+    struct buffer versions, extents;
+    uint64_t newest; /* the revision of the newest manifest that has been seen */
+};
+
+/* file_purge_start removes the chunks of all versions of `path`, and then that key with its history
+ * (OP_PURGE). The key need not be a file. After a failure, a repeat continues it. */
+void file_purge_start(struct file_purge *purge);
+void file_purge_close(struct file_purge *purge);
+
 /* --- the collector */
 
 #define FILE_COLLECT_PAGE 64u /* parts of one listing */
@@ -302,7 +345,9 @@ struct file_collect {
     uint64_t etag;
     instant claimed;
     uint16_t parts[FILE_COLLECT_PAGE], part_count;
-    bool is_last_page;
+    bool is_last_page, has_history;
+    enum { USE_NAMED, USE_NEVER, USE_ERASED } use; /* whether versions name the chunks */
+    size_t erased; /* bytes of the record's list of versions that have been erased */
 };
 
 /* file_collect_start makes one pass over the records. A record that fails waits for the next. */

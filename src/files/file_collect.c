@@ -4,6 +4,10 @@
  *   multipart   after multipart_ms   becomes a closed record
  *   closed      after grace_ms       its parts are deleted; unused ones become garbage records
  *   garbage     after grace_ms       its chunks are deleted, and then the record
+ *   erased      after grace_ms       its versions are erased, and its chunks purged
+ *
+ * In a bucket with history, a deleted chunk is retained for longer than the manifest that lists it,
+ * because it is deleted later. Markers, and chunks that no version lists, are purged instead.
  *
  * Every step may be repeated, and by several peers at once. A wrong clock can only make an upload
  * or a download fail. To avoid duplicate work, the collector first claims a garbage record by
@@ -66,8 +70,8 @@ static bool collect_delete_record(struct file_collect *collect)
 {
     struct file_flow *base = &collect->base;
 
-    return file_op(base, collect_marker_deleted, OP_DELETE, base->bucket,
-                   marker_key(base->key, collect->id));
+    return file_op(base, collect_marker_deleted, collect->has_history ? OP_PURGE : OP_DELETE,
+                   base->bucket, marker_key(base->key, collect->id));
 }
 
 /* --- garbage */
@@ -95,16 +99,11 @@ static bool collect_saved(struct flow *flow, const struct result *result)
 static bool collect_chunk_deleted(struct flow *flow, const struct result *result)
 {
     struct file_collect *collect = (struct file_collect *)flow;
-    uint8_t *last = collect->record.data + collect->record.size - EXTENT_SIZE;
-    struct extent extent = extent_at(slice_of(last, EXTENT_SIZE), 0);
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return collect_done(flow, result);
-    collect->deleted += result->status == STATUS_OK;
-    extent.size = (extent.size - 1) / extent.chunk_size * extent.chunk_size;
-    extent_put(last, &extent);
-    collect->record.size -= extent.size == 0 ? EXTENT_SIZE : 0;
-    collect->extent_count -= extent.size == 0;
+    collect->deleted += result->status == STATUS_OK && !result->is_unchanged;
+    collect->extent_count -= extents_drop_last(&collect->record);
     if (flow->elapsed - collect->claimed > INSTANT_MS(collect->base.config.grace_ms) / 2)
         return collect_claim(collect, collect_saved);
     return collect_chunk(collect);
@@ -113,14 +112,13 @@ static bool collect_chunk_deleted(struct flow *flow, const struct result *result
 static bool collect_chunk(struct file_collect *collect)
 {
     struct file_flow *base = &collect->base;
+    bool purges = collect->has_history && collect->use != USE_NAMED;
 
     for (; collect->extent_count > 0; collect->extent_count--) {
-        struct extent last = extent_at(
-            slice_of(collect->record.data + collect->record.size - EXTENT_SIZE, EXTENT_SIZE), 0);
-
-        if (!extents_have(buffer_slice(&collect->kept), last.id))
-            return file_op(base, collect_chunk_deleted, OP_DELETE, base->bucket,
-                           chunk_key(base->key, last.id, (last.size - 1) / last.chunk_size));
+        if (!extents_have(buffer_slice(&collect->kept),
+                          collect->record.data + collect->record.size - EXTENT_SIZE))
+            return file_op(base, collect_chunk_deleted, purges ? OP_PURGE : OP_DELETE, base->bucket,
+                           extents_last_key(base->key, &collect->record));
         collect->record.size -= EXTENT_SIZE;
     }
     return collect_delete_record(collect);
@@ -140,6 +138,28 @@ static bool collect_file_read(struct flow *flow, const struct result *result)
     return collect_chunk(collect);
 }
 
+/* The client that wrote an erased record may not have finished. Several versions can list the same
+ * extents, so all of them are erased before the chunks. */
+static bool collect_erase(struct flow *flow, const struct result *result)
+{
+    struct file_collect *collect = (struct file_collect *)flow;
+    struct file_flow *base = &collect->base;
+    struct manifest record = collect_record(collect);
+    struct reader in = reader_over(record.attributes);
+
+    if (result->status != STATUS_OK)
+        return collect_done(flow, result);
+    in.at = collect->erased;
+    if (collect->use != USE_ERASED || !collect->has_history ||
+        reader_left(&in) < sizeof(struct dot))
+        return file_op(base, collect_file_read, OP_GET, base->bucket, record.path);
+    file_op(base, collect_erase, OP_PURGE, base->bucket, record.path);
+    flow->op.purge.version.actor = read_u64(&in);
+    flow->op.purge.version.stamp = read_u64(&in);
+    collect->erased = in.at;
+    return true;
+}
+
 static bool collect_claimed(struct flow *flow, const struct result *result)
 {
     struct file_collect *collect = (struct file_collect *)flow;
@@ -147,8 +167,8 @@ static bool collect_claimed(struct flow *flow, const struct result *result)
     if (result->status != STATUS_OK)
         return collect_done(flow, result);
     collect->etag = result->etag;
-    return file_op(&collect->base, collect_file_read, OP_GET, collect->base.bucket,
-                   collect_record(collect).path);
+    collect->erased = 0;
+    return collect_erase(flow, result);
 }
 
 /* --- the parts of a closed upload */
@@ -194,7 +214,9 @@ static bool collect_part_read(struct flow *flow, const struct result *result)
         return collect_part_op(collect, collect_part_deleted, OP_DELETE);
     return file_record_put(base, collect_part_released,
                            record_key(base->key, base->bucket, RECORD_GARBAGE, part.extents.data),
-                           &(struct manifest){.path = record.path, .extents = part.extents});
+                           &(struct manifest){.path = record.path,
+                                              .attributes = slice_text(RECORD_UNUSED),
+                                              .extents = part.extents});
 }
 
 static bool collect_parts_listed(struct flow *flow, const struct result *result)
@@ -235,6 +257,20 @@ static bool collect_is_due(const struct file_collect *collect, enum record_kind 
            value->modified_ms + age_ms <= base->wall_ms + base->flow.elapsed / 1000;
 }
 
+static bool collect_bucket_read(struct flow *flow, const struct result *result)
+{
+    struct file_collect *collect = (struct file_collect *)flow;
+    enum record_kind kind;
+
+    if ((result->status != STATUS_OK && result->status != STATUS_MISSING) ||
+        !record_key_decode(collect->record_key, &collect->base.bucket, &kind, collect->id))
+        return collect_done(flow, result);
+    /* Deleting a bucket discards its history, and must not need all replicas. */
+    collect->has_history = result->status == STATUS_OK && result->spaces.items[0].history_ms > 0 &&
+                           collect->only_bucket.size == 0;
+    return kind == RECORD_CLOSED ? collect_part(collect) : collect_claim(collect, collect_claimed);
+}
+
 static bool collect_record_read(struct flow *flow, const struct result *result)
 {
     struct file_collect *collect = (struct file_collect *)flow;
@@ -250,10 +286,11 @@ static bool collect_record_read(struct flow *flow, const struct result *result)
     collect->etag = result->values[0].etag;
     collect->extent_count = record.extents.size / EXTENT_SIZE;
     collect->part_count = 0;
-    if (kind == RECORD_GARBAGE)
-        return collect_claim(collect, collect_claimed);
-    if (kind == RECORD_CLOSED)
-        return collect_part(collect);
+    collect->use = kind == RECORD_ERASED                                       ? USE_ERASED
+                   : slice_equal(record.attributes, slice_text(RECORD_UNUSED)) ? USE_NEVER
+                                                                               : USE_NAMED;
+    if (kind == RECORD_GARBAGE || kind == RECORD_CLOSED || kind == RECORD_ERASED)
+        return file_op(base, collect_bucket_read, OP_SPACE_GET, base->bucket, SLICE_NONE);
     if (kind != RECORD_UPLOAD && kind != RECORD_MULTIPART)
         return collect_next(collect);
     return file_record_close(base, collect_done, collect->record_key, result->values[0].revision,

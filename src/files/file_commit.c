@@ -142,8 +142,11 @@ static bool commit_txn(struct file_write *write, const struct change *target, st
     if (garbage.size > 0)
         changes[count++] = (struct change){
             .key = record_key(keys[1], base->bucket, RECORD_GARBAGE, garbage.data),
-            .value = manifest_encode(&base->request,
-                                     &(struct manifest){.path = base->path, .extents = garbage})};
+            .value = manifest_encode(
+                &base->request,
+                &(struct manifest){.path = base->path,
+                                   .attributes = slice_text(write->part > 0 ? RECORD_UNUSED : ""),
+                                   .extents = garbage})};
     if (write->part > 0 || write->kind == WRITE_COMPLETE)
         changes[count++] = (struct change){
             .key = record_key(keys[2], base->bucket, RECORD_MULTIPART, write->upload),
@@ -193,7 +196,9 @@ static bool commit_write(struct file_write *write, const struct result_value *ol
     if (write->info.parts > 0)
         manifest.path = slice_of(write->upload, FILE_ID_SIZE);
     write->is_created = !old;
-    if (write->kind != WRITE_UPDATE || write->touches)
+    if (write->kind != WRITE_UPDATE)
+        write->info.version = write->version;
+    if ((write->kind != WRITE_UPDATE && write->kind != WRITE_REVERT) || write->touches)
         write->info.modified_ms = base->wall_ms + base->flow.elapsed / 1000;
     target.condition = old ? IF_REVISION : IF_ABSENT;
     target.revision = old ? old->revision : 0;

@@ -1,9 +1,9 @@
 /* file_format.c: how files are stored. Integers are big-endian.
  *
  *   metadata   attributes, unless the file is chunked | info, with the tag META_DESCRIPTION
- *   info       size u64 | modified_ms u64 | MD5 | parts u16 | flags u8
- *   manifest   1 u8 | size u16 | path | size u32 | attributes | n x extent
- *   extent     id | size u64 | size of a chunk u32
+ *   info       size u64 | modified_ms u64 | MD5 | parts u16 | flags u8 | [version id] | [removed
+ * id] manifest   1 u8 | size u16 | path | size u32 | attributes | n x extent extent     id | size
+ * u64 | size of a chunk u32
  *
  * Other APIs show a manifest with a media type of its own, so that it is not taken for content. */
 #include <stdio.h>
@@ -15,6 +15,10 @@
 #define INFO_SIZE (8u + 8u + FILE_MD5_SIZE + 3u)
 #define INFO_CHUNKED 1u
 #define INFO_PLAIN 2u
+#define INFO_ID 4u
+#define INFO_REMOVED 8u
+#define INFO_VOID 16u
+#define INFO_SIZE_MAX (INFO_SIZE + 2 * FILE_ID_SIZE)
 #define TAG_SIZE 3u   /* bytes before the text of a tag */
 #define CORE_META 64u /* bytes of metadata that the core may add */
 #define PART_PREFIX "p/"
@@ -49,6 +53,28 @@ bool extents_have(struct slice extents, const uint8_t id[FILE_ID_SIZE])
         if (memcmp(extents.data + at, id, FILE_ID_SIZE) == 0)
             return true;
     return false;
+}
+
+static struct extent extents_last(const struct buffer *extents)
+{
+    return extent_at(slice_of(extents->data + extents->size - EXTENT_SIZE, EXTENT_SIZE), 0);
+}
+
+struct slice extents_last_key(uint8_t *buffer, const struct buffer *extents)
+{
+    struct extent last = extents_last(extents);
+
+    return chunk_key(buffer, last.id, (last.size - 1) / last.chunk_size);
+}
+
+bool extents_drop_last(struct buffer *extents)
+{
+    struct extent last = extents_last(extents);
+
+    last.size = (last.size - 1) / last.chunk_size * last.chunk_size;
+    extent_put(extents->data + extents->size - EXTENT_SIZE, &last);
+    extents->size -= last.size == 0 ? EXTENT_SIZE : 0;
+    return last.size == 0;
 }
 
 struct slice manifest_encode(struct buffer *out, const struct manifest *manifest)
@@ -90,16 +116,18 @@ bool manifest_decode(struct slice bytes, struct manifest *manifest)
 
 bool file_is_inlined(struct slice attributes)
 {
-    return attributes.size + TAG_SIZE + INFO_SIZE + CORE_META <= META_SIZE_MAX;
+    return attributes.size + TAG_SIZE + INFO_SIZE_MAX + CORE_META <= META_SIZE_MAX;
 }
 
 struct slice file_meta_encode(struct buffer *out, const struct file_info *info,
                               struct slice attributes)
 {
+    const struct file_version *version = &info->version;
     struct writer to;
 
     out->size = 0;
-    to = buffer_writer(out, 2 * TAG_SIZE + INFO_SIZE + sizeof FILE_MANIFEST_TYPE + attributes.size);
+    to = buffer_writer(out,
+                       2 * TAG_SIZE + INFO_SIZE_MAX + sizeof FILE_MANIFEST_TYPE + attributes.size);
     if (info->is_chunked) {
         write_u8(&to, META_CONTENT_TYPE);
         write_u16(&to, sizeof FILE_MANIFEST_TYPE - 1);
@@ -108,12 +136,17 @@ struct slice file_meta_encode(struct buffer *out, const struct file_info *info,
         write_slice(&to, attributes);
     }
     write_u8(&to, META_DESCRIPTION);
-    write_u16(&to, INFO_SIZE);
+    write_u16(&to,
+              (uint16_t)(INFO_SIZE + (0u + version->has_id + version->has_removed) * FILE_ID_SIZE));
     write_u64(&to, info->size);
     write_u64(&to, info->modified_ms);
     write_bytes(&to, info->md5, FILE_MD5_SIZE);
     write_u16(&to, info->parts);
-    write_u8(&to, (info->is_chunked ? INFO_CHUNKED : 0) | (info->is_plain ? INFO_PLAIN : 0));
+    write_u8(&to, (info->is_chunked ? INFO_CHUNKED : 0) | (info->is_plain ? INFO_PLAIN : 0) |
+                      (version->has_id ? INFO_ID : 0) | (version->has_removed ? INFO_REMOVED : 0) |
+                      (version->is_void ? INFO_VOID : 0));
+    write_bytes(&to, version->id, version->has_id ? FILE_ID_SIZE : 0);
+    write_bytes(&to, version->removed, version->has_removed ? FILE_ID_SIZE : 0);
     ensure(!to.is_full);
     out->size = to.size;
     return buffer_slice(out);
@@ -131,6 +164,13 @@ static bool info_read(struct slice bytes, struct file_info *info)
     flags = read_u8(&in);
     info->is_chunked = flags & INFO_CHUNKED;
     info->is_plain = flags & INFO_PLAIN;
+    info->version = (struct file_version){.has_id = flags & INFO_ID,
+                                          .has_removed = flags & INFO_REMOVED,
+                                          .is_void = flags & INFO_VOID};
+    if (info->version.has_id)
+        read_bytes(&in, info->version.id, FILE_ID_SIZE);
+    if (info->version.has_removed)
+        read_bytes(&in, info->version.removed, FILE_ID_SIZE);
     return !in.is_bad;
 }
 
@@ -140,6 +180,8 @@ struct slice file_info_decode(const struct result_value *value, struct file_info
     struct reader in = reader_over(value->meta);
     size_t before = 0;
 
+    info->revision = value->revision;
+    info->written_ms = value->modified_ms;
     for (; reader_left(&in) > 0; before = in.at) {
         uint8_t tag = read_u8(&in);
         struct slice text = read_slice(&in, read_u16(&in));
@@ -150,8 +192,11 @@ struct slice file_info_decode(const struct result_value *value, struct file_info
             return slice_of(value->meta.data, before);
         break;
     }
-    *info = (struct file_info){
-        .size = value->size, .modified_ms = value->modified_ms, .is_plain = true};
+    *info = (struct file_info){.revision = value->revision,
+                               .written_ms = value->modified_ms,
+                               .size = value->size,
+                               .modified_ms = value->modified_ms,
+                               .is_plain = true};
     bytes_store_u64(info->md5, value->etag);
     return slice_of(value->meta.data, before);
 }

@@ -96,6 +96,7 @@ void file_list_start(struct file_list *list)
     file_flow_begin(&list->base);
     file_op(&list->base, list_files, OP_LIST, list->base.bucket, SLICE_NONE);
     list->base.flow.op.list.prefix = list->prefix;
+    list->base.flow.op.at = list->at;
     list->page_size = PAGE_MIN;
     list_after(list, list->after);
 }

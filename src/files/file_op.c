@@ -50,6 +50,19 @@ bool file_op(struct file_flow *flow, flow_step *step, enum op_kind kind, struct 
                                                    .key = key});
 }
 
+bool file_get(struct file_flow *flow, flow_step *step, const struct file_past *past)
+{
+    struct op *op = &flow->flow.op;
+
+    file_op(flow, step, OP_GET, flow->bucket, flow->path);
+    op->kv.version = past->version;
+    if (past->version.actor != 0 || past->version.stamp != 0)
+        op->kv.past = PAST_VERSION;
+    else
+        op->at = past->at;
+    return true;
+}
+
 bool file_record_put(struct file_flow *flow, flow_step *step, struct slice key,
                      const struct manifest *record)
 {
@@ -82,6 +95,7 @@ bool file_fail(struct file_flow *flow, const struct result *result)
                                   .required = result->required,
                                   .total = result->total,
                                   .took_ms = result->took_ms,
+                                  .since_ms = result->since_ms,
                                   .quota = result->quota,
                                   .quota_used = result->quota_used};
     return file_finish(flow, FILE_FAILED);

@@ -1,5 +1,6 @@
 /* file_read.c: reads a file's value at a quorum, and then its chunks in order. A chunk has only one
- * possible value, so any replica that has it will do. Otherwise it is read at a quorum too. */
+ * possible value, so any replica that has it will do. Otherwise it is read at a quorum too, and
+ * for a file of the past finally from the history. */
 #include "files_impl.h"
 
 static bool read_next(struct file_read *read);
@@ -29,6 +30,11 @@ static bool read_chunk_found(struct flow *flow, const struct result *result)
     }
     if (flow->op.consistency == CONSISTENCY_ONE) {
         flow->op.consistency = CONSISTENCY_QUORUM;
+        return true;
+    }
+    if (file_is_absent(result) && flow->op.kv.past == PAST_AT &&
+        (read->past.at | read->past.version.actor) != 0) {
+        flow->op.kv.past = PAST_LAST_VALUE;
         return true;
     }
     if (result->status == STATUS_OK || result->status == STATUS_MISSING)
@@ -102,5 +108,5 @@ void file_read_start(struct file_read *read)
 {
     file_flow_begin(&read->base);
     read->manifest.max = SIZE_MAX;
-    file_op(&read->base, read_found, OP_GET, read->base.bucket, read->base.path);
+    file_get(&read->base, read_found, &read->past);
 }

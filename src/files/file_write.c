@@ -46,9 +46,11 @@ static struct slice write_extent(struct file_write *write, uint64_t size)
 
 static struct manifest write_record(struct file_write *write)
 {
-    return (struct manifest){
-        .path = write->base.path,
-        .extents = write_extent(write, (uint64_t)write->reserved * write->base.config.chunk_size)};
+    if (write->kind != WRITE_REVERT)
+        write_extent(write, (uint64_t)write->reserved * write->base.config.chunk_size);
+    return (struct manifest){.path = write->base.path,
+                             .attributes = slice_text(RECORD_UNUSED),
+                             .extents = buffer_slice(&write->extents)};
 }
 
 /* --- failing */
@@ -71,8 +73,7 @@ bool file_write_abandon(struct file_write *write)
                              manifest_encode(&write->value, &record));
 }
 
-/* Fails before the commit, so the file is unchanged whatever became of the op. */
-static bool write_fail(struct file_write *write, const struct result *result)
+bool file_write_fail(struct file_write *write, const struct result *result)
 {
     file_fail(&write->base, result);
     write->base.error.outcome = OUTCOME_NOT_STORED;
@@ -101,7 +102,7 @@ static bool write_chunk_stored(struct flow *flow, const struct result *result)
     if (file_retries(&write->base, result))
         return true;
     if (result->status != STATUS_OK)
-        return write_fail(write, result);
+        return file_write_fail(write, result);
     if (result->expires_ms != 0)
         return file_finish(&write->base, FILE_HAS_TTL) || file_write_abandon(write);
     write->written++;
@@ -124,7 +125,7 @@ static bool write_marker_stored(struct flow *flow, const struct result *result)
 {
     struct file_write *write = (struct file_write *)flow;
 
-    return result->status == STATUS_OK ? write_chunk(write) : write_fail(write, result);
+    return result->status == STATUS_OK ? write_chunk(write) : file_write_fail(write, result);
 }
 
 /* The first write of a record is not repeated: a late duplicate could reopen it. */

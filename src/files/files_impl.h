@@ -15,7 +15,10 @@ enum record_kind {
     RECORD_GARBAGE = 'g',   /* extents whose chunks are to be deleted */
     RECORD_MULTIPART = 'm', /* an open multipart upload, with the attributes of its file */
     RECORD_CLOSED = 'c',    /* a closed one; it lists the parts that its file uses */
+    RECORD_ERASED = 'e',    /* the extents of a deleted version; its attributes list versions */
 };
+/* The attributes of an upload record or a garbage record whose chunks no file has ever had. */
+#define RECORD_UNUSED "u"
 
 struct extent {
     uint8_t id[FILE_ID_SIZE];
@@ -34,6 +37,10 @@ struct manifest {
 void extent_put(uint8_t bytes[EXTENT_SIZE], const struct extent *extent);
 struct extent extent_at(struct slice extents, size_t index);
 bool extents_have(struct slice extents, const uint8_t id[FILE_ID_SIZE]);
+/* extents_last_key returns the key of the last chunk of the extents with which a buffer ends.
+ * extents_drop_last removes that chunk, and returns whether its extent is gone. */
+struct slice extents_last_key(uint8_t *buffer, const struct buffer *extents);
+bool extents_drop_last(struct buffer *extents);
 /* manifest_encode replaces the contents of `out`, and returns them. */
 struct slice manifest_encode(struct buffer *out, const struct manifest *manifest);
 bool manifest_decode(struct slice bytes, struct manifest *manifest);
@@ -66,6 +73,8 @@ void file_flow_begin(struct file_flow *flow);
 /* file_op prepares an op with a quorum, whose result goes to `step`. */
 bool file_op(struct file_flow *flow, flow_step *step, enum op_kind kind, struct slice ns,
              struct slice key);
+/* file_get prepares a read of the flow's file. */
+bool file_get(struct file_flow *flow, flow_step *step, const struct file_past *past);
 /* file_record_put prepares a write of a record, which must not get a default TTL. */
 bool file_record_put(struct file_flow *flow, flow_step *step, struct slice key,
                      const struct manifest *record);
@@ -114,6 +123,8 @@ static inline struct slice buffer_slice(const struct buffer *buffer)
 /* --- file_write.c */
 /* file_write_begin initializes the private fields. */
 void file_write_begin(struct file_write *write);
+/* file_write_fail fails before the commit, so the file is unchanged whatever became of the op. */
+bool file_write_fail(struct file_write *write, const struct result *result);
 /* file_write_abandon ends a write that has failed: it hands any chunks to the collector. */
 bool file_write_abandon(struct file_write *write);
 
