@@ -14,6 +14,7 @@
  * restored values it supersedes. */
 #define FAMILY_MASK UINT64_C(0xFFFFFF)
 #define ACTOR_MASK UINT64_C(0x7FFFFFFFFFFF) /* below the actors reserved for strong keys */
+#define RENEWAL_ACTOR 2u /* of the tombstone of plan_renew, before it gets a new actor */
 
 static uint64_t replace_actor(uint64_t number, uint64_t actor)
 {
@@ -51,7 +52,8 @@ static bool replace_values(struct crdt_object *one, const struct crdt_object *ar
     for (uint16_t i = 0; i < from->value_count; i++) {
         const struct crdt_value *value = &archive->values[from->value_first + i];
 
-        if (is_live && value->kind == CRDT_TOMBSTONE && !crdt_value_is_removal(value))
+        if (is_live && value->kind == CRDT_TOMBSTONE && !crdt_value_is_removal(value) &&
+            value->actor != RENEWAL_ACTOR)
             continue; /* it discarded something there, not here */
         one->values[one->value_count] = *value;
         one->values[one->value_count++].actor = actor;
@@ -188,6 +190,30 @@ static void plan_add_removal(struct node *node, uint64_t number, struct slice re
         crdt_object_copy(present, with);
 }
 
+/* Gives the archived row the present time, or history would show it at earlier times too. Plain
+ * values get new timestamps in the same order. The timestamps of other types have a meaning, so
+ * they stay, next to a new tombstone that has deleted nothing. */
+static void plan_renew(struct node *node)
+{
+    struct crdt_object *archive = &node->object_b, *other = &node->object_c;
+    struct crdt_value tombstone = {.kind = CRDT_TOMBSTONE};
+    uint64_t present = crdt_object_stamp_max(&node->object_a), saved = plan_newest(archive);
+    uint64_t time = crdt_clock_next(&node->clock, node->wall_ms, present > saved ? present : saved);
+
+    if ((crdt_object_types(archive) & ~(1u << CRDT_VALUE)) != 0) {
+        crdt_object_clear(other);
+        if (crdt_object_write(other, NULL, RENEWAL_ACTOR, time, &tombstone) == STATUS_OK)
+            (void)(crdt_object_merge(archive, other) == STATUS_OK);
+        return;
+    }
+    crdt_object_copy(other, archive);
+    for (uint16_t i = 0; i < archive->value_count; i++) {
+        archive->values[i].stamp = time;
+        for (uint16_t k = 0; k < other->value_count; k++)
+            archive->values[i].stamp += other->values[k].stamp < other->values[i].stamp;
+    }
+}
+
 /* Writes the archived values under new actors. The row may have discarded those of an earlier
  * restore with the same number; the next number is tried then. */
 static enum status plan_replace(struct node *node, struct restore_plan *plan)
@@ -207,6 +233,8 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     if (stamp > plan_newest(archive) && archive->value_count == 1 &&
         archive->values[0].kind == CRDT_VALUE)
         archive->values[0].stamp = stamp;
+    if (plan->has_history)
+        plan_renew(node);
     for (unsigned tries = 0; tries <= OBJECT_ENTRIES_MAX && status != STATUS_TOO_LARGE; tries++) {
         status = plan_decode(plan->present, present);
         if (status == STATUS_OK)
