@@ -81,6 +81,7 @@ enum job_kind {
     JOB_HAND_OFF, /* rows it owns no more go to their owners */
     JOB_DELETE,   /* it deletes many keys for a client; seen after its end until the next one */
     JOB_REPLICAS, /* it coordinates a change of a replication factor */
+    JOB_ROLLBACK, /* it rolls keys back for a client; shown until the next one starts */
     JOB_KINDS
 };
 /* What a peer is told to do with its jobs (JOBS). */
@@ -100,6 +101,23 @@ enum job_state {
     JOB_CANCELLED,
     JOB_STATES
 };
+/* What a rollback does with a key. */
+enum rollback_change {
+    ROLLBACK_RESTORED,    /* the key had been deleted */
+    ROLLBACK_OVERWRITTEN, /* it had another value */
+    ROLLBACK_DELETED,     /* it had been created */
+    ROLLBACK_SKIPPED,     /* it is left alone, because it is or was a held lock */
+    ROLLBACK_FAILED,
+    ROLLBACK_CHANGES
+};
+struct result_rollback {
+    uint64_t to_ms;   /* the time to which it returns; 0: not known */
+    uint64_t checked; /* keys, including unchanged ones */
+    uint64_t counts[ROLLBACK_CHANGES];
+    struct slice names; /* the first keys of each change: n x (change u8 | size u16 | key) */
+    enum status status; /* why it has stopped, or else why the first key has failed */
+    bool is_stopped;    /* an error has ended it before the last key */
+};
 struct result_job {
     enum job_kind kind;
     enum job_state state;
@@ -109,7 +127,8 @@ struct result_job {
     uint64_t rate;                    /* of them a second since it began */
     uint32_t parts_done, parts_total; /* partitions */
     uint32_t since_s;                 /* it has run for so long */
-    struct slice about;               /* JOB_DELETE: namespace/prefix */
+    struct slice about;               /* JOB_DELETE, JOB_ROLLBACK: namespace/prefix */
+    const struct result_rollback *rollback; /* JOB_ROLLBACK */
 };
 
 /* A trace point that spoke, in words by trace_words. */

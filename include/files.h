@@ -104,6 +104,11 @@ typedef void file_extent_visit(void *context, const uint8_t *id, uint64_t chunks
 bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *visit,
                        void *context);
 
+/* file_value_is_file returns whether a value with this metadata was written as a file. Of two such
+ * values, file_values_equal compares everything but the names of chunks and of versions. */
+bool file_value_is_file(struct slice meta);
+bool file_values_equal(const struct result_value *a, const struct result_value *b);
+
 /* file_record_key returns the key of an upload record or a garbage record for the extents of a
  * file. file_record_value replaces the contents of `out` by its value, and returns them. */
 struct slice file_record_key(uint8_t key[FILE_KEY_SIZE], bool is_garbage, struct slice bucket,

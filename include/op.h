@@ -59,6 +59,10 @@ enum op_kind {
      * result's `revision` is the time to read. FOREIGN: a peer is older. UNSUPPORTED: the cluster
      * has cells. FULL: too many backups run. NO_HISTORY: it has ended. (snapshot, -) */
     OP_SNAPSHOT = 51,
+    /* Gives `key`, or the keys of `ns` with a prefix, the values that they had at the time `at`
+     * (rollback, jobs). The latter is a job, unless it is a dry run. CONFLICT: this peer runs
+     * another such job. MISSING: there is no such version. */
+    OP_ROLLBACK = 52,
     /* The settings of the namespace `ns`; "_default" names the defaults: */
     OP_SPACE_GET = 15,    /* (-, spaces) */
     OP_SPACE_PUT = 16,    /* replaces them; CONDITION_ABSENT: only if it has none (space, spaces) */
@@ -100,7 +104,7 @@ enum op_kind {
      * run, and set the wall clock, before it takes this client's next request. (-, -) */
     OP_PAUSE = 45,
 };
-#define OP_KINDS (OP_SNAPSHOT + 1)
+#define OP_KINDS (OP_ROLLBACK + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -325,6 +329,12 @@ struct op_snapshot {
     enum { SNAPSHOT_OPEN, SNAPSHOT_RENEW, SNAPSHOT_CLOSE } step;
 };
 
+struct op_rollback {
+    struct slice prefix;
+    struct dot version; /* with a key, if op.at is 0: the id in a struct result_version */
+    bool is_dry_run;    /* it only counts the changes */
+};
+
 struct op_sql {
     struct slice body;      /* the JSON of POST /v1/sql */
     struct slice scope;     /* the prefix of the client's token */
@@ -433,7 +443,7 @@ struct op_weight {
 struct op_jobs {
     struct slice peer; /* receives the order and the cancellation; empty: no peer does */
     enum job_order order;
-    bool cancels_deletion, cancels_resize;
+    bool cancels_deletion, cancels_resize, cancels_rollback;
 };
 
 enum key_step { KEY_LIST, KEY_INSTALL, KEY_USE, KEY_REMOVE };
@@ -497,6 +507,7 @@ struct op {
         struct op_restore restore;
         struct op_versions versions;
         struct op_snapshot snapshot;
+        struct op_rollback rollback;
         struct op_sql sql;
         struct op_space space;
         struct op_publish publish;
@@ -575,12 +586,13 @@ static inline bool op_is_update(const struct op *op, enum update_kind update)
 /* op_key_prefix returns the prefix of all keys that a request concerns: its key, if it has one. */
 static inline struct slice op_key_prefix(const struct op *op)
 {
-    return op->key.size > 0        ? op->key
-           : op->kind == OP_LIST   ? op->list.prefix
-           : op->kind == OP_WATCH  ? op->watch.prefix
-           : op->kind == OP_ERASE  ? op->erase.prefix
-           : op->kind == OP_NSLOCK ? op->nslock.prefix
-                                   : SLICE_NONE;
+    return op->key.size > 0          ? op->key
+           : op->kind == OP_LIST     ? op->list.prefix
+           : op->kind == OP_WATCH    ? op->watch.prefix
+           : op->kind == OP_ERASE    ? op->erase.prefix
+           : op->kind == OP_ROLLBACK ? op->rollback.prefix
+           : op->kind == OP_NSLOCK   ? op->nslock.prefix
+                                     : SLICE_NONE;
 }
 
 /* op_may_wait returns whether the result may be held back on purpose. */
@@ -644,6 +656,7 @@ struct result_item {
     uint32_t siblings;
     struct result_value value; /* the winner; without its body unless values were requested */
     struct slice ns, object;   /* OP_SCAN: the namespace, and the merged and encoded row */
+    struct slice head;         /* OP_SCAN with op.at: the present row; empty: it is in doubt */
     bool is_apart;             /* OP_SCAN of a collection: the owners hold different states */
 };
 

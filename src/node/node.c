@@ -16,6 +16,7 @@
 #include "keys/node_keys.h"
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
+#include "rollback/node_rollback.h"
 #include "admin/node_admin.h"
 #include "service/node_service.h"
 #include "sql/node_sql.h"
@@ -26,6 +27,7 @@ static void node_second(struct node *node)
 {
     heap_set(&node->timers, &node->forget_timer.in_timers, node->now + INSTANT_S(1));
     node_witness_tick(node);
+    node_rollback_tick(node);
     if (!node->place || node->phase != NODE_OPEN || node->is_leaving)
         return;
     node_forget_watch(node);
@@ -151,6 +153,7 @@ static void node_cancel(struct node *node, ticket asker)
     node_listen_cancel(node, asker);
     node_service_cancel(node, asker);
     node_sql_cancel(node, asker);
+    node_rollback_abandon(node, asker);
 }
 
 /* What the driver knows of services and their clients. */
@@ -162,6 +165,12 @@ static void node_services_event(struct node *node, const struct event *event)
         node_spent_tell(node, event);
     else
         node_check_done(node, event);
+}
+
+static void node_request(struct node *node, const struct op *op, ticket asker)
+{
+    if (!node_nslock_intercepts(node, op, asker))
+        node_ask(node, op, asker);
 }
 
 static void node_handle(struct node *node, const struct event *event)
@@ -191,8 +200,7 @@ static void node_handle(struct node *node, const struct event *event)
     case EVENT_LINK_ROOM: /* bulk transfer is paced by its own windows for now */
         break;
     case EVENT_REQUEST:
-        if (!node_nslock_intercepts(node, &event->request.op, event->request.ticket))
-            node_ask(node, &event->request.op, event->request.ticket);
+        node_request(node, &event->request.op, event->request.ticket);
         break;
     case EVENT_CANCEL:
         node_cancel(node, event->cancel.ticket);
@@ -244,6 +252,8 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     node->unproved.address.family = 0;
     node_handle(node, event);
     node_settle(node);
+    while (node->rollbacks && node_rollback_drive(node, node_request))
+        node_settle(node);
     node->fx = NULL;
 }
 

@@ -11,6 +11,7 @@
 #include "move/node_move.h"
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
+#include "rollback/node_rollback.h"
 #include "admin/node_admin.h"
 #include "service/node_service.h"
 #include "sql/node_sql.h"
@@ -248,6 +249,7 @@ static const struct ask_kind {
     [OP_VERSIONS] = {.begin = ask_row},
     [OP_PURGE] = {.begin = ask_row},
     [OP_SNAPSHOT] = {.begin = node_task_begin},
+    [OP_ROLLBACK] = {.serve = node_rollback_ask, .needs_open = true},
     [OP_SPACE_GET] = {.answer = node_space_query},
     [OP_SPACE_PUT] = {.serve = ask_space},
     [OP_SPACE_LIST] = {.serve = ask_space},

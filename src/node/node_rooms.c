@@ -12,6 +12,7 @@
 #include "keys/node_keys.h"
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
+#include "rollback/node_rollback.h"
 #include "admin/node_admin.h"
 #include "sql/node_sql.h"
 #include "strong/node_strong.h"
@@ -354,6 +355,7 @@ void node_delete(struct node *node)
     free(node->sequencers);
     node_sizes_reset(node, false);
     node_erase_forget(node);
+    node_rollbacks_close(node);
     node_roots_close(node);
     node_nslocks_close(node);
     node_sql_close(node);

@@ -17,9 +17,9 @@ enum edge_verdict edge_jobs(struct edge_call *call)
 static const char *job_kind_name(enum job_kind kind)
 {
     static const char *const names[] = {
-        [JOB_JOIN] = "join",       [JOB_LEAVE] = "leave",      [JOB_WEIGH] = "weigh",
-        [JOB_INHERIT] = "inherit", [JOB_REFILL] = "refill",    [JOB_HAND_OFF] = "hand-off",
-        [JOB_DELETE] = "delete",   [JOB_REPLICAS] = "replicas"};
+        [JOB_JOIN] = "join",       [JOB_LEAVE] = "leave",       [JOB_WEIGH] = "weigh",
+        [JOB_INHERIT] = "inherit", [JOB_REFILL] = "refill",     [JOB_HAND_OFF] = "hand-off",
+        [JOB_DELETE] = "delete",   [JOB_REPLICAS] = "replicas", [JOB_ROLLBACK] = "rollback"};
 
     return names[kind];
 }

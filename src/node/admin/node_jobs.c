@@ -5,6 +5,7 @@
  * from that: keys spread evenly over partitions. One that gives knows what it holds. */
 #include "node_admin_impl.h"
 #include "move/node_move.h"
+#include "rollback/node_rollback.h"
 
 #define JOBS_WAIT_US INSTANT_S(1) /* for the answers of others */
 
@@ -33,7 +34,8 @@ static bool job_runs(struct node *node, enum job_kind kind)
             if (node->handoffs->items[i].is_active)
                 return true;
         return false;
-    case JOB_DELETE: /* it has a clock of its own */
+    case JOB_DELETE: /* these have clocks of their own */
+    case JOB_ROLLBACK:
         return false;
     case JOB_KINDS:
         break;
@@ -203,6 +205,9 @@ static void jobs_serve(struct node *node, const struct message_jobs *request,
         return;
     if (request->cancels_resize)
         jobs_cancel_resize(node, out);
+    if (request->cancels_rollback)
+        node_rollback_cancel(node);
+    reply->rollback = node_rollback_job_encode(node);
     node_jobs_watch(node);
     for (unsigned kind = 0; kind < JOB_KINDS; kind++) {
         struct result_job job = {.kind = (enum job_kind)kind};
@@ -217,12 +222,13 @@ static void jobs_serve(struct node *node, const struct message_jobs *request,
 }
 
 /* --- everybody's. The task's object is what came: per peer id8 | size u16 | jobs | size u8 |
- * about. */
+ * about | size u16 | rollback. */
 
 static void jobs_add(struct node_task *task, uint64_t peer, const struct message_jobs *told)
 {
     struct slice had = blob_slice(task->object);
-    struct blob *grown = blob_new(had.size + 11 + told->jobs.size + told->about.size);
+    struct blob *grown =
+        blob_new(had.size + 13 + told->jobs.size + told->about.size + told->rollback.size);
     struct writer out;
 
     if (!grown)
@@ -234,6 +240,8 @@ static void jobs_add(struct node_task *task, uint64_t peer, const struct message
     write_slice(&out, told->jobs);
     write_u8(&out, (uint8_t)told->about.size);
     write_slice(&out, told->about);
+    write_u16(&out, (uint16_t)told->rollback.size);
+    write_slice(&out, told->rollback);
     blob_drop(&task->object);
     task->object = grown;
 }
@@ -249,6 +257,7 @@ void node_jobs_begin(struct node *node, struct node_task *task)
     node_task_go(task, STEP_LIST);
     order.jobs.ends = task->op.jobs.cancels_deletion;
     order.jobs.cancels_resize = task->op.jobs.cancels_resize;
+    order.jobs.cancels_rollback = task->op.jobs.cancels_rollback;
     order.jobs.order = (uint8_t)task->op.jobs.order;
     jobs_serve(node, told == node->self ? &order.jobs : &ask.jobs, &own.jobs, &out);
     jobs_add(task, node->self, &own.jobs);
@@ -274,13 +283,18 @@ static void jobs_read(struct node *node, struct reader *all, struct result_job *
     uint64_t peer = read_u64(all);
     struct reader in = reader_over(read_slice(all, read_u16(all)));
     struct slice about = read_slice(all, read_u8(all));
+    const struct swim_view *view = swim_find(node->swim, peer);
 
+    if (node_rollback_job_decode(node, read_slice(all, read_u16(all)), &jobs[*count])) {
+        jobs[*count].id = view ? view->id : *node_self(node);
+        jobs[*count].name = jobs[*count].of = node_peer_name(node, peer);
+        ++*count;
+    }
     while (reader_left(&in) >= JOB_SIZE) {
         struct result_job *job = &jobs[(*count)++];
-        const struct swim_view *view = swim_find(node->swim, peer);
         unsigned kind = read_u8(&in), state = read_u8(&in);
 
-        *job = (struct result_job){.kind = kind < JOB_KINDS ? (enum job_kind)kind : JOB_REFILL,
+        *job = (struct result_job){.kind = kind < JOB_ROLLBACK ? (enum job_kind)kind : JOB_REFILL,
                                    .state = (enum job_state)(state % JOB_STATES),
                                    .name = node_peer_name(node, peer)};
         job->id = view ? view->id : *node_self(node);

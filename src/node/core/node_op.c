@@ -28,6 +28,7 @@ static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
     [OP_SQL] = {SLICE_AT(sql.body), SLICE_AT(sql.scope)},
     [OP_INDEXES] = {SLICE_AT(indexes.field)},
     [OP_RESTORE] = {SLICE_AT(restore.rows)},
+    [OP_ROLLBACK] = {SLICE_AT(rollback.prefix)},
     [OP_PUBLISH] = {SLICE_AT(publish.channel), SLICE_AT(publish.message)},
     [OP_SUBSCRIBE] = {SLICE_AT(subscribe.names), SLICE_AT(subscribe.databases)},
     [OP_CHANNELS] = {SLICE_AT(channels.pattern), SLICE_AT(channels.names)},

@@ -209,6 +209,13 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
         if (outcome->status == STATUS_PRECONDITION)
             result->status = STATUS_PRECONDITION;
     }
+    if (asker >= TICKET_OWN && node->rollbacks) {
+        struct node_own_reply *own = effects_alloc(node->fx, sizeof(*own));
+
+        *own = (struct node_own_reply){node->own_replies, asker, result};
+        node->own_replies = own;
+        return result;
+    }
     effect = effects_push(node->fx, EFFECT_REPLY);
     effect->reply.ticket = asker;
     effect->reply.result = result;

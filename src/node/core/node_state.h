@@ -133,6 +133,15 @@ struct node_marks {
     uint32_t target; /* the target set they were gathered under, as a sum; 0 with no peers */
 };
 
+/* The request ids from here on belong to the node's own flows (rollback/node_rollback.c). Their
+ * results are not effects, but wait in a list until the end of the step. */
+#define TICKET_OWN (UINT64_C(0xFF) << 56)
+struct node_own_reply {
+    struct node_own_reply *next;
+    ticket id;
+    const struct result *result;
+};
+
 struct node {
     struct node_config config;
     struct node_ports ports;
@@ -273,9 +282,11 @@ struct node {
     struct node_services *services;
     struct node_erase *erase;
     struct node_erase_queue *erase_queue;
-    struct node_roots *roots;     /* owned; NULL until a set or map is deleted */
-    struct node_nslocks *nslocks; /* owned; NULL until a namespace is locked */
-    struct node_sql *sql;         /* owned; NULL until there is a query or an index */
+    struct node_roots *roots;           /* owned; NULL until a set or map is deleted */
+    struct node_nslocks *nslocks;       /* owned; NULL until a namespace is locked */
+    struct node_sql *sql;               /* owned; NULL until there is a query or an index */
+    struct node_rollbacks *rollbacks;   /* owned; NULL until the first rollback */
+    struct node_own_reply *own_replies; /* of this step, the latest first */
     struct node_availability *availability;
     struct node_copies *copies;
     struct node_pace *pace;

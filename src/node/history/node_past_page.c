@@ -17,6 +17,7 @@ struct page_row {
     size_t read_at, read_size; /* ROW_READ: the object in past->results */
     uint32_t siblings;         /* of a listed key, whose contents are its metadata */
     struct result_value value;
+    bool is_locked; /* by a transaction, so the contents may not be the present row */
 };
 
 static void page_run(struct node *node, struct node_task *task);
@@ -32,6 +33,7 @@ static struct page_row page_next(const struct past *past, size_t *at, struct res
     item->ns = read_slice(&in, row.ns_size);
     item->key = read_slice(&in, row.name_size);
     item->object = item->value.meta = read_slice(&in, row.size);
+    item->head = row.is_locked ? SLICE_NONE : item->object;
     *at = in.at;
     return row;
 }
@@ -74,6 +76,7 @@ static void page_keep_scanned(struct node *node, struct node_task *task,
         row.state = ROW_WANTED;
     } else if (crdt_order_is_locked(head) && node_version_of(node, contents, &version)) {
         contents = version.object; /* the transaction commits later */
+        row.is_locked = true;
     }
     page_keep(task->past, &row, item, contents);
 }

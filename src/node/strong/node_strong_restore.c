@@ -77,6 +77,8 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
         node_task_answer(task, slice_text(refusal), revision);
         return STATUS_NOT_MODIFIED;
     }
+    if ((op->condition & CONDITION_MATCH) && order->revision != op->kv.archived.revision)
+        return STATUS_PRECONDITION; /* a rollback has compared another revision */
     if (value.kind == CRDT_TABLE && !archived_drop_events(node, &value, revision))
         return STATUS_BAD;
     if (node_strong_lacks_space(node, task))
