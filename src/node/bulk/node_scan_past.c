@@ -59,8 +59,13 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
         return true;
     if (is_apart || crdt_object_decode(row, head) != STATUS_OK || !crdt_order_is_closed(head))
         return false;
-    return task->op.at == HISTORY_ANY_TIME || crdt_object_closed(head) >= task->op.at ||
-           (!crdt_order_is_locked(head) && (task->scan.asks_all || task->op.scan.is_backup));
+    if (task->op.at == HISTORY_ANY_TIME || crdt_object_closed(head) >= task->op.at)
+        return true;
+    /* A round that was prepared before this scan may complete a lock without seeing the floor. */
+    return !crdt_order_is_locked(head) &&
+           (task->scan.asks_all ||
+            (task->op.scan.is_backup &&
+             crdt_order_promised(head) <= crdt_order_ballot(crdt_order_version(head))));
 }
 
 struct slice node_scan_withhold(struct node *node, const struct node_task *task,

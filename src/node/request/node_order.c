@@ -38,9 +38,16 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
     task->op.kv.over = order_over(node, task);
 }
 
+/* Returns whether a purge writes a chunk or a retained version. Those rows are never strong. */
+static bool order_is_hidden(const struct op *op)
+{
+    return store_name_is_version(op->key) ||
+           (node_op_is_purge(op) && store_name_is_element(op->key));
+}
+
 bool node_order_is_late(const struct node *node, const struct node_task *task)
 {
-    return node_op_is_eventual_write(&task->op) &&
+    return node_op_is_eventual_write(&task->op) && !order_is_hidden(&task->op) &&
            (task->kind == TASK_CLIENT || task->kind == TASK_OP) &&
            node_space_is_strong(node, task->op.ns, store_name_key(task->op.key));
 }

@@ -153,10 +153,12 @@ static void txn_locked(struct node *node, struct node_txn *txn, struct txn_key *
         return;
     }
     key->is_locked = true;
-    if (response == TXN_LOCKED_AT) {
-        uint64_t closed = read_u64(in);
+    if (response == TXN_LOCKED_AT ||
+        (response == TXN_LOCKED && node_history_is_on(node, key->part.ns))) {
+        uint64_t closed = response == TXN_LOCKED_AT ? read_u64(in) : 0;
 
-        /* The floor covers a lock that was proposed before a read, but chosen after it. */
+        /* The floor covers a lock that was proposed before a read, or even before the history
+         * began, but was chosen after that read. */
         closed = closed > node->history.floor ? closed : node->history.floor;
         txn->time = txn->time > closed ? txn->time : closed + 1;
     }
