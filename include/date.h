@@ -14,6 +14,10 @@ bool date_read(struct slice text, uint64_t now_ms, uint64_t *wall_ms);
 /* date_read_utc reads 20261121T100000Z or 2026-11-21T10:00:00Z, and ignores a fraction after the
  * seconds of the latter. It returns false if the text is neither. */
 bool date_read_utc(struct slice text, uint64_t *wall_ms);
+/* date_read_rfc3339 reads a time such as 2026-11-21T11:00:00.5+01:00, from 1970 on. A space may
+ * replace the T, or the plus sign as in an unescaped query. Digits after milliseconds are cut off,
+ * and a leap second counts as the last millisecond of its minute. */
+bool date_read_rfc3339(struct slice text, uint64_t *wall_ms);
 
 /* The clock behind TIME of Redis. Scripts use its readings as unique, increasing ids. */
 struct date_clock {

@@ -107,6 +107,54 @@ bool date_read_utc(struct slice text, uint64_t *wall_ms)
            (!gap || memcmp(from, again, 19) == 0);
 }
 
+/* Reads "Z" or "+01:00" as minutes east of UTC. */
+static bool date_read_offset(const char *text, size_t size, int64_t *minutes)
+{
+    uint32_t hour, minute;
+
+    *minutes = 0;
+    if (size == 1)
+        return text[0] == 'Z' || text[0] == 'z';
+    if (size != 6 || !memchr("+- ", text[0], 3) || !date_digits(text + 1, 2, &hour) ||
+        text[3] != ':' || !date_digits(text + 4, 2, &minute) || hour > 23 || minute > 59)
+        return false;
+    *minutes = (int64_t)(hour * 60 + minute) * (text[0] == '-' ? -1 : 1);
+    return true;
+}
+
+bool date_read_rfc3339(struct slice text, uint64_t *wall_ms)
+{
+    const char *from = (const char *)text.data;
+    char utc[20];
+    size_t at = 19;
+    uint64_t whole;
+    int64_t ms = 0, minutes;
+
+    if (text.size < sizeof utc || !memchr("Tt ", from[10], 3))
+        return false;
+    if (from[at] == '.') {
+        int64_t weight = 100;
+
+        for (at++; at < text.size && from[at] >= '0' && from[at] <= '9'; at++, weight /= 10)
+            ms += (from[at] - '0') * weight;
+    }
+    memcpy(utc, from, sizeof utc);
+    utc[10] = 'T';
+    utc[19] = 'Z';
+    if (memcmp(utc + 17, "60", 2) == 0) {
+        memcpy(utc + 17, "59", 2);
+        ms = 999;
+    }
+    if (at == 20 || !date_read_offset(from + at, text.size - at, &minutes) ||
+        !date_read_utc(slice_of(utc, sizeof utc), &whole))
+        return false;
+    ms += (int64_t)whole - minutes * 60000;
+    if (ms < 0 || (uint64_t)ms > WALL_MS_MAX)
+        return false;
+    *wall_ms = (uint64_t)ms;
+    return true;
+}
+
 /* Reads "Sun, 06 Nov 1994 08:49:37 GMT". What is written back must be the same: so every name, sign
  * and number is checked, the day of the week as well. */
 static bool date_read_full(const char text[29], uint64_t *wall_ms)

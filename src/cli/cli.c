@@ -70,6 +70,8 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                       "write only if the lock is still held with this fencing token"},
     [OPTION_SINCE] = {"since", 0, "TIME",
                       "start this long ago, such as 2h, or at a time such as 2026-11-21T10:00:00Z"},
+    [OPTION_AT] = {"at", 0, "TIME",
+                   "read the past: '10m ago', a local time such as 14:30, or an RFC 3339 time"},
     [OPTION_MAN] = {"man", 0, NULL, "print the man page: `gossamer help --man | man -l -`"},
     [OPTION_KEEP] = {"keep", 0, "N",
                      "keep value number N (resolve), or the newest N backups (backup)"},

@@ -101,6 +101,7 @@ enum cli_option {
     OPTION_FULL_EVERY,
     OPTION_KEY_FILE,
     OPTION_SINCE,
+    OPTION_AT,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */
@@ -306,6 +307,16 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
 int cli_rewrite(const struct cli *cli, const struct cli_request *request, const char *etag,
                 const char *done);
 
+/* --- times (cli_time.c) */
+
+#define CLI_TIME_SIZE 25 /* bytes of "2026-11-21T10:00:00.000Z" and its terminator */
+/* cli_time_parse reads RFC 3339, `now`, `10m ago`, or a local time such as `2026-11-21 14:30` or
+ * `14:30` (today). It returns NULL, or what is wrong with the text. */
+const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms);
+/* cli_time converts such a text to RFC 3339 in UTC, which needs no escaping in a query, and prints
+ * on standard error how it read it. It returns CLI_USAGE after printing an error. */
+int cli_time(const char *text, char utc[CLI_TIME_SIZE]);
+
 /* --- consent (cli_consent.c) */
 
 /* cli_is_asked tells whether somebody sits there who can be asked, and has not said --yes. */
@@ -503,6 +514,8 @@ int cli_kv_del(struct cli *cli);
 int cli_kv_erase(struct cli *cli);
 int cli_kv_ls(struct cli *cli);
 int cli_kv_import(struct cli *cli);
+int cli_history(struct cli *cli);
+int cli_purge(struct cli *cli);
 int cli_crdt_get(struct cli *cli);
 int cli_crdt_incr(struct cli *cli);
 int cli_crdt_sadd(struct cli *cli);

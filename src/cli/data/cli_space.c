@@ -241,11 +241,16 @@ static bool space_change(json_t *own, const char *word)
         return false;
     memcpy(name, word, (size_t)(mark - word));
     name[mark - word] = 0;
-    if (strcmp(mark + 1, "default") == 0)
+    if (strcmp(name, "history") == 0) /* the peer keeps these two if they are left out */
+        json_object_set_new(own, name, json_string(strcmp(mark + 1, "default") ? mark + 1 : "off"));
+    else if (strcmp(name, "history_bytes") == 0 && strcmp(mark + 1, "default") == 0)
+        json_object_set_new(own, name, json_integer(0));
+    else if (strcmp(mark + 1, "default") == 0)
         json_object_del(own, name);
     else if (strcmp(mark + 1, "true") == 0 || strcmp(mark + 1, "false") == 0)
         json_object_set_new(own, name, json_boolean(mark[1] == 't'));
-    else if (cli_number(mark + 1, NUMBER_MAX, &number))
+    else if (cli_number(mark + 1, NUMBER_MAX, &number) ||
+             (strstr(name, "_bytes") && cli_size(mark + 1, &number)))
         json_object_set_new(own, name, json_integer((json_int_t)number));
     else
         json_object_set_new(own, name, json_string(mark + 1));

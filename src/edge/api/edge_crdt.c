@@ -187,17 +187,18 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
     call->op->collection.limit = call->slot->limit = 1000;
     if (!edge_kv_target(call) ||
         !edge_query_number(call, "limit", LIST_LIMIT_MAX, &call->op->collection.limit) ||
-        !crdt_cursor(call))
+        !crdt_cursor(call) || !edge_query_at(call))
         return VERDICT_FAULT;
     call->op->condition = 0; /* what is read has no entity tag */
     if (has_member && (has_field || call->param_count > 1))
         for (unsigned i = 0; i < call->param_count; i++)
             if (!slice_equal(call->params[i].name, slice_text("member")) &&
+                !slice_equal(call->params[i].name, slice_text("at")) &&
                 !slice_equal(call->params[i].name, slice_text("consistency")) &&
                 !slice_equal(call->params[i].name, slice_text("timeout")))
-                return edge_call_fault(
-                    call, PROBLEM_BAD_REQUEST,
-                    "with the parameter `member`, only `consistency` and `timeout` are allowed");
+                return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                       "with the parameter `member`, only `at`, `consistency` and "
+                                       "`timeout` are allowed");
     if (has_member && !crdt_place(call, TYPE_SET, member, &call->op->key))
         return VERDICT_FAULT;
     if (has_field && !crdt_place(call, TYPE_MAP, field, &call->op->collection.prefix))

@@ -98,7 +98,8 @@ enum edge_verdict edge_kv_get(struct edge_call *call)
 
     edge_kv_kind(call, OP_GET);
     if (!edge_kv_target(call) || !edge_kv_form(call) ||
-        !edge_query_duration(call, "wait", waits, &call->op->wait_ms))
+        !edge_query_duration(call, "wait", waits, &call->op->wait_ms) || !edge_query_at(call) ||
+        !edge_query_version(call))
         return VERDICT_FAULT;
     edge_since_parse(call);
     call->slot->tags = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_NONE_MATCH]);
@@ -251,7 +252,8 @@ enum edge_verdict edge_kv_list(struct edge_call *call)
     edge_kv_kind(call, OP_LIST);
     op->list.limit = LIST_LIMIT_DEFAULT;
     if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call) ||
-        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &op->list.limit) || !edge_kv_cursor(call))
+        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &op->list.limit) ||
+        !edge_kv_cursor(call) || !edge_query_at(call))
         return VERDICT_FAULT;
     if (edge_query_get(call, "prefix", &op->list.prefix) && op->list.prefix.size &&
         !edge_call_key(call, &op->list.prefix))

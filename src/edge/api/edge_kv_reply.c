@@ -26,9 +26,10 @@ static bool edge_is_token_text(struct slice text)
     return is_good;
 }
 
+/* A write with the context of a past version would become a sibling of the current one. */
 static void edge_kv_context_field(struct edge_answer *answer, struct slice context)
 {
-    if (context.size == 0 || !edge_is_token_text(context))
+    if (answer->slot->is_past || context.size == 0 || !edge_is_token_text(context))
         return;
     EDGE_PUT(&answer->out, "Gossamer-Context: ");
     edge_put_slice(&answer->out, context);
@@ -74,7 +75,15 @@ static void edge_kv_siblings_field(struct edge_answer *answer, const struct resu
         return;
     EDGE_PUT(&answer->out, "Gossamer-Siblings: ");
     edge_put_number(&answer->out, result->value_count);
-    EDGE_PUT(&answer->out, "\r\nLink: <?siblings=all>; rel=\"alternate\"\r\n");
+    EDGE_PUT(&answer->out, "\r\n");
+    if (!answer->slot->is_past)
+        EDGE_PUT(&answer->out, "Link: <?siblings=all>; rel=\"alternate\"\r\n");
+}
+
+/* A past version can be purged, so its stored Cache-Control does not apply. */
+static void edge_kv_cache(struct edge_answer *answer, const struct result_value *value)
+{
+    edge_meta_cache(&answer->out, answer->slot->is_past ? SLICE_NONE : value->meta);
 }
 
 static void edge_kv_expires(struct edge_answer *answer, uint64_t expires_ms)
@@ -148,7 +157,8 @@ static void edge_kv_value(struct edge_answer *answer, const struct result *resul
     edge_kv_siblings_field(answer, result);
     edge_kv_modified(answer, value);
     edge_kv_expires(answer, value->expires_ms);
-    edge_meta_put(&answer->out, value->meta);
+    edge_meta_describe(&answer->out, value->meta);
+    edge_kv_cache(answer, value);
     if (coding)
         edge_answer_coded(answer, coding, body);
     else
@@ -285,7 +295,7 @@ static void edge_kv_not_modified(struct edge_answer *answer, const struct result
     edge_kv_etag(answer, value->etag,
                  edge_coding_held(answer->slot, value->etag, edge_kv_coding(answer, value)));
     edge_kv_context_field(answer, result->context);
-    edge_meta_cache(&answer->out, value->meta);
+    edge_kv_cache(answer, value);
     edge_answer_empty(answer);
 }
 
@@ -335,7 +345,10 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
         return;
     }
     if (status == STATUS_MISSING || !value || value->is_tombstone) {
-        edge_kv_missing(answer, result, "the key has no value");
+        edge_kv_missing(answer, result,
+                        !answer->slot->is_past ? "the key has no value"
+                        : answer->slot->at_ms  ? "the key had no value at that time"
+                                               : "that version does not exist, or is a deletion");
         return;
     }
     status = edge_kv_condition(answer->slot, status, value);

@@ -116,6 +116,10 @@ static void edge_list_link(struct edge_answer *answer, const struct list_page *p
         EDGE_PUT(out, "&delimiter=");
         edge_put_escaped(out, slot->filter);
     }
+    if (slot->is_past) {
+        EDGE_PUT(out, "&at=");
+        edge_put_date(out, slot->at_ms);
+    }
     EDGE_PUT(out, "&next=");
     edge_list_cursor(out, page);
     EDGE_PUT(out, ">; rel=\"next\"\r\n");
@@ -171,13 +175,15 @@ static void edge_list_lines(struct edge_answer *answer, json_t *body)
 
 void edge_list_reply(struct edge_answer *answer, const struct result *result)
 {
-    struct list_page page = {.cursor = result->list.cursor};
+    struct list_page page = {0};
     json_t *body;
 
     if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
         return;
     }
+    if (!answer->slot->is_past) /* a watch cannot continue from a listing of the past */
+        page.cursor = result->list.cursor;
     body = json_object();
     edge_json_put(body, "items", page.items = json_array());
     edge_json_put(body, "prefixes", page.prefixes = json_array());

@@ -4,16 +4,16 @@
 #include <strings.h>
 #include "edge_api_impl.h"
 
-#define KV_READ "consistency timeout siblings sibling wait timing"
+#define KV_READ "consistency timeout siblings sibling wait at version timing"
 #define TXN_BODY_MAX (1u << 20)
 #define KV_READ_LATER "type"
 #define KV_WRITE "consistency timeout sloppy return ttl timing"
 #define KV_WRITE_LATER "type"
-#define CRDT_READ "consistency timeout member field start_after next limit timing"
+#define CRDT_READ "consistency timeout member field start_after next limit at timing"
 #define CRDT_READ_LATER ""
 #define CRDT_WRITE                                                                                 \
     "consistency timeout sloppy return ttl add add_member remove_member set type timing"
-#define KV_LIST "prefix delimiter start_after next limit values consistency timeout timing"
+#define KV_LIST "prefix delimiter start_after next limit values at consistency timeout timing"
 #define GET_HEAD ((unsigned)EDGE_GET | EDGE_HEAD)
 #define ANY_METHOD                                                                                 \
     ((unsigned)EDGE_GET | EDGE_HEAD | EDGE_PUT | EDGE_POST | EDGE_DELETE | EDGE_PATCH)
@@ -82,8 +82,8 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/watch/{ns}/{table...}", EDGE_GET, SCOPE_READ, false, 0, "every prefix since", "",
      edge_table_watch, NULL, edge_table_watch_reply, "Stream every change to a table, in order",
      NULL},
-    {"/v1/txn/{ns}/{table...}", GET_HEAD, SCOPE_READ, false, 0, "prefix timeout timing", "",
-     edge_table_get, NULL, edge_table_reply, "Read the entries of a table", NULL},
+    {"/v1/txn/{ns}/{table...}", GET_HEAD, SCOPE_READ, false, 0, "prefix at version timeout timing",
+     "", edge_table_get, NULL, edge_table_reply, "Read the entries of a table", NULL},
     {"/v1/txn/{ns}/{table...}", EDGE_POST, SCOPE_WRITE, false, TXN_BODY_MAX, "timeout timing", "",
      edge_txn, edge_txn_body, edge_txn_reply, "Run a transaction on one table", NULL},
     {"/v1/txn/{ns}", EDGE_POST, SCOPE_WRITE, false, TXN_BODY_MAX, "timeout timing", "",

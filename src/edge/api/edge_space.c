@@ -7,6 +7,8 @@
 #include <stdio.h>
 
 #define SPACE_DEFAULT "_default"
+#define SPACE_UPGRADE                                                                              \
+    "upgrade every peer first, or run `gossamer forget` for peers that are gone for good"
 
 static enum edge_verdict space_op(struct edge_call *call, enum op_kind kind)
 {
@@ -138,12 +140,37 @@ static const char *space_set(struct space_settings *own, const char *name, const
     return space_ttl(value, &own->ttl_ms) ? NULL : "a duration from 1s to 3650d, or \"none\"";
 }
 
+/* Reads `history` or `history_bytes`. Returns NULL, or what it would have to be. */
+static const char *space_set_history(struct op_space *space, const char *name, const json_t *value)
+{
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+
+    if (strcmp(name, "history_bytes") == 0) {
+        space->has_history_bytes = true;
+        space->history_bytes = (uint64_t)json_integer_value(value);
+        return json_is_integer(value) && json_integer_value(value) >= 0
+                   ? NULL
+                   : "a number of bytes, or 0 for no limit";
+    }
+    space->has_history = true;
+    space->history_ms = strcmp(text, "forever") == 0 ? HISTORY_FOREVER_MS : 0;
+    return space->history_ms > 0 || strcmp(text, "off") == 0 ||
+                   (space_ttl(value, &space->history_ms) && space->history_ms > 0)
+               ? NULL
+               : "a duration from 1s to 3650d, \"forever\" or \"off\"";
+}
+
+static bool space_is_history(const char *name)
+{
+    return strcmp(name, "history") == 0 || strcmp(name, "history_bytes") == 0;
+}
+
 static bool space_is_known(const char *name)
 {
     return strcmp(name, "replicas") == 0 || strcmp(name, "consistency") == 0 ||
            strcmp(name, "conflict") == 0 || strcmp(name, "ttl") == 0 ||
            strcmp(name, "balance") == 0 || strcmp(name, "sloppy") == 0 ||
-           strcmp(name, "quota_bytes") == 0;
+           strcmp(name, "quota_bytes") == 0 || space_is_history(name);
 }
 
 /* false: call->fault */
@@ -157,14 +184,16 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
         edge_fault_hint(call->fault,
                         "the valid settings are replicas, consistency, conflict, ttl, balance, "
-                        "sloppy, quota_bytes",
+                        "sloppy, quota_bytes, history, history_bytes",
                         NULL);
         return false;
     }
     if (json_is_null(value))
         return true;
-    wanted = space_set(&call->op->space.settings, name, value);
-    if (call->op->space.settings.quota && slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
+    wanted = space_is_history(name) ? space_set_history(&call->op->space, name, value)
+                                    : space_set(&call->op->space.settings, name, value);
+    if ((call->op->space.settings.quota || call->op->space.history_ms) &&
+        slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
         wanted = "set for one namespace at a time, not for _default";
     if (call->op->space.settings.conflict == CONFLICT_STRONG &&
         slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
@@ -187,6 +216,7 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
         is_good = is_good && space_field(call, name, value);
     }
     json_decref(json);
+    call->slot->is_past = call->op->space.history_ms > 0;
     return is_good ? VERDICT_OP : VERDICT_FAULT;
 }
 
@@ -207,6 +237,21 @@ static json_t *space_duration(uint64_t ms)
     while (ms % units[at].ms != 0)
         at++;
     return json_sprintf("%s%s", edge_text_number(text, ms / units[at].ms), units[at].unit);
+}
+
+static void space_put_history(json_t *object, const struct result_space *space)
+{
+    edge_json_put(object, "history",
+                  space->history_ms == 0                    ? json_string("off")
+                  : space->history_ms >= HISTORY_FOREVER_MS ? json_string("forever")
+                                                            : space_duration(space->history_ms));
+    edge_json_put(object, "history_bytes",
+                  space->history_bytes ? edge_json_number(space->history_bytes) : json_null());
+    if (space->history_ms == 0)
+        return;
+    edge_json_put(object, "history_since",
+                  space->since_ms ? edge_json_time(space->since_ms) : json_null());
+    edge_json_put(object, "history_used_bytes", edge_json_number(space->history_used));
 }
 
 static json_t *space_json(const struct result_space *space)
@@ -237,6 +282,7 @@ static json_t *space_json(const struct result_space *space)
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (space->own.set & names[i].bit)
             (void)json_array_append_new(own, json_string(names[i].name));
+    space_put_history(object, space);
     edge_json_put(object, "set", own);
     return object;
 }
@@ -266,6 +312,34 @@ static void space_refuse_shared(struct edge_fault *fault, const struct result *r
                    has_default ? "every namespace that does not set `replicas`" : "",
                    ", because they are stored in the same partitions", NULL);
     edge_fault_hint(fault, "repeat the request with `?force=true` to change them all", NULL);
+}
+
+/* Explains why history cannot be turned on, or returns false if the result has another cause. */
+static bool space_refuse_history(struct edge_answer *answer, const struct result *result)
+{
+    bool turns_on = answer->slot->is_past;
+    struct edge_fault fault;
+
+    if (result->status == STATUS_NO_HISTORY) {
+        edge_fault_set(&fault, PROBLEM_BAD_REQUEST, "`history_bytes` needs `history`, which is off",
+                       NULL);
+    } else if (turns_on && result->status == STATUS_FOREIGN) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "a peer with an older version does not support history", NULL);
+        edge_fault_hint(&fault, SPACE_UPGRADE, NULL);
+    } else if (turns_on && result->status == STATUS_UNSUPPORTED) {
+        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
+                       "this cluster has split into cells, which do not support history, or has no "
+                       "separate partitions left for the requested `replicas`",
+                       NULL);
+    } else if (turns_on && result->status == STATUS_FULL) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "at most 256 namespaces can have their own settings or history", NULL);
+    } else {
+        return false;
+    }
+    edge_answer_fault(answer, &fault, result);
+    return true;
 }
 
 static void space_refuse(struct edge_answer *answer, const struct result *result)
@@ -312,10 +386,7 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "a peer with an older version does not support this setting", NULL);
-        edge_fault_hint(
-            &fault,
-            "upgrade every peer first, or run `gossamer forget` for peers that are gone for good",
-            NULL);
+        edge_fault_hint(&fault, SPACE_UPGRADE, NULL);
     } else if (result->status == STATUS_FULL) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "at most 256 namespaces can have their own settings", NULL);
@@ -327,6 +398,8 @@ void edge_space_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body;
 
+    if (space_refuse_history(answer, result))
+        return;
     if (result->status != STATUS_OK || result->spaces.count == 0) {
         space_refuse(answer, result);
         return;

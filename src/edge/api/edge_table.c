@@ -35,7 +35,7 @@ static bool table_open(const struct result *result, struct table *table)
 enum edge_verdict edge_table_get(struct edge_call *call)
 {
     edge_kv_kind(call, OP_GET);
-    if (!edge_kv_target(call))
+    if (!edge_kv_target(call) || !edge_query_at(call) || !edge_query_version(call))
         return VERDICT_FAULT;
     call->op->condition = 0; /* of the table nothing but the entries is known to clients */
     if (edge_query_get(call, "prefix", &call->slot->prefix))

@@ -197,7 +197,10 @@ bool edge_conn_has_capacity(const struct edge_conn *conn)
 
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
-    return conn->protocol->next(conn, op, slot);
+    if (!conn->protocol->next(conn, op, slot))
+        return false;
+    op->writer = conn->writer;
+    return true;
 }
 
 /* --- output */

@@ -93,6 +93,7 @@ struct edge_conn {
     const char *limit_reason;     /* of edge_conn_over_limit, or NULL */
     struct address local, remote; /* of edge_conn_set_addresses; family 0 if unknown */
     struct audit_entry *audit;    /* owned; of the audited request in flight, or NULL */
+    uint32_t writer;              /* token_writer of the client's API token, or 0 */
 };
 
 struct edge_protocol {

@@ -183,6 +183,19 @@ bool edge_query_ttl(struct edge_call *call, uint64_t *ms);
 /* edge_query_number reads a number from 1 to `max`; as above. */
 bool edge_query_number(struct edge_call *call, const char *name, uint32_t max, uint32_t *number);
 
+/* --- edge_past.c. A function that returns false has set call->fault, unless it takes no call. */
+/* edge_query_at reads the parameter `at` into op->at, and edge_query_version the parameter
+ * `version` into an OP_GET. They run after `consistency` and `wait` have been read, and refuse
+ * those that a read of the past cannot honor. edge_past_allows is that check alone. */
+bool edge_query_at(struct edge_call *call);
+bool edge_query_version(struct edge_call *call);
+bool edge_past_allows(struct edge_call *call);
+/* edge_time_read reads an RFC 3339 time for op.at. `name` is its parameter or field. */
+bool edge_time_read(struct edge_call *call, const char *name, struct slice text, uint64_t *at);
+/* edge_json_version encodes the id of a version, and edge_version_read decodes it. */
+json_t *edge_json_version(struct dot id);
+bool edge_version_read(struct slice text, struct dot *id);
+
 /* --- edge_condition.c */
 /* edge_condition_parse reads If-Match and If-None-Match into op; false: call->fault. */
 bool edge_condition_parse(struct edge_call *call);
@@ -204,7 +217,9 @@ bool edge_meta_next(struct slice *meta, unsigned *tag, struct slice *value);
 struct slice edge_meta_find(struct slice meta, enum meta_tag tag);
 /* edge_meta_cache writes Cache-Control as it was stored, or no-store. */
 void edge_meta_cache(struct edge_out *out, struct slice meta);
-/* edge_meta_put writes the stored fields as header lines. */
+/* edge_meta_put writes the stored fields as header lines. edge_meta_describe omits Cache-Control.
+ */
+void edge_meta_describe(struct edge_out *out, struct slice meta);
 void edge_meta_put(struct edge_out *out, struct slice meta);
 
 /* --- edge_range.c */

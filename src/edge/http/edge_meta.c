@@ -113,9 +113,8 @@ void edge_meta_cache(struct edge_out *out, struct slice meta)
     edge_meta_field(out, "Cache-Control: ", value.size ? value : slice_text("no-store"));
 }
 
-void edge_meta_put(struct edge_out *out, struct slice meta)
+void edge_meta_describe(struct edge_out *out, struct slice meta)
 {
-    struct slice all = meta;
     bool has_type = false;
     unsigned tag;
     struct slice value;
@@ -134,5 +133,10 @@ void edge_meta_put(struct edge_out *out, struct slice meta)
     }
     if (!has_type)
         EDGE_PUT(out, "Content-Type: application/octet-stream\r\n");
-    edge_meta_cache(out, all);
+}
+
+void edge_meta_put(struct edge_out *out, struct slice meta)
+{
+    edge_meta_describe(out, meta);
+    edge_meta_cache(out, meta);
 }

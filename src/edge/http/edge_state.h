@@ -148,6 +148,7 @@ struct http_slot {
     bool is_lines;                     /* it is lines of JSON */
     bool has_values;                   /* and has values in it */
     bool is_source;                    /* of a browser's EventSource, as far as can be seen */
+    bool is_past;                      /* it reads history, or turns it on */
     bool is_batch;                     /* its body is a list of operations */
     bool sends_msgpack, wants_msgpack; /* where others have JSON */
     bool has_long_reals; /* a score in the JSON response needs EDGE_DIGITS_EXACT digits */
@@ -169,6 +170,7 @@ struct http_slot {
     struct slice range, if_range;   /* of a GET, in `text` */
     struct slice origin;            /* of a page that may call, in `text` */
     struct slice tags;              /* of If-None-Match, in `text` */
+    uint64_t at_ms;                 /* the parameter `at` */
     uint64_t modified;              /* If-Modified-Since: in seconds, and 1; 0: not asked */
     uint64_t unmodified;            /* If-Unmodified-Since: same */
     void *route_data;               /* owned; what the route needs until its response */

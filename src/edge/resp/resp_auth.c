@@ -39,6 +39,7 @@ bool resp_show(struct edge_conn *conn, struct slice text)
         return false;
     resp_of(conn)->is_admin = !token;
     resp_of(conn)->token = token ? token_id(token) : 0;
+    conn->writer = token ? token_writer(token) : 0;
     return true;
 }
 

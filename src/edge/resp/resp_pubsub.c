@@ -307,6 +307,7 @@ RESP_RENDER(resp_reset)
     resp->listens = resp->shards = 0;
     resp->is_resp3 = resp->is_admin = false;
     resp->token = 0;
+    call->conn->writer = 0;
     resp->ns_size = (uint8_t)strlen(call->conn->edge->config.resp_ns);
     memcpy(resp->ns, call->conn->edge->config.resp_ns, resp->ns_size);
     EDGE_PUT(call->out, "+RESET\r\n");

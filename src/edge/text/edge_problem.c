@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "bytes.h"
+#include "date.h"
 #include "ensure.h"
 #include "table.h"
 
@@ -67,6 +68,8 @@ enum edge_problem edge_problem_of(enum status status)
         [STATUS_QUOTA] = PROBLEM_QUOTA_EXCEEDED,
         [STATUS_ONE_ORDER] = PROBLEM_ONE_ORDER,
         [STATUS_NO_ORDER] = PROBLEM_NO_ORDER,
+        [STATUS_NO_HISTORY] = PROBLEM_NO_HISTORY,
+        [STATUS_FUTURE] = PROBLEM_FUTURE_TIME,
     };
     size_t index = (size_t)status;
 
@@ -200,6 +203,19 @@ static void edge_fault_quota(struct edge_fault *fault, const struct result *resu
     edge_fault_hint(fault, "delete keys, or raise the namespace's `quota_bytes` setting", NULL);
 }
 
+static void edge_fault_history(struct edge_fault *fault, const struct result *result)
+{
+    char since[25] = "";
+
+    if (result->since_ms == 0) {
+        edge_fault_hint(fault, "`gossamer namespaces set NS history=7d` keeps history from now on",
+                        NULL);
+        return;
+    }
+    date_rfc3339(result->since_ms, since);
+    edge_fault_set(fault, fault->problem, "the oldest time that can be read is ", since, NULL);
+}
+
 /* Whoever deletes a lock that is held would let others in beside its holder. */
 static bool edge_fault_lock(struct edge_fault *fault, const struct result *result)
 {
@@ -245,13 +261,16 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
         const char *repeat = result->kind == OP_PUT      ? "repeat the same PUT, or send it"
                              : result->kind == OP_DELETE ? "repeat the same DELETE, or send it"
                                                          : "retry, or read";
-        bool is_rows = result->kind == OP_SCAN || result->kind == OP_RESTORE;
+        bool is_rows =
+            result->kind == OP_SCAN || result->kind == OP_RESTORE || result->kind == OP_VERSIONS;
 
         edge_fault_hint(fault,
                         is_rows ? "run `gossamer status` to see which peers are down, then retry"
                                 : repeat,
                         is_rows ? "" : " with consistency=one", NULL);
     }
+    if (fault->problem == PROBLEM_NO_HISTORY)
+        edge_fault_history(fault, result);
     if (fault->problem == PROBLEM_QUOTA_EXCEEDED)
         edge_fault_quota(fault, result);
     if (fault->problem == PROBLEM_PRECONDITION_FAILED)

@@ -1,0 +1,111 @@
+/* cli_time.c: reads a point in time as a user writes it. */
+#include "cli_room.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include "date.h"
+
+#define TIME_INVALID "is not a valid time"
+#define TIME_HINT                                                                                  \
+    "write '10m ago', a local time such as 14:30 or '2026-11-21 14:30', or "                       \
+    "2026-11-21T14:30:00+01:00"
+#define DAY_S 86400
+
+/* Reads "10m ago" and "1h30m ago". */
+static bool time_ago(const char *text, uint64_t now_ms, uint64_t *wall_ms)
+{
+    static const struct {
+        const char *name;
+        uint64_t ms;
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
+    const size_t count = sizeof units / sizeof *units;
+
+    do {
+        size_t digits = strspn(text, "0123456789"), unit = 0;
+        uint64_t number = strtoull(text, NULL, 10);
+
+        while (unit < count &&
+               !slice_has_prefix(slice_text(text + digits), slice_text(units[unit].name)))
+            unit++;
+        if (digits == 0 || unit == count || number > now_ms / units[unit].ms)
+            return false;
+        now_ms -= number * units[unit].ms;
+        text += digits + strlen(units[unit].name);
+    } while (strcmp(text, " ago") != 0);
+    *wall_ms = now_ms;
+    return true;
+}
+
+static int64_t time_offset_s(int64_t seconds)
+{
+    struct tm local;
+
+    return localtime_r(&(time_t){seconds}, &local) ? local.tm_gmtoff : 0;
+}
+
+/* Reads a time without a zone as if it were in UTC. The date defaults to today's local date. */
+static bool time_reading(const char *text, uint64_t now_ms, uint64_t *reading_ms)
+{
+    bool has_date = strlen(text) > 10 && text[4] == '-';
+    const char *clock = has_date ? text + 11 : text;
+    char today[24], whole[64];
+    int size;
+
+    date_rfc3339(now_ms + (uint64_t)(time_offset_s((int64_t)(now_ms / 1000)) * 1000), today);
+    size = snprintf(whole, sizeof whole, "%.11s%s%s%sZ", has_date ? text : today,
+                    strcspn(clock, ":") == 1 ? "0" : "", clock, strlen(clock) <= 5 ? ":00" : "");
+    return (size_t)size < sizeof whole && date_read_rfc3339(slice_text(whole), reading_ms);
+}
+
+/* Tries the zone's offsets of the day before and of the day after, which differ around a change of
+ * daylight saving time. */
+static const char *time_local(uint64_t reading_ms, uint64_t *wall_ms)
+{
+    int64_t seconds = (int64_t)(reading_ms / 1000);
+    int64_t before = time_offset_s(seconds - DAY_S), after = time_offset_s(seconds + DAY_S);
+    bool is_before = time_offset_s(seconds - before) == before;
+    bool is_after = time_offset_s(seconds - after) == after;
+
+    if (!is_before && !is_after)
+        return "does not exist in the local time zone, because the clocks were set forward";
+    if (is_before && is_after && before != after)
+        return "occurs twice in the local time zone, because the clocks were set back";
+    if (seconds < (is_before ? before : after))
+        return TIME_INVALID;
+    *wall_ms = reading_ms - (uint64_t)((is_before ? before : after) * 1000);
+    return NULL;
+}
+
+const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms)
+{
+    uint64_t reading_ms;
+
+    tzset();
+    *wall_ms = now_ms;
+    if (strcmp(text, "now") == 0 || time_ago(text, now_ms, wall_ms) ||
+        date_read_rfc3339(slice_text(text), wall_ms))
+        return NULL;
+    return time_reading(text, now_ms, &reading_ms) ? time_local(reading_ms, wall_ms) : TIME_INVALID;
+}
+
+int cli_time(const char *text, char utc[CLI_TIME_SIZE])
+{
+    char shown[64] = "";
+    const char *problem;
+    struct timespec now;
+    struct tm local;
+    uint64_t ms;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    problem =
+        cli_time_parse(text, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, &ms);
+    if (problem)
+        return cli_fail(CLI_USAGE, TIME_HINT, "\"%s\" %s", text, problem);
+    date_rfc3339(ms, utc);
+    utc[CLI_TIME_SIZE - 1] = 0;
+    if (localtime_r(&(time_t){(time_t)(ms / 1000)}, &local))
+        (void)strftime(shown, sizeof shown, "%Y-%m-%d %H:%M:%S %Z", &local);
+    fprintf(stderr, "note: \"%s\" is %s (%s)\n", text, shown, utc);
+    return CLI_DONE;
+}
