@@ -92,6 +92,12 @@ static bool scope_overlaps(const struct nslock_scope *a, const struct nslock_sco
 }
 
 /* Returns whether a request reads or writes a key of the scope. Waiting for a change does not. */
+static bool lease_is_for_one_key(const struct op *op)
+{
+    return op_is_kv(op) || op->kind == OP_COLLECTION || op->kind == OP_VERSIONS ||
+           op->kind == OP_PURGE;
+}
+
 static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 {
     struct txn_part part;
@@ -104,8 +110,7 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
     if (op->kind == OP_LIST || op->kind == OP_ERASE)
         return scope_overlaps(scope, &(struct nslock_scope){op->ns, op_key_prefix(op)});
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
-        return (op_is_kv(op) || op->kind == OP_COLLECTION) &&
-               node_nslock_has_key(scope, op->ns, op->key);
+        return lease_is_for_one_key(op) && node_nslock_has_key(scope, op->ns, op->key);
     in = reader_over(op->kv.body);
     while (op->wait_ms == 0 && txn_part_take(&in, &part))
         if (node_nslock_has_key(scope, part.ns, part.key))
@@ -149,7 +154,7 @@ static bool lease_wants_op(struct node *node, struct nslock_lease *lease, const 
     struct reader in;
     bool is_clean = true;
 
-    if (!op_is_kv(op) && op->kind != OP_COLLECTION)
+    if (!lease_is_for_one_key(op))
         return false;
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
         return lease_wants_key(node, lease, op->ns, store_name_key(op->key));

@@ -66,6 +66,8 @@ bool node_history_covers(const struct node *node, struct slice ns, uint64_t time
 
 uint64_t node_op_time_ms(const struct node *node, const struct op *op)
 {
+    if (op->kind == OP_GET && op->kv.past == PAST_VERSION)
+        return 0; /* a version that is requested by its id is shown even if it has expired since */
     return op->at ? crdt_stamp_ms(op->at) : node_wall_ms(node);
 }
 

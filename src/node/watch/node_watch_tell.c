@@ -65,6 +65,7 @@ static void watch_tell(struct node *node, struct node_watch *watch, const struct
                                                            : WATCH_PUT;
     /* A tombstone that expires far in the future was left by WATCH, not by an expiry. */
     if ((winner && winner->is_tombstone && winner->expires_ms &&
+         winner->expires_ms != CRDT_PURGED &&
          winner->expires_ms <= node_wall_ms(node) + EDIT_HOLD_MS / 2) ||
         (result->watch.event == WATCH_DELETE && is_expired))
         result->watch.reason = REASON_EXPIRED;
