@@ -8,6 +8,7 @@ import * as cron from "./cron.js";
 import * as events from "./events.js";
 import * as file from "./file.js";
 import * as files from "./files.js";
+import * as versions from "./history.js";
 import * as home from "./home.js";
 import * as key from "./key.js";
 import * as keys from "./keys.js";
@@ -22,6 +23,7 @@ const VIEWS = {
   peer,
   keys,
   key,
+  history: versions,
   conflicts: keys,
   files,
   file,
@@ -36,7 +38,7 @@ const VIEWS = {
 const TABS = [
   ["", "Overview", []],
   ["peers", "Peers", ["peer", "thread", "trace"]],
-  ["keys", "Keys", ["key", "conflicts"]],
+  ["keys", "Keys", ["key", "history", "conflicts"]],
   ["files", "Files", ["file"]],
   ["sql", "SQL", []],
   ["services", "Services", []],

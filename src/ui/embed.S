@@ -28,6 +28,7 @@ ui_files:
     file file.js
     file files.js
     file find.js
+    file history.js
     file home.js
     file icon.svg
     file key.js

@@ -194,7 +194,7 @@ const remove = (ns, key, context) =>
     title: `Delete ${short(key)}?`,
     button: "Delete",
     isDangerous: true,
-    text: `The key is deleted from all replicas in the namespace ${ns}. This cannot be undone.`,
+    text: `The key is deleted from all replicas in the namespace ${ns}. This can be undone only if the namespace keeps history.`,
     act: async () => {
       await change(
         "DELETE",
@@ -285,6 +285,7 @@ export function open(root, [ns = "", key = ""]) {
       show(body, el("p", { class: "bad" }, error.message));
       again(body, error, reopen);
     });
+    acts.append(el("a", { class: "button", href: to("history", ns, key) }, "Versions"));
     await released();
     if (mine !== latest || !root.isConnected) return void close?.();
     if (draftOf(place) && !body.querySelector("textarea, [data-id=member]"))

@@ -20,6 +20,7 @@ import {
   ttlUntil,
   visible,
 } from "./dom.js";
+import { historySettings } from "./history.js";
 import { trail } from "./key.js";
 import { client, REDIS, TYPE_NAMES } from "./redis.js";
 import { again, askSpaces, listen } from "./store.js";
@@ -146,6 +147,7 @@ function openSpaces(root, isNew) {
               [
                 space.conflict === "strong" && "strong (linearizable)",
                 space.ttl && `TTL ${space.ttl}`,
+                space.history_since && `history ${space.history}`,
                 space.replicas && `${many(space.replicas, "replica")}`,
               ]
                 .filter(Boolean)
@@ -200,6 +202,7 @@ function openList(root, ns, prefix) {
     ),
     told,
     more,
+    historySettings(ns),
   );
   const row = (href, name, ...notes) =>
     el("li", {}, el("a", { href, title: visible(name) }, el("b", {}, short(name)), notes));

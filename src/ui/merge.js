@@ -96,7 +96,7 @@ export function merged(texts) {
 }
 
 /* A value with a mark on each part that is not in all the others. */
-function compared(text, others) {
+export function compared(text, others) {
   const shape = (one) => (jsonOf(one) === undefined ? one : indented(one)).split(/(\n|,)/),
     sets = others.map((other) => new Set(shape(other)));
   return el(

@@ -23,6 +23,7 @@ import drafts
 import entries
 import hands
 import names
+import versions
 from browser import Browser, program
 from fake import FILES, Fake, Scene
 from peers import Cluster, ask, wait
@@ -480,6 +481,7 @@ def main() -> int:
         *console.SHARED,
         *buckets.SHARED,
         *cron.SHARED,
+        *versions.SHARED,
         test_safe,
         test_sixth,
         test_dead,
