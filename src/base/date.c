@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "bytes.h"
+
 struct date {
     uint32_t year, month, day, hour, minute, second, ms, weekday; /* weekday 0 is Sunday */
 };

@@ -183,7 +183,8 @@ static void offer_settings(const struct wish *wish)
         "consistency=one",   "consistency=quorum", "consistency=all",
         "conflict=siblings", "conflict=lww",       "conflict=strong",
         "sloppy=true",       "sloppy=false",       "ttl=",
-        "replicas=",         "quota_bytes=",       "balance="};
+        "replicas=",         "quota_bytes=",       "balance=",
+        "history=",          "history_bytes="};
 
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
         offer(wish, settings[i], NULL);

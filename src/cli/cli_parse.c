@@ -372,15 +372,18 @@ static int parse_option(struct cli *cli, const char *text, const char *next, boo
         const struct cli_option_row *row = &cli_options[i];
         bool is_it = is_long ? strlen(row->name) == size && strncmp(row->name, name, size) == 0
                              : row->letter && name[0] == row->letter && !name[1];
+        /* After the name of a command, --version selects a version of a key. */
+        const char *value =
+            i == OPTION_VERSION && cli->argument_count > 0 && (equals || next) ? "ID" : row->value;
 
         if (!is_it)
             continue;
-        if (!row->value && equals)
+        if (!value && equals)
             return cli_fail(CLI_USAGE, NULL, "--%s does not take a value", row->name);
-        if (row->value && !equals && !next)
-            return cli_fail(CLI_USAGE, NULL, "--%s requires a value: %s", row->name, row->value);
-        *took_next = row->value && !equals;
-        cli->options[i] = !row->value ? "" : equals ? equals + 1 : next;
+        if (value && !equals && !next)
+            return cli_fail(CLI_USAGE, NULL, "--%s requires a value: %s", row->name, value);
+        *took_next = value && !equals;
+        cli->options[i] = !value ? "" : equals ? equals + 1 : next;
         return CLI_DONE;
     }
     snprintf(word, sizeof(word), "%.*s", (int)(size < WORD_MAX ? size : WORD_MAX), name);

@@ -136,6 +136,7 @@ struct cli {
     const char *options[OPTION_COUNT]; /* value, "" for a flag, NULL when absent */
     const char *addresses;             /* from --addr, GOSSAMER_ADDR or the default */
     char *token;                       /* owned; NULL: none */
+    char at[32];                       /* for cli_time_option */
     long timeout_ms;
     bool is_json, is_wide;
     bool is_short; /* the command was named by a short word, such as del: no old script does that */
@@ -284,6 +285,8 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
 /* cli_key_path makes the path of the NS/KEY that is the first argument, with what the options ask
  * for. CLI_USAGE: told already. */
 int cli_key_path(const struct cli *cli, char path[CLI_URL_MAX]);
+/* cli_key_route does the same for another route, such as "/v1/history/". */
+int cli_key_route(const struct cli *cli, const char *route, char path[CLI_URL_MAX]);
 /* cli_is_missing tells whether there certainly is no key NS/KEY, the first argument, of any type.
  */
 bool cli_is_missing(const struct cli *cli);
@@ -316,6 +319,8 @@ const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms)
 /* cli_time converts such a text to RFC 3339 in UTC, which needs no escaping in a query, and prints
  * on standard error how it read it. It returns CLI_USAGE after printing an error. */
 int cli_time(const char *text, char utc[CLI_TIME_SIZE]);
+/* cli_time_option replaces the value of --at, if there is one, by the result of cli_time. */
+int cli_time_option(struct cli *cli);
 
 /* --- consent (cli_consent.c) */
 

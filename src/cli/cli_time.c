@@ -109,3 +109,12 @@ int cli_time(const char *text, char utc[CLI_TIME_SIZE])
     fprintf(stderr, "note: \"%s\" is %s (%s)\n", text, shown, utc);
     return CLI_DONE;
 }
+
+int cli_time_option(struct cli *cli)
+{
+    int code = cli->options[OPTION_AT] ? cli_time(cli->options[OPTION_AT], cli->at) : CLI_DONE;
+
+    if (cli->options[OPTION_AT] && code == CLI_DONE)
+        cli->options[OPTION_AT] = cli->at;
+    return code;
+}

@@ -245,6 +245,7 @@ static bool serve_begin_body(struct edge_conn *conn, const struct edge_head *hea
 static enum edge_step serve_begin_transfer(struct edge_conn *conn, const struct edge_head *head)
 {
     conn->phase = http_slot_at(&conn->ring, conn->number)->is_last ? PHASE_CLOSED : PHASE_HEAD;
+    edge_audit_request(conn, http_slot_at(&conn->ring, conn->number));
     if ((head->is_chunked || head->length) && !serve_begin_body(conn, head, false))
         edge_conn_abort(conn);
     else

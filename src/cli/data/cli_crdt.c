@@ -25,6 +25,10 @@ static int crdt_path(const struct cli *cli, const char *query, char path[CLI_URL
         write_slice(&out, slice_text(query ? "&consistency=" : "?consistency="));
         cli_escape(&out, slice_text(consistency), false);
     }
+    if (cli->options[OPTION_AT]) {
+        write_slice(&out, slice_text(query || consistency ? "&at=" : "?at="));
+        write_slice(&out, slice_text(cli->options[OPTION_AT]));
+    }
     if (out.is_full)
         return cli_fail(CLI_USAGE, NULL, "the key is too long");
     path[out.size] = 0;
@@ -97,7 +101,7 @@ static int crdt_pages(struct cli *cli)
 
 int cli_crdt_get(struct cli *cli)
 {
-    return crdt_pages(cli);
+    return cli_time_option(cli) == CLI_DONE ? crdt_pages(cli) : CLI_USAGE;
 }
 
 /* --- changing */

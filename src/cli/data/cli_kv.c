@@ -19,7 +19,7 @@ static void kv_param(struct writer *out, const char *name, const char *value, bo
     *is_first = false;
 }
 
-int cli_key_path(const struct cli *cli, char path[CLI_URL_MAX])
+int cli_key_route(const struct cli *cli, const char *route, char path[CLI_URL_MAX])
 {
     struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct slice ns, key;
@@ -28,7 +28,7 @@ int cli_key_path(const struct cli *cli, char path[CLI_URL_MAX])
     if (!cli_split_key(cli->arguments[0], &ns, &key))
         return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
                         cli->arguments[0]);
-    write_slice(&out, slice_text("/v1/kv/"));
+    write_slice(&out, slice_text(route));
     cli_escape(&out, ns, false);
     write_u8(&out, '/');
     cli_escape(&out, key, true);
@@ -36,10 +36,17 @@ int cli_key_path(const struct cli *cli, char path[CLI_URL_MAX])
     kv_param(&out, "ttl", cli->options[OPTION_TTL], &is_first);
     kv_param(&out, "sloppy", cli->options[OPTION_SLOPPY] ? "true" : NULL, &is_first);
     kv_param(&out, "fence", cli->options[OPTION_FENCE], &is_first);
+    kv_param(&out, "at", cli->options[OPTION_AT], &is_first);
+    kv_param(&out, "version", cli->options[OPTION_VERSION], &is_first);
     if (out.is_full)
         return cli_fail(CLI_USAGE, NULL, "the key is too long");
     path[out.size] = 0;
     return CLI_DONE;
+}
+
+int cli_key_path(const struct cli *cli, char path[CLI_URL_MAX])
+{
+    return cli_key_route(cli, "/v1/kv/", path);
 }
 
 /* Sends and tells problems; what a good answer means is the caller's. */
@@ -108,10 +115,13 @@ int cli_refuse_manifest(const struct cli *cli, const struct cli_reply *reply, co
 int cli_kv_get(struct cli *cli)
 {
     struct cli_request request = {.method = "GET"};
-    struct cli_reply reply;
-    int code = kv_ask(cli, &request, &reply);
+    struct cli_reply reply = {0};
+    bool is_past = cli->options[OPTION_AT] || cli->options[OPTION_VERSION];
+    int code = cli_time_option(cli);
 
-    if (code == CLI_NOT_FOUND && reply.status == 404)
+    if (code == CLI_DONE)
+        code = kv_ask(cli, &request, &reply);
+    if (code == CLI_NOT_FOUND && reply.status == 404 && !is_past)
         kv_near(cli);
     if (code == CLI_DONE)
         code = cli_refuse_manifest(cli, &reply, "download it with `gossamer file get`");
@@ -120,7 +130,9 @@ int cli_kv_get(struct cli *cli)
     else if (code == CLI_DONE && reply.body.size &&
              fwrite(reply.body.data, 1, reply.body.size, stdout) != reply.body.size)
         code = cli_unwritten();
-    if (code == CLI_DONE && reply.siblings[0])
+    if (code == CLI_DONE && reply.siblings[0] && is_past)
+        fprintf(stderr, "note: this was the newest of %s concurrent values\n", reply.siblings);
+    else if (code == CLI_DONE && reply.siblings[0])
         fprintf(stderr,
                 "note: this is the newest of %s concurrent values; to see all of them, run "
                 "`gossamer resolve %s`\n",
@@ -299,6 +311,10 @@ static int ls_path(const struct cli *cli, unsigned long limit, const char *next,
         write_slice(&out, slice_text("&next="));
         cli_escape(&out, slice_text(next), false);
     }
+    if (cli->options[OPTION_AT]) {
+        write_slice(&out, slice_text("&at="));
+        write_slice(&out, slice_text(cli->options[OPTION_AT]));
+    }
     if (cli->options[OPTION_CONSISTENCY]) {
         write_slice(&out, slice_text("&consistency="));
         cli_escape(&out, slice_text(cli->options[OPTION_CONSISTENCY]), false);
@@ -373,6 +389,10 @@ static void ls_empty(const struct cli *cli)
     char ns[200], room[CLI_HINT_MAX];
     const char *hint;
 
+    if (cli->options[OPTION_AT]) {
+        fprintf(stderr, "note: %s had no keys at that time\n", text);
+        return;
+    }
     snprintf(ns, sizeof(ns), "%.*s", (int)strcspn(text, "/"), text);
     if (cli_census_count(cli, ns, NULL)) {
         fprintf(stderr, "note: no key starts with %s%s\n", text,
@@ -394,7 +414,9 @@ int cli_kv_ls(struct cli *cli)
         (!cli_number(cli->options[OPTION_LIMIT], 10000000, &limit) || limit == 0))
         return cli_fail(CLI_USAGE, "for example, --limit 100", "invalid number \"%s\"",
                         cli->options[OPTION_LIMIT]);
-    code = ls_pages(cli, limit, &count);
+    code = cli_time_option(cli);
+    if (code == CLI_DONE)
+        code = ls_pages(cli, limit, &count);
     if (code == CLI_DONE && !cli->is_json && count == 0)
         ls_empty(cli);
     return code;

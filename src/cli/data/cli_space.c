@@ -16,6 +16,7 @@ static const struct cli_column space_columns[] = {
     {"BALANCE", "balance", false},
     {"QUOTA", "quota_bytes", true},
     {"USED", "used_bytes", true},
+    {"HISTORY", "history", false},
     {"KEYS", "keys", true},
     {"BYTES", "bytes", true},
 };
@@ -112,7 +113,8 @@ static int space_table(const struct cli *cli, const json_t *json)
 
     json_array_foreach(all, at, row)
     {
-        if (is_all || json_array_size(json_object_get(row, "set")) > 0)
+        if (is_all || json_array_size(json_object_get(row, "set")) > 0 ||
+            json_object_get(row, "history_since"))
             (void)json_array_append(rows, row);
     }
     if (is_all && json_array_size(all) >= COUNTED_MAX)
@@ -174,6 +176,20 @@ static void space_note_change(const json_t *shown)
                 cli_text(shown, "replicas", room[0]), cli_text(shown, "replicas_next", room[1]));
 }
 
+static void space_note_history(const json_t *shown)
+{
+    char text[2][32];
+
+    if (!json_is_string(json_object_get(shown, "history_since")))
+        return;
+    fprintf(stderr, "note: history reaches back to %s and uses about %s bytes (limit: %s)\n",
+            json_string_value(json_object_get(shown, "history_since")),
+            cli_text(shown, "history_used_bytes", text[1]),
+            json_is_integer(json_object_get(shown, "history_bytes"))
+                ? cli_text(shown, "history_bytes", text[0])
+                : "none");
+}
+
 int cli_space_show(struct cli *cli)
 {
     char path[CLI_URL_MAX];
@@ -194,6 +210,7 @@ int cli_space_show(struct cli *cli)
     if (code != CLI_DONE || cli->is_json)
         return code == CLI_DONE ? cli_put_json(json) : code;
     space_note_change(json);
+    space_note_history(json);
     rows = json_pack("[o]", json);
     code = cli_table(rows, space_columns,
                      sizeof(space_columns) / sizeof(space_columns[0]) - COLUMNS_COUNTED);

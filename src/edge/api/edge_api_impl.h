@@ -53,6 +53,12 @@ void edge_files_get_reply(struct edge_answer *answer, const struct result *resul
 void edge_files_delete_reply(struct edge_answer *answer, const struct result *result);
 void edge_files_list_reply(struct edge_answer *answer, const struct result *result);
 
+/* --- edge_history.c */
+enum edge_verdict edge_history_list(struct edge_call *call);
+void edge_history_reply(struct edge_answer *answer, const struct result *result);
+enum edge_verdict edge_purge(struct edge_call *call);
+void edge_purge_reply(struct edge_answer *answer, const struct result *result);
+
 /* --- edge_audit_routes.c */
 enum edge_verdict edge_audit_list(struct edge_call *call);
 void edge_audit_list_reply(struct edge_answer *answer, const struct result *result);

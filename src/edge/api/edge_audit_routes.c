@@ -4,7 +4,8 @@
 #include "edge_api_impl.h"
 #include "txn.h"
 
-/* --- Recording. Entries take nothing from a request's body except the name of a new token. */
+/* --- Recording. Entries take only a new token's name and history settings from a request's body.
+ */
 
 static const struct {
     const char *pattern;
@@ -36,6 +37,7 @@ static const struct {
     {"/v1/members/{peer}/weight", EDGE_PUT, "member.weight"},
     {"/v1/jobs/{id}", EDGE_PATCH, "job.change"},
     {"/v1/jobs/{id}", EDGE_DELETE, "job.cancel"},
+    {"/v1/history/{ns}/{key...}", EDGE_DELETE, "key.purge"},
     {"/v1/restore", EDGE_POST, "restore"},
 };
 
@@ -56,6 +58,21 @@ static struct slice audit_path_target(const char *pattern, struct slice path)
     return path.size > around ? slice_of(path.data + start, path.size - around) : SLICE_NONE;
 }
 
+/* Adds the history settings to the target, because lowering them destroys data. */
+static void audit_history(struct edge_conn *conn, const struct op_space *space)
+{
+    char text[EDGE_NUMBER_TEXT];
+
+    if (space->has_history) {
+        edge_audit_target(conn, slice_text(" history="));
+        edge_audit_target(conn, slice_text(edge_history_text(text, space->history_ms)));
+    }
+    if (space->has_history_bytes) {
+        edge_audit_target(conn, slice_text(" history_bytes="));
+        edge_audit_target(conn, slice_text(edge_text_number(text, space->history_bytes)));
+    }
+}
+
 void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
 {
     const struct op *op = &http_conn(conn)->op;
@@ -66,12 +83,15 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
         edge_audit_target(conn, op->ns);
         edge_audit_target(conn, slice_text("/"));
         edge_audit_target(conn, op_key_prefix(op));
-    } else if ((slot->route->scope == SCOPE_ADMIN || op->kind == OP_SERVICE) &&
+    } else if ((slot->route->scope == SCOPE_ADMIN || op->kind == OP_SERVICE ||
+                slot->kind == OP_PURGE) &&
                (action = edge_audit_action(slot->route))) {
         edge_audit_begin(conn, action, http_conn(conn)->token, SLICE_NONE);
         edge_audit_target(conn, audit_path_target(slot->route->pattern, slot->instance));
         if (op->kind == OP_TOKENS)
             edge_audit_target(conn, op->tokens.name);
+        if (op->kind == OP_SPACE_PUT)
+            audit_history(conn, &op->space);
     }
 }
 

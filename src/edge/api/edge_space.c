@@ -241,10 +241,9 @@ static json_t *space_duration(uint64_t ms)
 
 static void space_put_history(json_t *object, const struct result_space *space)
 {
-    edge_json_put(object, "history",
-                  space->history_ms == 0                    ? json_string("off")
-                  : space->history_ms >= HISTORY_FOREVER_MS ? json_string("forever")
-                                                            : space_duration(space->history_ms));
+    char text[EDGE_NUMBER_TEXT];
+
+    edge_json_put(object, "history", json_string(edge_history_text(text, space->history_ms)));
     edge_json_put(object, "history_bytes",
                   space->history_bytes ? edge_json_number(space->history_bytes) : json_null());
     if (space->history_ms == 0)

@@ -94,10 +94,10 @@ static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
 {
     char text[NAME_SIZE_MAX + 96];
 
-    (void)snprintf(
-        text, sizeof(text),
-        "%.*s is refused: its version is too old for a cluster in which `replicas` was changed",
-        (int)c->too_old.size, c->too_old.text);
+    (void)snprintf(text, sizeof(text),
+                   "%.*s is refused: its version is too old for a cluster that uses history or has "
+                   "changed `replicas`",
+                   (int)c->too_old.size, c->too_old.text);
     edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text, "upgrade that peer");
 }
 

@@ -219,6 +219,11 @@ static char *edge_duration_text(char into[EDGE_NUMBER_TEXT], uint64_t ms)
     return into;
 }
 
+const char *edge_history_text(char into[EDGE_NUMBER_TEXT], uint64_t ms)
+{
+    return ms == 0 ? "off" : ms >= HISTORY_FOREVER_MS ? "forever" : edge_duration_text(into, ms);
+}
+
 static bool edge_query_no_duration(struct edge_call *call, const char *name, uint64_t low,
                                    uint64_t high)
 {

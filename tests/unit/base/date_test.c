@@ -103,3 +103,39 @@ TEST(test_clock_readings_increase)
     clock.wall_us = 1000000; /* a wrong clock was corrected */
     assert_int_equal(date_clock_next(&clock), 1000000);
 }
+
+TEST(test_rfc3339_with_offsets_and_fractions)
+{
+    static const char *const same[] = {
+        "2026-11-21T10:40:00.123Z",      "2026-11-21t10:40:00.123999999999999999999z",
+        "2026-11-21 11:40:00.123+01:00", "2026-11-21T16:10:00.123 05:30",
+        "2026-11-20T23:40:00.123-11:00", "2026-11-21T10:40:00.123-00:00"};
+    static const char *const invalid[] = {"",
+                                          "2026-11-21T10:40:00",
+                                          "2026-11-21T10:40:00.123",
+                                          "2026-11-21T10:40:00.Z",
+                                          "2026-11-21T10:40Z",
+                                          "2026-02-29T10:40:00Z",
+                                          "2026-11-21T24:00:00Z",
+                                          "2026-11-21T10:40:61Z",
+                                          "2026-11-21T10:40:00+0100",
+                                          "2026-11-21T10:40:00+24:00",
+                                          "2026-11-21T10:40:00Zx",
+                                          "2026/11/21T10:40:00Z",
+                                          "20261121T104000Z",
+                                          "1970-01-01T00:00:00+00:01",
+                                          "9999-12-31T23:59:59-00:01"};
+    uint64_t ms;
+
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
+        assert_true(date_read_rfc3339(slice_text(same[i]), &ms));
+        assert_int_equal(ms, NOW_MS);
+    }
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
+        if (date_read_rfc3339(slice_text(invalid[i]), &ms))
+            fail_msg("accepted %s", invalid[i]);
+    assert_true(date_read_rfc3339(slice_text("2026-11-21T10:40:00.5Z"), &ms));
+    assert_int_equal(ms, NOW_MS - 123 + 500);
+    assert_true(date_read_rfc3339(slice_text("2026-11-21T10:39:60.5Z"), &ms));
+    assert_int_equal(ms, NOW_MS - 124);
+}

@@ -1,0 +1,133 @@
+/* history_test.c: the history of keys at real peers, through the tool, HTTP and Redis. */
+#include <unistd.h>
+
+#include "test.h"
+#include "cluster.h"
+#include "proc.h"
+
+/* `says TEXT COMMAND...` requires that the output of a command, which may fail, contains the text.
+ * `http` prints a whole response, `moment` the present time, and `column` a field of all versions.
+ */
+#define PRELUDE                                                                                    \
+    "set -eo pipefail; PATH=${BUILD:-build}/asan:${BUILD:-build}:$PATH; "                          \
+    "says() { out=$(\"${@:2}\" 2>&1 || true); [[ $out == *\"$1\"* ]] || { echo \"${*:2}: $out\"; " \
+    "exit 1; }; }; "                                                                               \
+    "http() { curl -si -H \"Authorization: Bearer $GOSSAMER_TOKEN\" $GOSSAMER_ADDR/v1/\"$@\"; }; " \
+    "moment() { sleep 0.01; date -u +%FT%T.%3NZ; sleep 0.01; }; "                                  \
+    "column() { gossamer history $1 -o json | jq -c \"[.versions[].$2]\"; }; "
+
+static char said[20000];
+
+static void run(const char *line)
+{
+    char script[4000], log[200], *argv[] = {"bash", "-c", script, NULL};
+    FILE *file;
+    int status;
+
+    snprintf(script, sizeof script, "%s%s", PRELUDE, line);
+    snprintf(log, sizeof log, "%s/said", cluster.directory);
+    (void)unlink(log);
+    status = proc_wait(proc_start(argv, log), 60000);
+    file = fopen(log, "r");
+    assert_non_null(file);
+    said[fread(said, 1, sizeof said - 1, file)] = 0;
+    fclose(file);
+    if (status != 0)
+        fail_msg("%s: %s", line, said);
+}
+
+/* The third peer takes all requests, and also those of Redis. */
+FIXTURE(history_up)
+{
+    char text[64];
+    struct peer *peer;
+
+    cluster_open(2);
+    peer = cluster_add();
+    snprintf(text, sizeof text, "resp.listen=127.0.0.1:%u", proc_port());
+    setenv("REDIS_PORT", strchr(text, ':') + 1, 1);
+    peer_start_with(peer, (const char *[]){"--set", text, NULL});
+    cluster_await_full(3);
+    snprintf(text, sizeof text, "127.0.0.1:%u", peer->http);
+    setenv("GOSSAMER_ADDR", text, 1);
+    run("gossamer token add ops admin 2>/dev/null | tr -d '\\n'");
+    setenv("GOSSAMER_TOKEN", said, 1);
+    run("gossamer namespaces set order conflict=strong history=7d; "
+        "gossamer put loose/old before; gossamer namespaces set loose history=forever "
+        "history_bytes=1GB");
+    return 0;
+}
+TEST_FILE(history_up, cluster_down)
+
+TEST(test_settings_stay_unless_they_are_named)
+{
+    run("says '\"history\":\"forever\",\"history_bytes\":1000000000' http namespaces/loose -XPUT "
+        "-d '{}'; "
+        "says 'needs `history`' gossamer namespaces set other history_bytes=5; "
+        "says 'not for _default' gossamer namespaces set _default history=1d; "
+        "says 'loose history=forever history_bytes=1000000000' gossamer audit -o json");
+}
+
+TEST(test_values_and_listings_of_the_past)
+{
+    run("for ns in loose order; do t0=$(moment); gossamer put $ns/a/1 first; gossamer put $ns/a/2 "
+        "x; "
+        "t1=$(moment); gossamer put $ns/a/1 again; gossamer del $ns/a/1; gossamer put $ns/a/0 x; "
+        "test $(gossamer get $ns/a/1 --at $t1) = first; "
+        "says 'no value at that time' gossamer get $ns/a/1 --at $t0; "
+        "says '\"a/1\",\"a/2\"]' jq -c '[.items[].key]' <(gossamer ls $ns/a/ --at $t1 -o json); "
+        "says \"&at=$t1&next=\" http \"kv/$ns?prefix=a/&limit=1&at=$t1\"; "
+        "says '[true,false,false]' column $ns/a/1 deleted; "
+        "says '[\"ops\",\"ops\",\"ops\"]' column $ns/a/1 token; "
+        "id=$(gossamer history $ns/a/1 --limit 1 -o json | jq -r .next); "
+        "says \"$id\" http \"history/$ns/a/1?next=$id&limit=1\"; "
+        "test $(gossamer get $ns/a/1 --version $id) = again; done");
+    run("t=$(moment); gossamer put loose/old after; test $(gossamer get loose/old --at $t) = "
+        "before");
+}
+
+TEST(test_types_of_the_past_and_writers_of_redis)
+{
+    run("gossamer crdt incr loose/n 2; gossamer crdt sadd loose/s a; t=$(moment); "
+        "gossamer crdt incr loose/n 3; gossamer crdt sadd loose/s b; gossamer crdt srem loose/s a; "
+        "test $(gossamer crdt get loose/n --at $t) = 2; test \"$(gossamer crdt get loose/s --at "
+        "$t)\" = a; "
+        "says '200 OK' http \"crdt/loose/s?member=a&at=$t\"; says '[5,2]' column loose/n number");
+    run("gossamer namespaces set default history=1h; "
+        "export REDISCLI_AUTH=$(gossamer token add app read,write); redis-cli -p $REDIS_PORT set k "
+        "1; "
+        "redis-cli -p $REDIS_PORT eval \"redis.call('set', KEYS[1], 2)\" 1 k; "
+        "redis-cli -p $REDIS_PORT mset k 3 l 3; redis-cli -p $REDIS_PORT flushdb; "
+        "says '[\"app\",\"app\",\"app\",\"app\"]' column default/k token");
+}
+
+TEST(test_requests_that_cannot_read_the_past_are_refused)
+{
+    run("http kv/loose/c -XPUT -d x -H 'Cache-Control: max-age=99'; t=$(moment); "
+        "says 'Cache-Control: no-store' http kv/loose/c?at=$t; "
+        "says 'oldest time that can be read' gossamer get loose/c --at '1h ago'; "
+        "says no-history http kv/none/c?at=$t; says future-time http "
+        "kv/loose/c?at=2999-01-01T00:00:00Z; "
+        "says 'RFC 3339' http kv/loose/c?at=14:30; says 'must be an id' http kv/loose/c?version=1; "
+        "says 'cannot be used' http \"kv/loose/c?at=$t&wait=1s\"; "
+        "says 'cannot be used' http kv/loose/c?at=$t -H 'Gossamer-Session: new'; "
+        "says unknown-parameter http kv/loose/c?at=$t -XDELETE; says unknown-parameter http "
+        "watch/loose?at=$t");
+}
+
+TEST(test_purge_needs_the_right_to_write_and_all_replicas)
+{
+    run("for ns in loose order; do gossamer put $ns/p secret; t=$(moment); gossamer put $ns/p "
+        "other; "
+        "says 'scope write' env GOSSAMER_TOKEN=$(gossamer token add r$ns read) gossamer purge "
+        "$ns/p --yes; "
+        "narrow=$(gossamer token add w$ns read,write $ns/q); "
+        "says 'certain keys' env GOSSAMER_TOKEN=$narrow gossamer purge $ns/p --yes; "
+        "says 'certain keys' env GOSSAMER_TOKEN=$narrow gossamer history $ns/p; "
+        "says 'pass --yes' gossamer purge $ns/p; says \"purged $ns/p\" gossamer purge $ns/p --yes; "
+        "says 404 http kv/$ns/p?at=$t; says 'nothing to purge' gossamer purge $ns/p --yes; "
+        "says \"\\\"key.purge\\\",\\\"target\\\":\\\"$ns/p\" gossamer audit -o json; done");
+    run("gossamer put loose/p back");
+    assert_int_equal(peer_stop(&cluster.peers[0]), 0);
+    run("says 'all replicas' gossamer purge loose/p --yes");
+}
