@@ -3,6 +3,7 @@
 
 #include "node_past_impl.h"
 
+#define CONFIRM_US INSTANT_MS(500)
 #define FUTURE_MS 2000u /* a client's clock may be this far ahead; the request then waits */
 
 bool node_past_handles(const struct op *op)
@@ -17,11 +18,15 @@ bool node_past_handles(const struct op *op)
 static bool past_is_readable(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
-    bool is_backup = op->kind == OP_SCAN && op->scan.is_backup;
+    struct slice ns = op->kind == OP_SCAN && op->scan.is_backup ? SLICE_NONE : op->ns;
+    bool is_covered = node_history_covers(node, ns, op->at);
 
     if (op->at == 0)
         return true;
-    if (!node_history_covers(node, is_backup ? SLICE_NONE : op->ns, op->at))
+    if (!is_covered && node_history_horizon(node, ns) <= op->at &&
+        node->now < task->started + CONFIRM_US)
+        node_task_pause(node, task); /* another peer may just have completed the policy */
+    else if (!is_covered)
         node_task_fail(node, task, STATUS_NO_HISTORY);
     else if (op->at <= node->clock.last || crdt_stamp_ms(op->at) < node->wall_ms)
         return true;

@@ -28,6 +28,17 @@ static void key_finish(struct node *node, struct node_task *task, struct slice o
         node_finish(node, task, &(struct node_outcome){.object = effects_keep(node->fx, object)});
 }
 
+/* Returns the time before which replaced versions are ignored. A list shows only the namespace's
+ * own history: the policy of a backup may reach further back than the rows that are left. */
+static uint64_t key_horizon(const struct node *node, const struct op *op)
+{
+    const struct history_policy *own = node_policy(node, op->ns);
+
+    if (op->kind != OP_VERSIONS)
+        return node_history_horizon(node, op->ns);
+    return own && node_policy_is_complete(own) ? own->horizon : UINT64_MAX;
+}
+
 static bool key_is_backup(const struct node_task *task)
 {
     return task->op.kind == OP_GET && task->op.kv.is_backup;
@@ -85,7 +96,7 @@ static bool key_take(struct node *node, struct node_task *task, const struct ver
         return false;
     }
     past->wanted = version->is_purged ? (struct dot){0} : version->previous;
-    if (is_listing && version->time <= node_history_horizon(node, task->op.ns))
+    if (is_listing && version->time <= key_horizon(node, &task->op))
         past->wanted = (struct dot){0}; /* the one before was replaced before the horizon */
     if (is_listing || (version->time > task->op.at && past->wanted.actor != 0))
         return true;
@@ -178,7 +189,7 @@ static void key_probed(struct node *node, struct node_task *task, const struct r
 static void key_merge(struct node *node, struct node_task *task, const struct result_scan *page)
 {
     struct crdt_object *merged = &node->object_a, *state = &node->object_b;
-    uint64_t horizon = node_history_horizon(node, task->op.ns);
+    uint64_t horizon = key_horizon(node, &task->op);
     struct past *past = task->past;
     struct version version;
     bool is_enough = false;
@@ -219,7 +230,7 @@ static bool key_matches(struct node *node, const struct op *op, const struct ver
 /* Looks for one version, or lists those of an eventual key. Neither needs the links. */
 static void key_find(struct node *node, struct node_task *task, const struct result_scan *page)
 {
-    uint64_t horizon = node_history_horizon(node, task->op.ns);
+    uint64_t horizon = key_horizon(node, &task->op);
     SCRATCH struct crdt_object row;
     struct version version = {.time = UINT64_MAX};
 
@@ -256,6 +267,9 @@ static void key_heard(struct node *node, struct node_task *child,
     node_task_end(node, child);
     if (task && page && outcome->status == STATUS_OK)
         node_past_continue(task->past, page);
+    /* If the policy has ended meanwhile, the head may be a later version without a time. */
+    if (task && task->op.at != 0 && !node_history_covers(node, task->op.ns, task->op.at))
+        task->past->status = STATUS_NO_HISTORY;
     if (!task || node_past_fails(node, task))
         return;
     if (task->past->stage == STAGE_CLOSE)

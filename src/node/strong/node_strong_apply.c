@@ -430,7 +430,9 @@ static bool apply_task(struct node *node, struct node_task *round, struct node_t
         return false;
     }
     if (task->op.kv.closes != 0) {
-        task->coord.verdict = STATUS_OK;
+        task->coord.verdict = round->dated != 0 || task->op.kv.closes == HISTORY_ANY_TIME
+                                  ? STATUS_OK
+                                  : STATUS_NO_HISTORY;
         node_strong_close_key(node, task, order);
         return true;
     }
