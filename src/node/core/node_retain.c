@@ -163,7 +163,9 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
         return STATUS_NOT_MODIFIED;
     if (pool_used(&node->writes) + 3 > node->writes.capacity)
         return STATUS_OVERLOAD;
-    bytes = node_version_wrap(node, &old->version, task->op.writer, &row);
+    /* If an earlier concurrent write arrives, the time of the row stays that of another writer. */
+    bytes = node_version_wrap(node, &old->version,
+                              old->version.until > old->version.time ? task->op.writer : 0, &row);
     if (bytes.size == 0)
         return STATUS_TOO_LARGE;
     writer.op.ns = task->op.ns;
