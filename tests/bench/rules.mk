@@ -54,6 +54,11 @@ bench-size: $(BUILD)/gossamerd $(BUILD)/bench/load ## gigabytes per peer and the
 	@.ci/deps etcd-server redis-server
 	@tests/bench/size.py $(BUILD)
 
+PROVIDES += bench-history
+.PHONY: bench-history
+bench-history: $(BUILD)/gossamerd $(BUILD)/bench/load ## overwrites with and without history
+	@tests/bench/history.py $(BUILD)
+
 PROVIDES += bench-sql
 .PHONY: bench-sql
 bench-sql: $(BUILD)/gossamerd $(BUILD)/bench/load ## SQL queries at three peers, compared with PostgreSQL
