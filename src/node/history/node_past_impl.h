@@ -28,6 +28,11 @@ void node_past_key_begin(struct node *node, struct node_task *task);
 void node_past_page_begin(struct node *node, struct node_task *task);
 void node_purge_begin(struct node *node, struct node_task *task);
 
+/* --- node_past_chunks.c */
+
+/* Finishes an OP_GET with the version that it has found. */
+void node_past_finish(struct node *node, struct node_task *task, struct slice object);
+
 /* --- node_versions.c */
 
 /* Adds a version to the result of an OP_VERSIONS. False: the page is full. */

@@ -25,7 +25,7 @@ static void key_finish(struct node *node, struct node_task *task, struct slice o
     if (task->op.kind == OP_VERSIONS)
         node_versions_reply(node, task, NULL);
     else
-        node_finish(node, task, &(struct node_outcome){.object = effects_keep(node->fx, object)});
+        node_past_finish(node, task, object);
 }
 
 /* Returns the time before which replaced versions are ignored. A list shows only the namespace's

@@ -1,11 +1,13 @@
 /* node_sql_fetch.c: the slow way to read a namespace, which works wherever a client's read does.
  * The entry peer fetches the rows itself and maps them. It scans the partitions whose replicas
- * differ, are too old, or are in another cell. It reads single keys that a statement or an index
- * names, and strong keys whose stored row may not be what a client would see. */
+ * differ, are too old, or are in another cell, and all for a query of the past. It reads single
+ * keys that a statement or an index names, and strong keys whose stored row may not be what a
+ * client would see. */
 #include "node_sql_impl.h"
 #include "rows.h"
 
 #define BATCH_BYTES (1u << 20) /* of rows for one map */
+#define SPAN_BYTES (4u << 20)  /* of the store, in the partitions of one lane */
 #define RETRY_US INSTANT_MS(20)
 
 struct fetch_job {
@@ -65,12 +67,16 @@ static bool lane_take_page(struct node *node, struct sql_lane *lane, const struc
 
         if (is_strong && key.size < item->key.size)
             continue; /* a chunk */
+        if (!lane->key && place_partition(node->place, node_key_prefix(node, item->ns, key)) >=
+                              lane->partition + lane->span)
+            break;
         if (is_strong && item->is_apart)
             is_ok = sql_keys_add(&lane->keys, key);
         else
             is_ok = lane_add_row(lane, &(struct row){item->ns, item->key, item->object});
     }
     blob_drop(&lane->after);
+    lane->next = page->partition;
     if (page->is_truncated && lane->key &&
         store_key_split(page->next, &prefix, &ns, &after) != STATUS_OK)
         return false;
@@ -88,7 +94,8 @@ static bool lane_take(struct node *node, struct sql_run *run, struct sql_lane *l
     if (outcome->page) {
         if (!lane_take_page(node, lane, outcome->page))
             run->failure.status = STATUS_MEMORY;
-        return outcome->page->is_truncated;
+        return outcome->page->is_truncated &&
+               (lane->key || lane->next < lane->partition + lane->span);
     }
     if (row.object.size == 0)
         return false;
@@ -108,14 +115,14 @@ static void lane_finish(struct sql_run *run, struct sql_lane *lane,
         if (!buffer_take(&gathering->rows[lane->key ? ROWS_READ : ROWS_SCANNED], &lane->rows) ||
             !buffer_take(&gathering->keys, &lane->keys))
             run->failure.status = STATUS_MEMORY;
-    } else if (!run->op.sql.is_partial || ++gathering->lost == gathering->needed) {
+    } else if (!run->op.sql.is_partial || outcome->status == STATUS_NO_HISTORY ||
+               outcome->status == STATUS_FUTURE || ++gathering->lost == gathering->needed) {
         run->failure = *outcome;
         run->failure.object = run->failure.context = run->failure.session = SLICE_NONE;
     }
-    if (!lane->key) {
-        gathering->slots[lane->partition - gathering->first].state = SLOT_READ;
-        gathering->done++;
-    }
+    for (uint32_t i = 0; i < lane->span; i++)
+        gathering->slots[lane->partition + i - gathering->first].state = SLOT_READ;
+    gathering->done += lane->span;
     lane_clear(lane);
 }
 
@@ -144,13 +151,15 @@ static void lane_read(struct node *node, struct sql_run *run, struct sql_lane *l
                     .consistency = gathering->consistency,
                     .ns = run->query->gather.ns,
                     .key = blob_slice(lane->key),
+                    .at = run->op.at,
                     .trace = run->op.trace,
                     .kv = {.has_siblings = true, .is_fresh = true}};
     struct node_task *child = NULL;
 
     if (!lane->key || lane->has_root) {
         op.kind = OP_SCAN;
-        op.scan = (struct op_scan){.after = blob_slice(lane->after), .partition = lane->partition};
+        op.scan = (struct op_scan){
+            .after = blob_slice(lane->after), .partition = lane->next, .is_onward = lane->span > 1};
     }
     if (pool_used(&node->tasks) < node->tasks.capacity / 2)
         child = node_own_task(node, &op, node->now);
@@ -165,9 +174,20 @@ static void lane_read(struct node *node, struct sql_run *run, struct sql_lane *l
     node_task_begin(node, child);
 }
 
-/* Gives a free lane the next key or partition, if there is one. */
-static void lane_assign(struct node *node, struct sql_gathering *gathering, struct sql_lane *lane)
+/* Returns how many consecutive partitions a lane may read. A scan continues until its page is full,
+ * so they should hold several pages. A partial result must know which partitions it lacks. */
+static uint64_t lane_span(const struct node *node, const struct sql_run *run)
 {
+    return run->op.at == 0 || run->op.sql.is_partial
+               ? 1
+               : 1 + (uint64_t)SPAN_BYTES * run->gathering.count / (node->bytes + 1);
+}
+
+/* Gives a free lane the next key or partitions, if there are any. */
+static void lane_assign(struct node *node, struct sql_run *run, struct sql_lane *lane)
+{
+    struct sql_gathering *gathering = &run->gathering;
+
     if (gathering->keys_at < gathering->keys.size) {
         struct reader in = {gathering->keys.data, gathering->keys.size, gathering->keys_at, false};
 
@@ -176,10 +196,14 @@ static void lane_assign(struct node *node, struct sql_gathering *gathering, stru
     } else if (gathering->to_fetch > 0) {
         while (gathering->slots[gathering->fetch_at].state != SLOT_TO_FETCH)
             gathering->fetch_at++;
-        gathering->slots[gathering->fetch_at].state = SLOT_FETCHING;
-        gathering->to_fetch--;
-        lane->partition = gathering->first + gathering->fetch_at;
-        metric_add(&node->metrics, METRIC_SQL_FETCHED, 1);
+        lane->next = lane->partition = gathering->first + gathering->fetch_at;
+        for (uint32_t at = gathering->fetch_at;
+             at < gathering->count && gathering->slots[at].state == SLOT_TO_FETCH &&
+             lane->span < lane_span(node, run);
+             at++, lane->span++)
+            gathering->slots[at].state = SLOT_FETCHING;
+        gathering->to_fetch -= lane->span;
+        metric_add(&node->metrics, METRIC_SQL_FETCHED, lane->span);
     } else {
         return;
     }
@@ -261,7 +285,7 @@ bool node_fetch_step(struct node *node, struct sql_run *run)
         struct sql_lane *lane = &gathering->lanes[i];
 
         if (lane->state == LANE_FREE && !is_paused && rows[0].size + rows[1].size < 2 * BATCH_BYTES)
-            lane_assign(node, gathering, lane);
+            lane_assign(node, run, lane);
         if (lane->state == LANE_READY && node->now >= gathering->resume_at)
             lane_read(node, run, lane);
         is_reading |= lane->state != LANE_FREE;

@@ -224,8 +224,9 @@ static void gathering_begin_round(struct node *node, struct sql_run *run)
         if (slot->state != SLOT_PENDING)
             continue;
         window--;
-        size = gathering->stalls < STALLS_MAX ? gathering_choose(node, gathering, i, usable, chosen)
-                                              : 0;
+        size = gathering->stalls < STALLS_MAX && run->op.at == 0
+                   ? gathering_choose(node, gathering, i, usable, chosen)
+                   : 0;
         if (size == 0) {
             slot_settle(gathering, slot, SLOT_TO_FETCH);
             continue;
@@ -474,11 +475,13 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
     gathering->rows[0].max = gathering->rows[1].max = SIZE_MAX / 2; /* the lanes are bounded */
     map_init(&gathering->candidates, SQL_CANDIDATES_MAX, node->founding.hash_seed);
     run->query->is_lookup = false;
+    if (run->op.at != 0 && !node_history_covers(node, gather->ns, run->op.at))
+        run->failure.status = STATUS_NO_HISTORY;
     if (gather->has_keys) {
         gathering_only_keys(run);
         for (struct reader in = reader_over(gather->keys); reader_left(&in) > 0;)
             gathering_add_key(node, run, read_slice(&in, read_u16(&in)));
-    } else if (term.size > 0 && place_cell(node->place)->epoch == 0) {
+    } else if (term.size > 0 && run->op.at == 0 && place_cell(node->place)->epoch == 0) {
         gathering_begin_lookup(node, run, term);
     }
 }

@@ -57,8 +57,9 @@ struct sql_ask {
 /* The quorum reads of one partition or key. */
 struct sql_lane {
     enum { LANE_FREE, LANE_READY, LANE_WAITING } state;
-    uint32_t partition;
-    struct blob *key, *after; /* no key: the lane scans the partition */
+    uint32_t partition, span; /* the first of its partitions, and their number */
+    uint32_t next;            /* the partition in which its scan continues */
+    struct blob *key, *after; /* no key: the lane scans the partitions */
     bool has_root;            /* the key is a collection, whose elements are read next */
     struct buffer rows, keys;
 };

@@ -69,6 +69,7 @@ static struct hash16 run_name(const struct node *node, const struct op *op)
                         0,
                         hash_sip64(seed, sql->scope.data, sql->scope.size),
                         op->timeout_ms,
+                        op->at,
                         sql->split,
                         sql->splits,
                         sql->is_partial,
@@ -348,7 +349,7 @@ static void run_start(struct node *node, struct sql_run *run)
     list_push_back(&node->sql->running, &run->in_runs);
     run->query = sql_query_new(&(struct sql_request){.body = run->op.sql.body,
                                                      .scope = run->op.sql.scope,
-                                                     .wall_ms = node_wall_ms(node),
+                                                     .wall_ms = node_op_time_ms(node, &run->op),
                                                      .memory = node->config.sql_memory,
                                                      .is_split = run->op.sql.splits > 0});
     if (!run->query) {
@@ -381,6 +382,8 @@ static void run_report_failure(struct node *node, struct sql_run *run)
         STATUS_TOO_LARGE,
         "a partition or a list of keys exceeds a quarter of the setting sql.memory", ""};
 
+    if (run->failure.status == STATUS_NO_HISTORY)
+        run->op.ns = run->query->gather.ns; /* the reply says since when that has history */
     if (run->failure.status == STATUS_OK)
         run_fail(node, run, &run->query->error);
     else if (run->failure.status == STATUS_MEMORY)
