@@ -288,7 +288,7 @@ static const struct cli_command commands[] = {
      "gossamer export app -o csv >app.csv", 0, 1, 1, cli_export},
     {"sql", "[STATEMENT]", "run a SQL query; without one, read standard input or open a prompt",
      "gossamer sql \"SELECT key, size FROM app ORDER BY size DESC LIMIT 10\"",
-     OPTION(PARAMS) | OPTION(MAP) | OPTION(REDUCE) | OPTION(PARTIAL), 0, 1, cli_sql},
+     OPTION(PARAMS) | OPTION(MAP) | OPTION(REDUCE) | OPTION(PARTIAL) | OPTION(AT), 0, 1, cli_sql},
     {"index add", "NS FIELD", "index a JSON field, for queries that compare it with = or IN",
      "gossamer index add app city", OPTION(NO_WAIT), 2, 2, cli_index_add},
     {"index ls", "", "list the indexes and their state", "gossamer index ls", 0, 0, 0,

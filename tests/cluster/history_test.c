@@ -57,7 +57,7 @@ FIXTURE(history_up)
         "history_bytes=1GB");
     return 0;
 }
-TEST_FILE(history_up, cluster_down)
+TEST_FILE(history_up, cluster_down);
 
 TEST(test_settings_stay_unless_they_are_named)
 {
@@ -99,6 +99,21 @@ TEST(test_types_of_the_past_and_writers_of_redis)
         "redis-cli -p $REDIS_PORT eval \"redis.call('set', KEYS[1], 2)\" 1 k; "
         "redis-cli -p $REDIS_PORT mset k 3 l 3; redis-cli -p $REDIS_PORT flushdb; "
         "says '[\"app\",\"app\",\"app\",\"app\"]' column default/k token");
+}
+
+TEST(test_sql_reads_one_moment)
+{
+    run("for ns in loose order; do for i in 1 2 3; do gossamer put $ns/q/$i \"{\\\"n\\\":$i}\"; "
+        "done; "
+        "t=$(moment); gossamer put $ns/q/1 '{\"n\":50}'; gossamer del $ns/q/2; "
+        "gossamer put $ns/q/4 '{\"n\":700}'; gossamer index add $ns n; "
+        "ask() { gossamer sql -o ndjson --at $t \"SELECT sum(n) s FROM \\\"$ns\\\" WHERE $1\"; }; "
+        "says '{\"s\":6}' ask true; says '{\"s\":2}' ask \"key IN ('q/2', 'q/4')\"; "
+        "says '{\"s\":2}' ask 'n = 2'; t=2001-01-01T00:00:00Z; says 'oldest time' ask true; done");
+    run("gossamer namespaces set db1 conflict=strong history=1h; "
+        "redis() { redis-cli -p $REDIS_PORT -a $GOSSAMER_TOKEN -n 1 \"$@\"; }; "
+        "redis hset h $(seq 8000 | sed 's/.*/f& &/'); t=$(moment); redis del h; "
+        "says '{\"f7999\":\"7999\"}' gossamer sql -o ndjson --at $t 'SELECT f7999 FROM \"db1\"'");
 }
 
 TEST(test_requests_that_cannot_read_the_past_are_refused)

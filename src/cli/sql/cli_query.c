@@ -309,7 +309,7 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
                                   .query = query,
                                   .logged_s = cli_now_s(),
                                   .shares_terminal = query->prints_rows && isatty(STDOUT_FILENO)};
-    char path[80];
+    char path[120];
     struct cli_request request = {.method = "POST",
                                   .path = path,
                                   .type = "application/json",
@@ -321,8 +321,10 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
     struct buffer body;
     int code;
 
-    snprintf(path, sizeof(path), "/v1/sql?timeout=%ldms%s", timeout_ms,
-             cli->options[OPTION_PARTIAL] ? "&partial=true" : "");
+    snprintf(path, sizeof(path), "/v1/sql?timeout=%ldms%s%s%s", timeout_ms,
+             cli->options[OPTION_PARTIAL] ? "&partial=true" : "",
+             cli->options[OPTION_AT] ? "&at=" : "",
+             cli->options[OPTION_AT] ? cli->options[OPTION_AT] : "");
     buffer_init(&body, CLI_BODY_MAX);
     buffer_init(&stream.line, SQL_LINE_MAX);
     query_is_interrupted = 0;

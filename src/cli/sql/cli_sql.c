@@ -169,6 +169,8 @@ int cli_sql(struct cli *cli)
     if ((reduce && !map) || (map && sql))
         return cli_fail(CLI_USAGE, NULL,
                         "specify either a statement, or --map with an optional --reduce");
+    if (cli_time_option(cli) != CLI_DONE)
+        return CLI_USAGE;
     if (map || (sql && strcmp(sql, "-") != 0))
         return cli_sql_run(cli, sql);
     return !sql && isatty(STDIN_FILENO) ? cli_prompt(cli, cli_sql_run) : sql_from_input(cli);

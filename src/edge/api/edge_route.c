@@ -100,8 +100,8 @@ static const struct edge_route EDGE_ROUTES[] = {
      "200 /v1/batch "
      "{\"ops\":[{\"op\":\"put\",\"ns\":\"app\",\"key\":\"a\",\"data\":\"x\"},{\"op\":\"get\","
      "\"ns\":\"app\",\"key\":\"b\"}]}"},
-    {"/v1/sql", EDGE_POST, SCOPE_READ, false, SQL_BODY_MAX, "timeout partial split", "", edge_sql,
-     edge_sql_body, edge_sql_reply, "Run an SQL query or a MapReduce",
+    {"/v1/sql", EDGE_POST, SCOPE_READ, false, SQL_BODY_MAX, "timeout partial split at", "",
+     edge_sql, edge_sql_body, edge_sql_reply, "Run an SQL query or a MapReduce",
      "200 /v1/sql {\"sql\":\"SELECT ? + 1 AS n\",\"params\":[1]}"},
     {"/v1/indexes", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_indexes, NULL, edge_indexes_reply,
      "List the secondary indexes and their progress", "200 /v1/indexes"},

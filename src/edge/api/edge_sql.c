@@ -37,7 +37,7 @@ enum edge_verdict edge_sql(struct edge_call *call)
 
     *op = (struct op){.kind = OP_SQL};
     if (partial == -2 || !edge_query_duration(call, "timeout", TIMEOUTS, &op->timeout_ms) ||
-        !sql_parse_split(call))
+        !sql_parse_split(call) || !edge_query_at(call))
         return VERDICT_FAULT;
     if (slot->sends_msgpack)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the body of a query must be JSON");
