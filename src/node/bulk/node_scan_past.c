@@ -5,6 +5,7 @@
  * So the scan asks all replicas if it can. Otherwise a strong key is final only if a Paxos round
  * has closed it. A backup reads each key once, so a quorum is enough for it. */
 #include "node_bulk_impl.h"
+#include "txn.h"
 
 #define ALL_US INSTANT_S(1) /* then a scan stops waiting for all replicas */
 #define ALL_PAUSES_MAX 6u
@@ -55,7 +56,7 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
     uint64_t prefix;
 
     if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK || store_name_is_element(name) ||
-        !place_spaces_is_strong(node->spaces, ns))
+        !(place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)))
         return true;
     if (is_apart || crdt_object_decode(row, head) != STATUS_OK || !crdt_order_is_closed(head))
         return false;

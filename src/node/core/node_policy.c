@@ -2,6 +2,7 @@
  * collection (node_history.h). history/node_policies.c changes the policies. */
 #include "node_core_impl.h"
 #include "chunk.h"
+#include "txn.h"
 
 #define TIME_AHEAD_MS 1000u /* peers correct their wall clocks if they differ by more */
 
@@ -26,7 +27,8 @@ struct history_policy *node_policy(const struct node *node, struct slice name)
     return NULL;
 }
 
-/* Returns the earliest horizon of the policies for a namespace, or UINT64_MAX. */
+/* Returns the earliest horizon of the policies for a namespace, or UINT64_MAX. A backup also
+ * covers the idempotency keys of transactions. */
 static uint64_t policy_horizon(const struct node *node, struct slice ns, bool only_complete)
 {
     uint64_t horizon = UINT64_MAX;
@@ -37,7 +39,7 @@ static uint64_t policy_horizon(const struct node *node, struct slice ns, bool on
         if (policy->keep_ms > 0 && policy->horizon < horizon &&
             (!only_complete || node_policy_is_complete(policy)) &&
             (node_policy_is_backup(policy)
-                 ? ns.size == 0 || place_spaces_is_strong(node->spaces, ns)
+                 ? ns.size == 0 || place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)
                  : slice_equal(slice_of(policy->name, policy->name_size), ns)))
             horizon = policy->horizon;
     }

@@ -6,6 +6,7 @@
  * past->results has the contents that were read later. */
 #include "node_past_impl.h"
 #include "chunk.h"
+#include "txn.h"
 
 #define PAGE_BYTES_MAX (4u << 20) /* of results; the page then ends early */
 /* A chunk is deleted after the root that lists it was replaced, but by another peer's clock. */
@@ -53,6 +54,14 @@ static void page_keep(struct past *past, struct page_row *row, const struct resu
 
 /* --- the heads */
 
+/* A backup needs no transaction records, because it has no locked keys. It does need the
+ * idempotency keys that are stored with them, which commit with their transactions. */
+static bool page_is_left_out(const struct result_item *item)
+{
+    return !node_history_keeps_row(item->key) ||
+           (txn_is_record(item->ns) && !slice_has_prefix(item->key, slice_text("once-")));
+}
+
 static void page_keep_scanned(struct node *node, struct node_task *task,
                               const struct result_item *item)
 {
@@ -61,13 +70,19 @@ static void page_keep_scanned(struct node *node, struct node_task *task,
     struct slice contents = item->object;
     struct version version;
 
-    if (!node_history_keeps_row(item->key))
+    if (task->op.scan.is_backup && !place_spaces_is_strong(node->spaces, item->ns) &&
+        !txn_is_record(item->ns)) {
+        page_keep(task->past, &row, item, contents);
         return;
-    if (node_scan_is_doubt(contents) || crdt_object_decode(contents, head) != STATUS_OK) {
+    }
+    if (page_is_left_out(item))
+        return;
+    if (task->op.scan.is_backup && task->op.scan.is_single_row) {
+        row.state = ROW_CHUNK; /* a backup reads only chunks by name */
+        contents = SLICE_NONE;
+    } else if (node_scan_is_doubt(contents) || crdt_object_decode(contents, head) != STATUS_OK) {
         row.state = ROW_WANTED;
         contents = SLICE_NONE;
-    } else if (task->op.scan.is_backup && !place_spaces_is_strong(node->spaces, item->ns)) {
-        row.state = ROW_KNOWN;
     } else if (chunk_name_of_row(item->key)) {
         if (crdt_object_is_dead(head, 0) &&
             crdt_object_time(head) + crdt_stamp_of(CHUNK_SLACK_MS) > task->op.at)

@@ -14,6 +14,7 @@
 #include "node_past_impl.h"
 #include "field.h"
 #include "gc/node_gc.h"
+#include "txn.h"
 
 #define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 48u + 16u * HISTORY_MARKS_MAX)
 #define ASK_US INSTANT_MS(20)
@@ -335,10 +336,10 @@ void node_policy_restart(struct node *node, struct slice name)
 /* Returns whether the peers that have stored a policy are a quorum wherever it applies. */
 static bool policy_has_quorums(struct node *node, const struct history_policy *policy)
 {
-    unsigned classes = 0;
+    unsigned classes =
+        1u << node_class(node, node_policy_is_backup(policy) ? txn_record_namespace(0)
+                                                             : policy_name(policy));
 
-    if (!node_policy_is_backup(policy))
-        classes = 1u << node_class(node, policy_name(policy));
     for (uint32_t i = 0; node_policy_is_backup(policy) && i < place_spaces_count(node->spaces);
          i++) {
         const struct space_record *space = place_spaces_at(node->spaces, i);
