@@ -10,6 +10,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -42,7 +43,8 @@ class Peer:
         self.folder, self.s3, self.resp = folder, free_port(), free_port()
         self.daemon = stack.enter_context(daemon(
             folder, "peer", f"s3.listen=127.0.0.1:{self.s3}", f"resp.listen=127.0.0.1:{self.resp}",
-            "resp.namespace=redis", "cluster.partitions=1024", "storage.engine=memory"))
+            "resp.namespace=redis", "cluster.partitions=1024", "storage.engine=memory",
+            "files.grace=1s"))
         self.http = self.daemon.http
         wait_until("the peer is ready", lambda: fetch(self.http, "GET", "/readyz")[0] == 200)
 
@@ -68,6 +70,7 @@ class Peer:
             check=False, capture_output=True, text=True, env=env, stdin=subprocess.DEVNULL)
         assert done.returncode == code, done
         assert SECRET not in done.stdout + done.stderr
+        self.messages = done.stderr
         return done.stderr if code else json.loads(done.stdout)
 
     def directory(self, name):
@@ -154,6 +157,110 @@ def test_an_incremental_backup_restores_what_a_full_one_would(a, b):
     assert b.tool("namespaces", "show", "app")["ttl"] == "2h"
     b.tool("restore", full["file"], "--key-file", key, "--key", "app/deleted")
     assert b.api("GET", "/v1/kv/app/deleted") == b"old"
+
+
+def stored_rows(peer):
+    return json.loads(peer.api("GET", "/v1/self"))["store"]["keys"]
+
+
+def test_a_snapshot_has_the_collections_and_files_of_its_moment(a, b):
+    content, archive = RANDOM.randbytes(2 * MIB), a.folder / "moment"
+    fields = [word for i in range(500) for word in (f"field{i}", RANDOM.randbytes(200).hex())]
+    a.tool("namespaces", "set", "redis", "conflict=strong")
+    for name in ("changed", "deleted"):
+        a.redis("HSET", name, *fields)
+        a.api("PUT", f"/v1/files/moment/{name}", content)
+    pending = [True]
+
+    def chunks():
+        return {item["key"] for item in json.loads(a.api("GET", "/v1/kv/moment"))["items"]}
+
+    def change(_, path):
+        if path.startswith("/v1/backup") and pending and pending.pop():
+            old = chunks() - {"changed"}
+            a.redis("HSET", "changed", "late", "1")
+            a.redis("HSET", "late", *fields)
+            a.redis("DEL", "deleted")
+            a.api("PUT", "/v1/files/moment/changed", content[1:])
+            a.api("DELETE", "/v1/files/moment/deleted")
+            a.api("PUT", "/v1/kv/eventual/late", b"v")
+            wait_until("the old chunks are deleted", lambda: not old & chunks())
+    with relay(a.http, change) as port:
+        time = a.tool("backup", archive, port=port)["snapshot"]
+    assert time and a.tool("backup", archive, "--verify")["snapshot"] == time
+    for name in ("redis", "moment", "eventual"):
+        b.tool("restore", archive, "--ns", name)
+    assert [b.redis("HLEN", name) for name in ("changed", "deleted", "late")] == [
+        ":500", ":500", ":0"]
+    assert all(b.api("GET", f"/v1/files/moment/{name}") == content
+               for name in ("changed", "deleted"))
+    assert b.api("GET", "/v1/kv/eventual/late") == b"v"
+
+
+def test_a_snapshot_ends_with_its_backup_and_frees_its_rows(a, _):
+    with contextlib.ExitStack() as stack:
+        peer = Peer(stack, a.folder.parent / "quiet")
+        peer.tool("namespaces", "set", "app", "conflict=strong")
+        peer.api("PUT", "/v1/kv/app/key", b"v")
+        words = ["backup", peer.folder / "archive"]
+        snapshots, on_page = [], []
+
+        def observe(method, path):
+            if method == "PUT":
+                snapshots.append(path)
+            return on_page.pop()() if path.startswith("/v1/backup") and on_page else None
+
+        def overwrite():
+            before = stored_rows(peer)
+            for _ in range(20):
+                peer.api("PUT", "/v1/kv/app/key", b"w")
+            assert stored_rows(peer) >= before + 20
+            assert peer.api("POST", "/v1/backup?ns=app").count(b"key") == 1
+
+        def interrupt():
+            process.send_signal(signal.SIGINT)
+            process.wait()
+            return 503, "Interrupted"
+
+        port = stack.enter_context(relay(peer.http, observe))
+        on_page.append(overwrite)
+        peer.tool(*words, port=port)
+        wait_until("the retained rows are gone", lambda: stored_rows(peer) < 10)
+        on_page.append(lambda: (403, "Refused"))
+        peer.tool(*words, port=port, code=7)
+        on_page.append(interrupt)
+        process = subprocess.Popen(
+            [TOOL, "--addr", f"127.0.0.1:{port}", *words], stdin=subprocess.DEVNULL,
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # noqa: PLW1509
+        assert process.wait() == -signal.SIGINT
+        assert [fetch(peer.http, "POST", path)[0] for path in snapshots] == [409, 409, 409]
+        on_page.append(lambda: peer.api("DELETE", snapshots[-1]))
+        assert "snapshot of this backup has ended" in peer.tool(*words, port=port, code=4)
+
+
+def test_only_strong_namespaces_need_a_snapshot_and_an_older_peer_has_none(a, _):
+    a.tool("namespaces", "set", "redis", "conflict=strong")
+    a.api("PUT", "/v1/kv/plain/key", b"v")
+    for status, words in ((404, []), (501, []), (None, ["--ns", "plain"])):
+        with relay(a.http, lambda _, path, status=status: (
+                "snapshot" in path and (status or 403, "Refused"))) as port:
+            assert a.tool("backup", a.folder / "older", *words, port=port)["snapshot"] is None
+        assert ("is not a snapshot" in a.messages) == bool(status)
+
+
+def test_history_settings_are_restored(a, b):
+    archive, refusals = a.folder / "history", [(400, "UnknownField")]
+    a.tool("namespaces", "set", "past", "history=7d", "history_bytes=5000000", "ttl=1h")
+    a.api("PUT", "/v1/kv/past/key", b"v")
+    a.tool("backup", archive, "--ns", "past")
+    with relay(b.http, lambda method, _: method == "PUT" and refusals and refusals.pop()) as port:
+        b.tool("restore", archive, port=port)
+    assert "refused the history setting" in b.messages
+    shown = b.tool("namespaces", "show", "past")
+    assert (shown["ttl"], shown["history"]) == ("1h", "off")
+    b.tool("restore", archive, "--replace")
+    shown = b.tool("namespaces", "show", "past")
+    assert (shown["ttl"], shown["history"], shown["history_bytes"]) == ("1h", "7d", 5000000)
 
 
 def test_changing_1_percent_of_the_keys_costs_at_most_3_percent(a, _):

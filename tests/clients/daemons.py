@@ -31,14 +31,16 @@ def free_port() -> int:
 
 
 @contextlib.contextmanager
-def daemon(folder: Path, name: str, *settings: str) -> Iterator[Daemon]:
-    """Runs a peer on free ports until the block ends. Peers in one folder share a cluster key."""
+def daemon(folder: Path, name: str, *settings: str,
+           ports: tuple[int, int] | None = None) -> Iterator[Daemon]:
+    """Runs a peer until the block ends, on free ports unless `ports` gives those for HTTP and the
+    mesh. Peers in one folder share a cluster key."""
     key = folder / "cluster.key"
     if not key.exists():
         key.touch(0o600)
         key.write_bytes(subprocess.check_output([BUILD / "gossamerd", "keygen"]))
     with socket.create_server(("127.0.0.1", 0)) as a, socket.create_server(("127.0.0.1", 0)) as b:
-        http, mesh = a.getsockname()[1], b.getsockname()[1]
+        http, mesh = ports or (a.getsockname()[1], b.getsockname()[1])
     command = [str(BUILD / "gossamerd"), "--name", name, "--data", str(folder / name),
                "--http", f"127.0.0.1:{http}", "--mesh", f"127.0.0.1:{mesh}"]
     for setting in ("mesh.profile=local", f"node.host={name}", f"mesh.secret_file={key}",

@@ -385,7 +385,7 @@ def test_a_restore_takes_keys_outside_buckets_for_ordinary_keys(c):
         assert c.api(path)[2] == b"saved", path
 
 
-def test_a_backup_has_whole_files_although_they_change(c):
+def test_a_backup_without_a_snapshot_has_whole_files_although_they_change(c):
     paths = [f"/v1/files/moving/{i}" for i in range(6)]
     versions = {path: [LARGE[i:2 * MIB]] for i, path in enumerate(paths)}
     for path in paths:
@@ -400,6 +400,7 @@ def test_a_backup_has_whole_files_although_they_change(c):
                 versions[path].append(LARGE[i + 9:2 * MIB] if i else b"small")
                 c.api(path, "PUT", versions[path][1])
             wait_until("the old chunks are deleted", lambda: len(c.keys("moving")) == 16)
+        return request.startswith("/v1/snapshots") and 404
     with c.relay(change) as port:
         c.tool("backup", c.folder / "moving", "--ns", "moving", port=port)
     assert len(versions[paths[0]]) == 2

@@ -277,7 +277,10 @@ def services(call: Checker) -> None:
 
 
 def administration(call: Checker) -> None:
-    backup = call("POST /v1/backup?ns=app")
+    snapshot = "/v1/snapshots/00000000000000ff"
+    backup = call("POST /v1/backup?ns=app&snapshot=" + call(f"PUT {snapshot}")["snapshot"])
+    call(f"POST {snapshot}")
+    call(f"DELETE {snapshot}")
     call("PUT /v1/kv/app/dir:a", "changed after the backup")
     call("POST /v1/restore", backup)
     for batch in range(8):  # enough keys for the job to last three seconds

@@ -40,3 +40,10 @@ LIMIT_backups := 300
 .PHONY: backups
 backups: $(BUILD)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## incremental and encrypted backups, to directories and S3
 	@BUILD=$(BUILD) TOOL=$(BUILD)/$(FLAVOR)/gossamer python3 -B tests/clients/backups.py
+
+CHECK_STEPS += snapshots
+LIMIT_snapshots := 300
+
+.PHONY: snapshots
+snapshots: $(BUILD)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## backups during bank transfers and faults; BACKUPS=100 takes more
+	@BUILD=$(BUILD) TOOL=$(BUILD)/$(FLAVOR)/gossamer python3 -B tests/clients/snapshots.py

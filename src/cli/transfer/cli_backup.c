@@ -15,6 +15,8 @@
 #define PAUSE_MS 250 /* before the second; it grows up to PAUSE_MAX_MS */
 #define PAUSE_MAX_MS 4000
 #define PAGE_TIMEOUT_MS 30000
+/* A peer that has just started or rejoined may not know the snapshot yet. */
+#define LOST_RETRIES 4
 #define FULL_EVERY 7 /* the default of --full-every */
 
 /* One run of `gossamer backup`. */
@@ -26,6 +28,7 @@ struct backup {
     struct destination destination;
     struct destination_plan plan;
     struct chain_writer writer;
+    struct cli_snapshot snapshot;
     unsigned incomplete; /* large files that lack chunks in the archive */
 };
 
@@ -58,8 +61,8 @@ static void pick_address(const char *all, unsigned try, char one[300])
     snprintf(one, 300, "%.*s", (int)strcspn(at, ","), at);
 }
 
-int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
-                      struct cli_reply *reply)
+int cli_ask_with_retries(const struct cli *cli, const struct cli_request *request,
+                         unsigned conflicts, struct cli_reply *reply)
 {
     static unsigned first; /* the address that answered last */
     struct cli_request asked = *request;
@@ -75,15 +78,31 @@ int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
         pick_address(cli->addresses, first, address);
         asked.is_quiet = try + 1 < TRIES;
         code = cli_ask(&one, &asked, reply);
-        if (try + 1 == TRIES || !is_transient(code, reply->status))
-            break;
+        if (try + 1 == TRIES ||
+            (reply->status == 409 ? conflicts-- == 0 : !is_transient(code, reply->status)))
+            return code;
         cli_reply_close(reply);
         pause_ms(pause);
         pause = pause * 2 < PAUSE_MAX_MS ? pause * 2 : PAUSE_MAX_MS;
     }
+}
+
+int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
+                      struct cli_reply *reply)
+{
+    int code = cli_ask_with_retries(cli, request, 0, reply);
+
     if (code == CLI_DONE && reply->status >= 400 && reply->status != request->expected)
-        code = cli_problem(&one, reply);
+        code = cli_problem(cli, reply);
     return code;
+}
+
+int cli_backup_ask(const struct cli *cli, const char *path, struct cli_reply *reply)
+{
+    int code = cli_ask_with_retries(cli, &(struct cli_request){.method = "POST", .path = path},
+                                    LOST_RETRIES, reply);
+
+    return code == CLI_DONE && reply->status >= 400 ? cli_problem(cli, reply) : code;
 }
 
 /* --- showing */
@@ -151,7 +170,9 @@ static int backup_create(struct backup *backup, const json_t *header)
                     "%s", backup->writer.archive.trouble);
 }
 
-static int backup_begin(struct backup *backup)
+/* Writes the header, and sets `spaces` to the cluster's namespaces. The snapshot is opened only
+ * after the ancestors of an incremental backup were read, which may take long. */
+static int backup_begin(struct backup *backup, json_t **spaces)
 {
     struct archive *archive = &backup->writer.archive;
     int code = CLI_DONE;
@@ -160,6 +181,12 @@ static int backup_begin(struct backup *backup)
 
     if (code == CLI_DONE)
         code = backup_create(backup, header);
+    if (code == CLI_DONE)
+        *spaces = cli_settings_list(backup->cli, &code);
+    if (code == CLI_DONE && cli_settings_have_strong(backup->cli, *spaces))
+        code = cli_snapshot_open(&backup->snapshot, backup->cli);
+    if (backup->snapshot.time[0])
+        (void)json_object_set_new(header, "snapshot", json_string(backup->snapshot.time));
     (void)json_object_set_new(header, "format", json_integer(archive_version(archive)));
     if (backup->has_destination)
         (void)json_object_set_new(header, "id", json_string(backup->destination.added.id));
@@ -175,11 +202,13 @@ static int backup_begin(struct backup *backup)
 
 /* --- the rows */
 
-static void backup_path(const struct cli *cli, const char *next, char path[CLI_URL_MAX])
+static void backup_path(const struct backup *backup, const char *next, char path[CLI_URL_MAX])
 {
+    const struct cli *cli = backup->cli;
     struct writer out = writer_over(path, CLI_URL_MAX - 1);
 
     write_slice(&out, slice_text("/v1/backup?timeout=30s"));
+    write_slice(&out, slice_text(backup->snapshot.query));
     if (cli->options[OPTION_NS]) {
         write_slice(&out, slice_text("&ns="));
         cli_escape(&out, slice_text(cli->options[OPTION_NS]), false);
@@ -211,9 +240,10 @@ static bool backup_few(const struct cli *cli, struct chain_writer *writer, int *
     return is_done;
 }
 
-/* Sets `incomplete` to the number of large files that lack chunks in the archive. */
-static int backup_rows(const struct cli *cli, struct chain_writer *writer, unsigned *incomplete)
+static int backup_rows(struct backup *backup)
 {
+    const struct cli *cli = backup->cli;
+    struct chain_writer *writer = &backup->writer;
     char next[CLI_NEXT_MAX] = "", note[80];
     double started = cli_now_s();
     bool is_last = false;
@@ -221,19 +251,17 @@ static int backup_rows(const struct cli *cli, struct chain_writer *writer, unsig
     struct cli_bar bar;
     int code = CLI_DONE;
 
-    if (backup_few(cli, writer, &code))
+    if (!backup->snapshot.time[0] && backup_few(cli, writer, &code))
         return code;
     cli_bar_begin(&bar, "backup", 1);
-    cli_large_open(&large, cli, writer);
+    cli_large_open(&large, cli, writer, &backup->snapshot);
     while (code == CLI_DONE && !is_last) {
-        struct cli_request request = {.method = "POST"};
         char path[CLI_URL_MAX];
         struct cli_reply reply;
         unsigned long done = 0;
 
-        backup_path(cli, next, path);
-        request.path = path;
-        code = cli_ask_patiently(cli, &request, &reply);
+        backup_path(backup, next, path);
+        code = cli_backup_ask(cli, path, &reply);
         if (code == CLI_DONE && sscanf(reply.partitions, "%lu/%lu", &done, &bar.total) != 2)
             code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
                             "the response is not valid backup data");
@@ -247,7 +275,7 @@ static int backup_rows(const struct cli *cli, struct chain_writer *writer, unsig
         cli_bar_show(&bar, done, code == CLI_DONE && is_last);
         cli_reply_close(&reply);
     }
-    *incomplete = large.files.incomplete;
+    backup->incomplete = large.files.incomplete;
     cli_large_close(&large);
     return code;
 }
@@ -311,17 +339,20 @@ static int backup_write(struct backup *backup)
 {
     const struct cli *cli = backup->cli;
     struct chain_writer *writer = &backup->writer;
-    int code = backup_begin(backup);
+    json_t *spaces = NULL;
+    int code = backup_begin(backup, &spaces);
     uint64_t size = writer->archive.at;
     bool may_be_empty;
 
     if (code == CLI_DONE)
-        code = cli_settings_put(cli, &writer->archive);
+        code = cli_settings_put(cli, spaces, &writer->archive);
+    json_decref(spaces);
     may_be_empty = !cli->options[OPTION_NS] || writer->archive.at > size; /* it has settings */
     if (code == CLI_DONE && !may_be_empty && cli_census_is_empty(cli, cli->options[OPTION_NS]))
         code = backup_nothing(cli);
     if (code == CLI_DONE)
-        code = backup_rows(cli, writer, &backup->incomplete);
+        code = backup_rows(backup);
+    cli_snapshot_close(&backup->snapshot);
     if (code == CLI_DONE && !may_be_empty && writer->totals.rows == 0)
         code = backup_nothing(cli);
     if (code == CLI_DONE && !chain_finish(writer))
@@ -334,19 +365,21 @@ static int backup_report(const struct backup *backup)
 {
     const struct destination_plan *plan = &backup->plan;
     const struct chain_writer *writer = &backup->writer;
+    const char *time = backup->snapshot.time;
     int code = CLI_DONE;
 
     if (backup->cli->is_json)
-        code = cli_put_json(
-            json_pack("{s:o?, s:I, s:I, s:I, s:o*}", "file", json_string(plan->path), "rows",
-                      (json_int_t)writer->totals.rows, "bytes", (json_int_t)writer->totals.bytes,
-                      "packed", (json_int_t)writer->archive.at, "parent",
-                      plan->parent[0] ? json_string(plan->parent) : NULL));
+        code = cli_put_json(json_pack(
+            "{s:o?, s:I, s:I, s:I, s:o*, s:s?}", "file", json_string(plan->path), "rows",
+            (json_int_t)writer->totals.rows, "bytes", (json_int_t)writer->totals.bytes, "packed",
+            (json_int_t)writer->archive.at, "parent",
+            plan->parent[0] ? json_string(plan->parent) : NULL, "snapshot", time[0] ? time : NULL));
     else
-        printf("%s: %llu rows, %.1f MB, %.1f MB %s\n", plan->path,
+        printf("%s: %llu rows, %.1f MB, %.1f MB %s%s%s\n", plan->path,
                (unsigned long long)writer->totals.rows, (double)writer->totals.bytes / 1e6,
                (double)writer->archive.at / 1e6,
-               plan->parent[0] ? "of compressed changes" : "compressed");
+               plan->parent[0] ? "of compressed changes" : "compressed",
+               time[0] ? ", strong namespaces as of " : "", time);
     fflush(stdout);
     if (code == CLI_DONE && backup->incomplete > 0)
         code = cli_fail(CLI_PARTIAL,

@@ -2,6 +2,8 @@
 #ifndef GOSSAMER_CLI_BACKUP_H
 #define GOSSAMER_CLI_BACKUP_H
 
+#include <pthread.h>
+#include <signal.h>
 #include <time.h>
 
 #include "cli_chain.h"
@@ -12,6 +14,10 @@
  * prints any error except request->expected. */
 int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
                       struct cli_reply *reply);
+/* cli_ask_with_retries does the same, but reports no error response. It also repeats the request
+ * after up to `conflicts` responses with the status 409. */
+int cli_ask_with_retries(const struct cli *cli, const struct cli_request *request,
+                         unsigned conflicts, struct cli_reply *reply);
 /* cli_rows_append packs one more row; false: there is no room. */
 struct row;
 bool cli_rows_append(struct buffer *rows, const struct row *row);
@@ -49,6 +55,26 @@ void cli_file_report(const char *label, const struct row *row);
 
 /* --- backups */
 
+/* The snapshot at which a backup reads the strong namespaces (cli_snapshot.c). */
+struct cli_snapshot {
+    char query[32]; /* the parameter that reads a page at it; empty: there is no snapshot */
+    char time[32];  /* RFC 3339; empty likewise */
+    const struct cli *cli;
+    char path[32];
+    pthread_t keeper;
+    sigset_t signals, mask; /* those that the keeper waits for, and the mask before */
+    unsigned sent;          /* requests of the keeper */
+    bool has_keeper;
+    _Atomic bool is_done, is_refused;
+};
+/* cli_snapshot_open takes a struct of zeros, and returns an exit code. If the cluster does not
+ * support snapshots, it prints a warning and succeeds. cli_snapshot_close must follow in any case.
+ */
+int cli_snapshot_open(struct cli_snapshot *snapshot, const struct cli *cli);
+void cli_snapshot_close(struct cli_snapshot *snapshot);
+/* cli_backup_ask requests one page, and reports any error. */
+int cli_backup_ask(const struct cli *cli, const char *path, struct cli_reply *reply);
+
 /* The large files of a backup (cli_backup_files.c). */
 struct cli_saved_files {
     struct buffer manifests; /* packed rows that are held back */
@@ -60,14 +86,17 @@ struct cli_saved_files {
 struct cli_large {
     const struct cli *cli;
     struct chain_writer *writer;
-    struct buffer rows; /* of the next block */
-    struct buffer held; /* the row of a large value */
-    json_t *pages;      /* an object: those of it that are in the archive */
-    bool is_short;      /* one that it names is gone */
+    const char *snapshot; /* its query parameter; NULL: each row is read as it is now */
+    json_t *listed;       /* with a snapshot: the set of the chunks that `held` lists */
+    struct buffer rows;   /* of the next block */
+    struct buffer held;   /* the row of a large value */
+    json_t *pages;        /* an object: those of it that are in the archive */
+    bool is_short;        /* one that it names is gone */
     struct cli_saved_files files;
     int code;
 };
-void cli_large_open(struct cli_large *large, const struct cli *cli, struct chain_writer *writer);
+void cli_large_open(struct cli_large *large, const struct cli *cli, struct chain_writer *writer,
+                    const struct cli_snapshot *snapshot);
 /* cli_large_put writes the next rows of a backup, each large value with all its pages. An exit
  * code; told already. */
 int cli_large_put(struct cli_large *large, struct slice rows, bool is_last);
@@ -87,6 +116,10 @@ struct slice cli_large_body(struct slice object);
  * caller closes; its object is empty if there is no such row. Returns an exit code. */
 int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
                  struct row *row);
+/* cli_large_read_chunk is cli_row_read for a chunk that the scan has missed. With a snapshot, it
+ * also finds one that was deleted since. It reports failures in large->code. */
+void cli_large_read_chunk(struct cli_large *large, struct slice ns, struct slice name,
+                          struct cli_reply *reply, struct row *row);
 
 /* --- restores. The functions that return an int return an exit code. */
 
@@ -178,10 +211,14 @@ int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
 int cli_archive_reopen(const struct cli_backup_source *source, struct chain_reader *chain);
 /* cli_backup_verify runs `gossamer backup --verify`. */
 int cli_backup_verify(const struct cli *cli);
-/* cli_settings_put adds the settings of the cluster's namespaces, or of the one that is asked for,
+/* cli_settings_list returns the array of the cluster's namespaces, and sets `code`. */
+json_t *cli_settings_list(const struct cli *cli, int *code);
+/* cli_settings_have_strong returns whether a backup includes a strong namespace of that list. */
+bool cli_settings_have_strong(const struct cli *cli, const json_t *list);
+/* cli_settings_put adds the settings of the listed namespaces, or of the one that is asked for,
  * to a new archive; cli_settings_set sets those of a SETTINGS block, of `ns` only unless that is
  * NULL. Exit codes; told already. */
-int cli_settings_put(const struct cli *cli, struct archive *archive);
+int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *archive);
 int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, bool is_replacing);
 
 #endif

@@ -2,7 +2,8 @@
  * file are in different partitions, so a backup reads them at different times, and misses chunks of
  * a file that is written meanwhile. Manifests are therefore held back until all other rows are in
  * the archive. Missing chunks are then read one by one. If one no longer exists, the file has been
- * replaced or deleted, and the backup takes its current version instead. */
+ * replaced or deleted, and the backup takes its current version instead. With a snapshot,
+ * a deleted chunk can still be read, and the manifest is never read again. */
 #include <stdio.h>
 
 #include "cli_backup.h"
@@ -63,7 +64,7 @@ static void complete_chunk(struct completion *completion, struct slice key)
 
     if (chunk_is_saved(&large->files, &row, false))
         return;
-    large->code = cli_row_read(large->cli, completion->ns, key, &reply, &row);
+    cli_large_read_chunk(large, completion->ns, key, &reply, &row);
     if (cli_file_row_of(&row).kind == ROW_CHUNK)
         cli_saved_files_add(large, &row);
     else
@@ -104,7 +105,7 @@ static void complete_file(struct cli_large *large, const struct row *held)
     for (unsigned versions = 1; !complete_row(large, &row) && large->code == CLI_DONE; versions++) {
         uint64_t revision = cli_file_row_of(&row).revision;
 
-        if (versions < VERSIONS_MAX) {
+        if (versions < VERSIONS_MAX && !large->snapshot) {
             cli_reply_close(&reply);
             large->code = cli_row_read(large->cli, held->ns, held->name, &reply, &row);
         }

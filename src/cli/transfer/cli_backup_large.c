@@ -5,7 +5,9 @@
  *
  *   cluster   value(a b c)  a  -  c   |  value(a d c)  d
  *   archive                 a     c                    d  value(a d c)
- */
+ *
+ * With a snapshot, the row is never read again. The scan then returns the chunks that were deleted
+ * since, and also newer ones, which are left out. */
 #include <stdio.h>
 
 #include "cli_backup.h"
@@ -79,6 +81,9 @@ static void large_put(struct cli_large *large, const struct row *row)
 
     if (page && !large_is_live(row->object))
         return;
+    if (page && large->snapshot &&
+        !json_object_getn(large->listed, (const char *)page, CHUNK_NAME_SIZE))
+        return;
     if (large->rows.size + row_size(row) > SCAN_BYTES_MAX)
         large_flush(large);
     large_append(large, &large->rows, row);
@@ -87,8 +92,8 @@ static void large_put(struct cli_large *large, const struct row *row)
                                            json_true());
 }
 
-int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
-                 struct row *row)
+static int row_ask(const struct cli *cli, const char *query, struct slice ns, struct slice name,
+                   struct cli_reply *reply, struct row *row)
 {
     char path[CLI_URL_MAX];
     struct writer out = writer_over(path, sizeof(path) - 1);
@@ -99,20 +104,30 @@ int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, stru
     cli_escape(&out, ns, false);
     write_slice(&out, slice_text("&row="));
     cli_escape(&out, name, false);
+    write_slice(&out, slice_text(query));
     path[out.size] = 0;
-    code = cli_ask_patiently(cli, &(struct cli_request){.method = "POST", .path = path}, reply);
+    code = cli_backup_ask(cli, path, reply);
     in = reader_over(slice_of(reply->body.data, reply->body.size));
     if (code != CLI_DONE || row_read(&in, row) != STATUS_OK)
         *row = (struct row){0};
     return code;
 }
 
-/* Reads one row beside the one that is held. False: it is not there, or large->code. */
-static bool large_read(struct cli_large *large, struct slice name, struct cli_reply *reply,
-                       struct row *row)
+int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
+                 struct row *row)
 {
-    large->code = cli_row_read(large->cli, large_held(large).ns, name, reply, row);
-    return row->object.size > 0;
+    return row_ask(cli, "", ns, name, reply, row);
+}
+
+void cli_large_read_chunk(struct cli_large *large, struct slice ns, struct slice name,
+                          struct cli_reply *reply, struct row *row)
+{
+    large->code = row_ask(large->cli, large->snapshot ? large->snapshot : "", ns, name, reply, row);
+}
+
+static void large_note_listed(void *listed, const uint8_t *name)
+{
+    (void)json_object_setn_new_nocheck(listed, (const char *)name, CHUNK_NAME_SIZE, json_true());
 }
 
 static void large_fetch(void *context, const uint8_t *name)
@@ -125,8 +140,9 @@ static void large_fetch(void *context, const uint8_t *name)
     if (large->code != CLI_DONE ||
         json_object_getn(large->pages, (const char *)name, CHUNK_NAME_SIZE))
         return;
-    if (large_read(large, chunk_row(large_held(large).name, name, room), &reply, &row) &&
-        large_is_live(row.object))
+    row = large_held(large);
+    cli_large_read_chunk(large, row.ns, chunk_row(row.name, name, room), &reply, &row);
+    if (row.object.size > 0 && large_is_live(row.object))
         large_put(large, &row);
     else
         large->is_short = true;
@@ -138,9 +154,11 @@ static bool large_renew(struct cli_large *large)
 {
     struct cli_reply reply;
     struct row held = large_held(large), row;
-    bool is_there = large_read(large, held.name, &reply, &row);
-    bool is_new = is_there && !slice_equal(row.object, held.object);
+    bool is_there, is_new;
 
+    large->code = cli_row_read(large->cli, held.ns, held.name, &reply, &row);
+    is_there = row.object.size > 0;
+    is_new = is_there && !slice_equal(row.object, held.object);
     large->is_short &= is_there;
     if (is_new || !is_there)
         large->held.size = 0;
@@ -159,7 +177,8 @@ static void large_settle(struct cli_large *large)
     do {
         large->is_short = false;
         redis_list_chunks(cli_large_body(large_held(large).object), large_fetch, large);
-    } while (large->is_short && large->code == CLI_DONE && ++tries < TRIES && large_renew(large));
+    } while (large->is_short && large->code == CLI_DONE && !large->snapshot && ++tries < TRIES &&
+             large_renew(large));
     row = large_held(large);
     if (large->is_short && large->code == CLI_DONE) {
         char name[CLI_URL_MAX];
@@ -181,11 +200,17 @@ static void large_settle(struct cli_large *large)
         large_put(large, &row);
     large->held.size = 0;
     (void)json_object_clear(large->pages);
+    (void)json_object_clear(large->listed);
 }
 
-void cli_large_open(struct cli_large *large, const struct cli *cli, struct chain_writer *writer)
+void cli_large_open(struct cli_large *large, const struct cli *cli, struct chain_writer *writer,
+                    const struct cli_snapshot *snapshot)
 {
-    *large = (struct cli_large){.cli = cli, .writer = writer, .pages = json_object()};
+    *large = (struct cli_large){.cli = cli,
+                                .writer = writer,
+                                .snapshot = snapshot->query[0] ? snapshot->query : NULL,
+                                .listed = json_object(),
+                                .pages = json_object()};
     buffer_init(&large->held, ARCHIVE_BLOCK_MAX);
     buffer_init(&large->rows, ARCHIVE_BLOCK_MAX);
     cli_saved_files_open(&large->files);
@@ -195,10 +220,13 @@ void cli_large_add(struct cli_large *large, const struct row *row)
 {
     if (large->held.size > 0 && !large_is_beside(large, row))
         large_settle(large);
-    if (large->held.size == 0 && cli_large_body(row->object).size > 0)
-        large_append(large, &large->held, row);
-    else
+    if (large->held.size > 0 || cli_large_body(row->object).size == 0) {
         large_put(large, row);
+        return;
+    }
+    large_append(large, &large->held, row);
+    if (large->snapshot)
+        redis_list_chunks(cli_large_body(row->object), large_note_listed, large->listed);
 }
 
 int cli_large_put(struct cli_large *large, struct slice rows, bool is_last)
@@ -228,5 +256,6 @@ void cli_large_close(struct cli_large *large)
     buffer_close(&large->held);
     buffer_close(&large->rows);
     json_decref(large->pages);
+    json_decref(large->listed);
     cli_saved_files_close(&large->files);
 }

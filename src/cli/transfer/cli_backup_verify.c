@@ -82,6 +82,7 @@ int cli_backup_verify(const struct cli *cli)
     struct cli_backup_source source = {0};
     struct cli_restored_files files;
     char room[32], more[32];
+    const char *snapshot;
     unsigned incomplete;
     int code;
 
@@ -93,16 +94,19 @@ int cli_backup_verify(const struct cli *cli)
         code = cli_fail(CLI_PARTIAL, "all other data in it can be restored",
                         "%u files are incomplete in %s", incomplete, source.path);
     cli_restored_files_close(&files);
+    snapshot = json_string_value(json_object_get(source.header, "snapshot"));
     if (code == CLI_DONE && cli->is_json)
-        code = cli_put_json(
-            json_pack("{s:o?, s:I, s:I, s:O?, s:O?}", "file", json_string(source.path), "rows",
-                      (json_int_t)source.totals.rows, "bytes", (json_int_t)source.totals.bytes,
-                      "cluster_id", json_object_get(source.header, "cluster_id"), "date",
-                      json_object_get(source.header, "date")));
+        code = cli_put_json(json_pack(
+            "{s:o?, s:I, s:I, s:O?, s:O?, s:s?}", "file", json_string(source.path), "rows",
+            (json_int_t)source.totals.rows, "bytes", (json_int_t)source.totals.bytes, "cluster_id",
+            json_object_get(source.header, "cluster_id"), "date",
+            json_object_get(source.header, "date"), "snapshot", snapshot));
     else if (code == CLI_DONE)
-        printf("%s is intact: %llu rows, %.1f MB, from cluster %s, taken %s\n", source.path,
+        printf("%s is intact: %llu rows, %.1f MB, from cluster %s, taken %s, %s%s\n", source.path,
                (unsigned long long)source.totals.rows, (double)source.totals.bytes / 1e6,
-               cli_text(source.header, "cluster_id", room), cli_text(source.header, "date", more));
+               cli_text(source.header, "cluster_id", room), cli_text(source.header, "date", more),
+               snapshot ? "strong namespaces as of " : "without a snapshot",
+               snapshot ? snapshot : "");
     json_decref(source.header);
     return code;
 }

@@ -4,7 +4,10 @@
  * cluster has set for itself stays, as data newer than the archive does; --replace takes the
  * archive's.
  *
- *   SETTINGS block: [{"namespace": NAME, "settings": {what it sets}}, ...] */
+ *   SETTINGS block: [{"namespace": NAME, "settings": {what it sets}, "history": {...}}, ...]
+ *
+ * `history` is optional. It is separate because older programs send all of `settings` to the peer,
+ * and older peers refuse unknown settings. */
 #include "cli_backup.h"
 
 #include <stdio.h>
@@ -12,8 +15,7 @@
 
 #define SPACE_DEFAULT "_default"
 
-/* The list of the cluster, an array. NULL: told already. */
-static json_t *settings_list(const struct cli *cli, int *code)
+json_t *cli_settings_list(const struct cli *cli, int *code)
 {
     struct cli_reply reply;
     json_t *json, *list;
@@ -37,44 +39,91 @@ static bool settings_are_of(const json_t *space, const char *ns)
     return name && (!ns || strcmp(name, ns) == 0);
 }
 
+/* Returns the settings `history` and `history_bytes` of a namespace, or NULL if history is off. */
+static json_t *settings_history(const json_t *space)
+{
+    const char *history = json_string_value(json_object_get(space, "history"));
+
+    if (!history || strcmp(history, "off") == 0)
+        return NULL;
+    return json_pack("{s:s, s:I}", "history", history, "history_bytes",
+                     json_integer_value(json_object_get(space, "history_bytes")));
+}
+
 /* Adds what a namespace sets, if it sets anything. */
 static void settings_keep(json_t *kept, const json_t *space)
 {
-    json_t *own = cli_space_own(space);
+    json_t *own = cli_space_own(space), *history = settings_history(space);
 
-    if (json_object_size(own) > 0)
-        json_array_append_new(kept,
-                              json_pack("{s:O, s:O}", "namespace",
-                                        json_object_get(space, "namespace"), "settings", own));
+    if (json_object_size(own) > 0 || history)
+        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*}", "namespace",
+                                              json_object_get(space, "namespace"), "settings", own,
+                                              "history", history));
     json_decref(own);
 }
 
-int cli_settings_put(const struct cli *cli, struct archive *archive)
+bool cli_settings_have_strong(const struct cli *cli, const json_t *list)
 {
-    json_t *kept = json_array(), *list, *space;
+    const json_t *space;
+    size_t at;
+
+    json_array_foreach(list, at, space)
+    {
+        const char *conflict = json_string_value(json_object_get(space, "conflict"));
+
+        if (settings_are_of(space, cli->options[OPTION_NS]) && conflict &&
+            strcmp(conflict, "strong") == 0)
+            return true;
+    }
+    return false;
+}
+
+int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *archive)
+{
+    json_t *kept = json_array(), *space;
     char *text = NULL;
     size_t at;
-    int code;
+    int code = CLI_DONE;
 
-    list = settings_list(cli, &code);
     json_array_foreach(list, at, space)
     {
         if (settings_are_of(space, cli->options[OPTION_NS]))
             settings_keep(kept, space);
     }
-    if (code == CLI_DONE && json_array_size(kept) > 0)
+    if (json_array_size(kept) > 0)
         text = json_dumps(kept, JSON_COMPACT);
     if (text && !archive_put(archive, ARCHIVE_SETTINGS, slice_text(text)))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     free(text);
     json_decref(kept);
-    json_decref(list);
     return code;
 }
 
 /* --- setting them */
 
-static int settings_send(const struct cli *cli, const char *name, json_t *own, long *status)
+/* Sends settings together with those of history. Returns false if the cluster refuses them. */
+static bool settings_send_with_history(const struct cli *cli, const char *path, const json_t *own,
+                                       json_t *history)
+{
+    json_t *all = json_deep_copy(own);
+    char *text = json_object_update(all, history) == 0 ? json_dumps(all, JSON_COMPACT) : NULL;
+    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
+    struct cli_reply reply;
+    bool is_done = false;
+
+    if (text) {
+        request.body = slice_text(text);
+        is_done = cli_ask_with_retries(cli, &request, 0, &reply) == CLI_DONE && reply.status < 300;
+        cli_reply_close(&reply);
+    }
+    free(text);
+    json_decref(all);
+    return is_done;
+}
+
+/* A cluster that does not support history still gets the other settings. */
+static int settings_send(const struct cli *cli, const char *name, json_t *own, json_t *history,
+                         long *status)
 {
     char path[CLI_URL_MAX], *text = json_dumps(own, JSON_COMPACT);
     struct cli_request request = {
@@ -83,12 +132,17 @@ static int settings_send(const struct cli *cli, const char *name, json_t *own, l
     int code = text ? cli_space_path(name, path) : CLI_FAILURE;
 
     *status = 0;
-    if (code == CLI_DONE) {
+    if (code == CLI_DONE && !(history && settings_send_with_history(cli, path, own, history))) {
         request.body = slice_text(text);
         code = cli_ask_patiently(cli, &request, &reply);
         *status = reply.status;
         cli_reply_close(&reply);
     }
+    if (history && *status / 100 == 2)
+        fprintf(stderr,
+                "warning: the cluster refused the history setting of %s; to see why, run "
+                "`gossamer namespaces set %s history=%s`\n",
+                name, name, cli_text(history, "history", path));
     free(text);
     return code;
 }
@@ -126,6 +180,7 @@ static int settings_set(const struct cli *cli, const json_t *space)
 {
     const char *name = json_string_value(json_object_get(space, "namespace"));
     json_t *own = json_deep_copy(json_object_get(space, "settings"));
+    json_t *history = json_object_get(space, "history");
     long status = 0;
     int code = CLI_DONE;
 
@@ -138,12 +193,12 @@ static int settings_set(const struct cli *cli, const json_t *space)
     if (json_object_get(own, "replicas") && settings_would_resize(cli, name, own))
         status = 409;
     else
-        code = settings_send(cli, name, own, &status);
+        code = settings_send(cli, name, own, history, &status);
     if (code == CLI_DONE && status == 409 && !cli_census_is_empty(cli, name)) {
         fprintf(stderr, "note: %s already has keys, so its number of replicas was not changed\n",
                 name);
         json_object_del(own, "replicas");
-        code = settings_send(cli, name, own, &status);
+        code = settings_send(cli, name, own, history, &status);
     }
     if (code == CLI_DONE && status == 409)
         code = cli_fail(CLI_FAILURE,
@@ -163,12 +218,15 @@ static bool settings_stay(const json_t *list, const json_t *wanted, bool is_repl
 
     json_array_foreach(list, at, space)
     {
-        json_t *own = cli_space_own(space);
+        json_t *own = cli_space_own(space), *history = settings_history(space);
+        const json_t *saved = json_object_get(wanted, "history");
 
         if (settings_are_of(space, name)) {
-            stay = json_object_size(own) > 0 && !is_replacing;
-            are_equal = json_equal(own, json_object_get(wanted, "settings"));
+            stay = (json_object_size(own) > 0 || (history && saved)) && !is_replacing;
+            are_equal = json_equal(own, json_object_get(wanted, "settings")) &&
+                        (!saved || json_equal(history, saved));
         }
+        json_decref(history);
         json_decref(own);
     }
     if (stay && !are_equal)
@@ -185,7 +243,7 @@ int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, b
     size_t at;
     int code;
 
-    list = settings_list(cli, &code);
+    list = cli_settings_list(cli, &code);
     json_array_foreach(wanted, at, space)
     {
         if (code == CLI_DONE && settings_are_of(space, ns) && settings_are_of(space, SPACE_DEFAULT))

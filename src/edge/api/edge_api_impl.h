@@ -212,6 +212,11 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result);
 void edge_metrics_reply(struct edge_answer *answer, const struct result *result);
 void edge_accepted_reply(struct edge_answer *answer, const struct result *result);
 
+enum edge_verdict edge_snapshot_open(struct edge_call *call);
+enum edge_verdict edge_snapshot_renew(struct edge_call *call);
+enum edge_verdict edge_snapshot_close(struct edge_call *call);
+void edge_snapshot_opened(struct edge_answer *answer, const struct result *result);
+void edge_snapshot_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict edge_backup_page(struct edge_call *call);
 enum edge_verdict edge_restore_page(struct edge_call *call);
 enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body);

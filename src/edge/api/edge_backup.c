@@ -1,14 +1,17 @@
 /* edge_backup.c: rows out and rows in (docs/internals/storage.md#backups). A page of a backup is
  * packed rows (rows.h) and a cursor for the next one; whoever asks page after page until no cursor
  * comes has read every row that was acknowledged before the first question, each at a quorum of its
- * owners. What comes in is checked as a whole and merged. */
+ * owners. With a snapshot, strong namespaces are read at its time. What comes in is checked as a
+ * whole and merged. */
 #include <stdlib.h>
 
 #include "edge_api_impl.h"
+#include "field.h"
 #include "rows.h"
 #include "txn.h"
 
 #define ROWS_TYPE "application/vnd.gossamer.rows"
+#define OPEN_TIMEOUT_MS 10000u
 #define CURSOR "b1." /* then base64url of (partition u32 | row key) */
 
 static bool edge_backup_timeout(struct edge_call *call)
@@ -18,7 +21,117 @@ static bool edge_backup_timeout(struct edge_call *call)
     return edge_query_duration(call, "timeout", range, &call->op->timeout_ms);
 }
 
+/* Reads 16 hexadecimal digits, which must not all be zero. */
+static bool edge_backup_number(struct slice text, uint64_t *number)
+{
+    *number = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text.data[i];
+
+        if ((c < '0' || c > '9') && (c < 'a' || c > 'f'))
+            return false;
+        *number = *number << 4 | (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+    }
+    return text.size == 16 && *number != 0;
+}
+
+/* --- snapshots */
+
+static enum edge_verdict edge_snapshot(struct edge_call *call)
+{
+    if (!edge_backup_number(call->parts[0], &call->op->snapshot.id))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the ID of a snapshot must be 16 hex digits and not zero");
+    call->op->kind = call->slot->kind = OP_SNAPSHOT;
+    return VERDICT_OP;
+}
+
+enum edge_verdict edge_snapshot_open(struct edge_call *call)
+{
+    call->op->snapshot.step = SNAPSHOT_OPEN;
+    call->op->timeout_ms = OPEN_TIMEOUT_MS;
+    return edge_snapshot(call);
+}
+
+enum edge_verdict edge_snapshot_renew(struct edge_call *call)
+{
+    call->op->snapshot.step = SNAPSHOT_RENEW;
+    return edge_snapshot(call);
+}
+
+enum edge_verdict edge_snapshot_close(struct edge_call *call)
+{
+    call->op->snapshot.step = SNAPSHOT_CLOSE;
+    return edge_snapshot(call);
+}
+
+static void edge_snapshot_refuse(struct edge_answer *answer, const struct result *result)
+{
+    struct edge_fault fault;
+
+    if (result->status == STATUS_NO_HISTORY) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "the snapshot of this backup has ended, or this peer does not know it",
+                       NULL);
+        edge_fault_hint(&fault,
+                        "start the backup again; a snapshot ends if it is not renewed for two "
+                        "minutes",
+                        NULL);
+    } else if (result->status == STATUS_FOREIGN) {
+        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "a peer runs an older version", NULL);
+    } else if (result->status == STATUS_UNSUPPORTED) {
+        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "the cluster has split into cells", NULL);
+    } else if (result->status == STATUS_FULL) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "too many backups are running", NULL);
+        edge_fault_hint(&fault, "a backup that was killed counts for two more minutes", NULL);
+    } else {
+        edge_answer_refuse(answer, result);
+        return;
+    }
+    edge_answer_fault(answer, &fault, result);
+}
+
+void edge_snapshot_opened(struct edge_answer *answer, const struct result *result)
+{
+    uint8_t time[8];
+    char digits[2 * sizeof time];
+    json_t *body;
+
+    if (result->status != STATUS_OK) {
+        edge_snapshot_refuse(answer, result);
+        return;
+    }
+    bytes_store_u64(time, result->revision);
+    field_put_hex(time, sizeof time, digits);
+    body = json_object();
+    edge_json_put(body, "snapshot", json_stringn(digits, sizeof digits));
+    edge_json_put(body, "time", edge_json_time(op_time_ms(result->revision)));
+    edge_json_reply(answer, 200, result, body);
+}
+
+void edge_snapshot_reply(struct edge_answer *answer, const struct result *result)
+{
+    if (result->status != STATUS_OK) {
+        edge_snapshot_refuse(answer, result);
+        return;
+    }
+    edge_answer_head(answer, 204);
+    edge_answer_route(answer, result);
+    edge_answer_no_store(answer);
+    edge_answer_empty(answer);
+}
+
 /* --- out */
+
+/* The time 1 is reserved: the core reads it without a snapshot. */
+static bool edge_backup_snapshot(struct edge_call *call)
+{
+    struct slice text;
+
+    call->op->scan.is_backup = edge_query_get(call, "snapshot", &text);
+    return !call->op->scan.is_backup ||
+           (edge_backup_number(text, &call->op->at) && call->op->at > 1);
+}
 
 /* Goes on where the page before ended. */
 static bool edge_backup_after(struct edge_call *call)
@@ -87,10 +200,15 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "the parameter `row` must name a row in the namespace given by `ns`");
+    if (!edge_backup_snapshot(call))
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the parameter `snapshot` must be the value that opening one returned");
     call->op->scan.is_degraded_only = degraded == 1;
-    if (call->op->scan.is_degraded_only && !call->op->scan.is_onward)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "`degraded` cannot be combined with `partition` or `row`");
+    if (call->op->scan.is_degraded_only && (!call->op->scan.is_onward || call->op->scan.is_backup))
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "`degraded` cannot be combined with `partition`, `row` or `snapshot`");
     call->op->kind = call->slot->kind = OP_SCAN;
     return VERDICT_OP;
 }
@@ -123,6 +241,10 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     size_t size = 0, count = 0;
     uint8_t *room;
 
+    if (result->status == STATUS_NO_HISTORY) {
+        edge_snapshot_refuse(answer, result);
+        return;
+    }
     if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
         return;
@@ -165,19 +287,9 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
 static bool edge_restore_replace(struct edge_call *call)
 {
     struct slice text;
-    uint64_t number = 0;
 
-    if (!edge_query_get(call, "replace", &text))
-        return true;
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t c = text.data[i];
-
-        if ((c < '0' || c > '9') && (c < 'a' || c > 'f'))
-            return false;
-        number = number << 4 | (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
-    }
-    call->op->restore.replace_id = number;
-    return text.size == 16 && number != 0;
+    return !edge_query_get(call, "replace", &text) ||
+           edge_backup_number(text, &call->op->restore.replace_id);
 }
 
 enum edge_verdict edge_restore_page(struct edge_call *call)
