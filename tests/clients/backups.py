@@ -100,8 +100,9 @@ def relay(port, before):
             self.send_response_only(status)
             for name, value in headers.items():
                 self.send_header(name, value)
-            self.end_headers()
-            self.wfile.write(reply)
+            with contextlib.suppress(ConnectionError):  # the client may have been interrupted
+                self.end_headers()
+                self.wfile.write(reply)
         do_GET = do_PUT = do_POST = do_DELETE = forward
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
@@ -246,6 +247,15 @@ def test_only_strong_namespaces_need_a_snapshot_and_an_older_peer_has_none(a, _)
                 "snapshot" in path and (status or 403, "Refused"))) as port:
             assert a.tool("backup", a.folder / "older", *words, port=port)["snapshot"] is None
         assert ("is not a snapshot" in a.messages) == bool(status)
+
+
+def test_verify_selects_the_series_of_a_namespace(a, _):
+    folder = a.directory("mixed")
+    a.api("PUT", "/v1/kv/own/key", b"v")
+    own = a.tool("backup", folder, "--ns", "own")
+    a.tool("backup", folder)
+    assert a.tool("backup", folder, "--verify", "--ns", "own")["file"] == own["file"]
+    assert "no keys" in a.tool("backup", folder, "--verify", "--ns", "absent", code=3)
 
 
 def test_history_settings_are_restored(a, b):

@@ -323,8 +323,12 @@ static int backup_options(struct backup *backup)
                         "--incremental");
     if (!backup->has_destination &&
         (adds || options[OPTION_LIST] || (cli_s3_is_url(path) && !options[OPTION_VERIFY])))
-        return cli_fail(CLI_USAGE, "name a directory that exists, or s3://BUCKET/PREFIX",
-                        "%s is not a destination for backups", path);
+        return cli_fail(
+            CLI_USAGE,
+            cli_s3_is_url(path)
+                ? "name a prefix without the ending .gossamer; the command names the archives"
+                : "name a directory that exists, or s3://BUCKET/PREFIX",
+            "%s is not a destination for backups", path);
     if (keep && (!cli_number(keep, 1000000, &backup->keep) || backup->keep == 0))
         return cli_fail(CLI_USAGE, NULL, "--keep takes a number of backups from 1 to 1000000");
     if (every && (!options[OPTION_INCREMENTAL] || !cli_number(every, CHAIN_LENGTH_MAX, length) ||
@@ -385,9 +389,9 @@ static int backup_report(const struct backup *backup)
         code = cli_fail(CLI_PARTIAL,
                         "all other data is in the backup; if these files cannot be downloaded "
                         "either, upload them again or delete them",
-                        "%u files are incomplete in the backup, because they lack chunks in the "
+                        "%u %s incomplete in the backup, because chunks are missing from the "
                         "cluster or were replaced too often",
-                        backup->incomplete);
+                        backup->incomplete, backup->incomplete == 1 ? "file is" : "files are");
     return code;
 }
 

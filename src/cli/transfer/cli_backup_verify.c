@@ -69,31 +69,45 @@ int cli_archive_reopen(const struct cli_backup_source *source, struct chain_read
     return CLI_DONE;
 }
 
-static void backup_survey(void *files, enum archive_kind kind, struct slice bytes)
+struct survey {
+    struct cli_restored_files files;
+    const char *unseen; /* the namespace of --ns, until a row of it is found */
+};
+
+static void backup_survey(void *context, enum archive_kind kind, struct slice bytes)
 {
+    struct survey *survey = context;
     struct reader in = reader_over(bytes);
 
-    for (struct row row; kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;)
-        cli_restored_files_survey(files, &row, true);
+    for (struct row row; kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;) {
+        cli_restored_files_survey(&survey->files, &row, true);
+        if (survey->unseen && slice_equal(row.ns, slice_text(survey->unseen)))
+            survey->unseen = NULL;
+    }
 }
 
 int cli_backup_verify(const struct cli *cli)
 {
     struct cli_backup_source source = {0};
-    struct cli_restored_files files;
+    struct survey survey = {.unseen = cli->options[OPTION_NS]};
     char room[32], more[32];
     const char *snapshot;
     unsigned incomplete;
     int code;
 
-    cli_restored_files_open(&files, cli);
-    code = cli_archive_verify(cli, &source, backup_survey, &files);
-    if (code == CLI_DONE && files.lacks_memory)
+    cli_restored_files_open(&survey.files, cli);
+    code = cli_archive_verify(cli, &source, backup_survey, &survey);
+    if (code == CLI_DONE && survey.unseen &&
+        strcmp(cli_text(source.header, "namespace", room), survey.unseen) != 0)
+        code = cli_fail(CLI_NOT_FOUND, NULL, "%s is intact, but has no keys of the namespace %s",
+                        source.path, survey.unseen);
+    if (code == CLI_DONE && survey.files.lacks_memory)
         code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-    if (code == CLI_DONE && (incomplete = cli_restored_files_report(&files)) > 0)
-        code = cli_fail(CLI_PARTIAL, "all other data in it can be restored",
-                        "%u files are incomplete in %s", incomplete, source.path);
-    cli_restored_files_close(&files);
+    if (code == CLI_DONE && (incomplete = cli_restored_files_report(&survey.files)) > 0)
+        code =
+            cli_fail(CLI_PARTIAL, "all other data in it can be restored", "%u %s incomplete in %s",
+                     incomplete, incomplete == 1 ? "file is" : "files are", source.path);
+    cli_restored_files_close(&survey.files);
     snapshot = json_string_value(json_object_get(source.header, "snapshot"));
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack(

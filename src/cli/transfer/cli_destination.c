@@ -214,11 +214,15 @@ int destination_newest(const struct destination *destination, const struct cli *
                        char path[ARCHIVE_PATH_MAX])
 {
     const struct destination_entry *first = NULL;
+    bool needs_own = false; /* --verify checks the series that the same --ns has written */
 
+    for (size_t i = 0;
+         cli->options[OPTION_VERIFY] && cli->options[OPTION_NS] && i < destination->count; i++)
+        needs_own |= strcmp(destination->entries[i].ns, cli->options[OPTION_NS]) == 0;
     for (size_t i = 0; i < destination->count; i++) {
         const struct destination_entry *entry = &destination->entries[i];
 
-        if (!entry_is_selected(entry, cli))
+        if (!entry_is_selected(entry, cli) || (needs_own && !entry->ns[0]))
             continue;
         if (first && !entry_is_in_series(entry, first))
             return cli_fail(

@@ -71,8 +71,10 @@ static bool s3_locate(struct cli_s3 *s3)
         size--;
     if ((strncmp(endpoint, "https://", 8) != 0 && strncmp(endpoint, "http://", 7) != 0) ||
         size <= 8 || size > 500 || strpbrk(endpoint, "@?# "))
-        return cli_s3_fail(s3, "set AWS_ENDPOINT_URL to the URL of the S3 server, such as "
-                               "https://s3.eu-west-1.amazonaws.com");
+        return cli_s3_fail(
+            s3,
+            "set AWS_ENDPOINT_URL to the URL of the S3 server, with https:// or http://, such as "
+            "https://s3.eu-west-1.amazonaws.com");
     if (bucket_size == 0 || bucket_size > 255 || bucket[bucket_size] != '/')
         return cli_s3_fail(s3, "invalid bucket name");
     snprintf(s3->bucket, sizeof(s3->bucket), "%.*s/%.*s", (int)size, endpoint, (int)bucket_size,
