@@ -424,7 +424,7 @@ static int parse_check_times(const struct cli *cli)
     for (unsigned i = 0; i < OPTION_COUNT; i++) {
         const char *text = cli->options[i], *value = cli_options[i].value;
 
-        if (text && value && strcmp(value, "TIME") == 0 &&
+        if (text && value && strcmp(value, "TIME") == 0 && i != OPTION_AT &&
             (!text[0] || !text[strspn(text, "0123456789")]))
             return cli_fail(CLI_USAGE, CLI_SAY_TIME, "--%s %s has no unit", cli_options[i].name,
                             text);

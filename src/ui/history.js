@@ -75,7 +75,7 @@ export function historySettings(ns) {
 
 /* --- versions */
 
-const when = (version) => (version.time ? moment(version.time) : "before history began");
+const when = (version) => (version.time ? moment(version.time) : "unknown time");
 const typeOf = (version) =>
   version.deleted
     ? "deleted"

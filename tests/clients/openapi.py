@@ -215,6 +215,12 @@ def strong(call: Checker) -> None:
     for target in ("", "?sizes=true", "/brief"):
         call("GET /v1/namespaces" + target)
     call("DELETE /v1/namespaces/brief")
+    call("PUT /v1/namespaces/kept", {"history": "1h", "history_bytes": 1 << 30})
+    call("PUT /v1/kv/kept/k?ttl=1h", "v", Content_Type="text/plain")
+    call("DELETE /v1/kv/kept/k")
+    call("GET /v1/history/kept/k")
+    call("DELETE /v1/history/kept/k")
+    call("PUT /v1/namespaces/kept", {"history": "off"})
     call("PUT /v1/namespaces/grown", {"replicas": 2})
     call("PUT /v1/kv/grown/k", "v")
     call("PUT /v1/namespaces/grown", {"replicas": 3})

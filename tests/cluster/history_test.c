@@ -93,7 +93,7 @@ TEST(test_types_of_the_past_and_writers_of_redis)
         "test $(gossamer crdt get loose/n --at $t) = 2; test \"$(gossamer crdt get loose/s --at "
         "$t)\" = a; "
         "says '200 OK' http \"crdt/loose/s?member=a&at=$t\"; says '[5,2]' column loose/n number");
-    run("gossamer namespaces set default history=1h; "
+    run("gossamer namespaces set default conflict=strong history=1h; "
         "export REDISCLI_AUTH=$(gossamer token add app read,write); redis-cli -p $REDIS_PORT set k "
         "1; "
         "redis-cli -p $REDIS_PORT eval \"redis.call('set', KEYS[1], 2)\" 1 k; "
@@ -142,6 +142,10 @@ TEST(test_purge_needs_the_right_to_write_and_all_replicas)
         "says 'pass --yes' gossamer purge $ns/p; says \"purged $ns/p\" gossamer purge $ns/p --yes; "
         "says 404 http kv/$ns/p?at=$t; says 'nothing to purge' gossamer purge $ns/p --yes; "
         "says \"\\\"key.purge\\\",\\\"target\\\":\\\"$ns/p\" gossamer audit -o json; done");
+    run("for i in 1 2; do head -c 2500000 /dev/urandom | gossamer file put - order/f; done; "
+        "t=$(moment); "
+        "chunks() { http \"kv/order?prefix=%00&at=$t\" | tail -1 | jq '.items | length'; }; "
+        "test $(chunks) -ge 6; gossamer purge order/f --yes; test $(chunks) = 0");
     run("gossamer put loose/p back");
     assert_int_equal(peer_stop(&cluster.peers[0]), 0);
     run("says 'all replicas' gossamer purge loose/p --yes");

@@ -1,6 +1,7 @@
 /* cli_history.c: `gossamer history` lists the versions of a key, and `gossamer purge` erases them.
  */
 #include "cli_room.h"
+#include "txn.h"
 
 #define PAGE_MAX 100ul
 #define PURGE_ATTEMPTS_MAX 100u
@@ -62,6 +63,12 @@ static int history_show(const struct cli *cli, json_t *versions, bool has_more)
 
     json_array_foreach(versions, at, version)
     {
+        const char *content = json_string_value(json_object_get(version, "content_type"));
+
+        if (content && strcmp(content, FILE_MANIFEST_TYPE) == 0) { /* its size is the manifest's */
+            (void)json_object_set_new(version, "type", json_string("file"));
+            (void)json_object_del(version, "size");
+        }
         if (json_is_true(json_object_get(version, "deleted")))
             (void)json_object_set_new(version, "type", json_string("deleted"));
         if (json_is_null(json_object_get(version, "token")) && json_object_get(version, "token_id"))

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "edge_crdt.h"
+#include "edge_txn.h"
 
 #define VERSIONS_DEFAULT 100u
 
@@ -41,7 +42,7 @@ static json_t *history_version(const struct result_version *version)
     if (version->writer)
         edge_json_put(object, "token_id", json_sprintf("%08" PRIx32, version->writer));
     if (version->id.actor)
-        edge_json_put(object, "revision", edge_json_number(version->id.actor));
+        edge_json_put(object, "revision", edge_txn_revision(version->id.actor));
     if (value->is_tombstone)
         return object;
     edge_json_put(object, "type", json_string(edge_type_text(value->type)));

@@ -59,7 +59,8 @@ static void edge_kv_head(struct edge_answer *answer, unsigned status, const stru
 {
     edge_answer_head(answer, status);
     edge_answer_route(answer, result);
-    edge_kv_acks(answer, result);
+    if (!answer->slot->is_past) /* that takes several requests to the replicas */
+        edge_kv_acks(answer, result);
     if (result->revision) {
         EDGE_PUT(&answer->out, "Gossamer-Revision: ");
         edge_put_number(&answer->out, result->revision);

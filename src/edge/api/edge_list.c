@@ -197,11 +197,13 @@ void edge_list_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "cursor", page.cursor.stamp ? edge_watch_id(&page.cursor) : json_null());
     edge_answer_head(answer, 200);
     edge_answer_route(answer, result);
-    EDGE_PUT(&answer->out, "Gossamer-Acks: ");
-    edge_put_number(&answer->out, result->acks);
-    EDGE_PUT(&answer->out, "/");
-    edge_put_number(&answer->out, result->total);
-    EDGE_PUT(&answer->out, "\r\n");
+    if (!answer->slot->is_past) {
+        EDGE_PUT(&answer->out, "Gossamer-Acks: ");
+        edge_put_number(&answer->out, result->acks);
+        EDGE_PUT(&answer->out, "/");
+        edge_put_number(&answer->out, result->total);
+        EDGE_PUT(&answer->out, "\r\n");
+    }
     edge_answer_no_store(answer);
     if (page.is_truncated)
         edge_list_link(answer, &page);
