@@ -118,13 +118,24 @@ async function differences(ns, key, pair) {
   );
 }
 
+/* A key may have bytes that JSON cannot hold. */
+const base64Of = (key) =>
+  btoa(
+    query({ key })
+      .slice("key=".length)
+      .replace(/%(..)/g, (_, code) => String.fromCharCode(Number.parseInt(code, 16))),
+  );
+
 const restore = (ns, key, version, done) =>
   askFirst({
     title: `Restore ${short(key)}?`,
     text: `The selected version (${when(version)}) is written as a new version. The current one stays in the history.`,
     button: "Restore",
     act: async () => {
-      await change("POST", `/v1/rollback/${encodeURIComponent(ns)}`, { key, version: version.version });
+      await change("POST", `/v1/rollback/${encodeURIComponent(ns)}`, {
+        key_b64: base64Of(key),
+        version: version.version,
+      });
       done();
     },
   });

@@ -149,7 +149,8 @@ TEST(test_help_shows_the_meaning_for_one_command)
         for (unsigned option = 0; option < OPTION_COUNT; option++) {
             struct cli_option_row row = cli_option_for(command, option);
 
-            assert_int_equal(!row.value, !cli_options[option].value);
+            if (option != OPTION_VERSION) /* it takes a value only after a command */
+                assert_int_equal(!row.value, !cli_options[option].value);
             if (!(command->options >> option & 1) || option == OPTION_FENCE)
                 continue;
             for (size_t j = 0; j < sizeof(others) / sizeof(others[0]); j++)

@@ -152,7 +152,7 @@ TEST(test_parameters_have_types)
         "boolean");
     list = json_object_get(paths, "/v1/kv/{ns}");
     assert_int_equal(json_integer_value(parameter_field(list, 5, "example")), 100);
-    assert_int_equal(json_array_size(json_object_get(parameter_field(list, 7, "schema"), "enum")),
+    assert_int_equal(json_array_size(json_object_get(parameter_field(list, 8, "schema"), "enum")),
                      3);
     json_decref(json);
     client_close(&client);
