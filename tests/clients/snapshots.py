@@ -121,6 +121,8 @@ class Bank:
         self.peers[0].redis(
             ["MSET", "requests", 0, *(word for name in ACCOUNTS for word in (name, 100))],
             ["HSET", "ledger", *(word for name in FIELDS for word in (name, 100))])
+        for i in range(40):  # these spread the accounts over several pages of a backup
+            self.peers[0].api("PUT", f"/v1/kv/padding/{i}", "x" * 60_000)
 
     def add_peer(self):
         seeds = [f"mesh.seeds=127.0.0.1:{peer.mesh}" for peer in self.peers[:1]]
@@ -190,20 +192,24 @@ class Bank:
 
 
 def back_up(bank, fault, is_early, series):
-    """Starts a fault before a backup, or else before its first page. If it hits the peer that
-    serves the backup, the others take over."""
+    """Starts a fault before a backup, or else before its second page. Transfers commit between the
+    first pages. If the fault hits the peer that serves the backup, the others take over."""
     victim, entry = random.choice(bank.peers), random.choice(bank.peers)
-    repairs = [fault(victim)] if is_early else []
+    others = [peer for peer in bank.peers if peer != victim]
+    repairs, pages = [fault(victim)] if is_early else [], []
+    entry = others[0] if is_early else entry
 
     def interfere(_, path):
-        if path.startswith("/v1/backup") and not repairs:
-            bank.await_transfers()
-            repairs.append(fault(victim))
-        return (503, "Down") if repairs and entry == victim and path != "/v1/self" else None
+        if path.startswith("/v1/backup"):
+            pages.append(path)
+            if len(pages) <= 2:
+                bank.await_transfers()
+            if len(pages) == 2 and not is_early:
+                repairs.append(fault(victim))
+        return (503, "Down") if repairs and entry == victim else None
 
     with relay(entry.http, interfere) as port:
-        others = [peer.http for peer in bank.peers if peer != victim]
-        done = tool(others if is_early else [port, *others], "backup", series, "--incremental")
+        done = tool([port, *(peer.http for peer in others)], "backup", series, "--incremental")
     repairs[0]()
     return done
 
