@@ -320,6 +320,8 @@ void node_history_raise(struct node *node, uint64_t time);
 void node_history_save_floor(struct node *node);
 /* Prepares this replica for a read at `time`; 0 is the present. LAYOUT: ask again. */
 enum status node_history_admits(struct node *node, struct slice ns, uint64_t time);
+/* Returns the present, for a horizon or as the latest time that can be read. */
+uint64_t node_history_now(struct node *node);
 /* Returns the time for a change of a strong key, above `after` and above the floor. */
 uint64_t node_history_next_time(struct node *node, uint64_t after);
 /* Returns whether rows with this name have versions. Idempotency records have none. */

@@ -4,7 +4,8 @@
 #include "chunk.h"
 #include "txn.h"
 
-#define TIME_AHEAD_MS 1000u /* peers correct their wall clocks if they differ by more */
+#define RESTART_AHEAD_MS 12000u /* the jump of an HLC at a restart, and the error of clocks */
+#define TIME_AHEAD_MS 1000u     /* peers correct their wall clocks if they differ by more */
 
 bool node_policy_is_backup(const struct history_policy *policy)
 {
@@ -111,6 +112,17 @@ enum status node_history_admits(struct node *node, struct slice ns, uint64_t tim
         return STATUS_LAYOUT;
     node_history_raise(node, time);
     return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
+}
+
+/* A wall clock that was wrong may have left the HLC far ahead. The horizon and the floor never go
+ * back, so such a time would make the history unreadable until then. */
+uint64_t node_history_now(struct node *node)
+{
+    uint64_t time = node_stamp(node);
+
+    return crdt_stamp_ms(time) > node->wall_ms + RESTART_AHEAD_MS
+               ? crdt_stamp_of(node->wall_ms + TIME_AHEAD_MS)
+               : time;
 }
 
 /* The HLC orders a client's successive writes, but it runs ahead after a restart. */

@@ -99,7 +99,7 @@ static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
         step = node_policy_bytes(policy) / MARKS_UNLIMITED;
     if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
         return;
-    node_policy_mark(policy, (struct history_mark){node_stamp(node), policy->unmarked});
+    node_policy_mark(policy, (struct history_mark){node_history_now(node), policy->unmarked});
     policy->unmarked = 0;
     policy->has_new_mark = true;
 }

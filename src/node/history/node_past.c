@@ -28,7 +28,7 @@ static bool past_is_readable(struct node *node, struct node_task *task)
         node_task_pause(node, task); /* another peer may just have completed the policy */
     else if (!is_covered)
         node_task_fail(node, task, STATUS_NO_HISTORY);
-    else if (op->at <= node->clock.last || crdt_stamp_ms(op->at) < node->wall_ms)
+    else if (op->at <= node_history_now(node) || crdt_stamp_ms(op->at) < node->wall_ms)
         return true;
     else if (crdt_stamp_ms(op->at) > node->wall_ms + FUTURE_MS)
         node_task_fail(node, task, STATUS_FUTURE);

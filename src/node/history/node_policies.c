@@ -367,7 +367,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
         policy_has_quorums(node, policy)) {
         policy_publish(node, policy,
                        &(struct history_policy){.confirmed = policy->stopped + 1,
-                                                .horizon = node_stamp(node)});
+                                                .horizon = node_history_now(node)});
         return true;
     }
     if (node->now >= policy->asked_at + ASK_US) {
