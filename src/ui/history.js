@@ -143,7 +143,7 @@ const restore = (ns, key, version, done) =>
 export function open(root, [ns = "", key = ""]) {
   const body = el("tbody"),
     shown = el("div", { class: "values" }),
-    told = el("p", { class: "soft", role: "status" }),
+    status = el("p", { class: "soft", role: "status" }),
     more = el("button", { type: "button", hidden: true, click: () => load(more.value) }, "Load more");
   let versions = [],
     loads = 0,
@@ -163,7 +163,7 @@ export function open(root, [ns = "", key = ""]) {
       { class: "card merge" },
       table("Versions", [["Time"], ["Type"], ["Size", true], ["Token"], ["Actions"]], body),
     ),
-    told,
+    status,
     more,
   );
   async function select(at) {
@@ -202,12 +202,12 @@ export function open(root, [ns = "", key = ""]) {
       ).catch((error) => ({ error }));
     if (mine !== loads) return;
     if (page.error) {
-      told.textContent = page.error.message;
+      status.textContent = page.error.message;
       return void again(body, page.error, () => mine === loads && load(next));
     }
     versions = [...(next ? versions : []), ...page.versions];
     show(body, versions.map(row));
-    told.textContent = versions.length ? "" : "This key has no versions.";
+    status.textContent = versions.length ? "" : "This key has no versions.";
     more.hidden = !page.next;
     more.value = page.next ?? "";
     if (!next && versions.length) select(0);

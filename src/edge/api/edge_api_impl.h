@@ -63,7 +63,7 @@ void edge_purge_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict edge_audit_list(struct edge_call *call);
 void edge_audit_list_reply(struct edge_answer *answer, const struct result *result);
 
-/* --- edge_s3_keys.c */
+/* --- access keys for S3 (edge_tokens.c) */
 enum edge_verdict edge_s3_key(struct edge_call *call);
 enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body);
 enum edge_verdict edge_s3_keys(struct edge_call *call);
@@ -78,7 +78,7 @@ enum edge_verdict edge_indexes(struct edge_call *call);
 enum edge_verdict edge_index_change(struct edge_call *call);
 void edge_indexes_reply(struct edge_answer *answer, const struct result *result);
 
-/* --- edge_txn.c, edge_txn_reply.c, edge_table.c */
+/* --- edge_txn.c, edge_table.c */
 enum edge_verdict edge_txn(struct edge_call *call);
 enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body);
 void edge_txn_reply(struct edge_answer *answer, const struct result *result);

@@ -15,7 +15,7 @@ struct slice edge_txn_text(const json_t *object, const char *name);
 /* edge_txn_compile writes what a document asks of a table as a request; false: call->fault. */
 bool edge_txn_compile(struct edge_call *call, const json_t *document, struct writer *out);
 
-/* --- edge_txn_reply.c */
+/* --- replies (edge_txn.c) */
 /* edge_txn_result says what came of the next act. edge_txn_refuse: why nothing was done. */
 json_t *edge_txn_result(struct table_reply *reply);
 void edge_txn_refuse(struct edge_answer *answer, enum table_outcome end,
