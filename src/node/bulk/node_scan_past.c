@@ -60,7 +60,9 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
         return true;
     if (is_apart || crdt_object_decode(row, head) != STATUS_OK || !crdt_order_is_closed(head))
         return false;
-    if (task->op.at == HISTORY_ANY_TIME || crdt_object_closed(head) >= task->op.at)
+    if (task->op.at == HISTORY_ANY_TIME)
+        return !crdt_order_is_locked(head); /* its transaction may have been acknowledged */
+    if (crdt_object_closed(head) >= task->op.at)
         return true;
     /* A round that was prepared before this scan may complete a lock without seeing the floor. */
     return !crdt_order_is_locked(head) &&

@@ -91,8 +91,8 @@ bool node_participant_blocks(struct node *node, struct node_task *task,
 
     if (order->lock.stamp == 0 || !node_task_runs(task))
         return false;
-    if (task->op.kv.closes != 0)
-        return node_strong_must_wait(task, order) && task->op.kv.closes > HISTORY_ANY_TIME;
+    if (task->op.kv.closes > HISTORY_ANY_TIME)
+        return node_strong_must_wait(task, order);
     if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN)
         return !key_is_read_before(node, task, object, order) &&
                !key_spares_delete(node, task, order);
