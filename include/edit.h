@@ -41,7 +41,8 @@ enum edit_kind {
 /* With EDIT_CALL: `number` is the keyspace event (listen.h) to report in place of the command's
  * own. Older peers use it as a seed, so the command must not choose at random. */
 #define EDIT_EVENT 32u
-#define EDIT_PERSIST 64u /* EDIT_META also removes the expiry */
+#define EDIT_PERSIST 64u    /* EDIT_META also removes the expiry */
+#define EDIT_TOMBSTONE 128u /* EDIT_META of an absent key writes a tombstone with that metadata */
 
 struct edit_step {
     enum edit_kind kind;

@@ -12,6 +12,7 @@ struct edit_work {
     struct buffer reply;              /* to the step at hand */
     struct edit_answer answer;
     uint64_t held_until; /* wall ms up to which the tombstone is not collected; 0: no such wish */
+    struct slice tombstone_meta;
     enum status status;
 };
 
@@ -77,9 +78,12 @@ static void edit_set(struct edit_work *work, const struct edit_step *step)
 
 static void edit_meta(struct edit_work *work, const struct edit_step *step)
 {
-    if (!edit_is_string(work))
+    if (!edit_is_string(work) && !(step->flags & EDIT_TOMBSTONE && work->value.type == REDIS_NONE))
         return;
-    work->value.meta = step->text;
+    if (work->value.type == REDIS_NONE)
+        work->tombstone_meta = step->text;
+    else
+        work->value.meta = step->text;
     work->value.expires = step->flags & EDIT_PERSIST ? 0 : work->value.expires;
     work->value.is_changed = true;
 }
@@ -243,7 +247,8 @@ static enum status edit_write(struct crdt_object *object, const struct dot *dot,
                               const struct edit_work *work)
 {
     const struct redis_value *made = &work->value;
-    struct crdt_value value = {.kind = CRDT_TOMBSTONE, .expires = work->held_until};
+    struct crdt_value value = {
+        .kind = CRDT_TOMBSTONE, .meta = work->tombstone_meta, .expires = work->held_until};
 
     if (made->type != REDIS_NONE)
         value = (struct crdt_value){.kind = made->type == REDIS_STRING ? CRDT_VALUE : CRDT_REDIS,
