@@ -9,6 +9,8 @@
  *   record       a key of FILES_NAMESPACE that lists extents which no manifest lists
  *   marker       an empty key of the bucket, without which an upload cannot commit
  *   attributes   the headers and tags of a file, in the format of a value's metadata (op.h)
+ *   entry        a value or a tombstone in the history of a file's key
+ *   version      as in S3: the newest entry with a version id, unless a later one has removed it
  *   collector    the flow that deletes the chunks of old records; any peer may run it
  *
  * A transaction moves an extent between a record and a manifest, so every chunk is always listed
@@ -32,6 +34,7 @@
 /* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */
 #define FILE_RESERVED "\1\1files/"
 #define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests to a bucket */
+#define FILE_VERSIONING_KEY FILE_RESERVED "versioning"
 
 /* A field that is 0 has the default that its comment states. */
 struct files_config {
@@ -70,6 +73,7 @@ struct file_info {
     bool is_plain; /* another API has written the value, so `md5` only names its version */
 };
 
+bool file_version_is_null(const struct file_version *version);
 /* file_etag writes the entity tag as S3 defines it, and returns `text`. */
 char *file_etag(const struct file_info *info, char text[FILE_ETAG_SIZE]);
 /* file_id_make generates the id of an extent or of a multipart upload. Ids sort by time. */
@@ -133,6 +137,7 @@ enum file_outcome {
     FILE_NO_UPLOAD,    /* there is no such multipart upload */
     FILE_BAD_PART,     /* a listed part does not exist, or has other content */
     FILE_SMALL_PART,   /* a part other than the last is below `part_min` */
+    FILE_NO_VERSION,   /* there is no such version; for file_update, it is not the current one */
     FILE_CANCELLED,    /* by file_write_cancel, or by a file_join */
     FILE_OUTCOMES
 };
@@ -146,7 +151,8 @@ struct file_flow {
     /* Parameters. */
     struct files_config config;
     struct slice bucket, path;
-    uint64_t wall_ms; /* when flow.elapsed was 0 */
+    uint64_t wall_ms;      /* when flow.elapsed was 0 */
+    uint64_t versioned_ms; /* when the bucket's versioning began; 0: it has none */
     /* Outcome. */
     enum file_outcome outcome;
     struct result error; /* it points to nothing */
@@ -192,8 +198,7 @@ struct file_write {
     void *edit_context;
     bool touches;                /* file_update and file_revert set the modification time */
     struct file_past past;       /* what file_revert copies */
-    struct file_version version; /* to store with the file, or with its tombstone */
-    uint64_t versioned_ms;       /* file_update: as in struct file_versioning */
+    struct file_version version; /* of the new value or tombstone; file_update requires it */
     /* The flow has no op, and waits for file_write_feed, file_write_end or file_write_cancel. */
     bool wants_content;
     /* Outcome. */
@@ -203,8 +208,10 @@ struct file_write {
     enum { WRITE_CONTENT, WRITE_DELETE, WRITE_UPDATE, WRITE_COMPLETE, WRITE_REVERT } kind;
     _Alignas(8) uint8_t md5[96];
     struct buffer chunk, meta, value, extents, upload_value;
-    struct slice source;        /* the extents that file_revert copies */
-    uint64_t pinned, fenced;    /* the revisions that file_remove requires; pinned 0: none */
+    struct slice source; /* the extents that file_revert copies */
+    /* For file_remove: the revisions that the key and its fence must have; 0: any, and absent. */
+    uint64_t pinned, fenced;
+    instant fence_read;
     uint32_t written, reserved; /* chunks that are stored, and that the record covers */
     uint32_t parts_read, restarts;
     uint64_t upload_revision;
@@ -222,7 +229,8 @@ void file_write_md5(const struct file_write *write, uint8_t md5[FILE_MD5_SIZE]);
 /* file_write_end commits the content, and file_write_cancel discards it. Both prepare an op. */
 void file_write_end(struct file_write *write);
 void file_write_cancel(struct file_write *write);
-/* file_delete deletes a file. The outcome is FILE_MISSING if there was none. */
+/* file_delete deletes a file. The outcome is FILE_MISSING if there was none, unless `version` has
+ * an id: that writes a delete marker. */
 void file_delete(struct file_write *write);
 /* file_update replaces the attributes of a file through `edit`. */
 void file_update(struct file_write *write);
@@ -257,13 +265,15 @@ struct file_read {
     /* Parameters. */
     struct file_condition condition;
     struct file_past past;
-    file_select *select; /* NULL: the whole file */
+    struct file_version version; /* with an id: the version to read */
+    file_select *select;         /* NULL: the whole file */
     /* Outcome. The slices are valid until the next result, and `attributes` of a chunked file for
      * as long as the flow. */
     struct file_info info;
     struct slice attributes;
     uint64_t first, end; /* the bytes to read */
     struct slice output; /* the next of them, from the latest result */
+    bool is_marker;      /* FILE_MISSING: `info` describes a delete marker */
     /* Private. */
     struct buffer manifest;
     struct slice extents; /* those that are not before `at` */
@@ -313,6 +323,74 @@ struct slice file_list_fold(const struct file_list *list, struct slice path);
 void file_list_uploads(struct file_list *list);
 /* file_list_parts lists the parts of an upload whose numbers are above `after`. */
 void file_list_parts(struct file_list *list, const uint8_t upload[FILE_ID_SIZE], uint16_t after);
+
+/* --- versions. These flows need base.versioned_ms, which file_versioning_start finds out. */
+
+/* The numbers are stored. */
+enum file_versioning_state { VERSIONING_OFF, VERSIONING_ENABLED, VERSIONING_SUSPENDED };
+
+struct file_versioning {
+    struct file_flow base;
+    /* Parameters. */
+    enum file_versioning_state wanted; /* VERSIONING_OFF: the state is only read */
+    bool is_exact; /* it also recognizes VERSIONING_SUSPENDED in a bucket without history */
+    /* Outcome, with base.versioned_ms. */
+    enum file_versioning_state state;
+    bool has_history;
+};
+
+/* file_versioning_start reads or sets the state. Enabling turns the history on, unless it is. */
+void file_versioning_start(struct file_versioning *versioning);
+
+struct file_entry {
+    struct file_info info;
+    struct dot id; /* as in struct result_version */
+    bool is_marker, is_current;
+    bool is_shown;   /* it is a version */
+    bool is_removed; /* it only waits to be erased */
+};
+
+/* Receives a version, or a common prefix with NULL for `entry`. */
+typedef void file_version_visit(void *context, struct slice path, const struct file_entry *entry);
+
+struct file_version_list {
+    struct file_list list; /* it has the other parameters, and the outcome */
+    /* Parameters. */
+    const uint8_t *after_id; /* the listing begins after this version of `after`; may be NULL */
+    file_version_visit *visit;
+    /* Outcome. */
+    struct file_version last; /* has no id after a common prefix */
+    /* Private. */
+    struct buffer keys, entries;
+    size_t keys_at;
+    bool is_last_page;
+};
+
+/* file_version_list_start lists versions by path, and the newest first. */
+void file_version_list_start(struct file_version_list *versions);
+void file_version_list_close(struct file_version_list *versions);
+
+struct file_remove {
+    struct file_write write; /* the caller sets its `base` and its `id` */
+    /* Parameters. */
+    uint8_t id[FILE_ID_SIZE];
+    struct file_condition condition;
+    bool only_tidies; /* it only erases the entries that later ones have removed */
+    /* Outcome. */
+    bool was_marker;
+    /* Private. */
+    struct buffer entries, doomed;
+    flow_step *write_step;
+    size_t left;      /* entries that may have to be erased */
+    uint64_t damaged; /* the revision of a file that lacked a chunk */
+    unsigned passes;
+    bool is_fenced;
+};
+
+/* file_remove_start deletes a version, and succeeds if there is none. If it was the current one,
+ * the next version becomes current. */
+void file_remove_start(struct file_remove *removal);
+void file_remove_close(struct file_remove *removal);
 
 /* --- purging */
 

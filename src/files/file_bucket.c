@@ -48,12 +48,15 @@ static bool bucket_deleted(struct flow *flow, const struct result *result)
            file_fail(base, result);
 }
 
-static bool bucket_cors_deleted(struct flow *flow, const struct result *result)
+static bool bucket_settings_deleted(struct flow *flow, const struct result *result)
 {
     struct file_collect *collect = (struct file_collect *)flow;
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return file_fail(&collect->base, result);
+    if (slice_equal(flow->op.key, slice_text(FILE_CORS_KEY)))
+        return file_op(&collect->base, bucket_settings_deleted, OP_DELETE, collect->only_bucket,
+                       slice_text(FILE_VERSIONING_KEY));
     return file_op(&collect->base, bucket_deleted, OP_SPACE_DELETE, collect->only_bucket,
                    SLICE_NONE);
 }
@@ -68,7 +71,7 @@ static bool bucket_collected(struct flow *flow, const struct result *result)
         if (collect->base.outcome != FILE_OK)
             return false;
         if (deletion->passes > 0 && (collect->found == 0 || deletion->passes == PASSES_MAX))
-            return file_op(&collect->base, bucket_cors_deleted, OP_DELETE, collect->only_bucket,
+            return file_op(&collect->base, bucket_settings_deleted, OP_DELETE, collect->only_bucket,
                            slice_text(FILE_CORS_KEY));
         deletion->passes++;
         file_collect_start(collect);

@@ -6,7 +6,8 @@
  *   the flow's record      is deleted, if it exists; so an abandoned upload cannot commit
  *   the marker             likewise; it is gone if all keys of the bucket have been deleted
  *   a garbage record       is created for the extents of the old value
- *   the multipart record   gets a new revision from a part, and is closed by the complete file */
+ *   the multipart record   gets a new revision from a part, and is closed by the complete file
+ *   the fence              must be unchanged, if the write replaces a version that is deleted */
 #include "files_impl.h"
 
 #define COMMITS_MAX 100u /* attempts; each failure means that another client has succeeded */
@@ -37,6 +38,12 @@ static struct change commit_target(struct file_write *write)
         return (struct change){.ns = files_ns(),
                                .key = part_key(base->key, write->upload, write->part)};
     return (struct change){.ns = base->bucket, .key = base->path};
+}
+
+/* Returns whether the flow writes a tombstone with metadata, even if there is no file. */
+static bool commit_keeps_tombstone(const struct file_write *write)
+{
+    return write->kind == WRITE_DELETE && (write->version.has_id || write->version.is_void);
 }
 
 /* Returns the key of the marker that the commit needs, or nothing. */
@@ -118,6 +125,8 @@ static bool commit_txn_done(struct flow *flow, const struct result *result)
         return commit_error(write, result);
     if (file_txn_is_applied(result))
         return file_finish(base, FILE_OK);
+    if (write->pinned != 0)
+        return commit_fail(write, FILE_PRECONDITION);
     if (write->reserved == 0)
         return commit_check_upload(write);
     return file_op(base, commit_record_checked, OP_GET, files_ns(),
@@ -159,6 +168,11 @@ static bool commit_txn(struct file_write *write, const struct change *target, st
             .value = manifest_encode(
                 &closed,
                 &(struct manifest){.path = base->path, .extents = buffer_slice(&write->extents)})};
+    if (write->pinned != 0)
+        changes[count++] = (struct change){.key = fence_key(keys[2], base),
+                                           .condition = write->fenced ? IF_REVISION : IF_ABSENT,
+                                           .revision = write->fenced,
+                                           .action = DO_NOTHING};
     for (size_t i = 1; i < count; i++)
         changes[i].ns = files_ns();
     if (marker.size > 0)
@@ -198,18 +212,20 @@ static bool commit_write(struct file_write *write, const struct result_value *ol
     write->is_created = !old;
     if (write->kind != WRITE_UPDATE)
         write->info.version = write->version;
-    if ((write->kind != WRITE_UPDATE && write->kind != WRITE_REVERT) || write->touches)
+    if (write->touches ||
+        (write->kind != WRITE_UPDATE && write->kind != WRITE_REVERT && write->pinned == 0))
         write->info.modified_ms = base->wall_ms + base->flow.elapsed / 1000;
-    target.condition = old ? IF_REVISION : IF_ABSENT;
-    target.revision = old ? old->revision : 0;
+    target.revision = write->pinned ? write->pinned : old ? old->revision : 0;
+    target.condition = old || write->pinned ? IF_REVISION : IF_ABSENT;
     target.action = write->kind == WRITE_DELETE ? DO_DELETE : DO_SET;
-    if (target.action == DO_SET) {
+    if (target.action == DO_SET || commit_keeps_tombstone(write))
         target.meta = file_meta_encode(&write->meta, &write->info, write->attributes);
+    if (target.action == DO_SET)
         target.value = write->info.is_chunked ? manifest_encode(&write->value, &manifest)
                                               : buffer_slice(&write->chunk);
-    }
     target.may_expire = !write->info.is_chunked && !stays_permanent;
-    if (garbage.size > 0 || !target.may_expire)
+    if (garbage.size > 0 || !target.may_expire || write->pinned != 0 ||
+        commit_keeps_tombstone(write))
         return commit_txn(write, &target, garbage);
     file_op(base, commit_done, target.action == DO_SET ? OP_PUT : OP_DELETE, target.ns, target.key);
     base->flow.op.kv.meta = target.meta;
@@ -245,17 +261,30 @@ static bool commit_found(struct flow *flow, const struct result *result)
     struct file_info info;
     enum file_outcome found = file_decode(result, &info, &content);
     const struct result_value *old = found == FILE_OK ? result->values : NULL;
-    bool needs_file = write->kind == WRITE_DELETE || write->kind == WRITE_UPDATE;
+    bool needs_file = (write->kind == WRITE_DELETE && !commit_keeps_tombstone(write)) ||
+                      write->kind == WRITE_UPDATE;
 
     if (found == FILE_FAILED)
         return commit_error(write, result);
+    if (write->pinned != 0 && write->fenced == 0 &&
+        flow->elapsed - write->fence_read > INSTANT_MS(FENCE_MS) / 2)
+        return commit_fail(write, FILE_EXPIRED); /* a fence may have come and gone */
+    if (found == FILE_MISSING && write->kind == WRITE_UPDATE && write->version.has_id)
+        return commit_fail(write, FILE_NO_VERSION);
     if (found == FILE_WRONG_TYPE || (!old && (needs_file || write->condition.match.size > 0)))
         return commit_fail(write, found);
-    if (file_condition_check(&write->condition, old ? &info : NULL) != FILE_OK)
+    if ((old || write->kind != WRITE_DELETE) &&
+        file_condition_check(&write->condition, old ? &info : NULL) != FILE_OK)
         return commit_fail(write, FILE_PRECONDITION);
     if (write->kind != WRITE_UPDATE)
         return commit_write(write, old, content.extents);
     write->info = info;
+    write->info.version.has_removed = false;
+    if (write->base.versioned_ms != 0)
+        file_version_resolve(&write->info, write->base.versioned_ms); /* it keeps its id */
+    if (write->version.has_id && write->base.versioned_ms != 0 &&
+        memcmp(write->version.id, write->info.version.id, FILE_ID_SIZE) != 0)
+        return commit_fail(write, FILE_NO_VERSION);
     return commit_update(write, old, &content);
 }
 
@@ -278,6 +307,7 @@ void file_delete(struct file_write *write)
 {
     file_write_begin(write);
     write->kind = WRITE_DELETE;
+    write->attributes = SLICE_NONE;
     commit_read(write);
 }
 

@@ -19,8 +19,8 @@
 #define INFO_REMOVED 8u
 #define INFO_VOID 16u
 #define INFO_SIZE_MAX (INFO_SIZE + 2 * FILE_ID_SIZE)
-#define TAG_SIZE 3u   /* bytes before the text of a tag */
-#define CORE_META 64u /* bytes of metadata that the core may add */
+#define TAG_SIZE 3u    /* bytes before the text of a tag */
+#define CORE_META 256u /* bytes of metadata that the core may add */
 #define PART_PREFIX "p/"
 #define PART_DIGITS 5u
 

@@ -5,7 +5,7 @@
 #define PAGE_MIN 16u /* keys of the first page, and of a page after a jump */
 #define PAGE_MAX 1000u
 
-static struct slice list_keep(uint8_t buffer[KEY_SIZE_MAX], struct slice key)
+struct slice file_list_keep(uint8_t buffer[KEY_SIZE_MAX], struct slice key)
 {
     ensure(key.size <= KEY_SIZE_MAX);
     if (key.size > 0)
@@ -13,17 +13,15 @@ static struct slice list_keep(uint8_t buffer[KEY_SIZE_MAX], struct slice key)
     return slice_of(buffer, key.size);
 }
 
-/* Returns the last possible key that begins with `prefix`. */
-static struct slice list_skip(struct file_list *list, struct slice prefix)
+struct slice file_list_skip(struct file_list *list, struct slice prefix)
 {
-    size_t size = list_keep(list->position, prefix).size;
+    size_t size = file_list_keep(list->position, prefix).size;
 
     memset(list->position + size, 0xff, KEY_SIZE_MAX - size);
     return slice_of(list->position, KEY_SIZE_MAX);
 }
 
-/* Counts one more entry, or returns false if the listing is full. */
-static bool list_admits(struct file_list *list)
+bool file_list_admits(struct file_list *list)
 {
     list->is_truncated = list->count == list->limit;
     list->count += !list->is_truncated;
@@ -56,7 +54,8 @@ static bool list_after(struct file_list *list, struct slice path)
                                                 : 4 * list->page_size;
     list->page_size = list->page_size < PAGE_MAX ? list->page_size : PAGE_MAX;
     page->limit = wanted < list->page_size ? wanted : list->page_size;
-    page->after = folder.size > 0 ? list_skip(list, folder) : list_keep(list->position, path);
+    page->after =
+        folder.size > 0 ? file_list_skip(list, folder) : file_list_keep(list->position, path);
     if (slice_compare(page->after, slice_text(FILE_RESERVED "\xff")) < 0)
         page->after = slice_text(FILE_RESERVED "\xff");
     return true;
@@ -76,10 +75,10 @@ static bool list_files(struct flow *flow, const struct result *result)
         if (item[i].value.type != TYPE_VALUE ||
             (folder.size > 0 && slice_equal(folder, list->last)))
             continue;
-        if (!list_admits(list))
+        if (!file_list_admits(list))
             return false;
         (void)file_info_decode(&item[i].value, &info);
-        list->last = list_keep(list->last_bytes, folder.size > 0 ? folder : item[i].key);
+        list->last = file_list_keep(list->last_bytes, folder.size > 0 ? folder : item[i].key);
         list->visit(list->context, list->last, folder.size > 0 ? NULL : &info);
     }
     if (!result->list.is_truncated || result->list.item_count == 0)
@@ -87,7 +86,7 @@ static bool list_files(struct flow *flow, const struct result *result)
     item += result->list.item_count - 1;
     if (item->value.type == TYPE_VALUE)
         return list_after(list, item->key);
-    flow->op.list.after = list_keep(list->position, item->key); /* its folder may have files */
+    flow->op.list.after = file_list_keep(list->position, item->key); /* its folder may have files */
     return true;
 }
 
@@ -117,7 +116,7 @@ static bool list_records(struct flow *flow, const struct result *result)
         enum record_kind kind;
         struct slice bucket;
 
-        if (!list_admits(list))
+        if (!file_list_admits(list))
             return false;
         (void)file_info_decode(&item->value, &info);
         if (list->visit_part)
@@ -125,7 +124,7 @@ static bool list_records(struct flow *flow, const struct result *result)
         else if (record_key_decode(item->key, &bucket, &kind, id) &&
                  manifest_decode(item->value.body, &record))
             list->visit_upload(list->context, record.path, id);
-        flow->op.list.after = list_keep(list->position, item->key);
+        flow->op.list.after = file_list_keep(list->position, item->key);
     }
     return result->list.is_truncated && result->list.item_count > 0;
 }

@@ -142,7 +142,12 @@ static void txn_put_steps(struct writer *out, const struct change *change)
         edit_put(out, &test);
     if (change->action == DO_SET)
         edit_put(out, &(struct edit_step){.kind = EDIT_SET, .text = change->value});
-    edit_put(out, change->action == DO_DELETE ? &(struct edit_step){.kind = EDIT_DELETE} : &meta);
+    if (change->action == DO_DELETE) {
+        edit_put(out, &(struct edit_step){.kind = EDIT_DELETE});
+        meta.flags = EDIT_TOMBSTONE;
+    }
+    if (change->action == DO_SET || change->action == DO_TOUCH || change->meta.size > 0)
+        edit_put(out, &meta);
 }
 
 bool file_txn(struct file_flow *flow, flow_step *step, const struct change *changes, size_t count)

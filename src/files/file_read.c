@@ -33,7 +33,7 @@ static bool read_chunk_found(struct flow *flow, const struct result *result)
         return true;
     }
     if (file_is_absent(result) && flow->op.kv.past == PAST_AT &&
-        (read->past.at | read->past.version.actor) != 0) {
+        (read->past.at | read->past.version.actor | read->base.versioned_ms) != 0) {
         flow->op.kv.past = PAST_LAST_VALUE;
         return true;
     }
@@ -75,9 +75,8 @@ bool file_read_part(struct file_read *read, uint32_t index)
     return true;
 }
 
-static bool read_found(struct flow *flow, const struct result *result)
+static bool read_open(struct file_read *read, const struct result *result)
 {
-    struct file_read *read = (struct file_read *)flow;
     struct manifest content;
     enum file_outcome outcome = file_decode(result, &read->info, &content);
 
@@ -85,6 +84,8 @@ static bool read_found(struct flow *flow, const struct result *result)
         return file_fail(&read->base, result);
     if (outcome != FILE_OK)
         return file_finish(&read->base, outcome);
+    if (read->base.versioned_ms != 0)
+        file_version_resolve(&read->info, read->base.versioned_ms);
     if (read->info.is_chunked)
         (void)manifest_decode(file_keep(&read->manifest, result->values[0].body), &content);
     read->attributes = content.attributes;
@@ -102,6 +103,69 @@ static bool read_found(struct flow *flow, const struct result *result)
     if (read->end > read->first)
         read->output = slice_of(result->values[0].body.data + read->first, read->end - read->first);
     return file_finish(&read->base, FILE_OK);
+}
+
+/* --- finding the version */
+
+static bool read_marker(struct file_read *read, const struct file_entry *entry)
+{
+    read->info = entry->info;
+    read->is_marker = true;
+    return file_finish(&read->base, FILE_MISSING);
+}
+
+static bool read_is_wanted(const struct file_read *read, const uint8_t id[FILE_ID_SIZE])
+{
+    return !read->version.has_id || memcmp(read->version.id, id, FILE_ID_SIZE) == 0;
+}
+
+static bool read_version_found(struct flow *flow, const struct result *result)
+{
+    struct file_read *read = (struct file_read *)flow;
+
+    return file_is_absent(result) ? file_finish(&read->base, FILE_NO_VERSION)
+                                  : read_open(read, result);
+}
+
+static bool read_listed(struct flow *flow, const struct result *result)
+{
+    struct file_read *read = (struct file_read *)flow;
+
+    if (result->status != STATUS_OK)
+        return file_fail(&read->base, result);
+    for (uint32_t i = 0; i < result->versions.count; i++) {
+        struct file_entry entry = file_entry_of(&read->base, &result->versions.items[i].value);
+        const struct file_version *version = &entry.info.version;
+        bool is_wanted = read_is_wanted(read, version->id);
+
+        if (is_wanted && !version->is_void)
+            return entry.is_marker
+                       ? read_marker(read, &entry)
+                       : file_get(&read->base, read_version_found,
+                                  &(struct file_past){.version = result->versions.items[i].id});
+        if (is_wanted || (version->has_removed && read_is_wanted(read, version->removed)))
+            return file_finish(&read->base, FILE_NO_VERSION);
+    }
+    return file_history_continues(&read->base, result) || file_finish(&read->base, FILE_NO_VERSION);
+}
+
+static bool read_found(struct flow *flow, const struct result *result)
+{
+    struct file_read *read = (struct file_read *)flow;
+    struct file_entry entry = {.info.version.is_void = true};
+
+    if (read->base.versioned_ms == 0)
+        return file_version_is_null(&read->version) ? read_open(read, result)
+                                                    : file_finish(&read->base, FILE_NO_VERSION);
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return read_open(read, result);
+    if (result->value_count > 0)
+        entry = file_entry_of(&read->base, result->values);
+    if (read->version.has_id &&
+        (entry.info.version.is_void || !read_is_wanted(read, entry.info.version.id)))
+        return file_history_read(&read->base, read_listed, &read->manifest);
+    return entry.is_marker && !entry.info.version.is_void ? read_marker(read, &entry)
+                                                          : read_open(read, result);
 }
 
 void file_read_start(struct file_read *read)

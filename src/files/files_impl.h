@@ -9,6 +9,7 @@
 
 #define RECORD_PREFIX "r/" /* then the bucket, "/", the kind and the id in hex */
 #define RETRIES_MAX 4u     /* attempts of an op that may be repeated */
+#define FENCE_MS 86400000u /* the TTL of a fence */
 
 enum record_kind {
     RECORD_UPLOAD = 'u',    /* an extent that a request is writing */
@@ -97,7 +98,8 @@ struct change {
     struct slice ns, key;
     enum { IF_ANY, IF_ABSENT, IF_PRESENT, IF_REVISION } condition;
     uint64_t revision;
-    enum { DO_SET, DO_DELETE, DO_TOUCH } action; /* DO_TOUCH gives it a new revision */
+    /* DO_DELETE with `meta` always writes a tombstone. DO_TOUCH gives the key a new revision. */
+    enum { DO_SET, DO_DELETE, DO_TOUCH, DO_NOTHING } action;
     struct slice meta, value;
     bool may_expire; /* it gets the TTL of its namespace */
 };
@@ -132,6 +134,42 @@ bool file_write_abandon(struct file_write *write);
 /* file_commit makes the flow's change to its file or part, if the conditions hold. The content is
  * write->extents if write->info.is_chunked, and otherwise write->chunk. */
 bool file_commit(struct file_write *write);
+
+/* --- file_list.c */
+/* file_list_keep copies a key. file_list_skip returns the last possible key with a prefix. */
+struct slice file_list_keep(uint8_t buffer[KEY_SIZE_MAX], struct slice key);
+struct slice file_list_skip(struct file_list *list, struct slice prefix);
+/* file_list_admits counts one more visit, or returns false if the listing is full. */
+bool file_list_admits(struct file_list *list);
+
+/* --- file_history.c. A buffer of entries holds an array of struct file_entry, newest first. */
+/* file_version_resolve gives a value without a stored id the null id, or one made of its revision.
+ */
+void file_version_resolve(struct file_info *info, uint64_t versioned_ms);
+/* file_entry_of describes a value. One that cannot be a version gets `is_void`. */
+struct file_entry file_entry_of(const struct file_flow *flow, const struct result_value *value);
+/* file_history_read prepares the first OP_VERSIONS of the flow's file. file_history_take adds a
+ * successful result. Like file_history_continues, it returns whether it has prepared another op. */
+bool file_history_read(struct file_flow *flow, flow_step *step, struct buffer *entries);
+bool file_history_take(struct file_flow *flow, const struct result *result, struct buffer *entries);
+bool file_history_continues(struct file_flow *flow, const struct result *result);
+/* file_history_find returns the index of a version, of the first for NULL, or else the count. */
+size_t file_history_find(const struct buffer *entries, const uint8_t *id);
+
+static inline struct file_entry *file_entries(const struct buffer *entries)
+{
+    return (struct file_entry *)(void *)entries->data;
+}
+
+static inline size_t file_entry_count(const struct buffer *entries)
+{
+    return entries->size / sizeof(struct file_entry);
+}
+
+/* --- file_remove.c */
+/* fence_key returns the key of FILES_NAMESPACE that changes when a version of the file is erased.
+ */
+struct slice fence_key(uint8_t *buffer, const struct file_flow *flow);
 
 /* --- file_upload.c */
 /* file_upload_collect reads the upload and its parts, and then commits. */

@@ -25,6 +25,7 @@ DEPS_TEST += python3-boto3
 files: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/files.py
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_options.py
+	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_versions.py
 
 CHECK_STEPS += sites
 LIMIT_sites := 300

@@ -62,6 +62,7 @@ void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
         [FILE_NO_UPLOAD] = {PROBLEM_NOT_FOUND, "there is no such multipart upload", ""},
         [FILE_BAD_PART] = {PROBLEM_BAD_REQUEST, "a listed part is missing or has another ETag", ""},
         [FILE_SMALL_PART] = {PROBLEM_BAD_REQUEST, "only the last part may be below 5 MiB", ""},
+        [FILE_NO_VERSION] = {PROBLEM_NOT_FOUND, "there is no such version", ""},
         [FILE_CANCELLED] = {PROBLEM_BAD_REQUEST, "the upload was cancelled", ""},
     };
 

@@ -95,14 +95,27 @@ static bool bucket_deleted(struct s3_request *request)
     return false;
 }
 
+static bool bucket_delete(struct s3_request *request)
+{
+    if (!s3_succeeded(request, &request->versions.list.base))
+        return false;
+    if (request->versions.list.is_truncated)
+        return s3_fail(request, S3_BucketNotEmpty, "the bucket has versions or delete markers");
+    s3_prepare(request, &request->deletion.collect.base);
+    file_bucket_delete(&request->deletion);
+    return s3_run(request, &request->deletion.collect.base.flow, bucket_deleted);
+}
+
 /* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
 bool s3_delete_bucket(struct s3_request *request)
 {
     if (request->access.bucket[0])
         return s3_fail(request, S3_AccessDenied, "an access key for one bucket cannot delete it");
-    s3_prepare(request, &request->deletion.collect.base);
-    file_bucket_delete(&request->deletion);
-    return s3_run(request, &request->deletion.collect.base.flow, bucket_deleted);
+    if (!s3_is_versioned(request))
+        return bucket_delete(request);
+    s3_prepare(request, &request->versions.list.base);
+    file_version_list_start(&request->versions); /* with a limit of 0, any version truncates it */
+    return s3_run(request, &request->versions.list.base.flow, bucket_delete);
 }
 
 bool s3_head_bucket(struct s3_request *request)
@@ -121,12 +134,5 @@ bool s3_get_location(struct s3_request *request)
     s3_xml_begin(&request->response, "LocationConstraint");
     s3_put_encoded(&request->response, s3_is(region, "us-east-1") ? SLICE_NONE : region, "");
     s3_put(&request->response, "</LocationConstraint>");
-    return false;
-}
-
-bool s3_get_versioning(struct s3_request *request)
-{
-    s3_xml_begin(&request->response, "VersioningConfiguration");
-    s3_put(&request->response, "</VersioningConfiguration>");
     return false;
 }

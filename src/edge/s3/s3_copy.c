@@ -32,6 +32,9 @@ static bool copy_done(struct s3_request *request)
 
     if (!s3_succeeded(request, &request->write.base))
         return false;
+    if (request->source_versioned_ms != 0)
+        s3_version_header(request, "x-amz-copy-source-version-id",
+                          &request->download.read.info.version, false);
     s3_xml_begin(out, is_part ? "CopyPartResult" : "CopyObjectResult");
     s3_xml_time(out, "LastModified", request->write.info.modified_ms);
     s3_xml_etag(out, &request->write.info);
@@ -137,6 +140,8 @@ static bool copy_read_step(struct flow *flow, const struct result *result)
     struct file_read *read = &request->download.read;
 
     request->is_reading = flow_resume(&read->base.flow, result, flow->elapsed);
+    if (read->is_marker && read->version.has_id)
+        (void)s3_fail(request, S3_InvalidRequest, "the source is a delete marker");
     if (!s3_succeeded(request, &read->base)) {
         s3_settle(request, false);
         return true;
@@ -153,6 +158,8 @@ static bool copy_begin(struct s3_request *request)
     s3_prepare(request, &read->base);
     read->base.bucket = request->source_bucket;
     read->base.path = request->source_key;
+    read->base.versioned_ms = request->source_versioned_ms;
+    read->version = request->version;
     read->condition = copy_condition(request);
     read->select = copy_select;
     file_read_start(read);
@@ -163,7 +170,8 @@ static bool copy_begin(struct s3_request *request)
     return copy_pump(request);
 }
 
-/* A copy of an object to itself only changes its attributes. */
+/* Without versioning, a copy of an object to itself only changes its attributes. With it, the copy
+ * is a new version, which needs chunks of its own. */
 static bool copy_in_place(struct s3_request *request)
 {
     struct file_write *write = &request->write;
@@ -172,6 +180,8 @@ static bool copy_in_place(struct s3_request *request)
         !copy_replaces(request, "x-amz-tagging-directive"))
         return s3_fail(request, S3_InvalidRequest,
                        "a copy of an object to itself must replace its metadata or its tags");
+    if (s3_is_versioned(request))
+        return copy_begin(request);
     s3_prepare(request, &write->base);
     write->condition = copy_condition(request);
     write->edit = copy_edit;
@@ -192,6 +202,8 @@ bool s3_copy(struct s3_request *request)
     if (slice_equal(request->bucket, request->source_bucket) &&
         slice_equal(request->key, request->source_key) &&
         !s3_find(&request->headers, "x-amz-checksum-algorithm") &&
+        (s3_is_versioned(request) ? !request->version.has_id
+                                  : file_version_is_null(&request->version)) &&
         own->match.size + own->none_match.size + own->unmodified_since == 0)
         return copy_in_place(request);
     return copy_begin(request);

@@ -6,6 +6,7 @@
  *   s3_cors.c      reads the bucket's CORS rules, if a browser has sent the request
  *   s3_auth.c      looks up the access key, and verifies the signature
  *   s3_request.c   checks that the bucket exists
+ *   s3_version.c   finds out whether the bucket has versioning
  *   s3_body.c      decodes and verifies the body: before the operation starts, or for an upload
  *                  while it runs
  *   the operation  runs flows, and renders the response
@@ -23,6 +24,7 @@
 #define S3_XMLNS " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 #define S3_OWNER "<ID>gossamer</ID><DisplayName>gossamer</DisplayName>"
 #define S3_STORAGE_CLASS "<StorageClass>STANDARD</StorageClass>"
+#define S3_VERSION_ID "x-amz-version-id"
 #define S3_PAIRS_MAX 160u /* headers, parameters or form fields of a request */
 #define S3_PAGE_MAX 1000u /* entries of a listing, and keys of one deletion */
 #define S3_SHA256_SIZE 32u
@@ -135,6 +137,7 @@ struct s3_operation {
 #define S3_FORM 16u      /* the signature and the headers are among the fields of its body */
 #define S3_JOINS 32u     /* a checksum header is about the object, and not the body */
 #define S3_DELETES 64u   /* it takes the x-amz-if-match-* headers */
+#define S3_VERSIONS 128u /* it depends on the bucket's versioning */
 
 struct s3_form {
     struct slice boundary; /* with the line break and the dashes before it */
@@ -152,6 +155,8 @@ struct s3_request {
     enum edge_method method;
     struct slice bucket, key;
     struct slice source_bucket, source_key; /* of a copy */
+    struct file_version version;            /* the one that is named; for a copy, of the source */
+    uint64_t source_versioned_ms;           /* as in struct file_flow */
     struct s3_pairs headers;                /* with names in lower case */
     struct s3_pairs params;                 /* decoded */
     struct s3_signature signature;
@@ -162,12 +167,17 @@ struct s3_request {
 
     /* The flow that is running, and the stage that follows it. */
     struct flow *inner;
-    s3_stage *then, *after_open; /* the second follows s3_upload_open */
+    s3_stage *then, *after_open; /* the second follows s3_upload_open, or a deletion */
+    s3_stage *after_check;       /* follows s3_check_bucket */
     struct file_flow single;     /* for a single op, or the creation of a bucket */
     struct file_write write;
     struct edge_download download;
     struct file_list list;
     struct file_bucket_delete deletion;
+    struct file_versioning versioning;
+    struct file_version_list versions;
+    struct file_remove removal;
+    bool has_marker;             /* a deletion has written or removed a delete marker */
     bool is_writing, is_reading; /* `write` takes content; `download.read` has an op */
 
     enum s3_error error;
@@ -200,7 +210,9 @@ bool s3_run(struct s3_request *request, struct flow *flow, s3_stage *then);
 /* s3_run_op prepares one op at a quorum. `step` gets its result, with the request as the flow. */
 bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, struct slice ns,
                struct slice key);
-/* s3_check_bucket continues with `then` if the bucket exists. */
+/* s3_has_bucket returns whether this peer knows the bucket, and otherwise sets the error. */
+bool s3_has_bucket(struct s3_request *request);
+/* s3_check_bucket continues with `then` if the bucket exists, and reads its versioning first. */
 bool s3_check_bucket(struct s3_request *request, s3_stage *then);
 /* s3_prepare sets the parameters of a flow for the request's object. */
 void s3_prepare(const struct s3_request *request, struct file_flow *flow);
@@ -354,15 +366,36 @@ bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *tags);
 /* s3_tags_from_xml does the same for a Tagging element. */
 bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging);
 
+/* --- s3_version.c */
+/* s3_versioning_read sets request->versioning if it matters, and continues with `after_check`. */
+s3_stage s3_versioning_read;
+static inline bool s3_is_versioned(const struct s3_request *request)
+{
+    return request->versioning.base.versioned_ms != 0;
+}
+/* s3_version_read reads a version id, or sets the error. The next three write one. */
+bool s3_version_read(struct s3_request *request, struct slice text, struct file_version *version);
+struct slice s3_version_text(const struct file_version *version, char text[2 * FILE_ID_SIZE]);
+void s3_xml_version(struct buffer *out, const char *name, const struct file_version *version);
+void s3_version_header(struct s3_request *request, const char *name,
+                       const struct file_version *version, bool is_marker);
+/* s3_version_was_read adds the headers about the version that request->download has found. It
+ * returns whether that is an object, and otherwise sets the error. */
+bool s3_version_was_read(struct s3_request *request);
+/* s3_version_assign chooses the version of request->write. */
+void s3_version_assign(struct s3_request *request);
+/* s3_version_remove runs a file_remove of request->version. */
+bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *then);
+
 /* --- s3_cors.c */
 /* s3_cors_check adds the headers for the request's origin, and continues with `then`. */
 bool s3_cors_check(struct s3_request *request, s3_stage *then);
 
 /* --- the operations */
 s3_stage s3_list_buckets, s3_create_bucket, s3_delete_bucket, s3_head_bucket, s3_get_location,
-    s3_get_versioning, s3_put_cors, s3_get_cors, s3_delete_cors, s3_list_objects, s3_put_object,
-    s3_post_object, s3_get_object, s3_delete_object, s3_delete_objects, s3_copy, s3_get_tags,
-    s3_put_tags, s3_create_upload, s3_upload_part, s3_complete_upload, s3_abort_upload,
+    s3_get_versioning, s3_put_versioning, s3_put_cors, s3_get_cors, s3_delete_cors, s3_list_objects,
+    s3_put_object, s3_post_object, s3_get_object, s3_delete_object, s3_delete_objects, s3_copy,
+    s3_get_tags, s3_put_tags, s3_create_upload, s3_upload_part, s3_complete_upload, s3_abort_upload,
     s3_list_parts, s3_list_uploads;
 void s3_put_object_reply(struct s3_request *request, struct edge_answer *answer);
 void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer);

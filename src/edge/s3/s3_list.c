@@ -1,5 +1,5 @@
-/* s3_list.c: ListObjects in both versions, and ListObjectVersions, in which every object has the
- * one version "null". A continuation token is the last key or common prefix, in base64. */
+/* s3_list.c: ListObjects in both versions, and ListObjectVersions. Without versioning, every object
+ * has the one version "null". A continuation token is the last key or common prefix, in base64. */
 #include "s3_impl.h"
 
 enum list_kind { LIST_V1, LIST_V2, LIST_VERSIONS };
@@ -64,31 +64,52 @@ void s3_list_echo(struct s3_request *request, const char *limit)
 
 /* --- objects */
 
-static void list_visit(void *context, struct slice path, const struct file_info *info)
+static void list_visit_entry(void *context, struct slice path, const struct file_entry *entry)
 {
     struct s3_request *request = context;
-    struct buffer *out = info ? &request->response : &request->folders;
+    struct buffer *out = entry ? &request->response : &request->folders;
     enum list_kind kind = list_kind(request);
 
-    s3_put(out, !info ? "<CommonPrefixes>" : kind == LIST_VERSIONS ? "<Version>" : "<Contents>");
-    s3_list_key(request, out, info ? "Key" : "Prefix", path);
-    if (!info) {
+    s3_put(out, !entry                  ? "<CommonPrefixes>"
+                : entry->is_marker      ? "<DeleteMarker>"
+                : kind == LIST_VERSIONS ? "<Version>"
+                                        : "<Contents>");
+    s3_list_key(request, out, entry ? "Key" : "Prefix", path);
+    if (!entry) {
         s3_put(out, "</CommonPrefixes>");
         return;
     }
-    s3_xml_time(out, "LastModified", info->modified_ms);
-    s3_xml_etag(out, info);
-    s3_xml_number(out, "Size", info->size);
+    s3_xml_time(out, "LastModified", entry->info.modified_ms);
+    if (!entry->is_marker) {
+        s3_xml_etag(out, &entry->info);
+        s3_xml_number(out, "Size", entry->info.size);
+        s3_put(out, S3_STORAGE_CLASS);
+    }
     if (kind != LIST_V2 || s3_is(s3_get(&request->params, "fetch-owner"), "true"))
         s3_put(out, "<Owner>" S3_OWNER "</Owner>");
-    s3_put(out, kind == LIST_VERSIONS ? S3_STORAGE_CLASS "<VersionId>null</VersionId>"
-                                                         "<IsLatest>true</IsLatest></Version>"
-                                      : S3_STORAGE_CLASS "</Contents>");
+    if (kind == LIST_VERSIONS) {
+        s3_xml_version(out, "VersionId", &entry->info.version);
+        s3_xml_flag(out, "IsLatest", entry->is_current);
+    }
+    s3_put(out, entry->is_marker        ? "</DeleteMarker>"
+                : kind == LIST_VERSIONS ? "</Version>"
+                                        : "</Contents>");
+}
+
+static void list_visit(void *context, struct slice path, const struct file_info *info)
+{
+    struct file_entry entry = {.is_current = true};
+
+    if (info)
+        entry.info = *info;
+    entry.info.version = (struct file_version){0};
+    list_visit_entry(context, path, info ? &entry : NULL);
 }
 
 static bool list_done(struct s3_request *request)
 {
-    const struct file_list *list = &request->list;
+    const struct file_list *list =
+        s3_is_versioned(request) ? &request->versions.list : &request->list;
     bool is_truncated = list->is_truncated && list->count > 0;
     struct buffer *out = &request->response;
     enum list_kind kind = list_kind(request);
@@ -104,8 +125,9 @@ static bool list_done(struct s3_request *request)
                                                 list->last.size, sodium_base64_VARIANT_ORIGINAL)));
     else if (is_truncated)
         s3_list_key(request, out, kind == LIST_V1 ? "NextMarker" : "NextKeyMarker", list->last);
-    if (is_truncated && kind == LIST_VERSIONS)
-        s3_put(out, "<NextVersionIdMarker>null</NextVersionIdMarker>");
+    if (is_truncated && kind == LIST_VERSIONS &&
+        (request->versions.last.has_id || !s3_is_versioned(request)))
+        s3_xml_version(out, "NextVersionIdMarker", &request->versions.last);
     s3_put(out, kind == LIST_VERSIONS ? "</ListVersionsResult>" : "</ListBucketResult>");
     (void)s3_succeeded(request, &list->base);
     return false;
@@ -122,6 +144,27 @@ static bool list_continue(struct s3_request *request, struct slice token)
         request->list.after = slice_of(key, size);
     s3_xml_put(&request->response, "ContinuationToken", token);
     return true;
+}
+
+static bool list_versions(struct s3_request *request)
+{
+    struct slice marker = s3_get(&request->params, "version-id-marker");
+    struct file_version_list *versions = &request->versions;
+
+    if (marker.size > 0 && request->list.after.size == 0)
+        return s3_fail(request, S3_InvalidArgument, "version-id-marker needs a key-marker");
+    if (marker.size > 0 && !s3_version_read(request, marker, &request->version))
+        return false;
+    s3_xml_put(&request->response, "VersionIdMarker", marker);
+    if (!s3_is_versioned(request)) {
+        file_list_start(&request->list);
+        return s3_run(request, &request->list.base.flow, list_done);
+    }
+    versions->list = request->list; /* it owns no memory yet */
+    versions->after_id = marker.size > 0 ? request->version.id : NULL;
+    versions->visit = list_visit_entry;
+    file_version_list_start(versions);
+    return s3_run(request, &versions->list.base.flow, list_done);
 }
 
 bool s3_list_objects(struct s3_request *request)
@@ -144,6 +187,8 @@ bool s3_list_objects(struct s3_request *request)
     if (token && !list_continue(request, *token))
         return false;
     list->visit = list_visit;
+    if (kind == LIST_VERSIONS)
+        return list_versions(request);
     file_list_start(list);
     return s3_run(request, &list->base.flow, list_done);
 }

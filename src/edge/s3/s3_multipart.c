@@ -155,6 +155,7 @@ bool s3_complete_upload(struct s3_request *request)
     }
     write->parts = (const void *)request->folders.data;
     write->join = s3_join_part;
+    s3_version_assign(request);
     file_upload_complete(write);
     return s3_run(request, &write->base.flow, complete_done);
 }

@@ -1,4 +1,4 @@
-/* s3_object.c: PutObject, GetObject, HeadObject, DeleteObject, DeleteObjects and the tags. */
+/* s3_object.c: PutObject, GetObject, HeadObject and the tags. */
 #include "s3_impl.h"
 
 /* --- writing content, also for parts, copies and forms */
@@ -7,6 +7,7 @@ void s3_write_begin(struct s3_request *request, s3_stage *then)
 {
     s3_prepare(request, &request->write.base);
     file_id_make(request->write.id, request->edge->wall_ms, &request->edge->prng);
+    s3_version_assign(request);
     file_write_start(&request->write);
     request->is_writing = true;
     s3_run(request, &request->write.base.flow, then);
@@ -71,8 +72,8 @@ static bool get_step(struct flow *flow, const struct result *result)
     if (download->status == 416)
         return s3_fail(request, download->part > 0 ? S3_InvalidPart : S3_InvalidRange,
                        "the object has no such range or part");
-    if (download->read.base.outcome != FILE_NOT_MODIFIED)
-        (void)s3_succeeded(request, &download->read.base);
+    if (download->read.base.outcome != FILE_OK)
+        (void)s3_version_was_read(request);
     return false;
 }
 
@@ -86,6 +87,7 @@ bool s3_get_object(struct s3_request *request)
         return s3_fail(request, S3_InvalidArgument,
                        "partNumber must be from 1 to 10000, and excludes Range");
     request->download.part = (uint32_t)number;
+    request->download.read.version = request->version;
     s3_prepare(request, &request->download.read.base);
     file_read_start(&request->download.read);
     request->transfer.flow.step = get_step;
@@ -98,6 +100,8 @@ void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer)
     char count[EDGE_NUMBER_TEXT];
 
     if (!download->has_begun) {
+        if (download->read.base.outcome == FILE_OK)
+            (void)s3_version_was_read(request);
         edge_download_begin(download, answer);
         s3_put_extra(request, answer);
         s3_attributes_render(request, &answer->out);
@@ -106,109 +110,6 @@ void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer)
                                  slice_text(edge_text_number(count, download->read.info.parts)));
     }
     edge_download_send(download, answer);
-}
-
-/* --- DeleteObject and DeleteObjects. An object that does not exist counts as deleted. */
-
-static bool delete_done(struct s3_request *request)
-{
-    return request->write.base.outcome != FILE_MISSING && s3_write_done(request);
-}
-
-/* Adds the conditions on the size and the modification time, each of which may be NULL. */
-static bool delete_if(struct s3_request *request, const struct slice *size,
-                      const struct slice *time)
-{
-    uint64_t bytes = 0, wall_ms = 0;
-
-    if ((size && (!s3_number(*size, &bytes) || bytes == UINT64_MAX)) ||
-        (time && !s3_date(*time, request->edge->wall_ms, &wall_ms)))
-        return s3_fail(request, S3_InvalidArgument, "a condition has an invalid size or time");
-    request->write.condition.size = size ? bytes + 1 : 0;
-    request->write.condition.modified_at = time ? wall_ms / 1000 + 1 : 0;
-    return true;
-}
-
-bool s3_delete_object(struct s3_request *request)
-{
-    if (!delete_if(request, s3_find(&request->headers, "x-amz-if-match-size"),
-                   s3_find(&request->headers, "x-amz-if-match-last-modified-time")))
-        return false;
-    s3_prepare(request, &request->write.base);
-    file_delete(&request->write);
-    return s3_run(request, &request->write.base.flow, delete_done);
-}
-
-static bool delete_next(struct s3_request *request);
-
-/* Reports on the object request->key, and moves to the next. */
-static void delete_report(struct s3_request *request)
-{
-    bool is_quiet = edge_words_have("true True", s3_trim(s3_xml_child(request->xml, "Quiet")));
-    struct buffer *out = &request->response;
-
-    if (request->error != S3_OK) {
-        s3_put(out, "<Error>");
-        s3_xml_put(out, "Key", request->key);
-        s3_put_error(out, request);
-        s3_put(out, "</Error>");
-    } else if (!is_quiet) {
-        s3_put(out, "<Deleted>");
-        s3_xml_put(out, "Key", request->key);
-        s3_put(out, "</Deleted>");
-    }
-    request->error = S3_OK;
-    request->index++;
-}
-
-/* Without a quorum, each further key would wait for its timeout. So that fails the request. */
-static bool delete_one_done(struct s3_request *request)
-{
-    (void)delete_done(request);
-    if (request->error == S3_ServiceUnavailable)
-        return false;
-    delete_report(request);
-    return delete_next(request);
-}
-
-static bool delete_next(struct s3_request *request)
-{
-    const json_t *objects = json_object_get(request->xml, "Object"), *object;
-    struct edge_fault fault;
-
-    for (; (object = json_array_get(objects, request->index)); delete_report(request)) {
-        struct slice version = s3_xml_child(object, "VersionId");
-        struct slice size = s3_trim(s3_xml_child(object, "Size"));
-        struct slice time = s3_trim(s3_xml_child(object, "LastModifiedTime"));
-
-        request->write.condition = (struct file_condition){.match = s3_xml_child(object, "ETag")};
-        request->key = s3_xml_child(object, "Key");
-        if (!edge_file_is_path(&fault, request->key)) {
-            (void)s3_fail(request, S3_InvalidArgument, fault.detail);
-        } else if (version.size > 0 && !s3_is(version, "null")) {
-            (void)s3_fail(request, S3_NotImplemented, "versions are not supported");
-        } else if (delete_if(request, json_object_get(object, "Size") ? &size : NULL,
-                             json_object_get(object, "LastModifiedTime") ? &time : NULL)) {
-            s3_prepare(request, &request->write.base);
-            file_delete(&request->write);
-            return s3_run(request, &request->write.base.flow, delete_one_done);
-        }
-    }
-    s3_put(&request->response, "</DeleteResult>");
-    return false;
-}
-
-bool s3_delete_objects(struct s3_request *request)
-{
-    size_t count;
-
-    if (!s3_xml_read(request, "Delete"))
-        return false;
-    count = json_array_size(json_object_get(request->xml, "Object"));
-    if (count < 1 || count > S3_PAGE_MAX)
-        return s3_fail(request, S3_MalformedXML, "a request must name 1 to 1000 objects");
-    s3_xml_begin(&request->response, "DeleteResult");
-    return delete_next(request);
 }
 
 /* --- tags */
@@ -224,7 +125,7 @@ static bool tags_read(struct s3_request *request)
     struct buffer *out = &request->response;
     struct s3_pairs tags = {0};
 
-    if (!s3_succeeded(request, &request->download.read.base))
+    if (!s3_version_was_read(request) || !s3_succeeded(request, &request->download.read.base))
         return false;
     if (!buffer_reserve(&request->document, stored.size + 1) ||
         !s3_parse_query(stored, &request->document, &tags))
@@ -247,6 +148,7 @@ bool s3_get_tags(struct s3_request *request)
 
     s3_prepare(request, &read->base);
     read->select = tags_select;
+    read->version = request->version;
     file_read_start(read);
     return s3_run(request, &read->base.flow, tags_read);
 }
@@ -257,14 +159,25 @@ static void tags_edit(void *context, struct slice attributes, struct buffer *out
                       1u << FILE_TAGS);
 }
 
+static bool tags_written(struct s3_request *request)
+{
+    if (request->write.base.outcome == FILE_NO_VERSION)
+        return s3_fail(request, S3_NotImplemented, "only the current version can be tagged");
+    return s3_write_done(request);
+}
+
 bool s3_put_tags(struct s3_request *request)
 {
+    if (!s3_is_versioned(request) && !file_version_is_null(&request->version))
+        return s3_fail(request, S3_NoSuchVersion, "there is no such version");
     if (request->method == EDGE_PUT &&
         !(s3_xml_read(request, "Tagging") && s3_tags_from_xml(request, request->xml)))
         return false;
     s3_prepare(request, &request->write.base);
     request->write.edit = tags_edit;
     request->write.edit_context = request;
+    request->write.version = request->version;
+    request->write.version.has_id &= s3_is_versioned(request);
     file_update(&request->write);
-    return s3_run(request, &request->write.base.flow, s3_write_done);
+    return s3_run(request, &request->write.base.flow, tags_written);
 }

@@ -13,6 +13,9 @@ static void request_close(struct edge_transfer *transfer)
     file_read_close(&request->download.read);
     file_flow_close(&request->list.base);
     file_collect_close(&request->deletion.collect);
+    file_flow_close(&request->versioning.base);
+    file_version_list_close(&request->versions);
+    file_remove_close(&request->removal);
     buffer_close(&request->text);
     buffer_close(&request->form.text);
     buffer_close(&request->document);
@@ -42,6 +45,7 @@ struct s3_request *s3_request_new(struct edge *edge, size_t head_size)
 void s3_prepare(const struct s3_request *request, struct file_flow *flow)
 {
     edge_file_prepare(request->edge, flow, request->bucket, request->key);
+    flow->versioned_ms = request->versioning.base.versioned_ms;
     flow->wall_ms -= request->transfer.flow.elapsed / 1000;
     flow->flow.elapsed = request->transfer.flow.elapsed;
 }
@@ -68,6 +72,7 @@ static enum s3_error request_error_of(enum file_outcome outcome, enum edge_probl
         [FILE_NOT_EMPTY] = S3_BucketNotEmpty,
         [FILE_EXPIRED] = S3_RequestTimeout,
         [FILE_NO_UPLOAD] = S3_NoSuchUpload,
+        [FILE_NO_VERSION] = S3_NoSuchVersion,
         [FILE_BAD_PART] = S3_InvalidPart,
         [FILE_SMALL_PART] = S3_EntityTooSmall};
     unsigned status = edge_problem_row(problem)->status;
@@ -150,7 +155,7 @@ bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, s
                                                      .key = key}});
 }
 
-static bool request_has_bucket(struct s3_request *request)
+bool s3_has_bucket(struct s3_request *request)
 {
     return (edge_is_strong(request->edge, request->bucket) &&
             (request->source_bucket.size == 0 ||
@@ -158,11 +163,24 @@ static bool request_has_bucket(struct s3_request *request)
            s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
 }
 
+/* The object is written, so a failure to free the null version that it replaces is not reported. */
+static bool request_tidied(struct s3_request *request)
+{
+    (void)request;
+    return false;
+}
+
 /* The bucket may have been deleted during the write. */
 bool s3_write_done(struct s3_request *request)
 {
-    (void)(s3_succeeded(request, &request->write.base) && request_has_bucket(request));
-    return false;
+    const struct file_version *version = &request->write.info.version;
+
+    if (!s3_succeeded(request, &request->write.base) || !s3_has_bucket(request) ||
+        !s3_is_versioned(request))
+        return false;
+    if (!file_version_is_null(version))
+        s3_version_header(request, S3_VERSION_ID, version, false);
+    return version->has_removed && s3_version_remove(request, true, request_tidied);
 }
 
 /* --- the bucket */
@@ -173,16 +191,16 @@ static bool request_bucket_probed(struct flow *flow, const struct result *result
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return s3_op_failed(request, result);
-    return request_has_bucket(request) && request->then(request);
+    return s3_has_bucket(request) && s3_versioning_read(request);
 }
 
 /* This peer may not know of a new bucket yet. A quorum read makes it catch up. */
 bool s3_check_bucket(struct s3_request *request, s3_stage *then)
 {
+    request->after_check = then;
     if (edge_is_strong(request->edge, request->bucket) &&
         (request->source_bucket.size == 0 || edge_is_strong(request->edge, request->source_bucket)))
-        return then(request);
-    request->then = then;
+        return s3_versioning_read(request);
     return s3_run_op(request, request_bucket_probed, OP_GET, request->bucket,
                      slice_text(FILE_CORS_KEY));
 }

@@ -17,42 +17,47 @@ static const struct s3_operation OPERATIONS[] = {
     {TARGET_BUCKET, EDGE_OPTIONS, "", "", 0, NULL, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "location", "", 0, s3_get_location, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "versioning", "", 0, s3_get_versioning, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_PUT, "versioning", "", S3_WRITES, s3_put_versioning, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "cors", "", 0, s3_get_cors, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "cors", "", S3_WRITES, s3_put_cors, s3_reply_ok},
     {TARGET_BUCKET, EDGE_DELETE, "cors", "", S3_WRITES, s3_delete_cors, s3_reply_empty},
     {TARGET_BUCKET, EDGE_GET, "uploads",
      "prefix delimiter encoding-type max-uploads key-marker upload-id-marker", 0, s3_list_uploads,
      s3_reply_ok},
-    {TARGET_BUCKET, EDGE_GET, "versions", LIST " key-marker version-id-marker", 0, s3_list_objects,
-     s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "versions", LIST " key-marker version-id-marker", S3_VERSIONS,
+     s3_list_objects, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "list-type", LIST " continuation-token start-after fetch-owner", 0,
      s3_list_objects, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "", LIST " marker", 0, s3_list_objects, s3_reply_ok},
     {TARGET_BUCKET, EDGE_HEAD, "", "", 0, s3_head_bucket, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "", "", S3_WRITES | S3_NEW_BUCKET, s3_create_bucket, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_DELETE, "", "", S3_WRITES, s3_delete_bucket, s3_reply_empty},
-    {TARGET_BUCKET, EDGE_POST, "delete", "", S3_WRITES, s3_delete_objects, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_POST, "", "", S3_WRITES | S3_STREAMS | S3_FORM, s3_post_object,
-     s3_post_object_reply},
-    {TARGET_OBJECT, EDGE_OPTIONS, "", "", 0, NULL, s3_reply_ok},
-    {TARGET_OBJECT, EDGE_GET, "tagging", "versionId", 0, s3_get_tags, s3_reply_ok},
-    {TARGET_OBJECT, EDGE_PUT, "tagging", "versionId", S3_WRITES, s3_put_tags, s3_reply_ok},
-    {TARGET_OBJECT, EDGE_DELETE, "tagging", "versionId", S3_WRITES, s3_put_tags, s3_reply_empty},
-    {TARGET_OBJECT, EDGE_POST, "uploads", "", S3_WRITES, s3_create_upload, s3_reply_ok},
-    {TARGET_OBJECT, EDGE_PUT, "uploadId", "partNumber", S3_WRITES | S3_COPIES, s3_copy,
+    {TARGET_BUCKET, EDGE_DELETE, "", "", S3_WRITES | S3_VERSIONS, s3_delete_bucket, s3_reply_empty},
+    {TARGET_BUCKET, EDGE_POST, "delete", "", S3_WRITES | S3_VERSIONS, s3_delete_objects,
      s3_reply_ok},
+    {TARGET_BUCKET, EDGE_POST, "", "", S3_WRITES | S3_STREAMS | S3_FORM | S3_VERSIONS,
+     s3_post_object, s3_post_object_reply},
+    {TARGET_OBJECT, EDGE_OPTIONS, "", "", 0, NULL, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_GET, "tagging", "versionId", S3_VERSIONS, s3_get_tags, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "tagging", "versionId", S3_WRITES | S3_VERSIONS, s3_put_tags,
+     s3_reply_ok},
+    {TARGET_OBJECT, EDGE_DELETE, "tagging", "versionId", S3_WRITES | S3_VERSIONS, s3_put_tags,
+     s3_reply_empty},
+    {TARGET_OBJECT, EDGE_POST, "uploads", "", S3_WRITES, s3_create_upload, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "uploadId", "partNumber", S3_WRITES | S3_COPIES | S3_VERSIONS,
+     s3_copy, s3_reply_ok},
     {TARGET_OBJECT, EDGE_PUT, "uploadId", "partNumber", S3_WRITES | S3_STREAMS, s3_upload_part,
      s3_put_object_reply},
     {TARGET_OBJECT, EDGE_GET, "uploadId", "max-parts part-number-marker", 0, s3_list_parts,
      s3_reply_ok},
-    {TARGET_OBJECT, EDGE_POST, "uploadId", "", S3_WRITES | S3_JOINS, s3_complete_upload,
-     s3_reply_ok},
+    {TARGET_OBJECT, EDGE_POST, "uploadId", "", S3_WRITES | S3_JOINS | S3_VERSIONS,
+     s3_complete_upload, s3_reply_ok},
     {TARGET_OBJECT, EDGE_DELETE, "uploadId", "", S3_WRITES, s3_abort_upload, s3_reply_empty},
-    {TARGET_OBJECT, GET_HEAD, "", READ, 0, s3_get_object, s3_get_object_reply},
-    {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_COPIES, s3_copy, s3_reply_ok},
-    {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_STREAMS, s3_put_object, s3_put_object_reply},
-    {TARGET_OBJECT, EDGE_DELETE, "", "versionId", S3_WRITES | S3_DELETES, s3_delete_object,
-     s3_reply_empty},
+    {TARGET_OBJECT, GET_HEAD, "", READ, S3_VERSIONS, s3_get_object, s3_get_object_reply},
+    {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_COPIES | S3_VERSIONS, s3_copy, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_STREAMS | S3_VERSIONS, s3_put_object,
+     s3_put_object_reply},
+    {TARGET_OBJECT, EDGE_DELETE, "", "versionId", S3_WRITES | S3_DELETES | S3_VERSIONS,
+     s3_delete_object, s3_reply_empty},
 };
 
 #define SIGNATURE_PARAMS                                                                           \
@@ -121,13 +126,17 @@ static bool route_source(struct s3_request *request)
 {
     struct slice query = s3_get(&request->headers, "x-amz-copy-source");
     struct slice *key = &request->source_key;
+    bool has_query;
 
     if (!(request->operation->flags & S3_COPIES))
         return s3_refuse(request, "parameter or header", slice_text("x-amz-copy-source"));
     if (!edge_percent_decode(&request->text, s3_split(&query, '?'), '+', key))
         return s3_fail(request, S3_InvalidArgument, "x-amz-copy-source is not correctly encoded");
-    if (query.size > 0 && !s3_is(query, "versionId=null"))
-        return s3_refuse(request, "version", query);
+    has_query = query.size > 0;
+    if (has_query && !s3_is(s3_split(&query, '='), "versionId"))
+        return s3_fail(request, S3_InvalidArgument, "a source can only have a versionId");
+    if (has_query && !s3_version_read(request, query, &request->version))
+        return false;
     if (slice_has_prefix(*key, slice_text("/")))
         (void)s3_split(key, '/');
     request->source_bucket = s3_split(key, '/');
@@ -163,8 +172,9 @@ static bool route_check_params(struct s3_request *request)
     for (uint32_t i = 0; i < request->params.count; i++) {
         const struct s3_pair *param = &request->params.items[i];
 
-        if (s3_is(param->name, "versionId") && !s3_is(param->value, "null"))
-            return s3_refuse(request, "version", param->value);
+        if (s3_is(param->name, "versionId") &&
+            !s3_version_read(request, param->value, &request->version))
+            return false;
         if (s3_is(param->name, "list-type") && !s3_is(param->value, "2"))
             return s3_refuse(request, "list-type", param->value);
         if (!s3_is(param->name, request->operation->selector) && !s3_is(param->name, "x-id") &&
@@ -220,9 +230,10 @@ static void route_audit(const struct s3_request *request)
     if (operation->target != TARGET_BUCKET || !(request->method & (EDGE_PUT | EDGE_DELETE)))
         return;
     edge_audit_begin(request->conn,
-                     strcmp(operation->selector, "cors") == 0 ? "bucket.cors"
-                     : request->method == EDGE_PUT            ? "bucket.create"
-                                                              : "bucket.delete",
+                     strcmp(operation->selector, "cors") == 0         ? "bucket.cors"
+                     : strcmp(operation->selector, "versioning") == 0 ? "bucket.versioning"
+                     : request->method == EDGE_PUT                    ? "bucket.create"
+                                                                      : "bucket.delete",
                      0, request->signature.key_id);
     edge_audit_target(request->conn, request->bucket);
 }

@@ -1,0 +1,159 @@
+/* s3_delete.c: DeleteObject and DeleteObjects. What does not exist counts as deleted. */
+#include "s3_impl.h"
+
+/* --- one object */
+
+/* Adds the conditions on the size and the modification time, each of which may be NULL. */
+static bool delete_if(struct s3_request *request, const struct slice *size,
+                      const struct slice *time)
+{
+    uint64_t bytes = 0, wall_ms = 0;
+
+    if ((size && (!s3_number(*size, &bytes) || bytes == UINT64_MAX)) ||
+        (time && !s3_date(*time, request->edge->wall_ms, &wall_ms)))
+        return s3_fail(request, S3_InvalidArgument, "a condition has an invalid size or time");
+    request->write.condition.size = size ? bytes + 1 : 0;
+    request->write.condition.modified_at = time ? wall_ms / 1000 + 1 : 0;
+    return true;
+}
+
+static bool delete_removed(struct s3_request *request)
+{
+    request->has_marker = request->removal.was_marker;
+    (void)s3_succeeded(request, &request->removal.write.base);
+    return request->after_open(request);
+}
+
+static bool delete_written(struct s3_request *request)
+{
+    const struct file_write *write = &request->write;
+
+    if (write->base.outcome == FILE_MISSING || !s3_succeeded(request, &write->base) ||
+        !s3_has_bucket(request))
+        return request->after_open(request);
+    request->has_marker = write->version.has_id;
+    return write->version.has_removed ? s3_version_remove(request, true, request->after_open)
+                                      : request->after_open(request);
+}
+
+/* Deletes request->version of request->key, or the object, and continues with `then`. */
+static bool delete_start(struct s3_request *request, s3_stage *then)
+{
+    request->after_open = then;
+    request->has_marker = false;
+    if (request->version.has_id && s3_is_versioned(request))
+        return s3_version_remove(request, false, delete_removed);
+    if (!file_version_is_null(&request->version)) { /* there is no such version */
+        request->single.flow = (struct flow){.op.kind = OP_PAUSE};
+        return s3_run(request, &request->single.flow, then);
+    }
+    s3_prepare(request, &request->write.base);
+    s3_version_assign(request);
+    file_delete(&request->write);
+    return s3_run(request, &request->write.base.flow, delete_written);
+}
+
+/* --- DeleteObject */
+
+static bool delete_done(struct s3_request *request)
+{
+    if (request->error == S3_OK && (request->has_marker || request->version.has_id))
+        s3_version_header(request, S3_VERSION_ID,
+                          request->version.has_id ? &request->version : &request->write.version,
+                          request->has_marker);
+    return false;
+}
+
+bool s3_delete_object(struct s3_request *request)
+{
+    return delete_if(request, s3_find(&request->headers, "x-amz-if-match-size"),
+                     s3_find(&request->headers, "x-amz-if-match-last-modified-time")) &&
+           delete_start(request, delete_done);
+}
+
+/* --- DeleteObjects */
+
+static bool delete_next(struct s3_request *request);
+
+/* Reports on the object request->key, and moves to the next. */
+static void delete_report(struct s3_request *request)
+{
+    bool is_quiet = edge_words_have("true True", s3_trim(s3_xml_child(request->xml, "Quiet")));
+    bool is_error = request->error != S3_OK;
+    struct buffer *out = &request->response;
+
+    if (is_error || !is_quiet) {
+        s3_put(out, is_error ? "<Error>" : "<Deleted>");
+        s3_xml_put(out, "Key", request->key);
+        if (request->version.has_id)
+            s3_xml_version(out, "VersionId", &request->version);
+        if (is_error) {
+            s3_put_error(out, request);
+        } else if (request->has_marker) {
+            s3_xml_flag(out, "DeleteMarker", true);
+            s3_xml_version(out, "DeleteMarkerVersionId",
+                           request->version.has_id ? &request->version : &request->write.version);
+        }
+        s3_put(out, is_error ? "</Error>" : "</Deleted>");
+    }
+    request->error = S3_OK;
+    request->index++;
+}
+
+/* Without a quorum, each further key would wait for its timeout. So that fails the request. */
+static bool delete_one_done(struct s3_request *request)
+{
+    if (request->error == S3_ServiceUnavailable)
+        return false;
+    delete_report(request);
+    return delete_next(request);
+}
+
+static bool delete_read(struct s3_request *request, const json_t *object)
+{
+    struct slice version = s3_xml_child(object, "VersionId");
+    struct slice size = s3_trim(s3_xml_child(object, "Size"));
+    struct slice time = s3_trim(s3_xml_child(object, "LastModifiedTime"));
+    struct file_version named = {0};
+    struct edge_fault fault;
+
+    request->write.condition = (struct file_condition){.match = s3_xml_child(object, "ETag")};
+    request->key = s3_xml_child(object, "Key");
+    request->version = named;
+    if (!edge_file_is_path(&fault, request->key))
+        return s3_fail(request, S3_InvalidArgument, fault.detail);
+    if (version.size > 0 && !s3_version_read(request, version, &named))
+        return false;
+    request->version = named;
+    return delete_if(request, json_object_get(object, "Size") ? &size : NULL,
+                     json_object_get(object, "LastModifiedTime") ? &time : NULL);
+}
+
+/* Clients name versions as they were listed, the newest first. In that order, each would be copied
+ * to make it current before it is deleted. So they are deleted in reverse. */
+static bool delete_next(struct s3_request *request)
+{
+    const json_t *objects = json_object_get(request->xml, "Object");
+    size_t count = json_array_size(objects);
+
+    for (; request->index < count; delete_report(request))
+        if (delete_read(request, json_array_get(objects, s3_is_versioned(request)
+                                                             ? count - 1 - request->index
+                                                             : request->index)))
+            return delete_start(request, delete_one_done);
+    s3_put(&request->response, "</DeleteResult>");
+    return false;
+}
+
+bool s3_delete_objects(struct s3_request *request)
+{
+    size_t count;
+
+    if (!s3_xml_read(request, "Delete"))
+        return false;
+    count = json_array_size(json_object_get(request->xml, "Object"));
+    if (count < 1 || count > S3_PAGE_MAX)
+        return s3_fail(request, S3_MalformedXML, "a request must name 1 to 1000 objects");
+    s3_xml_begin(&request->response, "DeleteResult");
+    return delete_next(request);
+}

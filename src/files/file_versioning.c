@@ -1,0 +1,95 @@
+/* file_versioning.c: reads and changes whether a bucket has versioning. That needs the namespace's
+ * history, and the key FILE_VERSIONING_KEY:
+ *
+ *   state u8 | versioned_ms u64, or 0 for the time of this value
+ *
+ * That time comes from the same clock as the times of the files. */
+#include "files_impl.h"
+
+static bool versioning_read_key(struct file_versioning *versioning, flow_step *step)
+{
+    struct file_flow *base = &versioning->base;
+
+    return file_op(base, step, OP_GET, base->bucket, slice_text(FILE_VERSIONING_KEY));
+}
+
+/* Takes the state from the key. Without a history, nothing of it applies. */
+static bool versioning_found(struct flow *flow, const struct result *result)
+{
+    struct file_versioning *versioning = (struct file_versioning *)flow;
+    struct reader in;
+    uint64_t since_ms;
+
+    if (file_is_absent(result))
+        return false;
+    if (result->status != STATUS_OK)
+        return file_fail(&versioning->base, result);
+    in = reader_over(result->values[0].body);
+    versioning->state = read_u8(&in) == VERSIONING_ENABLED && versioning->has_history
+                            ? VERSIONING_ENABLED
+                            : VERSIONING_SUSPENDED;
+    since_ms = read_u64(&in);
+    if (versioning->has_history)
+        versioning->base.versioned_ms = since_ms ? since_ms : result->values[0].modified_ms;
+    return false;
+}
+
+/* --- changing */
+
+static bool versioning_stored(struct flow *flow, const struct result *result)
+{
+    return result->status != STATUS_OK && file_fail((struct file_flow *)flow, result);
+}
+
+static bool versioning_store(struct flow *flow, const struct result *result)
+{
+    struct file_versioning *versioning = (struct file_versioning *)flow;
+    struct file_flow *base = &versioning->base;
+    uint8_t value[9] = {(uint8_t)versioning->wanted};
+
+    if (result->kind == OP_GET)
+        (void)versioning_found(flow, result);
+    else if (result->status != STATUS_OK)
+        file_fail(base, result);
+    if (base->outcome != FILE_OK)
+        return false;
+    bytes_store_u64(value + 1, base->versioned_ms);
+    file_op(base, versioning_stored, OP_PUT, base->bucket, slice_text(FILE_VERSIONING_KEY));
+    flow->op.kv.body = file_keep(&base->request, slice_of(value, sizeof value));
+    flow->op.kv.ttl_ms = TTL_MAX_MS; /* not the TTL of the bucket */
+    return true;
+}
+
+/* --- both begin with the settings, which this peer has */
+
+static bool versioning_settings_read(struct flow *flow, const struct result *result)
+{
+    struct file_versioning *versioning = (struct file_versioning *)flow;
+    struct file_flow *base = &versioning->base;
+    const struct result_space *space = result->spaces.items;
+
+    if (result->status != STATUS_OK)
+        return file_fail(base, result);
+    versioning->has_history = space->history_ms > 0;
+    if (versioning->wanted == VERSIONING_OFF)
+        return (versioning->has_history || versioning->is_exact) &&
+               versioning_read_key(versioning, versioning_found);
+    if (versioning->wanted == VERSIONING_SUSPENDED || space->since_ms > 0)
+        return versioning_read_key(versioning, versioning_store);
+    file_op(base, versioning_store, OP_SPACE_PUT, base->bucket, SLICE_NONE);
+    flow->op.space = (struct op_space){.settings = space->own,
+                                       .has_history = true,
+                                       .history_ms = versioning->has_history ? space->history_ms
+                                                                             : HISTORY_FOREVER_MS};
+    return true;
+}
+
+void file_versioning_start(struct file_versioning *versioning)
+{
+    struct file_flow *base = &versioning->base;
+
+    file_flow_begin(base);
+    versioning->state = VERSIONING_OFF;
+    base->versioned_ms = 0;
+    file_op(base, versioning_settings_read, OP_SPACE_GET, base->bucket, SLICE_NONE);
+}

@@ -1,0 +1,140 @@
+"""Checks S3's versioning and the files of the past, with the cluster of files.py."""
+import json
+import random
+from concurrent.futures import ThreadPoolExecutor
+
+from daemons import wait_until
+
+from files import LARGE, MIB, main, refused
+
+BIG = LARGE[:2 * MIB + 5]
+
+
+def set_versioning(c, bucket, status="Enabled"):
+    c.s3.create_bucket(Bucket=bucket)
+    c.s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": status})
+    assert c.other.get_bucket_versioning(Bucket=bucket)["Status"] == status
+
+
+def put(c, bucket, key, body):
+    return c.s3.put_object(Bucket=bucket, Key=key, Body=body).get("VersionId", "null")
+
+
+def listed(c, bucket, **arguments):
+    """Returns (key, id, is a marker, is the latest) for each version, reading one per page."""
+    pages = c.other.get_paginator("list_object_versions").paginate(
+        Bucket=bucket, PaginationConfig={"PageSize": 1}, **arguments)
+    return [(row.get("Key", row.get("Prefix")), row.get("VersionId"), kind == "DeleteMarkers",
+             row.get("IsLatest"))
+            for page in pages for kind in ("Versions", "DeleteMarkers", "CommonPrefixes")
+            for row in page.get(kind, [])]
+
+
+def test_random_changes_match_a_model(c):
+    rng, at = random.Random(7), {"Bucket": "model", "Key": "k"}
+    c.s3.create_bucket(Bucket="model")
+    model: list = [(put(c, "model", "k", b"before"), b"before")]  # the newest first; None: a marker
+    set_versioning(c, "model")
+    for step in range(60):
+        if step in (30, 45):
+            set_versioning(c, "model", "Suspended" if step == 30 else "Enabled")
+        choice = rng.choice("ppdrrt" if model else "pd")
+        if choice in "pd":
+            body = (BIG if step % 8 == 0 else b"") + b"%d" % step if choice == "p" else None
+            new = put(c, "model", "k", body) if body else c.s3.delete_object(**at)["VersionId"]
+            assert (new == "null") == (30 <= step < 45)
+            model = [(new, body), *(row for row in model if row[0] != new)]
+        elif choice == "r":
+            gone, body = model.pop(rng.choice([0, rng.randrange(len(model))]))
+            assert c.s3.delete_object(**at, VersionId=gone).get("DeleteMarker", False) == (not body)
+            refused("NoSuchVersion", c.other.get_object, **at, VersionId=gone)
+        elif model[0][1]:
+            c.s3.put_object_tagging(**at, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+        assert listed(c, "model") == [("k", name, not body, i == 0)
+                                      for i, (name, body) in enumerate(model)], step
+        if model and model[0][1]:
+            assert c.other.head_object(**at)["VersionId"] == model[0][0]
+            assert c.read("model", "k") == model[0][1]
+        else:
+            refused("NoSuchKey", c.other.get_object, **at)
+    for name, body in model:
+        if body:
+            assert c.read("model", "k", VersionId=name) == body
+        else:
+            refused("MethodNotAllowed", c.other.get_object, **at, VersionId=name)
+
+
+def test_a_version_keeps_its_chunks_until_it_is_deleted(c):
+    at = {"Bucket": "chunks", "Key": "k"}
+    set_versioning(c, "chunks")
+    upload = c.s3.create_multipart_upload(**at, Metadata={"a": "b"})["UploadId"]
+    parts = [{"PartNumber": i, "ETag": c.s3.upload_part(
+        **at, UploadId=upload, PartNumber=i, Body=body)["ETag"]}
+        for i, body in enumerate([LARGE, b"end"], 1)]
+    old = c.s3.complete_multipart_upload(**at, UploadId=upload, MultipartUpload={"Parts": parts})
+    marker = c.s3.delete_object(**at)["VersionId"]
+    chunk = next(row["key"] for row in c.keys("chunks") if row["size"] == MIB)
+    wait_until("the chunks are deleted", lambda: len(c.keys("chunks")) == 1)
+    assert c.read("chunks", "k", VersionId=old["VersionId"]) == LARGE + b"end"
+    refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="chunks")
+    c.s3.delete_object(**at, VersionId=marker)
+    now = c.other.head_object(**at)
+    assert (now["VersionId"], now["ETag"], now["Metadata"]) == (
+        old["VersionId"], old["ETag"], {"a": "b"})
+    assert c.read("chunks", "k", PartNumber=2) == b"end"
+
+    def retained():
+        return b'"size":1048576' in c.api(f"/v1/history/chunks/{chunk}")[2].replace(b" ", b"")
+
+    assert retained()
+    c.s3.delete_object(**at, VersionId=old["VersionId"])
+    wait_until("the chunks are purged", lambda: not retained() and len(c.keys("chunks")) == 1)
+    c.s3.delete_bucket(Bucket="chunks")
+
+
+def test_concurrent_deletions_leave_exactly_the_other_versions(c):
+    set_versioning(c, "race")
+    for key in "abc":
+        ids = [put(c, "race", key, b"%d" % i) for i in range(8)]
+        with ThreadPoolExecutor(6) as pool:
+            list(pool.map(lambda i, key=key, ids=ids: (c.s3, c.other)[i % 2].delete_object(
+                Bucket="race", Key=key, VersionId=ids[i]), range(2, 8)))
+        assert listed(c, "race", Prefix=key) == [(key, ids[1], False, True),
+                                                 (key, ids[0], False, False)]
+        assert c.read("race", key) == b"1"
+
+
+def test_other_protocols_write_versions_and_markers(c):
+    set_versioning(c, "mixed")
+    first = put(c, "mixed", "dir/k", b"s3")
+    c.api("/v1/kv/mixed/dir/k", "PUT", b"kv")
+    second = c.s3.head_object(Bucket="mixed", Key="dir/k")["VersionId"]
+    c.api("/v1/files/mixed/dir/k", "DELETE")
+    rows = listed(c, "mixed")
+    assert [row[1:3] for row in rows] == [(rows[0][1], True), (second, False), (first, False)]
+    assert listed(c, "mixed", Delimiter="/") == [("dir/", None, False, None)]
+    c.s3.copy_object(Bucket="mixed", Key="copy",
+                     CopySource={"Bucket": "mixed", "Key": "dir/k", "VersionId": first})
+    assert c.read("mixed", "copy") == b"s3"
+    c.s3.delete_object(Bucket="mixed", Key="dir/k", VersionId=rows[0][1])
+    assert c.api("/v1/kv/mixed/dir/k")[2] == b"kv"
+    c.s3.delete_objects(Bucket="mixed", Delete={"Objects": [
+        {"Key": "dir/k", "VersionId": name} for name in (second, first)]})
+    assert [row[0] for row in listed(c, "mixed", Delimiter="/")] == ["copy"]
+    refused("NotImplemented", c.s3.put_bucket_versioning, Bucket="mixed",
+            VersioningConfiguration={"Status": "Enabled", "MFADelete": "Enabled"})
+
+
+def test_files_can_be_read_at_a_past_time(c):
+    c.tool("namespaces", "set", "past", "conflict=strong", "history=1h")
+    c.api("/v1/files/past/f", "PUT", BIG)
+    old = json.loads(c.api("/v1/history/past/f")[2])["versions"][0]
+    c.api("/v1/files/past/f", "DELETE")
+    assert c.api(f"/v1/files/past/f?version={old['version']}")[2] == BIG
+    assert c.tool("file", "get", "past/f", "-", "--at", old["time"]).stdout == BIG
+    assert b"f " in c.tool("file", "ls", "past", "--at", old["time"]).stdout
+    assert c.api("/v1/files/past/f?at=2020-01-01T00:00:00Z")[0] not in (200, 404)
+
+
+if __name__ == "__main__":
+    main(globals())
