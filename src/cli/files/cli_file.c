@@ -123,7 +123,7 @@ int cli_file_get(struct cli *cli)
     json_t *file = NULL;
     int code = cli_file_begin(&client, cli, cli->arguments[0], &name);
 
-    if (code != CLI_DONE)
+    if (code != CLI_DONE || (code = cli_time_option(cli)) != CLI_DONE)
         return code;
     if (!name.path[0] || (!cli_file_base(name.path)[0] && cli->argument_count == 1))
         return cli_fail(CLI_USAGE, "use `gossamer file sync --download` for a bucket or a folder",
@@ -179,7 +179,7 @@ int cli_file_ls(struct cli *cli)
     struct file_name prefix;
     int code = cli_file_begin(&client, cli, cli->arguments[0], &prefix);
 
-    if (code != CLI_DONE)
+    if (code != CLI_DONE || (code = cli_time_option(cli)) != CLI_DONE)
         return code;
     if (cli->is_json)
         output.whole = json_pack("{s:[], s:[]}", "files", "prefixes");

@@ -58,6 +58,23 @@ int cli_file_begin(struct file_client *client, const struct cli *cli, const char
     return client->count ? CLI_DONE : CLI_USAGE;
 }
 
+/* Adds --at or --version to the URL of a read. */
+static void client_select_past(const struct file_client *client, char url[CLI_URL_MAX])
+{
+    const char *values[] = {client->cli->options[OPTION_AT], client->cli->options[OPTION_VERSION]};
+    struct writer out = writer_over((uint8_t *)url, CLI_URL_MAX - 1);
+
+    out.size = strlen(url);
+    for (size_t i = 0; i < 2; i++) {
+        if (!values[i])
+            continue;
+        write_u8(&out, strchr(url, '?') ? '&' : '?');
+        write_slice(&out, slice_text(i == 0 ? "at=" : "version="));
+        cli_escape(&out, slice_text(values[i]), false);
+        url[out.size] = 0;
+    }
+}
+
 /* Selects the next peer and returns true if the request should be sent there. */
 static bool client_fails_over(struct file_client *client, CURLcode outcome, long status,
                               unsigned *failures)
@@ -162,6 +179,7 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
         json_t *page;
 
         cli_file_list_url(prefix, listing->is_recursive, after, url);
+        client_select_past(client, url);
         outcome = client_ask(client, &request, &reply, &failures);
         page = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
         if (reply.status == 404 && listing->is_bucket_optional && !after[0])
@@ -246,6 +264,7 @@ static CURLcode transfer_attempt(struct transfer *transfer, struct cli_request r
     CURLcode outcome;
 
     cli_file_url(transfer->name, url);
+    client_select_past(client, url);
     request.path = url;
     request.taker = transfer;
     transfer->active_s = transfer->shown_s = cli_now_s();

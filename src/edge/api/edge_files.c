@@ -257,10 +257,11 @@ enum edge_verdict edge_files_get(struct edge_call *call)
 {
     struct files_request *request = files_open(call, OP_GET, true);
 
-    if (!request)
+    if (!request || !edge_query_at(call) || !edge_query_version(call))
         return VERDICT_FAULT;
     edge_file_prepare(call->edge, &request->download.read.base, call->slot->ns, call->slot->key);
     edge_download_init(&request->download, call);
+    request->download.read.past = (struct file_past){call->op->at, call->op->kv.version};
     file_read_start(&request->download.read);
     return files_run(request, &request->download.read.base, get_step);
 }
@@ -282,7 +283,9 @@ void edge_files_get_reply(struct edge_answer *answer, const struct result *resul
     if (!download->has_begun) {
         edge_download_begin(download, answer);
         edge_answer_route(answer, result);
-        edge_meta_put(&answer->out, download->read.attributes);
+        edge_meta_describe(&answer->out, download->read.attributes);
+        edge_meta_cache(&answer->out,
+                        answer->slot->is_past ? SLICE_NONE : download->read.attributes);
     }
     edge_download_send(download, answer);
 }
@@ -312,7 +315,7 @@ enum edge_verdict edge_files_list(struct edge_call *call)
     if (!request)
         return VERDICT_FAULT;
     list->limit = LIST_LIMIT_DEFAULT;
-    if (!list_text(call, "prefix", &list->prefix) ||
+    if (!edge_query_at(call) || !list_text(call, "prefix", &list->prefix) ||
         !list_text(call, "start_after", &list->after) ||
         !list_text(call, "delimiter", &list->delimiter) ||
         !edge_query_number(call, "limit", LIST_LIMIT_MAX, &list->limit))
@@ -320,6 +323,7 @@ enum edge_verdict edge_files_list(struct edge_call *call)
     call->op->list.prefix = list->prefix;
     request->files = json_array();
     request->prefixes = json_array();
+    list->at = call->op->at;
     list->visit = list_visit;
     list->context = request;
     edge_file_prepare(call->edge, &list->base, call->slot->ns, SLICE_NONE);
