@@ -120,9 +120,10 @@ uint64_t node_history_now(struct node *node)
 {
     uint64_t time = node_stamp(node);
 
-    return crdt_stamp_ms(time) > node->wall_ms + RESTART_AHEAD_MS
-               ? crdt_stamp_of(node->wall_ms + TIME_AHEAD_MS)
-               : time;
+    if (crdt_stamp_ms(time) <= node->wall_ms + RESTART_AHEAD_MS)
+        return time;
+    time = crdt_stamp_of(node->wall_ms + 3 * TIME_AHEAD_MS); /* after any other peer's next time */
+    return time > node->history.floor ? time : node->history.floor + crdt_stamp_of(1);
 }
 
 /* The HLC orders a client's successive writes, but it runs ahead after a restart. */

@@ -14,6 +14,12 @@ bool node_past_handles(const struct op *op)
                             (op->kind == OP_LIST && !op->list.is_raw)));
 }
 
+/* Returns whether the time of a request was chosen by a peer, whose clock may be ahead. */
+static bool past_is_snapshot(const struct op *op)
+{
+    return op->kind == OP_SCAN ? op->scan.is_backup : op->kind == OP_GET && op->kv.is_backup;
+}
+
 /* Checks that the time of a request can be read. False: the task waits, or has failed. */
 static bool past_is_readable(struct node *node, struct node_task *task)
 {
@@ -28,7 +34,10 @@ static bool past_is_readable(struct node *node, struct node_task *task)
         node_task_pause(node, task); /* another peer may just have completed the policy */
     else if (!is_covered)
         node_task_fail(node, task, STATUS_NO_HISTORY);
-    else if (op->at <= node_history_now(node) || crdt_stamp_ms(op->at) < node->wall_ms)
+    else if (op->at <= node_history_now(node) ||
+             (past_is_snapshot(op) &&
+              crdt_stamp_ms(op->at) < node->wall_ms + CRDT_CLOCK_AHEAD_MS) ||
+             crdt_stamp_ms(op->at) < node->wall_ms)
         return true;
     else if (crdt_stamp_ms(op->at) > node->wall_ms + FUTURE_MS)
         node_task_fail(node, task, STATUS_FUTURE);
