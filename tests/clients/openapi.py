@@ -28,7 +28,8 @@ TYPES: dict[str, tuple[type, ...]] = {
 RARE = [
     "delete_kv_ns_key.202", "delete_crdt_ns_key.202", "post_services_name_id_drain.202",
     "get_crdt_ns_key.300", "MixedTypes", "Cell", "Members.cell", "Cluster.forgetting",
-    "Cluster.outages", "Job.partitions", "Mesh.flows", "MeshSamples", "SettingsChanged.problem",
+    "Cluster.outages", "Job.partitions", "Job.error",
+    "Mesh.flows", "MeshSamples", "SettingsChanged.problem",
     "EntryName.name_b64", "Entry.name_b64", "TableChange.name_b64",
     "post_backup.200.application/octet-stream", "get_readyz.503",
 ]
@@ -220,6 +221,11 @@ def strong(call: Checker) -> None:
     call("DELETE /v1/kv/kept/k")
     call("GET /v1/history/kept/k")
     call("DELETE /v1/history/kept/k")
+    since = call("GET /v1/namespaces/kept")["history_since"]
+    call("PUT /v1/kv/kept/%ff", "v")
+    call("POST /v1/rollback/kept", {"to": since, "dry_run": True})
+    rollback = "/v1/jobs/" + call("POST /v1/rollback/kept", {"to": since})["id"]
+    wait_until("the rollback has ended", lambda: call(f"GET {rollback}")["state"] != "running")
     call("PUT /v1/namespaces/kept", {"history": "off"})
     call("PUT /v1/namespaces/grown", {"replicas": 2})
     call("PUT /v1/kv/grown/k", "v")

@@ -63,6 +63,15 @@ void edge_purge_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict edge_audit_list(struct edge_call *call);
 void edge_audit_list_reply(struct edge_answer *answer, const struct result *result);
 
+/* --- edge_rollback.c */
+enum edge_verdict edge_rollback(struct edge_call *call);
+enum edge_verdict edge_rollback_body(struct edge_call *call, struct slice text);
+void edge_rollback_reply(struct edge_answer *answer, const struct result *result);
+/* edge_rollback_describe adds the fields of a rollback to the document of its job. */
+void edge_rollback_describe(json_t *job, const struct result_rollback *rollback);
+/* edge_job_reply renders the one job of a result (edge_jobs.c). */
+void edge_job_reply(struct edge_answer *answer, const struct result *result);
+
 /* --- access keys for S3 (edge_tokens.c) */
 enum edge_verdict edge_s3_key(struct edge_call *call);
 enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body);

@@ -73,12 +73,28 @@ static void audit_history(struct edge_conn *conn, const struct op_space *space)
     }
 }
 
+static void audit_rollback(struct edge_conn *conn, const struct op *op)
+{
+    char time[24];
+
+    edge_audit_begin(conn, op->key.size > 0 ? "key.rollback" : "prefix.rollback",
+                     http_conn(conn)->token, SLICE_NONE);
+    edge_audit_target(conn, op->ns);
+    edge_audit_target(conn, slice_text("/"));
+    edge_audit_target(conn, op_key_prefix(op));
+    date_rfc3339(op_time_ms(op->at ? op->at : op->rollback.version.stamp), time);
+    edge_audit_target(conn, slice_text(" to="));
+    edge_audit_target(conn, slice_of(time, sizeof time));
+}
+
 void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
 {
     const struct op *op = &http_conn(conn)->op;
     const char *action;
 
-    if (slot->kind == OP_ERASE) { /* also Consul's ?recurse */
+    if (slot->kind == OP_ROLLBACK && !op->rollback.is_dry_run) {
+        audit_rollback(conn, op);
+    } else if (slot->kind == OP_ERASE) { /* also Consul's ?recurse */
         edge_audit_begin(conn, "prefix.delete", http_conn(conn)->token, SLICE_NONE);
         edge_audit_target(conn, op->ns);
         edge_audit_target(conn, slice_text("/"));

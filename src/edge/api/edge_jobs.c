@@ -45,11 +45,13 @@ enum edge_verdict edge_job_cancel(struct edge_call *call)
     enum edge_verdict verdict = edge_jobs(call);
     enum job_kind kind = job_named(call);
 
-    if (kind != JOB_DELETE && kind != JOB_REPLICAS)
-        return edge_call_fault(call, PROBLEM_CONFLICT,
-                               "only a bulk deletion or a change of `replicas` can be cancelled: "
-                               "the other jobs maintain the replicas");
+    if (kind != JOB_DELETE && kind != JOB_REPLICAS && kind != JOB_ROLLBACK)
+        return edge_call_fault(
+            call, PROBLEM_CONFLICT,
+            "only a bulk deletion, a rollback or a change of `replicas` can be cancelled: "
+            "the other jobs maintain the replicas");
     call->op->jobs.cancels_deletion = kind == JOB_DELETE;
+    call->op->jobs.cancels_rollback = kind == JOB_ROLLBACK;
     call->op->jobs.cancels_resize = kind == JOB_REPLICAS;
     return verdict;
 }
@@ -62,6 +64,9 @@ enum edge_verdict edge_job_change(struct edge_call *call)
 
     if (kind == JOB_KINDS)
         return edge_call_fault(call, PROBLEM_NOT_FOUND, "no such job is running");
+    if (kind == JOB_ROLLBACK)
+        return edge_call_fault(call, PROBLEM_CONFLICT,
+                               "a rollback cannot be paused: cancel it, and run it again later");
     if (kind == JOB_LEAVE || kind == JOB_HAND_OFF)
         return edge_call_fault(
             call, PROBLEM_CONFLICT,
@@ -111,6 +116,7 @@ static json_t *job_json(const struct result_job *job)
     uint64_t left = job->total > job->done ? job->total - job->done : 0;
     /* With all bytes copied and partitions unfinished, the job waits for another peer. */
     bool has_eta = job->total && job->rate && (left > 0 || job->parts_done == job->parts_total);
+    bool counts_keys = job->kind == JOB_DELETE || job->kind == JOB_ROLLBACK;
     char id[JOB_ID_SIZE];
 
     job_id(job, id);
@@ -121,12 +127,14 @@ static json_t *job_json(const struct result_job *job)
     edge_json_put(object, "of", edge_json_label(&job->of));
     edge_json_put(object, "done", edge_json_number(job->done));
     edge_json_put(object, "total", job->total ? edge_json_number(job->total) : json_null());
-    edge_json_put(object, "unit", json_string(job->kind == JOB_DELETE ? "keys" : "bytes"));
+    edge_json_put(object, "unit", json_string(counts_keys ? "keys" : "bytes"));
     edge_json_put(object, "rate", edge_json_number(job->rate));
     edge_json_put(object, "eta_s", has_eta ? edge_json_number(left / job->rate) : json_null());
     edge_json_put(object, "running_s", edge_json_number(job->since_s));
-    if (job->kind == JOB_DELETE) {
+    if (counts_keys) {
         edge_json_put(object, "prefix", edge_json_text(job->about));
+        if (job->rollback)
+            edge_rollback_describe(object, job->rollback);
         json_decref(partitions);
         return object;
     }
@@ -192,11 +200,27 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
     edge_json_reply(answer, 200, result, body);
 }
 
+void edge_job_reply(struct edge_answer *answer, const struct result *result)
+{
+    char id[JOB_ID_SIZE];
+
+    if (result->kind == OP_ROLLBACK && result->jobs.items[0].state != JOB_RUNNING) {
+        edge_json_reply(answer, 200, result, job_json(&result->jobs.items[0]));
+        return;
+    }
+    edge_answer_head(answer, 202);
+    edge_answer_route(answer, result);
+    EDGE_PUT(&answer->out, "Location: /v1/jobs/");
+    edge_put_slice(&answer->out, slice_text(job_id(&result->jobs.items[0], id)));
+    EDGE_PUT(&answer->out, "\r\n");
+    edge_answer_no_store(answer);
+    edge_answer_json(answer, job_json(&result->jobs.items[0]));
+}
+
 /* The job has begun, or the same one runs already. */
 void edge_erase_reply(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
-    char id[JOB_ID_SIZE];
 
     if (result->status == STATUS_CONFLICT) {
         edge_fault_of_result(&fault, result);
@@ -210,13 +234,7 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
     } else if (result->status != STATUS_OK || result->jobs.count == 0) {
         edge_answer_refuse(answer, result);
     } else {
-        edge_answer_head(answer, 202);
-        edge_answer_route(answer, result);
-        EDGE_PUT(&answer->out, "Location: /v1/jobs/");
-        edge_put_slice(&answer->out, slice_text(job_id(&result->jobs.items[0], id)));
-        EDGE_PUT(&answer->out, "\r\n");
-        edge_answer_no_store(answer);
-        edge_answer_json(answer, job_json(&result->jobs.items[0]));
+        edge_job_reply(answer, result);
     }
 }
 

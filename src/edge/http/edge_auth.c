@@ -193,7 +193,7 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
     if (verdict == VERDICT_FAULT || !call->token ||
         token_covers(call->token, op->ns, op_key_prefix(op)))
         return verdict;
-    if (call->slot->is_batch || op->kind == OP_SQL)
+    if (call->slot->is_batch || op->kind == OP_SQL || op->kind == OP_ROLLBACK)
         return verdict; /* each operation or namespace is checked later */
     return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to certain keys, and ",
                            op->ns.size > 0 ? "does not allow access to these keys"
