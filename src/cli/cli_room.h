@@ -78,6 +78,7 @@ enum cli_option {
     OPTION_VERSION,
     OPTION_ALL,
     OPTION_TARGET,
+    OPTION_TO,
     OPTION_WORDS,
     OPTION_OBSERVE,
     OPTION_ZONE,
@@ -515,6 +516,7 @@ int cli_config_show(struct cli *cli);
 int cli_overlay_lookup(struct cli *cli);
 int cli_kv_get(struct cli *cli);
 int cli_kv_put(struct cli *cli);
+int cli_rollback(struct cli *cli);
 int cli_kv_del(struct cli *cli);
 int cli_kv_erase(struct cli *cli);
 int cli_kv_ls(struct cli *cli);

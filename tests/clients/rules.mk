@@ -27,6 +27,13 @@ files: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_options.py
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_versions.py
 
+CHECK_STEPS += rollbacks
+LIMIT_rollbacks := 300
+
+.PHONY: rollbacks
+rollbacks: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
+	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/rollbacks.py
+
 CHECK_STEPS += sites
 LIMIT_sites := 300
 
