@@ -73,6 +73,7 @@ struct file_info {
     bool is_plain; /* another API has written the value, so `md5` only names its version */
 };
 
+/* file_version_is_null returns whether the id is all zero, which it also is if there is none. */
 bool file_version_is_null(const struct file_version *version);
 /* file_etag writes the entity tag as S3 defines it, and returns `text`. */
 char *file_etag(const struct file_info *info, char text[FILE_ETAG_SIZE]);

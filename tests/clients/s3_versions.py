@@ -33,7 +33,7 @@ def listed(c, bucket, **arguments):
 def test_random_changes_match_a_model(c):
     rng, at = random.Random(7), {"Bucket": "model", "Key": "k"}
     c.s3.create_bucket(Bucket="model")
-    model: list = [(put(c, "model", "k", b"before"), b"before")]  # the newest first; None: a marker
+    model: list = [(put(c, "model", "k", b"before"), b"before")]  # newest first; None: a marker
     set_versioning(c, "model")
     for step in range(60):
         if step in (30, 45):
