@@ -120,9 +120,10 @@ HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
 CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
 test_programs = $(patsubst tests/%.c,$(BUILD)/$(FLAVOR)/test/%,$(wildcard $(1)))
-# The model of strong keys runs none of the product's code, and sanitizers make it several times slower.
+# The models of strong keys run none of the product's code, and sanitizers make them several times slower.
 LAWS := $(patsubst %/asan/test/laws/strong_register_test,%/release/test/laws/strong_register_test, \
-	$(call test_programs,tests/laws/*_test.c))
+	$(patsubst %/asan/test/laws/snapshot_test,%/release/test/laws/snapshot_test, \
+	$(call test_programs,tests/laws/*_test.c)))
 SIM_SOURCES := $(wildcard tests/sim/*.c)
 # What is shipped is compiled a folder at a time, for half of a compilation is reading headers.
 folders = $(patsubst %/,%,$(sort $(dir $(1))))

@@ -113,7 +113,8 @@ void sim_check_write(struct sim *sim, const struct store_row *rows, uint32_t cou
             uint64_t actor =
                 object.values[v].actor == CRDT_ORDER_ACTOR ? key : object.values[v].actor;
 
-            if (chunk_name_of_row(name)) /* all peers restore chunks under the same actor */
+            /* All peers restore chunks, and retain versions, under the same actors. */
+            if (chunk_name_of_row(name) || store_name_is_version(name))
                 actor ^= key;
             dots_note(sim, actor, object.values[v].stamp,
                       key ^ (value * 3u) ^ (uint64_t)object.values[v].kind);

@@ -187,6 +187,8 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->workload->protocol == FRONT_SITE && status == 301)
         return FRONT_DONE;
+    if (status == 400 && strstr(reply->body, "future-time")) /* the peer's clock is behind */
+        return FRONT_DONE;
     if (client->front->files && status == 416)
         return FRONT_DONE;
     if (client->front->files && codec_is_files_error(reply))

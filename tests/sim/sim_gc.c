@@ -162,6 +162,8 @@ static void gc_check_drop(struct sim *sim, struct sim_node *peer, struct slice r
     if (!sim_disk_get(peer, row_key, &gc_held) ||
         store_key_split(row_key, &prefix, &ns, &key) != STATUS_OK)
         return;
+    if (store_name_is_version(key) && !crdt_object_is_dead(&gc_held, 0))
+        return; /* a retained version is dropped without a tombstone (sim_past.c) */
     crdt_object_copy(&gc_dropped, &gc_held);
     if (!slice_equal(node_row_key(peer->node, ns, key, room), row_key) ||
         slice_equal(ns, slice_text("flip")))
