@@ -1,7 +1,7 @@
 /* node_above.c: the receivers of the upward calls that core/node_above.h lists. */
 #include "node_room.h"
 #include "bulk/node_bulk.h"
-#include "history/node_past.h"
+#include "history/node_history.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"

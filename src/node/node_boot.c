@@ -12,7 +12,7 @@
 #include "node_room.h"
 #include "quota/node_quota.h"
 #include "hint/node_hint.h"
-#include "history/node_past.h"
+#include "history/node_history.h"
 #include "gc/node_gc.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"

@@ -5,7 +5,7 @@
 #include "watch/node_watch.h"
 #include "bulk/node_bulk.h"
 #include "gc/node_gc.h"
-#include "history/node_past.h"
+#include "history/node_history.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "request/node_request.h"

@@ -7,7 +7,7 @@
 #include "channel/node_channel.h"
 #include "gc/node_gc.h"
 #include "hint/node_hint.h"
-#include "history/node_past.h"
+#include "history/node_history.h"
 #include "keys/node_keys.h"
 #include "move/node_move.h"
 #include "repair/node_repair.h"

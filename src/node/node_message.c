@@ -4,7 +4,7 @@
 #include "watch/node_watch.h"
 #include "channel/node_channel.h"
 #include "hint/node_hint.h"
-#include "history/node_past.h"
+#include "history/node_history.h"
 #include "gc/node_gc.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"

@@ -8,7 +8,7 @@
  *
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
 #include "node_admin_impl.h"
-#include "history/node_past.h"
+#include "history/node_history.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
 

@@ -23,8 +23,9 @@
 /* As the time of a read, it requires neither a policy nor a stable result. */
 #define HISTORY_ANY_TIME 1u
 #define VERSION_NAME_MAX (KEY_SIZE_MAX + 50u)
-#define VERSION_CURRENT ((uint64_t)INT64_MAX) /* `until` of a head that a scan shows as a version  \
-                                               */
+#define VERSION_CURRENT                                                                            \
+    ((uint64_t)INT64_MAX) /* `until` of a head that a scan shows as a version                      \
+                           */
 
 /* Records that about `bytes` of history were written up to `time`. */
 struct history_mark {
@@ -81,7 +82,7 @@ struct version_row {
     struct hash16 fingerprint;
 };
 
-/* The state of a task that reads the past (history/node_past.h). */
+/* The state of a task that reads the past (history/node_history.h). */
 struct past {
     uint8_t stage;
     bool is_running;

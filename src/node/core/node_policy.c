@@ -74,45 +74,7 @@ uint64_t node_op_time_ms(const struct node *node, const struct op *op)
     return op->at ? crdt_stamp_ms(op->at) : node_wall_ms(node);
 }
 
-/* --- the floor */
-
-void node_history_save_floor(struct node *node)
-{
-    struct node_history *history = &node->history;
-    struct store_row *row;
-    struct node_write *write;
-    uint8_t body[8];
-
-    if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
-        node->is_read_only || node->phase != NODE_OPEN)
-        return;
-    row = effects_alloc(node->fx, sizeof(*row));
-    bytes_store_u64(body, history->floor);
-    node_persist_row(node, row, slice_text(NODE_SYS_FLOOR), slice_of(body, sizeof(body)));
-    write = node_write_start(node, row, 1);
-    history->floor_ticket = write ? write->ticket : 0;
-    history->floor_written = history->floor;
-}
-
-void node_history_raise(struct node *node, uint64_t time)
-{
-    if (time <= node->history.floor || time > CRDT_STAMP_MAX / 2)
-        return;
-    node->history.floor = time;
-    crdt_clock_observe(&node->clock, node->wall_ms, time);
-    node_history_save_floor(node);
-}
-
-/* Commits are ordered, so a durable floor also means that all earlier changes are visible. */
-enum status node_history_admits(struct node *node, struct slice ns, uint64_t time)
-{
-    if (time <= HISTORY_ANY_TIME)
-        return STATUS_OK;
-    if (!node_history_covers(node, ns, time))
-        return STATUS_LAYOUT;
-    node_history_raise(node, time);
-    return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
-}
+/* --- times */
 
 /* A wall clock that was wrong may have left the HLC far ahead. The horizon and the floor never go
  * back, so such a time would make the history unreadable until then. */

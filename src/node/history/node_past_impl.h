@@ -2,7 +2,7 @@
 #ifndef GOSSAMER_NODE_PAST_IMPL_H
 #define GOSSAMER_NODE_PAST_IMPL_H
 
-#include "node_past.h"
+#include "node_history.h"
 
 #define PAST_OPEN_MAX 32u /* children of one request */
 
