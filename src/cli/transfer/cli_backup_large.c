@@ -92,8 +92,9 @@ static void large_put(struct cli_large *large, const struct row *row)
                                            json_true());
 }
 
-static int row_ask(const struct cli *cli, const char *query, struct slice ns, struct slice name,
-                   struct cli_reply *reply, struct row *row)
+/* Replaces `row`, of which only the namespace and the name are set, by that of the cluster. */
+static int row_ask(const struct cli *cli, const char *query, struct cli_reply *reply,
+                   struct row *row)
 {
     char path[CLI_URL_MAX];
     struct writer out = writer_over(path, sizeof(path) - 1);
@@ -101,9 +102,9 @@ static int row_ask(const struct cli *cli, const char *query, struct slice ns, st
     int code;
 
     write_slice(&out, slice_text("/v1/backup?timeout=30s&ns="));
-    cli_escape(&out, ns, false);
+    cli_escape(&out, row->ns, false);
     write_slice(&out, slice_text("&row="));
-    cli_escape(&out, name, false);
+    cli_escape(&out, row->name, false);
     write_slice(&out, slice_text(query));
     path[out.size] = 0;
     code = cli_backup_ask(cli, path, reply);
@@ -116,13 +117,15 @@ static int row_ask(const struct cli *cli, const char *query, struct slice ns, st
 int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
                  struct row *row)
 {
-    return row_ask(cli, "", ns, name, reply, row);
+    *row = (struct row){.ns = ns, .name = name};
+    return row_ask(cli, "", reply, row);
 }
 
 void cli_large_read_chunk(struct cli_large *large, struct slice ns, struct slice name,
                           struct cli_reply *reply, struct row *row)
 {
-    large->code = row_ask(large->cli, large->snapshot ? large->snapshot : "", ns, name, reply, row);
+    *row = (struct row){.ns = ns, .name = name};
+    large->code = row_ask(large->cli, large->snapshot ? large->snapshot : "", reply, row);
 }
 
 static void large_note_listed(void *listed, const uint8_t *name)
