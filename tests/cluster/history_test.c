@@ -101,6 +101,15 @@ TEST(test_types_of_the_past_and_writers_of_redis)
         "says '[\"app\",\"app\",\"app\",\"app\"]' column default/k token");
 }
 
+TEST(test_a_restore_does_not_change_the_past)
+{
+    run("d=$(mktemp -d); trap 'rm -r $d' EXIT; gossamer put loose/r saved; "
+        "gossamer crdt incr loose/rn 4; gossamer backup $d/b --ns loose; gossamer del loose/r; "
+        "gossamer del loose/rn; t=$(moment); gossamer restore $d/b; gossamer restore $d/b; "
+        "test $(gossamer get loose/r) = saved; test $(gossamer crdt get loose/rn) = 4; "
+        "says 404 http kv/loose/r?at=$t; says 404 http crdt/loose/rn?at=$t");
+}
+
 TEST(test_sql_reads_one_moment)
 {
     run("for ns in loose order; do for i in 1 2 3; do gossamer put $ns/q/$i \"{\\\"n\\\":$i}\"; "

@@ -519,7 +519,7 @@ static void restore_decide(struct node *node, struct node_task *child,
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->row.read_stamp;
-    plan.has_history = plan.replace != 0 && node_history_is_on(node, child->op.ns);
+    plan.has_history = node_history_is_on(node, child->op.ns) && !chunk_name_of_row(child->op.key);
     status = restore_is_internal(child->op.ns, child->op.key)
                  ? restore_plan_internal(node, child, &plan)
                  : node_restore_plan(node, &plan);

@@ -191,18 +191,20 @@ static void plan_add_removal(struct node *node, uint64_t number, struct slice re
 }
 
 /* Gives the archived row the present time, or history would show it at earlier times too. Plain
- * values get new timestamps in the same order. The timestamps of other types have a meaning, so
- * they stay, next to a new tombstone that has deleted nothing. */
-static void plan_renew(struct node *node)
+ * values get new timestamps in the same order, unless they keep their actors. Other timestamps have
+ * a meaning, so they stay, next to a new tombstone that has deleted nothing. */
+static void plan_renew(struct node *node, bool keeps_actors)
 {
     struct crdt_object *archive = &node->object_b, *other = &node->object_c;
     struct crdt_value tombstone = {.kind = CRDT_TOMBSTONE};
     uint64_t present = crdt_object_stamp_max(&node->object_a), saved = plan_newest(archive);
     uint64_t time = crdt_clock_next(&node->clock, node->wall_ms, present > saved ? present : saved);
 
-    if ((crdt_object_types(archive) & ~(1u << CRDT_VALUE)) != 0) {
+    if (keeps_actors || (crdt_object_types(archive) & ~(1u << CRDT_VALUE)) != 0) {
+        uint64_t actor = keeps_actors ? replace_actor(time, RENEWAL_ACTOR) : RENEWAL_ACTOR;
+
         crdt_object_clear(other);
-        if (crdt_object_write(other, NULL, RENEWAL_ACTOR, time, &tombstone) == STATUS_OK)
+        if (crdt_object_write(other, NULL, actor, time, &tombstone) == STATUS_OK)
             (void)(crdt_object_merge(archive, other) == STATUS_OK);
         return;
     }
@@ -234,7 +236,7 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
         archive->values[0].kind == CRDT_VALUE)
         archive->values[0].stamp = stamp;
     if (plan->has_history)
-        plan_renew(node);
+        plan_renew(node, false);
     for (unsigned tries = 0; tries <= OBJECT_ENTRIES_MAX && status != STATUS_TOO_LARGE; tries++) {
         status = plan_decode(plan->present, present);
         if (status == STATUS_OK)
@@ -271,6 +273,8 @@ static enum status plan_merge(struct node *node, struct restore_plan *plan)
     if (status != STATUS_OK || plan_is_same(&node->object_c, present))
         return status;
     plan->step = RESTORE_WRITE;
+    if (plan->has_history)
+        plan_renew(node, true);
     crdt_object_copy(present, archive);
     return STATUS_OK;
 }
@@ -289,7 +293,7 @@ enum status node_restore_plan(struct node *node, struct restore_plan *plan)
     plan->step = RESTORE_SAME;
     if (is_absent && crdt_object_is_dead(archive, node_wall_ms(node)))
         return STATUS_OK;
-    if (present->entry_count == 0 && plan->epoch == 0 && !plan->replace) {
+    if (present->entry_count == 0 && plan->epoch == 0 && !plan->replace && !plan->has_history) {
         plan->step = RESTORE_WRITE; /* nothing was ever deleted here, so the dots can stay */
         crdt_object_copy(present, archive);
         return STATUS_OK;

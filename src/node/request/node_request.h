@@ -162,7 +162,7 @@ struct restore_plan {
      * repeated attempts otherwise. 0: there has been no such event. */
     uint64_t epoch;
     uint64_t stamp;   /* not 0: a fresh timestamp, which a value needs to win by last writer wins */
-    bool has_history; /* a row that is replaced becomes a new version */
+    bool has_history; /* a row that is written becomes a new version */
     enum restore_step {
         RESTORE_WRITE, /* node->object_a is to be written */
         RESTORE_SAME,  /* the cluster has the archived values, or neither has any */
