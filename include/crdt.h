@@ -113,6 +113,7 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
+#define CRDT_PURGE_ACTOR UINT64_C(0xFFFFFFFFFFFC)   /* seen: the time of the latest purge */
 #define CRDT_SHOWN_ACTOR UINT64_C(0xFFFFFFFFFFFD)   /* what clients see of a version */
 #define CRDT_ORDER_ACTOR UINT64_C(0xFFFFFFFFFFFE)   /* all versions */
 #define CRDT_PROMISE_ACTOR UINT64_C(0xFFFFFFFFFFFF) /* seen: the ballot that is promised */
@@ -143,6 +144,7 @@ struct crdt_order {
     uint64_t time;       /* from which this revision is current */
     uint64_t closed;     /* the next revision is later than this too */
     struct dot previous; /* the revision before this one, and its time */
+    uint64_t purged;     /* the revision of the latest purge */
 };
 
 /* crdt_order_version returns the version of a row, 0: it has none. crdt_order_ballot returns the
@@ -183,6 +185,11 @@ uint64_t crdt_object_closed(const struct crdt_object *object);
 #define CRDT_PURGED 2u
 /* crdt_object_is_purged returns whether a row has such a tombstone, and no value. */
 bool crdt_object_is_purged(const struct crdt_object *object);
+/* A row remembers its latest purge through later writes. crdt_object_note_purge records it in an
+ * eventual key, and fails like a merge. crdt_object_last_purge returns its time, or for a strong
+ * key its revision; 0: there was none. */
+enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp) MUST_USE;
+uint64_t crdt_object_last_purge(const struct crdt_object *object);
 /* The answer of an operation that restored a value: this text, then the archived revision (u64). */
 #define CRDT_RESTORED "restored"
 #define CRDT_RESTORED_SIZE (sizeof(CRDT_RESTORED) - 1)

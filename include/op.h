@@ -559,12 +559,13 @@ struct op {
 
 #define HISTORY_FOREVER_MS (UINT64_C(1) << 47) /* as history_ms */
 
-/* op_time_of returns the end of a millisecond since 1970, for op.at. op_time_ms is the inverse. */
+/* op_time_of returns the end of a millisecond since 1970, for op.at. */
 static inline uint64_t op_time_of(uint64_t ms)
 {
     return ms << 16 | UINT16_MAX;
 }
 
+/* op_time_ms returns the millisecond of such a time. */
 static inline uint64_t op_time_ms(uint64_t time)
 {
     return time >> 16;

@@ -157,7 +157,10 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
     if (!hint && detail && strstr(detail, "first token needs the scope admin"))
         return "gossamer token add ops admin";
     if (!hint && detail && strstr(detail, "duration"))
-        return CLI_SAY_TIME;
+        return strstr(detail, "from 1s") ? "use one unit, such as 90s, 90m, 12h or 7d"
+                                         : CLI_SAY_TIME;
+    if (!hint && detail && strstr(detail, "a number of bytes"))
+        return "use a whole number with an optional unit, such as 1500MB or 2GiB";
     return hint && strstr(hint, "?peer=") ? CLI_SAY_PEER : cli_say(hint, room);
 }
 

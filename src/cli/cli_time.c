@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "date.h"
 
@@ -58,6 +59,24 @@ static bool time_reading(const char *text, uint64_t now_ms, uint64_t *reading_ms
     return (size_t)size < sizeof whole && date_read_rfc3339(slice_text(whole), reading_ms);
 }
 
+/* The C library silently treats an unknown TZ as UTC. A value with a digit may be a POSIX rule. */
+static bool time_zone_is_known(void)
+{
+    const char *name = getenv("TZ"), *folder = getenv("TZDIR");
+    char path[CLI_URL_MAX];
+
+    name = !name ? "" : name + (name[0] == ':');
+    if (!name[0] || strcmp(name, "UTC") == 0 ||
+        (strpbrk(name, "0123456789") && name[strcspn(name, "/,")] != '/'))
+        return true;
+    (void)snprintf(path, sizeof path, "%s/%s",
+                   name[0] == '/' ? ""
+                   : folder       ? folder
+                                  : "/usr/share/zoneinfo",
+                   name);
+    return access(path, R_OK) == 0;
+}
+
 /* Tries the zone's offsets of the day before and of the day after, which differ around a change of
  * daylight saving time. */
 static const char *time_local(uint64_t reading_ms, uint64_t *wall_ms)
@@ -67,6 +86,8 @@ static const char *time_local(uint64_t reading_ms, uint64_t *wall_ms)
     bool is_before = time_offset_s(seconds - before) == before;
     bool is_after = time_offset_s(seconds - after) == after;
 
+    if (!time_zone_is_known())
+        return "is a local time, but TZ names an unknown time zone";
     if (!is_before && !is_after)
         return "does not exist in the local time zone, because the clocks were set forward";
     if (is_before && is_after && before != after)
@@ -79,13 +100,19 @@ static const char *time_local(uint64_t reading_ms, uint64_t *wall_ms)
 
 const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms)
 {
+    const char *zone = strstr(text, " UTC");
     uint64_t reading_ms;
+    char plain[40];
 
     tzset();
     *wall_ms = now_ms;
     if (strcmp(text, "now") == 0 || time_ago(text, now_ms, wall_ms) ||
         date_read_rfc3339(slice_text(text), wall_ms))
         return NULL;
+    if (zone && !zone[4] && zone - text > 10 && (size_t)(zone - text) < sizeof plain) {
+        (void)snprintf(plain, sizeof plain, "%.*s", (int)(zone - text), text);
+        return time_reading(plain, now_ms, wall_ms) ? NULL : TIME_INVALID;
+    }
     return time_reading(text, now_ms, &reading_ms) ? time_local(reading_ms, wall_ms) : TIME_INVALID;
 }
 

@@ -14,8 +14,8 @@
  *              [| number u64] [| size varint | answers]
  *   dot        actor u64 | stamp u64
  *
- * In a namespace with history, the m dots end with four that have the actors ORDER_TIMES + 0 to 3.
- * Their stamps are `time`, `closed` and `previous`. Older releases read them as forgotten ids.
+ * The m dots end with those of `time`, `closed`, `previous` (two) and `purged` that are not 0,
+ * under the actors ORDER_TIMES + 0 to 4. Older releases read them as forgotten ids.
  *
  * Stamps and revisions of operations are differences to the operation before, those of the first to
  * the value's revision; the lowest bit is the sign. Each write carries up to 32 of them: that is
@@ -35,7 +35,7 @@
 #define ORDER_ONCE 37  /* bytes of one, at most, beside its answers */
 #define ORDER_DOT 16
 #define ORDER_TIMES UINT64_C(0xD47E000000000000)
-#define ORDER_TIMES_COUNT 4u
+#define ORDER_TIMES_COUNT 5u
 #define ORDER_FENCED 0x80u
 #define ORDER_SHORT 0x80u  /* with the number of operations: they are written as above */
 #define ORDER_LOCKED 0x40u /* same: a transaction has the key */
@@ -185,7 +185,7 @@ static void order_read(struct slice *meta, struct crdt_order *order)
     for (uint8_t i = 0; i < (flags & ~ORDER_FENCED); i++) {
         struct dot dot = order_read_dot(&in);
         uint64_t *times[] = {&order->time, &order->closed, &order->previous.actor,
-                             &order->previous.stamp};
+                             &order->previous.stamp, &order->purged};
 
         if (dot.actor - ORDER_TIMES < ORDER_TIMES_COUNT)
             *times[dot.actor - ORDER_TIMES] = dot.stamp;
@@ -206,7 +206,7 @@ static struct crdt_value order_show(const struct crdt_value *value, struct crdt_
 
     order->version = order->revision = value->stamp; /* the lists are too large to clear */
     order->count = order->forgot_count = 0;
-    order->forgotten = order->time = order->closed = 0;
+    order->forgotten = order->time = order->closed = order->purged = 0;
     order->fence = order->lock = order->previous = (struct dot){0};
     if (shown.meta.size > 0)
         order_read(&shown.meta, order);
@@ -363,6 +363,27 @@ bool crdt_object_is_purged(const struct crdt_object *object)
         is_purged |= object->values[i].expires == CRDT_PURGED;
     }
     return is_purged;
+}
+
+enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp)
+{
+    CRDT_SCRATCH struct crdt_object note;
+
+    crdt_object_clear(&note);
+    note.entries[note.entry_count++] =
+        (struct crdt_entry){.actor = CRDT_PURGE_ACTOR, .seen = stamp};
+    return crdt_object_merge(object, &note);
+}
+
+uint64_t crdt_object_last_purge(const struct crdt_object *object)
+{
+    const struct crdt_entry *entry = crdt_object_find(object, CRDT_PURGE_ACTOR);
+    CRDT_SCRATCH struct crdt_order order;
+
+    if (!crdt_order_is_closed(object) || !order_value(object))
+        return entry ? entry->seen : 0;
+    (void)order_show(order_value(object), &order);
+    return order.purged;
 }
 
 /* --- operations that are in the value */
@@ -545,21 +566,28 @@ void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint
                       uint8_t room[META_SIZE_MAX])
 {
     const uint64_t stamps[] = {order->time, order->closed, order->previous.actor,
-                               order->previous.stamp};
-    const unsigned times = order->time || order->closed ? ORDER_TIMES_COUNT : 0;
-    const size_t fixed = ORDER_FIXED + (CRDT_FORGOT_MAX + times) * ORDER_DOT;
+                               order->previous.stamp, order->purged};
+    unsigned times = 0;
     struct crdt_value *value = &object->values[0];
     struct writer meta = writer_over(room, META_SIZE_MAX);
 
     if (object->value_count == 0)
         *value = (struct crdt_value){.kind = CRDT_TOMBSTONE};
-    ensure(object->value_count <= 1 && value->meta.size <= META_SIZE_MAX - fixed);
+    ensure(object->value_count <= 1 &&
+           value->meta.size <= META_SIZE_MAX - ORDER_FIXED - CRDT_FORGOT_MAX * ORDER_DOT);
+    for (unsigned i = 0; i < ORDER_TIMES_COUNT; i++)
+        times += stamps[i] != 0;
     for (unsigned i = 0; i < order->count; i++)
         if (order->done[i].answers.size > CRDT_ANSWERS_SHORT &&
             order_size(order, times) + value->meta.size > META_SIZE_MAX)
             order->done[i].answers = SLICE_NONE;
-    while (order_size(order, times) + value->meta.size > META_SIZE_MAX)
+    while (order->count > 0 && order_size(order, times) + value->meta.size > META_SIZE_MAX)
         order_forget(order, 0);
+    /* The times take the place of forgotten ids if the client's metadata leaves no other room. */
+    while (ORDER_FIXED + (order->forgot_count + times) * ORDER_DOT + value->meta.size >
+           META_SIZE_MAX)
+        if (order->forgot[--order->forgot_count].stamp > order->forgotten)
+            order->forgotten = order->forgot[order->forgot_count].stamp;
     write_u64(&meta, order->revision);
     write_u8(&meta, (uint8_t)(order->count | ORDER_SHORT | (order->lock.stamp ? ORDER_LOCKED : 0)));
     for (unsigned i = 0; i < order->count; i++)
@@ -569,8 +597,9 @@ void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint
              (uint8_t)((order->forgot_count + times) | (order->fence.stamp ? ORDER_FENCED : 0)));
     for (unsigned i = 0; i < order->forgot_count; i++)
         order_write_dot(&meta, &order->forgot[i]);
-    for (unsigned i = 0; i < times; i++)
-        order_write_dot(&meta, &(struct dot){ORDER_TIMES + i, stamps[i]});
+    for (unsigned i = 0; i < ORDER_TIMES_COUNT; i++)
+        if (stamps[i] != 0)
+            order_write_dot(&meta, &(struct dot){ORDER_TIMES + i, stamps[i]});
     if (order->fence.stamp)
         order_write_dot(&meta, &order->fence);
     if (order->lock.stamp)

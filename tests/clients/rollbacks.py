@@ -262,6 +262,11 @@ def test_one_key(c):
         assert counts(c.json("POST", f"/v1/rollback/{ns}", {"to": good, "key": "k"})) == (1, 0, 0)
         assert not c.read(f"/v1/kv/{ns}/k2")
         c.json("POST", f"/v1/rollback/{ns}", {"key": "k", "version": "0000000000000001-7"}, 404)
+    c.tool("crdt", "sadd", "one/set", "a", "b")
+    version = c.json("GET", "/v1/history/one/set")["versions"][0]["version"]
+    refusal = c.json("POST", "/v1/rollback/one", {"key": "set", "version": version}, 409)
+    assert "its elements" in refusal["detail"], refusal
+    assert c.tool("crdt", "get", "one/set")["value"] == ["a", "b"]
 
 
 def test_refusals(c):

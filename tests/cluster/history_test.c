@@ -139,14 +139,14 @@ TEST(test_requests_that_cannot_read_the_past_are_refused)
         "watch/loose?at=$t");
 }
 
-TEST(test_purge_needs_the_right_to_write_and_all_replicas)
+TEST(test_purge_needs_an_admin_and_all_replicas)
 {
     run("for ns in loose order; do gossamer put $ns/p secret; t=$(moment); gossamer put $ns/p "
         "other; "
-        "says 'scope write' env GOSSAMER_TOKEN=$(gossamer token add r$ns read) gossamer purge "
+        "says 'scope admin' env GOSSAMER_TOKEN=$(gossamer token add r$ns read,write) gossamer "
+        "purge "
         "$ns/p --yes; "
         "narrow=$(gossamer token add w$ns read,write $ns/q); "
-        "says 'certain keys' env GOSSAMER_TOKEN=$narrow gossamer purge $ns/p --yes; "
         "says 'certain keys' env GOSSAMER_TOKEN=$narrow gossamer history $ns/p; "
         "says 'pass --yes' gossamer purge $ns/p; says \"purged $ns/p\" gossamer purge $ns/p --yes; "
         "says 404 http kv/$ns/p?at=$t; says 'nothing to purge' gossamer purge $ns/p --yes; "

@@ -69,6 +69,11 @@ static int history_show(const struct cli *cli, json_t *versions, bool has_more)
             (void)json_object_set_new(version, "type", json_string("file"));
             (void)json_object_del(version, "size");
         }
+        if (json_is_integer(json_object_get(version, "number")))
+            (void)json_object_set_new(
+                version, "type",
+                json_sprintf("%s (%lld)", json_string_value(json_object_get(version, "type")),
+                             json_integer_value(json_object_get(version, "number"))));
         if (json_is_true(json_object_get(version, "deleted")))
             (void)json_object_set_new(version, "type", json_string("deleted"));
         if (json_is_null(json_object_get(version, "token")) && json_object_get(version, "token_id"))

@@ -57,7 +57,7 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/history/{ns}/{key...}", GET_HEAD, SCOPE_READ, false, 0, "next limit timeout timing", "",
      edge_history_list, NULL, edge_history_reply, "List the versions of a key, newest first",
      "200 /v1/history/app/greeting?limit=10"},
-    {"/v1/history/{ns}/{key...}", EDGE_DELETE, SCOPE_WRITE, false, 0, "", "", edge_purge, NULL,
+    {"/v1/history/{ns}/{key...}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_purge, NULL,
      edge_purge_reply, "Erase a key together with all its versions",
      "200 /v1/history/app/greeting"},
     {"/v1/files/{bucket}/{path...}", GET_HEAD, SCOPE_READ, false, 0, "at version", "",

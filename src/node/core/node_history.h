@@ -23,9 +23,10 @@
 /* As the time of a read, it requires neither a policy nor a stable result. */
 #define HISTORY_ANY_TIME 1u
 #define VERSION_NAME_MAX (KEY_SIZE_MAX + 50u)
-#define VERSION_CURRENT                                                                            \
-    ((uint64_t)INT64_MAX) /* `until` of a head that a scan shows as a version                      \
-                           */
+/* `until` of a head that a scan shows as a version. */
+#define VERSION_CURRENT ((uint64_t)INT64_MAX)
+/* As the revision of a previous version: there was one, but no replica has retained it. */
+#define VERSION_LOST 1u
 
 /* Records that about `bytes` of history were written up to `time`. */
 struct history_mark {

@@ -140,12 +140,15 @@ bool node_policy_mark(struct history_policy *policy, struct history_mark mark)
 }
 
 /* Returns whether a version must be kept when `next` replaces it, and sets its `until`. The absence
- * of a key is kept only to record the token of its first write. */
+ * of a key is kept only to record the token of its first write. A version from before a
+ * purge may arrive at any later time, in a slow message or on the disk of a former member. */
 static bool retain_is_needed(const struct node *node, const struct op *op, struct version *version,
                              const struct crdt_object *next)
 {
     version->until = crdt_object_time(next);
-    return version->until > node_history_horizon(node, op->ns) && !crdt_object_is_purged(next) &&
+    return version->until > node_history_horizon(node, op->ns) &&
+           (crdt_order_is_closed(next) ? version->revision : version->time) >=
+               crdt_object_last_purge(next) &&
            (version->object.size > 0 || op->writer != 0) &&
            (version->revision == 0 || version->revision != crdt_order_revision(next));
 }

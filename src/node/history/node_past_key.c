@@ -96,8 +96,13 @@ static bool key_take(struct node *node, struct node_task *task, const struct ver
         return false;
     }
     past->wanted = version->is_purged ? (struct dot){0} : version->previous;
-    if (is_listing && version->time <= key_horizon(node, &task->op))
-        past->wanted = (struct dot){0}; /* the one before was replaced before the horizon */
+    if (is_listing &&
+        (version->time <= key_horizon(node, &task->op) || past->wanted.actor == VERSION_LOST))
+        past->wanted = (struct dot){0}; /* the one before is not part of the history */
+    if (past->wanted.actor == VERSION_LOST && version->time > task->op.at) {
+        node_task_fail(node, task, STATUS_NO_HISTORY);
+        return false;
+    }
     if (is_listing || (version->time > task->op.at && past->wanted.actor != 0))
         return true;
     key_finish(node, task, version->time <= task->op.at ? version->object : SLICE_NONE);

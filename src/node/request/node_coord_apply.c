@@ -57,6 +57,7 @@ static enum status coord_replace(struct node *node, struct node_task *task,
     const struct op *op = &task->op;
     struct crdt_context *context = NULL;
     struct crdt_value value = {.kind = op->kind == OP_PUT ? CRDT_VALUE : CRDT_TOMBSTONE};
+    enum status status;
     uint16_t at = 0;
 
     (void)crdt_object_winner(seen, &at);
@@ -83,8 +84,7 @@ static enum status coord_replace(struct node *node, struct node_task *task,
         if (!task->coord.is_created)
             node_created_keep(node, &seen->values[at], &value);
     } else {
-        enum status status = node_update_removal(node, op, object, context, &value.body);
-
+        status = node_update_removal(node, op, object, context, &value.body);
         if (status != STATUS_OK)
             return status;
         value = crdt_value_of_removal(value.body);
@@ -92,7 +92,11 @@ static enum status coord_replace(struct node *node, struct node_task *task,
             value.expires = CRDT_PURGED;
     }
     task->coord.dot = node_actor_dot(node, task, above);
-    return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
+    status =
+        crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
+    return status == STATUS_OK && node_op_is_purge(op)
+               ? crdt_object_note_purge(object, task->coord.dot.stamp)
+               : status;
 }
 
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)

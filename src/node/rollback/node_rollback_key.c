@@ -377,6 +377,8 @@ static bool key_version_read(struct flow *flow, const struct result *result)
 
     if (result->value_count == 0)
         return rollback_key_finish(key, result->status);
+    if (CRDT_ROOT_TYPES >> shown->type & 1) /* its elements have versions of their own */
+        return rollback_key_finish(key, STATUS_TYPE);
     if (!key_is_strong(key)) {
         key->at = key->request->rollback.version.stamp;
         key->at = key->at > since ? key->at : since;

@@ -341,6 +341,11 @@ static enum status key_apply(struct node *node, struct node_task *task, struct c
     task->coord.is_quiet |= status == STATUS_NOT_MODIFIED;
     order->lock = (struct dot){0};
     order->closed = order->closed > message->time ? order->closed : message->time;
+    /* The other keys exist until the commit time, but this one's value was not retained. */
+    if (key_is_marked(message) && message->time != 0 && order->revision > 1) {
+        order->time = message->time;
+        order->previous = (struct dot){.actor = VERSION_LOST};
+    }
     key_respond(node, task, TXN_APPLIED, key_answer(task));
     return STATUS_OK;
 }

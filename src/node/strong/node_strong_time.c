@@ -73,6 +73,8 @@ void node_strong_date(struct node *node, struct node_task *round, const struct s
     uint64_t before = order->time;
 
     round->op.writer = op->writer;
+    if (node_op_is_purge(op))
+        order->purged = order->revision;
     if (op_is_update(op, UPDATE_TXN))
         (void)txn_message_take(op->kv.body, &message);
     /* A transaction without a commit time has locked its keys before the history began. */

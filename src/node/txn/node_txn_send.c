@@ -61,6 +61,8 @@ static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn
     key->is_requested = true;
     if ((txn->is_delete || txn->is_optional) && txn->phase != PHASE_APPLY)
         txn_mark(node, message, txn->is_delete ? TXN_LOCK : TXN_TRY_LOCK);
+    else if (txn->is_delete && txn->time != 0 && key->answer)
+        txn_mark(node, message, TXN_APPLY); /* its lock deleted it, just before a history began */
     if (txn->purpose != FOR_SCRIPTS || txn->phase == PHASE_APPLY)
         return;
     message->then = node_copy_lock_steps(node, txn, (uint32_t)(key - txn->keys));

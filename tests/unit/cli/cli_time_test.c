@@ -28,6 +28,7 @@ TEST(test_times_that_are_read)
 {
     static const char *const cases[][2] = {
         {"now", "2026-11-21T23:30:00.000Z"},
+        {"2026-11-21 14:30:15 UTC", "2026-11-21T14:30:15.000Z"},
         {"10m ago", "2026-11-21T23:20:00.000Z"},
         {"1d2h250ms ago", "2026-11-20T21:29:59.750Z"},
         {"2026-07-01T12:00:00-04:00", "2026-07-01T16:00:00.000Z"},
@@ -62,4 +63,15 @@ TEST(test_times_that_are_refused)
         assert_string_equal(time_in_zone(invalid[i]), "is not a valid time");
     assert_non_null(strstr(time_in_zone("2026-03-29 02:30"), "does not exist"));
     assert_non_null(strstr(time_in_zone("2026-10-25 02:30"), "occurs twice"));
+}
+
+TEST(test_a_local_time_needs_a_known_zone)
+{
+    uint64_t ms;
+
+    setenv("TZ", "Europe/Berln", 1);
+    assert_non_null(strstr(cli_time_parse("14:30", NOW_MS, &ms), "unknown time zone"));
+    assert_null(cli_time_parse("10m ago", NOW_MS, &ms));
+    unsetenv("TZ");
+    assert_null(cli_time_parse("14:30", NOW_MS, &ms));
 }

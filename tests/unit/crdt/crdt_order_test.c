@@ -276,3 +276,29 @@ TEST(test_long_answers_make_room_for_names)
     for (unsigned i = 1; i < CRDT_ONCE_MAX; i++)
         assert_int_equal(order.done[i].answers.size, i < CRDT_ONCE_MAX - 2 ? 0 : sizeof(answer));
 }
+
+/* 3,918 bytes are the most that a row without times has room for. */
+TEST(test_times_fit_beside_the_largest_metadata)
+{
+    static uint8_t room[META_SIZE_MAX], meta[3918];
+    const struct crdt_value value = {.kind = CRDT_VALUE, .meta = slice_of(meta, sizeof(meta))};
+    struct crdt_order order = {.revision = BALLOT(40),
+                               .fence = {1, 2},
+                               .lock = {3, 4},
+                               .time = 5,
+                               .closed = 6,
+                               .previous = {7, 8},
+                               .purged = 9};
+    struct crdt_object object;
+
+    for (uint64_t actor = 1; actor <= CRDT_ONCE_MAX; actor++)
+        crdt_order_note(&order, &(struct crdt_once){.id = {actor, BALLOT(actor)}});
+    crdt_object_clear(&object);
+    assert_int_equal(crdt_object_write(&object, NULL, CRDT_SHOWN_ACTOR, 1, &value), STATUS_OK);
+    crdt_order_close(&object, &order, BALLOT(40), room);
+    crdt_order_open(&object, &order);
+    assert_int_equal(object.values[0].meta.size, sizeof(meta));
+    assert_int_equal(order.time + order.closed + order.previous.stamp + order.purged, 28);
+    for (uint64_t actor = 1; actor <= CRDT_ONCE_MAX; actor++)
+        assert_true(crdt_order_forgot(&order, actor) >= BALLOT(actor));
+}

@@ -2,7 +2,16 @@
 #include "gc_net.h"
 #include "strong/script_net.h"
 
-static const char *const KEYS[] = {"a", "b", "c", "none"};
+#define KEY_COUNT 80u /* more than a deletion locks at once */
+
+static const char *key_name(unsigned index)
+{
+    static const char *const first[] = {"a", "b", "c", "none"};
+    static char name[16];
+
+    (void)snprintf(name, sizeof name, "z%02u", index);
+    return index < 4 ? first[index] : name;
+}
 
 /* A transaction that runs DEL, or INCR, on the first `count` keys. */
 static struct op each_of(const char *command, unsigned count)
@@ -11,12 +20,12 @@ static struct op each_of(const char *command, unsigned count)
     struct writer out = writer_over(script_room, sizeof script_room);
 
     for (unsigned i = 0; i < count; i++) {
-        const struct slice args[] = {slice_text(command), slice_text(KEYS[i])};
+        const struct slice args[] = {slice_text(command), slice_text(key_name(i))};
         struct buffer steps;
 
         buffer_init(&steps, 1000);
         assert_true(redis_step_put(&steps, EDIT_CALL, false, args, 2));
-        script_put_part(&out, KEYS[i], &steps);
+        script_put_part(&out, key_name(i), &steps);
         buffer_close(&steps);
     }
     op.kv.body = writer_done(&out);
@@ -99,7 +108,7 @@ TEST(test_keys_of_any_type_are_deleted_and_counted_on_full_disks)
         assert_memory_equal(edit_take_answer(&in).text.data, i < 3 ? ":1" : ":0", 2);
     }
     for (unsigned i = 0; i < 3; i++)
-        assert_int_equal(script_number(net, 2, KEYS[i]), 0);
+        assert_int_equal(script_number(net, 2, key_name(i)), 0);
     net_delete(net);
 }
 
@@ -159,9 +168,41 @@ TEST(test_a_deadlock_is_resolved_in_favour_of_the_deletion)
         wait_for(net, writing);
         assert_in_range(net->now - began, 0, INSTANT_MS(1000));
         for (unsigned k = 1; k < 4; k++)
-            assert_int_equal(script_number(net, 0, KEYS[k]), script_number(net, 0, KEYS[0]));
+            assert_int_equal(script_number(net, 0, key_name(k)),
+                             script_number(net, 0, key_name(0)));
         net_run(net, 1500);
     }
     assert_true(counted(net, METRIC_TXNS_HELPED) > 0);
+    net_delete(net);
+}
+
+/* The coordinator stalls after its first keys, and the history begins before it locks the rest. */
+TEST(test_the_past_never_shows_half_of_a_deletion)
+{
+    struct net *net = strong_net(3);
+    struct op get = strong_op(OP_GET, NULL), del;
+    struct op history = {.kind = OP_SPACE_PUT,
+                         .ns = slice_text(LOCKS),
+                         .space = {.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG},
+                                   .history_ms = 3600000,
+                                   .has_history = true}};
+    unsigned found = 0, refused = 0;
+    ticket deleting;
+
+    assert_int_equal(run(net, 0, "incr", KEY_COUNT), STATUS_OK);
+    del = each_of("del", KEY_COUNT);
+    deleting = net_ask(net, 0, &del);
+    net->peers[0].sleeps_until = net->now + INSTANT_MS(1800);
+    assert_int_equal(net_do(net, 1, &history)->status, STATUS_OK);
+    net_run(net, 2);
+    get.at = op_time_of(net->peers[1].node->wall_ms);
+    assert_true(net->now < net->peers[0].sleeps_until);
+    wait_for(net, deleting);
+    for (unsigned i = 0; i < KEY_COUNT; i++) {
+        get.key = slice_text(key_name(i));
+        found += net_do(net, 1, &get)->status == STATUS_OK;
+        refused += net->reply.status == STATUS_NO_HISTORY;
+    }
+    assert_true(found > 0 && refused > 0 && found + refused == KEY_COUNT);
     net_delete(net);
 }

@@ -1,0 +1,69 @@
+/* node_purge_test.c: a purge removes the past of a key, which remembers it. */
+#include "history_net.h"
+
+/* Copies the head of the key "k" at the first peer. */
+static struct blob *head_of(struct net *net, const char *ns)
+{
+    const struct store ports = store_memory_ports(net->peers[0].memory);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row,
+        key = node_row_key(net->peers[0].node, slice_text(ns), slice_text("k"), buffer);
+    struct store_pin pin = {0};
+    struct blob *head;
+
+    net_run(net, 100);
+    assert_int_equal(ports.get(ports.context, STORE_OBJ, key, &pin), STATUS_OK);
+    assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
+    head = blob_copy(row);
+    ports.release(ports.context, &pin);
+    return head;
+}
+
+TEST(test_a_purge_removes_the_past_of_one_key)
+{
+    struct net *net = history_net();
+
+    for (unsigned i = 0; i < 2; i++) {
+        const char *ns = HISTORY_SPACES[i];
+        uint64_t then;
+
+        history_put(net, ns, "k", "secret");
+        history_put(net, ns, "other", "kept");
+        then = history_moment(net);
+        history_put(net, ns, "k", "later");
+        history_put(net, ns, "other", "later");
+        assert_string_equal(history_do(net, OP_GET, ns, "k", then)->bodies[0], "secret");
+        assert_int_equal(history_do(net, OP_PURGE, ns, "k", 0)->status, STATUS_OK);
+        history_put(net, ns, "k", "again");
+        assert_int_equal(history_do(net, OP_GET, ns, "k", then)->status, STATUS_MISSING);
+        assert_string_equal(history_do(net, OP_GET, ns, "other", then)->bodies[0], "kept");
+    }
+    net_delete(net);
+}
+
+TEST(test_a_key_remembers_its_purge_through_later_writes)
+{
+    struct net *net = history_net();
+    static struct crdt_object object;
+
+    for (unsigned i = 0; i < 2; i++) {
+        const char *ns = HISTORY_SPACES[i];
+        struct blob *head;
+        uint64_t secret;
+
+        history_put(net, ns, "k", "secret");
+        head = head_of(net, ns);
+        assert_int_equal(crdt_object_decode(blob_slice(head), &object), STATUS_OK);
+        assert_int_equal(crdt_object_last_purge(&object), 0);
+        secret = i == 0 ? crdt_order_revision(&object) : crdt_object_time(&object);
+        blob_drop(&head);
+        assert_int_equal(history_do(net, OP_PURGE, ns, "k", 0)->status, STATUS_OK);
+        history_put(net, ns, "k", "again");
+        history_put(net, ns, "k", "and again");
+        head = head_of(net, ns);
+        assert_int_equal(crdt_object_decode(blob_slice(head), &object), STATUS_OK);
+        assert_true(crdt_object_last_purge(&object) > secret);
+        blob_drop(&head);
+    }
+    net_delete(net);
+}

@@ -1,0 +1,51 @@
+/* node_rollback_test.c: previews, prefixes and refusals of a rollback. */
+#include "history/history_net.h"
+
+static enum status roll_back(struct net *net, const char *ns, uint64_t at, bool is_dry_run)
+{
+    struct op op = {.kind = OP_ROLLBACK,
+                    .ns = slice_text(ns),
+                    .at = at,
+                    .awaits_job = true,
+                    .rollback = {.prefix = slice_text("a/"), .is_dry_run = is_dry_run}};
+
+    return net_do(net, 1, &op)->status;
+}
+
+TEST(test_only_a_real_run_changes_keys_and_only_under_its_prefix)
+{
+    struct net *net = history_net();
+
+    for (unsigned i = 0; i < 2; i++) {
+        const char *ns = HISTORY_SPACES[i];
+        uint64_t then;
+
+        history_put(net, ns, "a/deleted", "old");
+        history_put(net, ns, "a/changed", "old");
+        history_put(net, ns, "b/changed", "old");
+        then = history_moment(net);
+        assert_int_equal(history_do(net, OP_DELETE, ns, "a/deleted", 0)->status, STATUS_OK);
+        history_put(net, ns, "a/changed", "new");
+        history_put(net, ns, "a/created", "new");
+        history_put(net, ns, "b/changed", "new");
+        assert_int_equal(roll_back(net, ns, then, true), STATUS_OK);
+        assert_string_equal(history_do(net, OP_GET, ns, "a/changed", 0)->bodies[0], "new");
+        assert_int_equal(roll_back(net, ns, then, false), STATUS_OK);
+        assert_string_equal(history_do(net, OP_GET, ns, "a/deleted", 0)->bodies[0], "old");
+        assert_string_equal(history_do(net, OP_GET, ns, "a/changed", 0)->bodies[0], "old");
+        assert_int_equal(history_do(net, OP_GET, ns, "a/created", 0)->status, STATUS_MISSING);
+        assert_string_equal(history_do(net, OP_GET, ns, "b/changed", 0)->bodies[0], "new");
+    }
+    net_delete(net);
+}
+
+TEST(test_a_time_outside_the_history_is_refused)
+{
+    struct net *net = history_net();
+    uint64_t now = history_moment(net), minute = crdt_stamp_of(60000);
+
+    assert_int_equal(roll_back(net, "strong", now - minute, false), STATUS_NO_HISTORY);
+    assert_int_equal(roll_back(net, "strong", now + minute, false), STATUS_FUTURE);
+    assert_int_equal(roll_back(net, "other", now, false), STATUS_NO_HISTORY);
+    net_delete(net);
+}
