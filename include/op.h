@@ -794,7 +794,7 @@ struct result {
     const struct result_absent *absent;
     struct slice session;       /* the next session token, if the request had one */
     uint64_t quota, quota_used; /* STATUS_QUOTA: the bytes that the namespace may hold, and holds */
-    uint64_t since_ms;          /* STATUS_NO_HISTORY: the earliest time that can be read; 0: none */
+    uint64_t since_ms;          /* NO_HISTORY, CONFLICT: the earliest time that can be read, or 0 */
 
     /* The state of the key that was read, written or watched; zero if there is no such key. */
     struct slice context; /* the causal context, as text */

@@ -75,6 +75,8 @@ uint8_t txn_record_replicas(struct slice ns);
 #define AUDIT_NAMESPACE "_audit"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
+/* The scheduled job NS/NAME is stored in the key NS/.cron/NAME. */
+#define CRON_PREFIX ".cron/"
 
 /* --- the requests of a script over several keys to its own peer (op.kv.txn.script) */
 

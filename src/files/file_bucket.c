@@ -57,8 +57,9 @@ static bool bucket_settings_deleted(struct flow *flow, const struct result *resu
     if (slice_equal(flow->op.key, slice_text(FILE_CORS_KEY)))
         return file_op(&collect->base, bucket_settings_deleted, OP_DELETE, collect->only_bucket,
                        slice_text(FILE_VERSIONING_KEY));
-    return file_op(&collect->base, bucket_deleted, OP_SPACE_DELETE, collect->only_bucket,
-                   SLICE_NONE);
+    file_op(&collect->base, bucket_deleted, OP_SPACE_DELETE, collect->only_bucket, SLICE_NONE);
+    flow->op.space = (struct op_space){.has_history = true}; /* which ends with the bucket */
+    return true;
 }
 
 /* Runs the collector's steps, and begins another pass as long as it finds records. */

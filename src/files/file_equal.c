@@ -14,8 +14,8 @@ bool file_values_equal(const struct result_value *a, const struct result_value *
     struct manifest a_content = {.attributes = file_info_decode(a, &a_info)};
     struct manifest b_content = {.attributes = file_info_decode(b, &b_info)};
 
-    if (a_info.size != b_info.size || a_info.modified_ms != b_info.modified_ms ||
-        a_info.parts != b_info.parts || a_info.is_chunked != b_info.is_chunked ||
+    if (a_info.size != b_info.size || a_info.parts != b_info.parts ||
+        a_info.is_chunked != b_info.is_chunked ||
         memcmp(a_info.md5, b_info.md5, FILE_MD5_SIZE) != 0)
         return false;
     if (a_info.is_chunked

@@ -207,8 +207,9 @@ def test_tables_and_locks(c):
     good = moment()
     c.json("DELETE", f"/v1/locks/tables/old?token={old['token']}")
     new = c.json("POST", "/v1/locks/tables/new?ttl=5m")
+    c.fetch("PUT", "/v1/kv/tables/.cron/job", b"its last tick")
     job = c.tool("rollback", "tables", "--to", good, "--yes")
-    assert (counts(job), job["skipped"]) == ((0, 0, 0), 2), job
+    assert (counts(job), job["skipped"]) == ((0, 0, 0), 3), job
     c.json("POST", "/v1/rollback/tables", {"to": good, "key": "new"}, 409)
     c.json("PUT", f"/v1/locks/tables/new?token={new['token']}")
     c.json("POST", "/v1/locks/tables/old")
@@ -239,6 +240,12 @@ def test_files(c):
            (1, 4, 1))
     wait_until("no chunk is left over", lambda: chunks() == 4 * 3)
     assert c.read("/v1/files/media/deleted")[0] == LARGE[1]
+    good = moment()
+    put("grown", b"wrong")
+    wrong = moment()
+    c.json("POST", "/v1/rollback/media", {"to": good, "key": "grown"})
+    [listed] = c.json("GET", "/v1/files/media?prefix=grown")["files"]
+    assert listed["modified"][:23] >= wrong[:23], listed
 
 
 def test_one_key(c):
@@ -267,6 +274,18 @@ def test_one_key(c):
     refusal = c.json("POST", "/v1/rollback/one", {"key": "set", "version": version}, 409)
     assert "its elements" in refusal["detail"], refusal
     assert c.tool("crdt", "get", "one/set")["value"] == ["a", "b"]
+
+
+def test_history_is_neither_free_nor_discarded_unasked(c):
+    for conflict, other in (("strong", "siblings"), ("siblings", "strong")):
+        ns = f"quota{conflict}"
+        c.namespace(ns, conflict=conflict, quota_bytes=1_000_000)
+        statuses = [c.fetch("PUT", f"/v1/kv/{ns}/k", bytes([i]) * 100_000)[0] for i in range(40)]
+        assert statuses[0] < 300 and statuses[-1] == 507, statuses
+        c.json("DELETE", f"/v1/kv/{ns}/k")
+        assert "history" in c.json("DELETE", f"/v1/namespaces/{ns}", status=409)["detail"]
+        c.json("PUT", f"/v1/namespaces/{ns}", {"conflict": other}, 409)
+        c.json("PUT", f"/v1/namespaces/{ns}", {"conflict": other, "history": "off"})
 
 
 def test_refusals(c):

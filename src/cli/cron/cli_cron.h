@@ -4,8 +4,8 @@
 #define GOSSAMER_CLI_CRON_H
 
 #include "cli_room.h"
+#include "txn.h"
 
-#define CRON_PREFIX ".cron/"     /* the job NS/NAME is stored in the key NS/.cron/NAME */
 #define CRON_LOCK_SUFFIX ".lock" /* appended to that key, it names the job's lock */
 #define CRON_TEXT_MAX 256        /* bytes of an expression or a zone name, with the final zero */
 #define CRON_NAME_MAX 80         /* bytes of a host name, an id or a token, with the final zero */

@@ -205,7 +205,7 @@ void edge_rollback_reply(struct edge_answer *answer, const struct result *result
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_OK)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the key is or was a lock with a holder, which a rollback never changes",
+                       "a rollback never changes a scheduled job, or a lock that is or was held",
                        NULL);
     else if (job)
         rollback_fault(&fault, result, is_one_key);

@@ -349,6 +349,10 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
     if (result->status == STATUS_MISSING) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the namespace has no settings of its own", NULL);
         edge_fault_hint(&fault, "it uses the settings at /v1/namespaces/_default", NULL);
+    } else if (result->status == STATUS_CONFLICT && result->since_ms != 0) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "this change needs a namespace without keys or history", NULL);
+        edge_fault_hint(&fault, "the setting `history=off` discards the history", NULL);
     } else if (result->status == STATUS_CONFLICT) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "there are keys in the namespace", NULL);
         edge_fault_hint(&fault,

@@ -200,7 +200,10 @@ static void edge_fault_quota(struct edge_fault *fault, const struct result *resu
         edge_fault_set(fault, fault->problem, "the namespace holds ",
                        edge_text_number(used, result->quota_used), " of ",
                        edge_text_number(quota, result->quota), " bytes", NULL);
-    edge_fault_hint(fault, "delete keys, or raise the namespace's `quota_bytes` setting", NULL);
+    edge_fault_hint(
+        fault,
+        "delete keys and shorten any history, or raise the namespace's `quota_bytes` setting",
+        NULL);
 }
 
 static void edge_fault_history(struct edge_fault *fault, const struct result *result)

@@ -40,7 +40,8 @@ static void space_show(struct node *node, const struct space_record *record,
         return;
     shown->history_ms = policy->keep_ms;
     shown->history_bytes = policy->bytes_max;
-    shown->history_used = node_policy_bytes(policy);
+    shown->history_used =
+        node_policy_bytes(policy) + policy->unmarked * swim_alive_count(node->swim);
     shown->since_ms = node_policy_is_complete(policy) ? crdt_stamp_ms(policy->horizon) + 1 : 0;
 }
 
@@ -268,6 +269,13 @@ void node_space_change(struct node *node, struct node_task *task)
         node_list_begin(node, task);
 }
 
+/* Returns whether a change that needs an empty namespace would discard its history unasked. */
+static bool space_keeps_history(const struct node *node, const struct op *op)
+{
+    return node_history_is_set(node, op->ns) &&
+           !(op->space.has_history && op->space.history_ms == 0);
+}
+
 void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
     enum status status = done->status;
@@ -277,5 +285,5 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
     if (status != STATUS_OK || task->list.is_set || task->is_cancelled)
         space_end(node, task, status);
     else
-        space_write(node, task, done->item_count == 0);
+        space_write(node, task, done->item_count == 0 && !space_keeps_history(node, &task->op));
 }

@@ -308,6 +308,8 @@ bool node_policy_is_backup(const struct history_policy *policy);
 bool node_policy_is_complete(const struct history_policy *policy);
 /* Returns whether the versions of a namespace are retained, also if only for a backup. */
 bool node_history_is_on(const struct node *node, struct slice ns);
+/* Returns whether a namespace has the setting `history`. */
+bool node_history_is_set(const struct node *node, struct slice ns);
 /* These return the time from which versions are retained, and from which they can be read, or
  * UINT64_MAX. An empty `ns` stands for the backups. */
 uint64_t node_history_horizon(const struct node *node, struct slice ns);

@@ -52,6 +52,13 @@ uint64_t node_history_horizon(const struct node *node, struct slice ns)
     return policy_horizon(node, ns, false);
 }
 
+bool node_history_is_set(const struct node *node, struct slice ns)
+{
+    const struct history_policy *own = node_policy(node, ns);
+
+    return own && own->keep_ms != 0;
+}
+
 uint64_t node_history_since(const struct node *node, struct slice ns)
 {
     return policy_horizon(node, ns, true);

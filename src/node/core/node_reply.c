@@ -190,7 +190,9 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     result->acks = outcome->acks;
     result->required = outcome->required;
     result->total = outcome->total;
-    if (outcome->status == STATUS_NO_HISTORY && node_history_since(node, op->ns) != UINT64_MAX)
+    if ((outcome->status == STATUS_NO_HISTORY ||
+         (outcome->status == STATUS_CONFLICT && node_history_is_set(node, op->ns))) &&
+        node_history_since(node, op->ns) != UINT64_MAX)
         result->since_ms = crdt_stamp_ms(node_history_since(node, op->ns)) + 1;
     result->etag = outcome->etag;
     result->expires_ms = outcome->expires;

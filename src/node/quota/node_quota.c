@@ -184,6 +184,11 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
     before = task->old.size ? name + task->old.size : 0;
     after = name + crdt_object_size(object);
     data_after = node_quota_data(object);
+    /* The old value stays in the history, so only a write that shrinks it adds no data. */
+    if (node_history_is_set(node, task->op.ns)) {
+        before = 0;
+        data = data_after >= data ? 0 : data;
+    }
     /* A small value can take fewer bytes than the tombstone that it replaces. It still counts. */
     if (data_after > data && after < before + (data_after - data))
         after = before + (data_after - data);

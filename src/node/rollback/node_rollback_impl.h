@@ -131,7 +131,9 @@ struct slice rollback_rename_chunks(struct node *node, struct slice body, uint64
 bool rollback_chunks_start(struct rollback_key *key);
 /* Returns whether a value is the manifest of a large file. */
 bool rollback_is_manifest(const struct crdt_value *value);
-/* Continues with a key whose past or present value is a manifest. */
+/* Returns whether a value is a file that file_revert can write again. */
+bool rollback_is_file(const struct crdt_value *value);
+/* Continues with a key that was such a file, or whose past or present value is a manifest. */
 bool rollback_file_start(struct rollback_key *key);
 void rollback_file_close(struct rollback_key *key);
 

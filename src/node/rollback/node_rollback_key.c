@@ -11,6 +11,7 @@
 
 #include "node_rollback_impl.h"
 #include "rows.h"
+#include "txn.h"
 
 #define ATTEMPTS_MAX 16u /* on a key that clients keep changing */
 #define ROW_ACTOR 1u     /* of a row that is built here; a restore gives it another */
@@ -157,14 +158,17 @@ static bool key_replace_strong(struct rollback_key *key)
     const struct node *node = key->flow.context;
     const struct crdt_value *past = &key->past.value;
 
-    if (key->past.is_held_lock || key->present.is_held_lock) {
+    /* With its old record, a scheduled job would run its ticks again. */
+    if (key->past.is_held_lock || key->present.is_held_lock ||
+        slice_has_prefix(key->name, slice_text(CRON_PREFIX))) {
         key->change = ROLLBACK_SKIPPED;
         return rollback_key_finish(key, STATUS_OK);
     }
     key_note_change(key);
     if (key->request->rollback.is_dry_run)
         return rollback_key_finish(key, STATUS_OK);
-    if (rollback_is_manifest(past) || rollback_is_manifest(&key->present.value))
+    if (rollback_is_file(past) || rollback_is_manifest(past) ||
+        rollback_is_manifest(&key->present.value))
         return rollback_file_start(key);
     if (past->kind == node->value_type->kind && node->value_type->has_chunks(past->body))
         return rollback_chunks_start(key);

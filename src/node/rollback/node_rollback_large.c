@@ -85,11 +85,16 @@ bool rollback_chunks_start(struct rollback_key *key)
     return key->status == STATUS_OK && chunks_next(key);
 }
 
-/* --- large files, through the flows of files.h */
+/* --- files, through the flows of files.h */
 
 bool rollback_is_manifest(const struct crdt_value *value)
 {
     return value->kind == CRDT_VALUE && file_list_extents(value->meta, value->body, NULL, NULL);
+}
+
+bool rollback_is_file(const struct crdt_value *value)
+{
+    return value->kind == CRDT_VALUE && file_value_is_file(value->meta) && value->expires == 0;
 }
 
 void rollback_file_close(struct rollback_key *key)
@@ -145,8 +150,8 @@ bool rollback_file_start(struct rollback_key *key)
     file->base.flow.elapsed = key->flow.elapsed;
     file->past = (struct file_past){key->request->at, key->request->rollback.version};
     file_id_make(file->id, node_wall_ms(node), &node->prng);
-    if (key->past.value.kind == CRDT_VALUE && file_value_is_file(key->past.value.meta) &&
-        key->past.value.expires == 0)
+    file->touches = true; /* otherwise a cache would take its copy of the mistake for newer */
+    if (rollback_is_file(&key->past.value))
         file_revert(file);
     else
         file_delete(file);

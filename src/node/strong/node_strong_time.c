@@ -43,11 +43,11 @@ void node_strong_close_key(struct node *node, const struct node_task *task,
 static bool time_may_share(const struct node *node, const struct node_task *task)
 {
     const struct op *op = &task->op;
-    const struct history_policy *own = node_policy(node, op->ns);
 
     if (op_is_update(op, UPDATE_TXN) || node_op_is_purge(op))
         return false;
-    return !own || own->keep_ms == 0 || (op->kind == OP_UPDATE && op->kv.update != UPDATE_RESTORE);
+    return !node_history_is_set(node, op->ns) ||
+           (op->kind == OP_UPDATE && op->kv.update != UPDATE_RESTORE);
 }
 
 bool node_strong_ends_batch(const struct node *node, const struct node_task *round,

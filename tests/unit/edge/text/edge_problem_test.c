@@ -156,7 +156,9 @@ TEST(test_words_of_a_full_namespace)
 
     edge_fault_of_result(&fault, &result);
     assert_string_equal(fault.detail, "the namespace holds 4999999990 of 5000000000 bytes");
-    assert_string_equal(fault.hint, "delete keys, or raise the namespace's `quota_bytes` setting");
+    assert_string_equal(
+        fault.hint,
+        "delete keys and shorten any history, or raise the namespace's `quota_bytes` setting");
     result.quota = 0; /* another peer refused it, and this one has not heard of the quota */
     edge_fault_of_result(&fault, &result);
     assert_string_equal(fault.detail, "the namespace is full");
