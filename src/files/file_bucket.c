@@ -58,7 +58,7 @@ static bool bucket_settings_deleted(struct flow *flow, const struct result *resu
         return file_op(&collect->base, bucket_settings_deleted, OP_DELETE, collect->only_bucket,
                        slice_text(FILE_VERSIONING_KEY));
     file_op(&collect->base, bucket_deleted, OP_SPACE_DELETE, collect->only_bucket, SLICE_NONE);
-    flow->op.space = (struct op_space){.has_history = true}; /* which ends with the bucket */
+    flow->op.space = (struct op_space){.has_history = true}; /* the caller has checked it */
     return true;
 }
 

@@ -271,6 +271,10 @@ def test_history_settings_are_restored(a, b):
     b.tool("restore", archive, "--replace")
     shown = b.tool("namespaces", "show", "past")
     assert (shown["ttl"], shown["history"], shown["history_bytes"]) == ("1h", "7d", 5000000)
+    b.tool("namespaces", "set", "past", "history=30d", "ttl=2h")
+    b.tool("restore", archive, "--replace")
+    shown = b.tool("namespaces", "show", "past")
+    assert (shown["ttl"], shown["history"]) == ("1h", "30d")
 
 
 def test_changing_1_percent_of_the_keys_costs_at_most_3_percent(a, _):

@@ -125,6 +125,21 @@ def test_other_protocols_write_versions_and_markers(c):
             VersioningConfiguration={"Status": "Enabled", "MFADelete": "Enabled"})
 
 
+def test_other_apis_do_not_lose_versions(c):
+    set_versioning(c, "kept")
+    first, second, _ = (put(c, "kept", "k", body) for body in (b"1", b"2", b"3"))
+    then = json.loads(c.api("/v1/history/kept/k")[2])["versions"][1]["time"]
+    c.s3.delete_object(Bucket="kept", Key="k", VersionId=second)
+    assert b"1 keys were skipped" in c.tool("rollback", "kept", "--to", then, "--yes").stderr
+    assert c.read("kept", "k") == b"3"
+    c.api("/v1/kv/kept?confirm=kept", "DELETE")
+    wait_until("the key is deleted", lambda: listed(c, "kept")[0][2])
+    assert c.read("kept", "k", VersionId=first) == b"1"
+    refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="kept")
+    c.tool("namespaces", "set", "unversioned", "conflict=strong", "history=1h")
+    refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="unversioned")
+
+
 def test_files_can_be_read_at_a_past_time(c):
     c.tool("namespaces", "set", "past", "conflict=strong", "history=1h")
     c.api("/v1/files/past/f", "PUT", BIG)

@@ -57,9 +57,16 @@ static int audit_show(json_t *entries)
 
 int cli_audit(struct cli *cli)
 {
-    json_t *entries = json_array(), *page = NULL;
+    const char *since = cli->options[OPTION_SINCE];
+    json_t *entries, *page = NULL;
     int code;
 
+    if (since && strpbrk(since, " :")) { /* not a duration, which the peer reads */
+        if ((code = cli_time(since, cli->at)) != CLI_DONE)
+            return code;
+        cli->options[OPTION_SINCE] = cli->at;
+    }
+    entries = json_array();
     do
         code = audit_read(cli, &page, entries);
     while (code == CLI_DONE && json_is_string(json_object_get(page, "next")));

@@ -164,7 +164,9 @@ static int rollback_report(const struct rollback *rollback)
                rollback_count(rollback, "deleted"));
     fflush(stdout);
     if (rollback_count(rollback, "skipped") > 0)
-        fprintf(stderr, "note: %lld keys were skipped, because they are or were held locks\n",
+        fprintf(stderr,
+                "note: %lld keys were skipped: held locks, scheduled jobs, or versions that S3 has "
+                "deleted\n",
                 rollback_count(rollback, "skipped"));
     if (rollback_is(rollback, "done"))
         return CLI_DONE;

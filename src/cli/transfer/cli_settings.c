@@ -175,7 +175,18 @@ static void settings_note_default(const struct cli *cli, const json_t *space)
     json_decref(shown);
 }
 
-/* Applies the settings of one namespace, but never changes the replicas of existing keys. */
+static bool settings_have_history(const struct cli *cli, const char *name)
+{
+    char path[CLI_URL_MAX];
+    json_t *shown = cli_space_path(name, path) == CLI_DONE ? cli_ask_peer(cli, "", path) : NULL;
+    bool has_history = json_object_get(shown, "history_since") != NULL;
+
+    json_decref(shown);
+    return has_history;
+}
+
+/* Applies the settings of one namespace, but never changes the replicas of existing keys, or a
+ * history, which a shorter one would erase. */
 static int settings_set(const struct cli *cli, const json_t *space)
 {
     const char *name = json_string_value(json_object_get(space, "namespace"));
@@ -190,6 +201,8 @@ static int settings_set(const struct cli *cli, const json_t *space)
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
+    if (history && settings_have_history(cli, name))
+        history = NULL;
     if (json_object_get(own, "replicas") && settings_would_resize(cli, name, own))
         status = 409;
     else
@@ -222,9 +235,8 @@ static bool settings_stay(const json_t *list, const json_t *wanted, bool is_repl
         const json_t *saved = json_object_get(wanted, "history");
 
         if (settings_are_of(space, name)) {
-            stay = (json_object_size(own) > 0 || (history && saved)) && !is_replacing;
-            are_equal = json_equal(own, json_object_get(wanted, "settings")) &&
-                        (!saved || json_equal(history, saved));
+            stay = json_object_size(own) > 0 && !is_replacing;
+            are_equal = json_equal(own, json_object_get(wanted, "settings")) && (!saved || history);
         }
         json_decref(history);
         json_decref(own);

@@ -205,7 +205,8 @@ void edge_rollback_reply(struct edge_answer *answer, const struct result *result
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_OK)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "a rollback never changes a scheduled job, or a lock that is or was held",
+                       "the key is a scheduled job, is or was a held lock, or has lost that "
+                       "version through S3",
                        NULL);
     else if (job)
         rollback_fault(&fault, result, is_one_key);

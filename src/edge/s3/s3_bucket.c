@@ -111,6 +111,9 @@ bool s3_delete_bucket(struct s3_request *request)
 {
     if (request->access.bucket[0])
         return s3_fail(request, S3_AccessDenied, "an access key for one bucket cannot delete it");
+    if (!s3_is_versioned(request) && request->versioning.has_history)
+        return s3_fail(request, S3_BucketNotEmpty,
+                       "the bucket keeps history; the setting history=off discards it");
     if (!s3_is_versioned(request))
         return bucket_delete(request);
     s3_prepare(request, &request->versions.list.base);

@@ -226,6 +226,7 @@ static struct node_task *flush_child(struct node *node, struct nslock_holder *ho
     struct node_task *child;
 
     op.lock = holder->id;
+    op.writer = holder->op.writer;
     op.is_brief = true;
     child = node_own_task(node, &op, node->now + FLUSH_REQUEST_US);
     if (child)

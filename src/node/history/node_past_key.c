@@ -20,6 +20,21 @@ enum stage { STAGE_HEAD, STAGE_CLOSE, STAGE_FOLLOW, STAGE_PROBE, STAGE_MERGE, ST
 
 static node_task_done key_heard;
 
+/* Returns a row that reads as absent, but tells a rollback that there was a value. */
+static struct slice key_erased(struct node *node)
+{
+    const struct crdt_value value = {.kind = CRDT_TOMBSTONE, .expires = CRDT_PURGED};
+    struct crdt_object *object = &node->object_b;
+    struct blob *row;
+
+    crdt_object_clear(object);
+    if (crdt_object_write(object, NULL, CRDT_PURGE_ACTOR, 1, &value) != STATUS_OK)
+        ensure_unreachable();
+    row = node_object_blob(object);
+    effects_hold_blob(node->fx, row);
+    return blob_slice(row);
+}
+
 static void key_finish(struct node *node, struct node_task *task, struct slice object)
 {
     if (task->op.kind == OP_VERSIONS)
@@ -105,7 +120,10 @@ static bool key_take(struct node *node, struct node_task *task, const struct ver
     }
     if (is_listing || (version->time > task->op.at && past->wanted.actor != 0))
         return true;
-    key_finish(node, task, version->time <= task->op.at ? version->object : SLICE_NONE);
+    key_finish(node, task,
+               version->time > task->op.at ? SLICE_NONE
+               : version->is_erased        ? key_erased(node)
+                                           : version->object);
     return false;
 }
 

@@ -28,6 +28,7 @@ struct rollback_row {
     bool is_collection;      /* a set or map, whose elements are rows of their own */
     bool is_held_lock;       /* a lock with a holder */
     bool is_in_transaction;  /* a transaction has locked the key */
+    bool is_erased;          /* a strong key had a value, which S3 has deleted for good */
     uint64_t revision;       /* of a strong key */
     struct crdt_value value; /* the winner, or a tombstone */
 };

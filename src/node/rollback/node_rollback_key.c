@@ -159,7 +159,7 @@ static bool key_replace_strong(struct rollback_key *key)
     const struct crdt_value *past = &key->past.value;
 
     /* With its old record, a scheduled job would run its ticks again. */
-    if (key->past.is_held_lock || key->present.is_held_lock ||
+    if (key->past.is_held_lock || key->present.is_held_lock || key->past.is_erased ||
         slice_has_prefix(key->name, slice_text(CRON_PREFIX))) {
         key->change = ROLLBACK_SKIPPED;
         return rollback_key_finish(key, STATUS_OK);

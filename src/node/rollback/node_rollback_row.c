@@ -33,6 +33,7 @@ bool rollback_row_read(struct node *node, struct slice bytes, struct rollback_ro
     if (crdt_object_decode(bytes, object) != STATUS_OK)
         return false;
     row->is_in_transaction = crdt_order_is_locked(object);
+    row->is_erased = !crdt_order_is_closed(object) && crdt_object_is_purged(object);
     row->revision = crdt_order_revision(object);
     if (!row_open(node, bytes, object) || !crdt_object_winner(object, &winner) ||
         object->values[winner].kind == CRDT_TOMBSTONE)
