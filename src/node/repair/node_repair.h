@@ -89,6 +89,9 @@ void node_scrub_loaded(struct node *node, struct node_read *read, const struct e
 void node_sizes_reset(struct node *node, bool is_missing);
 /* node_sizes_are_whole tells whether all is counted; if nobody began, that begins now. */
 bool node_sizes_are_whole(struct node *node);
+/* node_sizes_collected subtracts a live row that garbage collection has removed. */
+void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition,
+                          size_t bytes);
 /* node_audit_keys returns how many rows of the audit log this peer holds. Counts of keys that are
  * shown to users leave them out. */
 uint64_t node_audit_keys(const struct node *node);

@@ -98,6 +98,12 @@ void node_sizes_row(struct node *node, struct slice row_key, size_t before, size
     node->sizes->last = NULL;
 }
 
+void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition, size_t bytes)
+{
+    if (!node_sizes_lack(node, partition))
+        node_sizes_row(node, row_key, bytes, 0);
+}
+
 bool node_may_store(const struct node *node, struct slice ns)
 {
     const struct node_sizes *sizes = node->sizes;

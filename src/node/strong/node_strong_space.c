@@ -66,9 +66,11 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
     /* Deleting a file writes a record. The content of files is in other namespaces. */
     bool adds_data = space_adds_data(node, before, after) &&
                      !slice_equal(task->op.ns, slice_text(FILES_NAMESPACE));
+    bool is_retained = node_history_is_set(node, task->op.ns) && !node_op_is_purge(&task->op) &&
+                       !crdt_object_is_dead(before, 0);
     enum status status = STATUS_OK;
 
-    if (round->is_read_only || (adds_data && node_strong_lacks_space(node, task)))
+    if (round->is_read_only || ((adds_data || is_retained) && node_strong_lacks_space(node, task)))
         return STATUS_NO_SPACE;
     /* Removing an element of a large collection makes its root longer. That is not growth. */
     if (node->quotas)

@@ -69,6 +69,7 @@ TEST(test_what_is_asked_of_a_key_is_read_whole_or_not_at_all)
                               .name = {7, 8},
                               .wall_ms = 9,
                               .is_then = true,
+                              .time = 10,
                               .type = 11,
                               .then = slice_text("then"),
                               .other = slice_text("other")},
@@ -81,6 +82,7 @@ TEST(test_what_is_asked_of_a_key_is_read_whole_or_not_at_all)
     assert_true(txn_message_take(writer_done(&out), &read));
     assert_int_equal(read.step, TXN_APPLY);
     assert_true(read.name.actor == 7 && read.name.stamp == 8 && read.wall_ms == 9 && read.is_then);
+    assert_int_equal(read.time, 10);
     assert_true(slice_equal(read.then, ask.then) && slice_equal(read.other, ask.other));
     for (size_t size = 0; size < TXN_MESSAGE_SIZE + 4; size++)
         assert_false(txn_message_take(slice_of(room, size), &read));

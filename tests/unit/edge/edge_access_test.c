@@ -352,6 +352,8 @@ static void try_request(const struct listener *listener, const struct edge_route
         const char *reply;
         char request[512];
 
+        if (strstr(line, "/v1/rollback/"))
+            is_allowed &= has_scope(caller, SCOPE_READ);
         client_open_with(&client, NULL, tokens);
         client.edge->config.consul_ns = client.edge->config.etcd_ns = "strong";
         client_connect(&client, listener->id);

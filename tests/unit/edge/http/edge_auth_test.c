@@ -84,6 +84,8 @@ TEST(test_H5_every_route_with_every_scope)
             for (unsigned i = 0; i < 4; i++) {
                 bool is_open = (needed[route->scope] & bits[i]) != 0;
 
+                if (strstr(line, "/v1/rollback/")) /* it needs the scopes read and write */
+                    is_open = bits[i] == TOKEN_ADMIN;
                 if (strcmp(refusal(tokens, line, with[i]), is_open ? "" : "scope") != 0)
                     fail_msg("%s with scope %u", line, bits[i]);
                 count++;

@@ -61,6 +61,7 @@ static bool upload(struct prng *rng, char response[1024])
 {
     const struct result_value key = {
         .body = slice_text("{\"secret_access_key\":\"wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY\"}")};
+    const struct result_space space = {0};
     size_t size = strlen(text);
     bool is_written = false;
     struct client client;
@@ -75,6 +76,11 @@ static bool upload(struct prng *rng, char response[1024])
         if (edge_conn_receive(client.conn, 0, slice_of(text + at, piece)) != STATUS_OK)
             break;
         while (edge_conn_next(client.conn, &client.op, &client.slot)) {
+            if (client.op.kind == OP_SPACE_GET) {
+                client_reply(&client, &(struct result){.kind = OP_SPACE_GET,
+                                                       .spaces = {.items = &space, .count = 1}});
+                continue;
+            }
             if (client.op.kind == OP_PUT)
                 assert_true(slice_equal(client.op.kv.body, slice_of(content, sizeof content)));
             is_written |= client.op.kind == OP_PUT;
