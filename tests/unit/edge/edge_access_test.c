@@ -352,7 +352,7 @@ static void try_request(const struct listener *listener, const struct edge_route
         const char *reply;
         char request[512];
 
-        if (strstr(line, "/v1/rollback/"))
+        if (strstr(line, "/v1/rollback/") && !strchr(line, '?'))
             is_allowed &= has_scope(caller, SCOPE_READ);
         client_open_with(&client, NULL, tokens);
         client.edge->config.consul_ns = client.edge->config.etcd_ns = "strong";

@@ -1,4 +1,5 @@
-/* node_purge_test.c: a purge removes the past of a key, which remembers it. */
+/* node_purge_test.c: purging a key, and ending a history. */
+#include "gc_net.h"
 #include "history_net.h"
 
 /* Copies the head of the key "k" at the first peer. */
@@ -65,5 +66,33 @@ TEST(test_a_key_remembers_its_purge_through_later_writes)
         assert_true(crdt_object_last_purge(&object) > secret);
         blob_drop(&head);
     }
+    net_delete(net);
+}
+
+static uint64_t bytes_of_all(struct net *net)
+{
+    const struct op op = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
+    const struct net_reply *reply = net_do(net, 0, &op);
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < reply->space_count; i++)
+        bytes += reply->spaces[i].bytes;
+    return bytes;
+}
+
+TEST(test_ending_a_history_frees_its_bytes)
+{
+    struct net *net = history_net();
+    const struct op off = {
+        .kind = OP_SPACE_PUT, .ns = slice_text("eventual"), .space.has_history = true};
+
+    history_put(net, "eventual", "k", "old");
+    assert_int_equal(history_do(net, OP_DELETE, "eventual", "k", 0)->status, STATUS_OK);
+    assert_true(bytes_of_all(net) > 0);
+    assert_int_equal(net_do(net, 0, &off)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 30000);
+    assert_int_equal(bytes_of_all(net), 0);
     net_delete(net);
 }
