@@ -23,6 +23,7 @@
 /* As the time of a read, it requires neither a policy nor a stable result. */
 #define HISTORY_ANY_TIME 1u
 #define VERSION_NAME_MAX (KEY_SIZE_MAX + 50u)
+#define VERSION_FIELDS_SIZE 40u /* of such a name, from its time on */
 /* `until` of a head that a scan shows as a version. */
 #define VERSION_CURRENT ((uint64_t)INT64_MAX)
 /* As the revision of a previous version: there was one, but no replica has retained it. */
@@ -61,6 +62,9 @@ struct node_history {
     uint64_t floor, floor_saved;
     uint64_t floor_written, floor_ticket; /* of the write in flight */
     uint32_t changes[HISTORY_SLOTS];      /* counts the changes of retained rows, by hash */
+    /* A head's own version can have a retained row only if its time is at most one of these: */
+    uint64_t unknown_until; /* when a policy or this peer last started; 0: not yet noted */
+    uint64_t copied_until[HISTORY_SLOTS]; /* by the hash of the head's name */
 };
 
 /* One version of a head, as a retained row stores it. */

@@ -3,6 +3,7 @@
 
 #define PERSIST_US INSTANT_S(1)    /* at most one write of the member list in this time */
 #define HLC_AHEAD_HISTORY_MS 2000u /* the same if the clock dates the versions of keys */
+#define HLC_COUNTER_MS 100u        /* room for 6 million timestamps */
 #define HLC_AHEAD_MS 10000u        /* the clock begins there after a start */
 
 void node_persist_row(struct node *node, struct store_row *row, struct slice key, struct slice body)
@@ -146,6 +147,19 @@ static uint64_t persist_promised(struct node *node, struct store_row *row)
     return limit;
 }
 
+/* Returns where the HLC begins after a restart. With history, the jumps of several restarts must
+ * not add up. An HLC that is ahead of the wall clock hardly moves, so a small margin is enough. */
+static uint64_t persist_hlc_limit(const struct node *node)
+{
+    uint64_t last_ms = crdt_stamp_ms(node->clock.last);
+    uint64_t limit_ms = node->wall_ms + HLC_AHEAD_HISTORY_MS;
+
+    if (node->history.on_count == 0)
+        return last_ms + HLC_AHEAD_MS;
+    limit_ms = limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
+    return limit_ms > node->hlc_limit_ms ? limit_ms : node->hlc_limit_ms;
+}
+
 void node_persist(struct node *node)
 {
     uint32_t places = node->place ? place_count(node->place) : 0;
@@ -157,7 +171,6 @@ void node_persist(struct node *node)
     uint64_t promised = 0, places_changed = node->is_dirty ? node->places_changed : 0;
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
-    uint64_t ahead_ms = node->history.on_count > 0 ? HLC_AHEAD_HISTORY_MS : HLC_AHEAD_MS;
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
     bool is_clock_due =
         crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms || node->is_full;
@@ -167,9 +180,7 @@ void node_persist(struct node *node)
         return;
     rows = effects_alloc(node->fx, (lists + 9) * sizeof(*rows));
     if (is_clock_due) {
-        if (node->hlc_limit_ms < crdt_stamp_ms(node->clock.last) + ahead_ms ||
-            ahead_ms == HLC_AHEAD_MS)
-            node->hlc_limit_ms = crdt_stamp_ms(node->clock.last) + ahead_ms;
+        node->hlc_limit_ms = persist_hlc_limit(node);
         persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));
         promised = persist_promised(node, &rows[count++]);
     }

@@ -3,7 +3,9 @@
  *
  * The retained row is written in the same commit as the new head. It may exist already, because
  * anti-entropy copies such rows, and the partition's digest must then replace its fingerprint. So a
- * task looks that row up when it loads the head, and may have to wait for the disk again. */
+ * task looks that row up when it loads the head, and may have to wait for the disk again. The
+ * lookup is left out if the head is newer than every version that has arrived here in such a way.
+ */
 #include "node_core_impl.h"
 
 #define MARKS_PER_LIMIT 32u       /* the precision of history_bytes */
@@ -30,6 +32,35 @@ void node_retain_changed(struct node *node, struct slice row_key)
 {
     if (node->history.count > 0 && store_key_is_version(row_key))
         ++*retain_changes(node, row_key);
+}
+
+static void retain_note_copy(struct node *node, uint64_t head_hash, uint64_t time)
+{
+    uint64_t *until = &node->history.copied_until[head_hash % HISTORY_SLOTS];
+
+    *until = *until > time ? *until : time;
+}
+
+void node_retain_copied(struct node *node, struct slice name)
+{
+    struct reader in = reader_over(name);
+    uint64_t head_hash;
+
+    if (name.size < VERSION_FIELDS_SIZE + 8)
+        return;
+    in.at = name.size - VERSION_FIELDS_SIZE - 8;
+    head_hash = read_u64(&in);
+    retain_note_copy(node, head_hash, ~read_u64(&in));
+}
+
+static bool retain_may_exist(struct node *node, struct slice head, uint64_t time)
+{
+    struct node_history *history = &node->history;
+
+    if (history->unknown_until == 0)
+        history->unknown_until = node_stamp(node);
+    return time <= history->unknown_until ||
+           time <= history->copied_until[hash_xxh64(0, head.data, head.size) % HISTORY_SLOTS];
 }
 
 /* A damaged row counts as absent, like any that a write replaces. */
@@ -77,6 +108,10 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
         known->changes == *retain_changes(node, old->row_key) &&
         !store_pending_get(node->pending, old->row_key))
         return STATUS_OK;
+    if (!retain_may_exist(node, task->op.key, old->version.time)) {
+        task->old.version_row = (struct version_row){0};
+        return STATUS_OK;
+    }
     status = node_row_get(node, old->row_key, true, &row);
     *cold = old->row_key;
     if (status == STATUS_COLD || status == STATUS_IO)
@@ -160,7 +195,12 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     struct retained *old = task->old.retained;
     SCRATCH struct crdt_object row;
     struct node_task writer = {.kind = TASK_MERGE, .hash_prefix = task->hash_prefix};
+    uint64_t time = crdt_object_time(next);
 
+    /* A head can return to a version that was retained here: after damage, or a lost ballot. */
+    if (old->version.object.size == 0 ||
+        (time <= old->version.time && old->version.revision != crdt_order_revision(next)))
+        retain_note_copy(node, hash_xxh64(0, task->op.key.data, task->op.key.size), time);
     if (!retain_is_needed(node, &task->op, &old->version, next) ||
         slice_equal(bytes, old->version.object) || known->until >= old->version.until)
         return STATUS_NOT_MODIFIED;

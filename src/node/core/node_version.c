@@ -12,7 +12,6 @@
 
 #define VERSION_ACTOR (UINT64_C(1) << 48)
 #define VERSION_REST (UINT64_C(1) << 32) /* in the actor of the second value */
-#define VERSION_FIELDS_SIZE 40u          /* of a name, from ~time on */
 
 struct slice node_version_prefix(struct slice head, uint64_t time, uint8_t buffer[VERSION_NAME_MAX])
 {

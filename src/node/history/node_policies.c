@@ -22,6 +22,7 @@
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
 #define HORIZON_STEPS 16u         /* in one period of retention; each starts a GC round */
 #define BACKUP_LEASE_MS 120000u
+#define BACKUP_AHEAD_MS 50000u /* below what a peer's HLC takes from another's */
 #define BACKUP_KEPT_MS 600000u /* after its last change, a backup's policy is forgotten */
 #define BACKUPS_MAX 16u
 
@@ -216,6 +217,8 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         is_changed |= node_policy_mark(policy, other->marks[i]);
     policy_trim(policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
+    if (policy->keep_ms > 0 && !was_on)
+        node->history.unknown_until = 0;
     if (was_on && (policy->keep_ms == 0 || policy->horizon > horizon))
         node_gc_release_history(node, node_policy_is_backup(policy)
                                           ? UINT64_MAX
@@ -354,6 +357,14 @@ static bool policy_has_quorums(struct node *node, const struct history_policy *p
     return true;
 }
 
+/* Returns a time after every write that the peers had dated when they last sent a message. */
+static uint64_t policy_snapshot_time(struct node *node)
+{
+    uint64_t time = node_stamp(node);
+
+    return time > node->history.floor ? time : node->history.floor + crdt_stamp_of(1);
+}
+
 bool node_policy_confirm(struct node *node, struct slice name)
 {
     struct history_policy *policy = node_policy(node, name);
@@ -367,7 +378,9 @@ bool node_policy_confirm(struct node *node, struct slice name)
         policy_has_quorums(node, policy)) {
         policy_publish(node, policy,
                        &(struct history_policy){.confirmed = policy->stopped + 1,
-                                                .horizon = node_history_now(node)});
+                                                .horizon = node_policy_is_backup(policy)
+                                                               ? policy_snapshot_time(node)
+                                                               : node_history_now(node)});
         return true;
     }
     if (node->now >= policy->asked_at + ASK_US) {
@@ -406,6 +419,9 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
         status = node_policy_set(node, name, 0, 0);
     else if (policy ? policy->keep_ms == 0 : snapshot->step == SNAPSHOT_RENEW)
         status = STATUS_NO_HISTORY;
+    else if (snapshot->step == SNAPSHOT_OPEN &&
+             crdt_stamp_ms(policy_snapshot_time(node)) > node->wall_ms + BACKUP_AHEAD_MS)
+        status = STATUS_FUTURE; /* an earlier time could miss writes, and this one stalls history */
     else if (!policy && policy_count_backups(node) >= BACKUPS_MAX)
         status = STATUS_FULL;
     else if (!policy || snapshot->step == SNAPSHOT_RENEW)
