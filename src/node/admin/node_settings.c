@@ -128,6 +128,13 @@ static enum status space_store_history(struct node *node, const struct op *op)
     return node_policy_set(node, op->ns, keep_ms, bytes);
 }
 
+/* A running backup could no longer read the keys that a strong namespace had at its time. */
+static void space_end_snapshots(struct node *node, struct slice ns)
+{
+    if (place_spaces_is_strong(node->spaces, ns))
+        node_snapshots_end(node);
+}
+
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
  * the namespace would have to be empty. */
 static enum status space_store(struct node *node, const struct op *op, bool is_empty)
@@ -143,8 +150,10 @@ static enum status space_store(struct node *node, const struct op *op, bool is_e
         return STATUS_CONFLICT;
     if (space_sets_history(op) && (status = space_store_history(node, op)) != STATUS_OK)
         return status;
-    if (node_space_moves(node, op->ns, &plan.settings, false))
+    if (node_space_moves(node, op->ns, &plan.settings, false)) {
         node_policy_restart(node, op->ns); /* its rows get another place or another meaning */
+        space_end_snapshots(node, op->ns);
+    }
     status = node_space_write(node, op->ns, &plan.settings, false);
     if (status == STATUS_OK && plan.resize.replicas > 0) {
         node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, plan.resize.class),
@@ -239,8 +248,10 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
 
     ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
     if (op->kind == OP_SPACE_DELETE) {
-        if (is_empty)
+        if (is_empty) {
             (void)node_policy_set(node, op->ns, 0, 0);
+            space_end_snapshots(node, op->ns);
+        }
         space_end(node, task,
                   is_empty ? node_space_write(node, op->ns, &none, true) : STATUS_CONFLICT);
         return;

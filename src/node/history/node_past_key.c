@@ -20,13 +20,16 @@ enum stage { STAGE_HEAD, STAGE_CLOSE, STAGE_FOLLOW, STAGE_PROBE, STAGE_MERGE, ST
 
 static node_task_done key_heard;
 
-/* Returns a row that reads as absent, but tells a rollback that there was a value. */
-static struct slice key_erased(struct node *node)
+/* Returns what stands for an erased version. A backup gets the head, because it must not lose the
+ * key. Others get a row that reads as absent, but tells a rollback that there was a value. */
+static struct slice key_erased(struct node *node, struct node_task *task)
 {
     const struct crdt_value value = {.kind = CRDT_TOMBSTONE, .expires = CRDT_PURGED};
     struct crdt_object *object = &node->object_b;
     struct blob *row;
 
+    if (task->object)
+        return blob_slice(task->object);
     crdt_object_clear(object);
     if (crdt_object_write(object, NULL, CRDT_PURGE_ACTOR, 1, &value) != STATUS_OK)
         ensure_unreachable();
@@ -122,7 +125,7 @@ static bool key_take(struct node *node, struct node_task *task, const struct ver
         return true;
     key_finish(node, task,
                version->time > task->op.at ? SLICE_NONE
-               : version->is_erased        ? key_erased(node)
+               : version->is_erased        ? key_erased(node, task)
                                            : version->object);
     return false;
 }
@@ -136,6 +139,8 @@ static void key_from_head(struct node *node, struct node_task *task, struct slic
         return;
     }
     task->past->low = task->op.at;
+    if (key_is_backup(task) && version.time > task->op.at)
+        task->object = blob_keep(version.object);
     if (key_take(node, task, &version))
         key_scan(node, task, STAGE_FOLLOW, &task->past->wanted.stamp);
 }

@@ -402,6 +402,13 @@ static uint32_t policy_count_backups(const struct node *node)
     return count;
 }
 
+void node_snapshots_end(struct node *node)
+{
+    for (uint32_t i = 0; i < node->history.count; i++)
+        if (node_policy_is_backup(node->history.policies[i]))
+            (void)node_policy_set(node, policy_name(node->history.policies[i]), 0, 0);
+}
+
 /* The policy of a backup is named after its id. Its horizon is the time of the snapshot. */
 void node_snapshot_begin(struct node *node, struct node_task *task)
 {

@@ -1,4 +1,4 @@
-/* node_policies_test.c: the time of a snapshot after a clock was ahead. */
+/* node_policies_test.c: snapshots after a clock error, or a change of their data. */
 #include "history_net.h"
 
 static const struct net_reply *open_after_error(struct net *net, uint64_t id, uint64_t ahead_ms)
@@ -18,5 +18,37 @@ TEST(test_a_snapshot_is_later_than_every_write_or_is_refused)
     assert_int_equal(open_after_error(net, 1, 30000)->status, STATUS_OK);
     assert_true(net->reply.revision > latest);
     assert_int_equal(open_after_error(net, 2, 86400000)->status, STATUS_FUTURE);
+    net_delete(net);
+}
+
+TEST(test_a_backup_gets_the_head_in_place_of_an_erased_version)
+{
+    struct net *net = history_net();
+    struct op get = {.kind = OP_GET, .ns = slice_text("strong"), .key = slice_text("k")};
+    struct op erase = {.kind = OP_PURGE, .ns = get.ns, .key = get.key};
+
+    history_put(net, "strong", "k", "old");
+    erase.purge.version.actor = net_do(net, 0, &get)->revision;
+    get.at = open_after_error(net, 1, 100)->revision;
+    history_put(net, "strong", "k", "new");
+    erase.purge.version.stamp = get.at;
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &get)->status, STATUS_MISSING);
+    get.kv.is_backup = true;
+    assert_string_equal(net_do(net, 0, &get)->bodies[0], "new");
+    net_delete(net);
+}
+
+TEST(test_deleting_a_strong_namespace_ends_a_snapshot)
+{
+    struct net *net = history_net();
+    const struct op renew = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_RENEW}};
+    const struct op delete = {
+        .kind = OP_SPACE_DELETE, .ns = slice_text("strong"), .space.has_history = true};
+
+    assert_int_equal(open_after_error(net, 1, 100)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &renew)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &renew)->status, STATUS_NO_HISTORY);
     net_delete(net);
 }
