@@ -18,6 +18,7 @@ import tempfile
 import threading
 import traceback
 from pathlib import Path
+from typing import Any
 
 from daemons import BUILD, daemon, free_port, wait_until
 
@@ -204,7 +205,7 @@ def test_a_snapshot_ends_with_its_backup_and_frees_its_rows(a, _):
         peer.tool("namespaces", "set", "app", "conflict=strong")
         peer.api("PUT", "/v1/kv/app/key", b"v")
         words = ["backup", peer.folder / "archive"]
-        snapshots, on_page = [], []
+        snapshots, on_page = [], list[Any]()
 
         def observe(method, path):
             if method == "PUT":
@@ -232,7 +233,7 @@ def test_a_snapshot_ends_with_its_backup_and_frees_its_rows(a, _):
         on_page.append(interrupt)
         process = subprocess.Popen(
             [TOOL, "--addr", f"127.0.0.1:{port}", *words], stdin=subprocess.DEVNULL,
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # noqa: PLW1509
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         assert process.wait() == -signal.SIGINT
         assert [fetch(peer.http, "POST", path)[0] for path in snapshots] == [409, 409, 409]
         on_page.append(lambda: peer.api("DELETE", snapshots[-1]))

@@ -16,6 +16,7 @@ import tempfile
 import time
 import traceback
 from pathlib import Path
+from typing import Any
 
 from daemons import BUILD, daemon, free_port, wait_until
 
@@ -37,7 +38,8 @@ def counts(job):
 
 class Cluster:
     def __init__(self, stack, folder):
-        self.peers, self.resp, self.token = [], free_port(), folder / "token"
+        self.peers: list[Any] = []
+        self.resp, self.token = free_port(), folder / "token"
         self.token.touch(0o600)
         self.token.write_text(ADMIN)
         for i in range(3):
@@ -47,7 +49,7 @@ class Cluster:
                 folder, f"peer-{i}", "cluster.partitions=1024", "files.grace=1s",
                 f"http.admin_token_file={self.token}", *more)))
             wait_until("the peer is ready",
-                       lambda i=i: self.fetch("GET", "/readyz", peer=i)[0] == 200)
+                       lambda: self.fetch("GET", "/readyz", peer=-1)[0] == 200)
         wait_until("the peers have joined", lambda: all(
             self.json("GET", "/v1/cluster", peer=i)["members"]["active"] == 3 for i in range(3)))
 
@@ -120,7 +122,8 @@ class Cluster:
                                    (bad, after, expected[::-1]), (good, before, expected)):
             job = self.tool("rollback", ns, "--to", to, "--yes")
             assert counts(job) == changes, (changes, job)
-            assert (now := look()) == state, str([p for p in zip(now, state) if p[0] != p[1]])[:999]
+            assert (now := look()) == state, str(
+                [p for p in zip(now, state, strict=False) if p[0] != p[1]])[:999]
 
 
 def test_values(c):
@@ -251,8 +254,10 @@ def test_files(c):
 def test_one_key(c):
     for ns, conflict in (("one", "siblings"), ("onestrong", "strong")):
         c.fetch("PUT", f"/v1/namespaces/{ns}", {"conflict": conflict})
-        wait_until("the key is written",
-                   lambda ns=ns: c.fetch("PUT", f"/v1/kv/{ns}/k", b"1")[0] < 300)
+
+        def is_written(ns=ns):
+            return c.fetch("PUT", f"/v1/kv/{ns}/k", b"1")[0] < 300
+        wait_until("the key is written", is_written)
         c.json("POST", f"/v1/rollback/{ns}", {"to": moment()}, 410)
         c.namespace(ns, conflict=conflict)
         for key in ("k", "k2"):
@@ -311,7 +316,8 @@ def test_refusals(c):
         c.json("POST", "/v1/rollback/scoped", {"to": good, "key": "mine/a"}, 403,
                token=token(scope))
     secret = token("read", "write")
-    for body in ({}, {"prefix": "mine"}, {"key": "other"}, {"dry_run": True}):
+    bodies: list[dict[str, Any]] = [{}, {"prefix": "mine"}, {"key": "other"}, {"dry_run": True}]
+    for body in bodies:
         c.json("POST", "/v1/rollback/scoped", {"to": good, **body}, 403, token=secret)
     (path := c.token.with_name("limited")).touch(0o600)
     path.write_text(secret)

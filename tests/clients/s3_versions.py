@@ -33,7 +33,8 @@ def listed(c, bucket, **arguments):
 def test_random_changes_match_a_model(c):
     rng, at = random.Random(7), {"Bucket": "model", "Key": "k"}
     c.s3.create_bucket(Bucket="model")
-    model: list = [(put(c, "model", "k", b"before"), b"before")]  # newest first; None: a marker
+    # The newest is first, and a marker has no content.
+    model: list[tuple[str, bytes | None]] = [(put(c, "model", "k", b"before"), b"before")]
     set_versioning(c, "model")
     for step in range(60):
         if step in (30, 45):
@@ -97,8 +98,9 @@ def test_concurrent_deletions_leave_exactly_the_other_versions(c):
     for key in "abc":
         ids = [put(c, "race", key, b"%d" % i) for i in range(8)]
         with ThreadPoolExecutor(6) as pool:
-            list(pool.map(lambda i, key=key, ids=ids: (c.s3, c.other)[i % 2].delete_object(
-                Bucket="race", Key=key, VersionId=ids[i]), range(2, 8)))
+            for done in [pool.submit((c.s3, c.other)[i % 2].delete_object, Bucket="race", Key=key,
+                                     VersionId=ids[i]) for i in range(2, 8)]:
+                done.result()
         assert listed(c, "race", Prefix=key) == [(key, ids[1], False, True),
                                                  (key, ids[0], False, False)]
         assert c.read("race", key) == b"1"

@@ -75,12 +75,13 @@ class Peer:
     def rows(self):
         """Returns all pages of an ordinary backup."""
         pages, query = [], ""
-        while query is not None:
+        while True:
             status, headers, page = fetch(self.http, "POST", "/v1/backup" + query)
             assert status == 200, page
             pages.append(page)
-            query = headers["Gossamer-Next"] and "?after=" + headers["Gossamer-Next"]
-        return b"".join(pages)
+            if not headers["Gossamer-Next"]:
+                return b"".join(pages)
+            query = "?after=" + headers["Gossamer-Next"]
 
 
 def count_idempotency_keys(rows):
@@ -111,13 +112,11 @@ class Bank:
         self.done = {"http": 0, "multi": 0, "lua": 0}  # acknowledged transfers
         for _ in range(3):
             self.add_peer()
-        for peer in self.peers:
-            wait_until("the peers have joined", lambda peer=peer: peer.api(
-                "GET", "/v1/cluster")["members"]["active"] == 3)
+        wait_until("the peers have joined", lambda: all(
+            peer.api("GET", "/v1/cluster")["members"]["active"] == 3 for peer in self.peers))
         self.peers[0].api("PUT", "/v1/namespaces/bank", {"conflict": "strong"})
-        for peer in self.peers:
-            wait_until("the namespace is known", lambda peer=peer: fetch(
-                peer.http, "GET", "/v1/namespaces/bank")[0] == 200)
+        wait_until("the namespace is known", lambda: all(
+            fetch(peer.http, "GET", "/v1/namespaces/bank")[0] == 200 for peer in self.peers))
         self.peers[0].redis(
             ["MSET", "requests", 0, *(word for name in ACCOUNTS for word in (name, 100))],
             ["HSET", "ledger", *(word for name in FIELDS for word in (name, 100))])
