@@ -376,6 +376,9 @@ def tokens(call: Checker) -> None:
     other = call("POST /v1/tokens", {"name": "app", "scopes": ["read"], "ttl": "1h"})
     call("GET /v1/tokens")
     call("DELETE /v1/tokens/" + other["id"])
+    call("PUT /v1/namespaces/signed", {"conflict": "strong", "history": "1h"})
+    call("POST /v1/crdt/signed/n", {"counter": {"add": 1}})
+    call("GET /v1/history/signed/n")
     call("GET /v1/audit?limit=1")
     del call.headers["Authorization"]
 
