@@ -156,8 +156,7 @@ static uint64_t persist_hlc_limit(const struct node *node)
 
     if (node->history.on_count == 0)
         return last_ms + HLC_AHEAD_MS;
-    limit_ms = limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
-    return limit_ms > node->hlc_limit_ms ? limit_ms : node->hlc_limit_ms;
+    return limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
 }
 
 void node_persist(struct node *node)

@@ -256,3 +256,21 @@ TEST(test_a_draining_peer_can_stop_without_failing_a_write)
         net_delete(net);
     }
 }
+
+TEST(test_only_one_of_two_deletes_that_removed_elements_counts_the_set)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+    struct crdt_object *row = &node->object_a;
+    struct node_task task = {.kind = TASK_CLIENT, .hash_prefix = 1, .op.kv.has_removed = true};
+
+    crdt_object_clear(row);
+    assert_int_equal(crdt_object_write(row, NULL, 1, 1, &(struct crdt_value){.kind = CRDT_SET}),
+                     STATUS_OK);
+    assert_int_equal(node_sequencer_delete_root(node, &task, row), STATUS_OK);
+    assert_false(task.coord.is_created);
+    crdt_object_clear(row);
+    assert_int_equal(node_sequencer_delete_root(node, &task, row), STATUS_OK);
+    assert_true(task.coord.is_created);
+    net_delete(net);
+}
