@@ -274,3 +274,38 @@ TEST(test_only_one_of_two_deletes_that_removed_elements_counts_the_set)
     assert_true(task.coord.is_created);
     net_delete(net);
 }
+
+/* Returns the dot of the write that first stored the value of "k". */
+static struct dot original_of_k(struct net *net, struct slice ns)
+{
+    const struct store ports = store_memory_ports(net->peers[0].memory);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row, key = node_row_key(net->peers[0].node, ns, slice_text("k"), buffer);
+    static struct crdt_object object;
+    struct store_pin pin = {0};
+    struct dot original;
+
+    assert_int_equal(ports.get(ports.context, STORE_OBJ, key, &pin), STATUS_OK);
+    assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
+    assert_int_equal(crdt_object_decode(row, &object), STATUS_OK);
+    original = crdt_copy_original(&object.values[0]);
+    ports.release(ports.context, &pin);
+    return original;
+}
+
+/* A concurrent write that replaces the original must also replace this copy. */
+TEST(test_a_value_with_a_new_expiry_names_its_original)
+{
+    struct net *net = net_formed(1, 1);
+    struct op expire = net_op(OP_PUT, "k", "v");
+    struct dot first;
+
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    first = original_of_k(net, expire.ns);
+    expire.kv.ttl_ms = 600000;
+    expire.kv.retime = RETIME_CURRENT;
+    assert_int_equal(net_do(net, 0, &expire)->status, STATUS_OK);
+    assert_int_not_equal(net_value(net, 0, "k")->expires_ms, 0);
+    assert_int_equal(original_of_k(net, expire.ns).stamp, first.stamp);
+    net_delete(net);
+}
