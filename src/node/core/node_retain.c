@@ -200,7 +200,8 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     /* A head can return to a version that was retained here: after damage, or a lost ballot. */
     if (old->version.object.size == 0 ||
         (time <= old->version.time && old->version.revision != crdt_order_revision(next)))
-        retain_note_copy(node, hash_xxh64(0, task->op.key.data, task->op.key.size), time);
+        retain_note_copy(node, hash_xxh64(0, task->op.key.data, task->op.key.size),
+                         time > old->version.time ? time : old->version.time);
     if (!retain_is_needed(node, &task->op, &old->version, next) ||
         slice_equal(bytes, old->version.object) || known->until >= old->version.until)
         return STATUS_NOT_MODIFIED;
