@@ -47,8 +47,8 @@ void node_retain_found(struct node *node, struct node_task *task, struct slice r
 /* Queues the retained row of the head that `next` replaces. NOT_MODIFIED: none is needed. */
 enum status node_retain(struct node *node, const struct node_task *task, struct slice bytes,
                         const struct crdt_object *next);
-/* Notes that a retained row is written by other means than node_retain. */
-void node_retain_copied(struct node *node, struct slice name);
+/* Notes that a retained row is being written. */
+void node_retain_written(struct node *node, struct slice name);
 void node_retain_changed(struct node *node, struct slice row_key);
 
 /* node_send.c */

@@ -20,6 +20,7 @@
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
 #define HISTORY_MARKS_MAX 128u
 #define HISTORY_SLOTS 4096u
+#define HISTORY_HEAD_SLOTS 65536u
 /* As the time of a read, it requires neither a policy nor a stable result. */
 #define HISTORY_ANY_TIME 1u
 #define VERSION_NAME_MAX (KEY_SIZE_MAX + 50u)
@@ -62,9 +63,9 @@ struct node_history {
     uint64_t floor, floor_saved;
     uint64_t floor_written, floor_ticket; /* of the write in flight */
     uint32_t changes[HISTORY_SLOTS];      /* counts the changes of retained rows, by hash */
-    /* A head's own version can have a retained row only if its time is at most one of these: */
-    uint64_t unknown_until; /* when a policy or this peer last started; 0: not yet noted */
-    uint64_t copied_until[HISTORY_SLOTS]; /* by the hash of the head's name */
+    /* The latest time of a retained row that was written after `newest_since`, by the hash of its
+     * head's name. Owned; NULL until a version is retained. */
+    uint64_t *newest, newest_since;
 };
 
 /* One version of a head, as a retained row stores it. */

@@ -4,8 +4,10 @@
  * The retained row is written in the same commit as the new head. It may exist already, because
  * anti-entropy copies such rows, and the partition's digest must then replace its fingerprint. So a
  * task looks that row up when it loads the head, and may have to wait for the disk again. The
- * lookup is left out if the head is newer than every version that has arrived here in such a way.
+ * lookup is left out if the head is newer than all of its retained rows.
  */
+#include <stdlib.h>
+
 #include "node_core_impl.h"
 
 #define MARKS_PER_LIMIT 32u       /* the precision of history_bytes */
@@ -34,33 +36,29 @@ void node_retain_changed(struct node *node, struct slice row_key)
         ++*retain_changes(node, row_key);
 }
 
-static void retain_note_copy(struct node *node, uint64_t head_hash, uint64_t time)
-{
-    uint64_t *until = &node->history.copied_until[head_hash % HISTORY_SLOTS];
-
-    *until = *until > time ? *until : time;
-}
-
-void node_retain_copied(struct node *node, struct slice name)
+void node_retain_written(struct node *node, struct slice name)
 {
     struct reader in = reader_over(name);
-    uint64_t head_hash;
+    uint64_t *newest, time;
 
-    if (name.size < VERSION_FIELDS_SIZE + 8)
+    if (!node->history.newest || name.size < VERSION_FIELDS_SIZE + 8)
         return;
     in.at = name.size - VERSION_FIELDS_SIZE - 8;
-    head_hash = read_u64(&in);
-    retain_note_copy(node, head_hash, ~read_u64(&in));
+    newest = &node->history.newest[read_u64(&in) % HISTORY_HEAD_SLOTS];
+    time = ~read_u64(&in);
+    *newest = *newest > time ? *newest : time;
 }
 
 static bool retain_may_exist(struct node *node, struct slice head, uint64_t time)
 {
     struct node_history *history = &node->history;
 
-    if (history->unknown_until == 0)
-        history->unknown_until = node_stamp(node);
-    return time <= history->unknown_until ||
-           time <= history->copied_until[hash_xxh64(0, head.data, head.size) % HISTORY_SLOTS];
+    if (!history->newest) {
+        history->newest = calloc(HISTORY_HEAD_SLOTS, sizeof(*history->newest));
+        history->newest_since = node_stamp(node);
+    }
+    return !history->newest || time <= history->newest_since || time > node->clock.last ||
+           time <= history->newest[hash_xxh64(0, head.data, head.size) % HISTORY_HEAD_SLOTS];
 }
 
 /* A damaged row counts as absent, like any that a write replaces. */
@@ -195,13 +193,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     struct retained *old = task->old.retained;
     SCRATCH struct crdt_object row;
     struct node_task writer = {.kind = TASK_MERGE, .hash_prefix = task->hash_prefix};
-    uint64_t time = crdt_object_time(next);
 
-    /* A head can return to a version that was retained here: after damage, or a lost ballot. */
-    if (old->version.object.size == 0 ||
-        (time <= old->version.time && old->version.revision != crdt_order_revision(next)))
-        retain_note_copy(node, hash_xxh64(0, task->op.key.data, task->op.key.size),
-                         time > old->version.time ? time : old->version.time);
     if (!retain_is_needed(node, &task->op, &old->version, next) ||
         slice_equal(bytes, old->version.object) || known->until >= old->version.until)
         return STATUS_NOT_MODIFIED;

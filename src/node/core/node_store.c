@@ -202,8 +202,8 @@ static enum status write_object(struct node *node, struct node_task *task, struc
     effects_hold_blob(node->fx, record);
     write->record = blob_take(record);
     write->task = task->id;
-    if (task->id != 0 && store_key_is_version(row_key))
-        node_retain_copied(node, task->op.key);
+    if (store_key_is_version(row_key))
+        node_retain_written(node, task->op.key);
     write->is_quiet = write_is_quiet(task, object, is_queued);
     write->before = *before;
     row_key = blob_slice(write->row_key);

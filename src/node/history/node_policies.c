@@ -217,10 +217,8 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         is_changed |= node_policy_mark(policy, other->marks[i]);
     policy_trim(policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
-    if (policy->keep_ms > 0 && !was_on) {
-        node->history.unknown_until = 0;
+    if (policy->keep_ms > 0 && !was_on)
         node->hlc_limit_ms = 0; /* the next tick stores a lower one */
-    }
     if (was_on && (policy->keep_ms == 0 || policy->horizon > horizon))
         node_gc_release_history(node, node_policy_is_backup(policy)
                                           ? UINT64_MAX
@@ -489,4 +487,6 @@ void node_policies_close(struct node *node)
     while (node->history.count > 0)
         free(node->history.policies[--node->history.count]);
     node->history.on_count = 0;
+    free(node->history.newest);
+    node->history.newest = NULL;
 }
