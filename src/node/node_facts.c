@@ -215,6 +215,8 @@ void node_quorum_emit(void *context, const struct quorum_output *output)
     fact->quorum.reach = effects_copy(node->fx, output->reach);
     fact->quorum.roles =
         fact_copy(node, output->roles, output->role_count * sizeof(*output->roles));
+    if (output->apart)
+        fact->quorum.apart = fact_copy(node, output->apart, output->item_count / 8 + 1);
 
     if (!output->items)
         return;
