@@ -20,6 +20,15 @@ static bool past_is_snapshot(const struct op *op)
     return op->kind == OP_SCAN ? op->scan.is_backup : op->kind == OP_GET && op->kv.is_backup;
 }
 
+/* Returns whether a client's request reaches back only as far as a running backup allows. */
+static bool past_exceeds_setting(const struct node *node, const struct node_task *task)
+{
+    const struct op *op = &task->op;
+
+    return !task->done && !past_is_snapshot(op) && op->at != HISTORY_ANY_TIME &&
+           (!node_history_is_set(node, op->ns) || op->at < node_policy(node, op->ns)->horizon);
+}
+
 /* Checks that the time of a request can be read. False: the task waits, or has failed. */
 static bool past_is_readable(struct node *node, struct node_task *task)
 {
@@ -32,7 +41,7 @@ static bool past_is_readable(struct node *node, struct node_task *task)
     if (!is_covered && node_history_horizon(node, ns) <= op->at &&
         node->now < task->started + CONFIRM_US)
         node_task_pause(node, task); /* another peer may just have completed the policy */
-    else if (!is_covered)
+    else if (!is_covered || past_exceeds_setting(node, task))
         node_task_fail(node, task, STATUS_NO_HISTORY);
     else if (op->at <= node_history_now(node) ||
              (past_is_snapshot(op) &&
