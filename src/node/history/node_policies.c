@@ -91,10 +91,10 @@ static uint64_t policy_write(struct node *node, const struct history_policy *pol
 static void policy_send(struct node *node, uint64_t peer, const struct history_policy *policy,
                         enum history_step step)
 {
-    (void)node_send_plain(
-        node, peer,
-        &(struct message){.kind = MESSAGE_HISTORY,
-                          .history = {.step = step, .policy = policy_encode(node, policy)}});
+    (void)node_send_plain(node, peer,
+                          &(struct message){.kind = MESSAGE_HISTORY,
+                                            .history = {.step = (uint8_t)step,
+                                                        .policy = policy_encode(node, policy)}});
 }
 
 static void policy_send_all(struct node *node, const struct history_policy *policy,
