@@ -431,10 +431,7 @@ void edge_accepted_reply(struct edge_answer *answer, const struct result *result
     if (edge_is_refusal(answer, result))
         return;
     if (result->kind == OP_BLOCK || result->kind == OP_DRAIN) {
-        edge_answer_head(answer, 204);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
-        edge_answer_empty(answer);
+        edge_answer_no_content(answer, result);
         return;
     }
     body = json_object();

@@ -238,10 +238,7 @@ void edge_files_delete_reply(struct edge_answer *answer, const struct result *re
 {
     if (files_refuse(answer))
         return;
-    edge_answer_head(answer, 204);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
-    edge_answer_empty(answer);
+    edge_answer_no_content(answer, result);
 }
 
 /* --- GET */

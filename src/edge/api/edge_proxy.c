@@ -352,10 +352,7 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
         edge_fault_hint(&fault, "`GET /v1/routes` lists all routes", NULL);
         edge_answer_fault(answer, &fault, result);
     } else {
-        edge_answer_head(answer, 204);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
-        edge_answer_empty(answer);
+        edge_answer_no_content(answer, result);
     }
 }
 

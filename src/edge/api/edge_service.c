@@ -441,10 +441,7 @@ void edge_service_reply(struct edge_answer *answer, const struct result *result)
     } else if (result->status != STATUS_OK) {
         service_refuse(answer, result, instance);
     } else if (!instance || instance->flags & SERVICE_GONE) {
-        edge_answer_head(answer, 204);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
-        edge_answer_empty(answer);
+        edge_answer_no_content(answer, result);
     } else {
         edge_json_reply(answer, result->is_created ? 201 : 200, result,
                         instance_json(answer->edge, instance));

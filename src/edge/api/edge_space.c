@@ -450,8 +450,5 @@ void edge_space_delete_reply(struct edge_answer *answer, const struct result *re
         space_refuse(answer, result);
         return;
     }
-    edge_answer_head(answer, 204);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
-    edge_answer_empty(answer);
+    edge_answer_no_content(answer, result);
 }

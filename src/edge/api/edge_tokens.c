@@ -208,10 +208,7 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     if (!result->tokens.items) { /* revoked */
-        edge_answer_head(answer, 204);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
-        edge_answer_empty(answer);
+        edge_answer_no_content(answer, result);
         return;
     }
     if (result->tokens.secret.size > 0) {
@@ -325,10 +322,7 @@ void edge_s3_key_reply(struct edge_answer *answer, const struct result *result)
                         key_json(answer->slot->key, slice_of(stored->data, stored->size),
                                  answer->edge->wall_ms));
     } else {
-        edge_answer_head(answer, 204);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
-        edge_answer_empty(answer);
+        edge_answer_no_content(answer, result);
     }
 }
 

@@ -42,6 +42,8 @@ void edge_answer_allow(struct edge_answer *answer);
 void edge_answer_body(struct edge_answer *answer, struct slice body);
 /* edge_answer_empty ends the fields of 204, 304 and other replies without a body. */
 void edge_answer_empty(struct edge_answer *answer);
+/* edge_answer_no_content is a whole reply of 204 for a result. */
+void edge_answer_no_content(struct edge_answer *answer, const struct result *result);
 /* edge_answer_text is a whole local reply of `type`. */
 void edge_answer_text(struct edge_answer *answer, unsigned status, const char *type,
                       struct slice body);

@@ -209,6 +209,14 @@ void edge_answer_empty(struct edge_answer *answer)
     EDGE_PUT(&answer->out, "\r\n");
 }
 
+void edge_answer_no_content(struct edge_answer *answer, const struct result *result)
+{
+    edge_answer_head(answer, 204);
+    edge_answer_route(answer, result);
+    edge_answer_no_store(answer);
+    edge_answer_empty(answer);
+}
+
 void edge_answer_text(struct edge_answer *answer, unsigned status, const char *type,
                       struct slice body)
 {
