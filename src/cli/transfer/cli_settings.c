@@ -147,16 +147,27 @@ static int settings_send(const struct cli *cli, const char *name, json_t *own, j
     return code;
 }
 
-/* Returns whether the settings would change the number of replicas of existing keys. */
-static bool settings_would_resize(const struct cli *cli, const char *name, const json_t *own)
+/* Reads whether a namespace has history, and whether the settings `own` would change the number of
+ * replicas of its keys. Returns an exit code. */
+static int settings_read(const struct cli *cli, const char *name, const json_t *own,
+                         bool *has_history, bool *would_resize)
 {
     char path[CLI_URL_MAX];
-    json_t *shown = cli_space_path(name, path) == CLI_DONE ? cli_ask_peer(cli, "", path) : NULL;
-    json_t *replicas = json_object_get(shown, "replicas");
-    bool is_other = replicas && !json_equal(replicas, json_object_get(own, "replicas"));
+    struct cli_reply reply = {0};
+    json_t *wanted = json_object_get(own, "replicas"), *shown, *replicas;
+    int code = cli_space_path(name, path);
 
+    if (code == CLI_DONE)
+        code = cli_ask_patiently(
+            cli, &(struct cli_request){.method = "GET", .path = path, .expected = 404}, &reply);
+    shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    replicas = json_object_get(shown, "replicas");
+    *has_history = json_object_get(shown, "history_since") != NULL;
+    *would_resize =
+        wanted && replicas && !json_equal(replicas, wanted) && !cli_census_is_empty(cli, name);
     json_decref(shown);
-    return is_other && !cli_census_is_empty(cli, name);
+    cli_reply_close(&reply);
+    return code;
 }
 
 /* A restore leaves the cluster's default number of replicas alone, and says how to change it. */
@@ -175,16 +186,6 @@ static void settings_note_default(const struct cli *cli, const json_t *space)
     json_decref(shown);
 }
 
-static bool settings_have_history(const struct cli *cli, const char *name)
-{
-    char path[CLI_URL_MAX];
-    json_t *shown = cli_space_path(name, path) == CLI_DONE ? cli_ask_peer(cli, "", path) : NULL;
-    bool has_history = json_object_get(shown, "history_since") != NULL;
-
-    json_decref(shown);
-    return has_history;
-}
-
 /* Applies the settings of one namespace, but never changes the replicas of existing keys, or a
  * history, which a shorter one would erase. */
 static int settings_set(const struct cli *cli, const json_t *space)
@@ -192,8 +193,9 @@ static int settings_set(const struct cli *cli, const json_t *space)
     const char *name = json_string_value(json_object_get(space, "namespace"));
     json_t *own = json_deep_copy(json_object_get(space, "settings"));
     json_t *history = json_object_get(space, "history");
+    bool has_history, would_resize;
     long status = 0;
-    int code = CLI_DONE;
+    int code;
 
     if (!name || !json_is_object(own)) {
         json_decref(own);
@@ -201,11 +203,12 @@ static int settings_set(const struct cli *cli, const json_t *space)
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
-    if (history && settings_have_history(cli, name))
+    code = settings_read(cli, name, own, &has_history, &would_resize);
+    if (has_history)
         history = NULL;
-    if (json_object_get(own, "replicas") && settings_would_resize(cli, name, own))
+    if (would_resize)
         status = 409;
-    else
+    else if (code == CLI_DONE)
         code = settings_send(cli, name, own, history, &status);
     if (code == CLI_DONE && status == 409 && !cli_census_is_empty(cli, name)) {
         fprintf(stderr, "note: %s already has keys, so its number of replicas was not changed\n",
