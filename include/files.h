@@ -443,13 +443,22 @@ void file_collect_close(struct file_collect *collect);
 /* file_bucket_create makes the namespace `bucket` strong, unless it is. */
 void file_bucket_create(struct file_flow *flow);
 
+#define FILE_BUCKET_SETTINGS 2u /* keys of a bucket that hold its CORS rules and its versioning */
+
 struct file_bucket_delete {
     struct file_collect collect; /* its `base` has the parameters and the outcome */
-    flow_step *collect_step;     /* private */
-    unsigned passes;             /* private */
+    /* Private. */
+    flow_step *collect_step;
+    unsigned passes, taken;
+    struct buffer settings[FILE_BUCKET_SETTINGS];
 };
 
-/* file_bucket_delete deletes a bucket without files, and discards its uploads. Close `collect`. */
+/* A bucket without files is deleted by two flows. file_bucket_clear discards its uploads and its
+ * settings, and file_bucket_delete then deletes the namespace. If the bucket stays after all,
+ * file_bucket_restore starts a flow that writes the settings back; false: there are none. */
+void file_bucket_clear(struct file_bucket_delete *deletion);
 void file_bucket_delete(struct file_bucket_delete *deletion);
+bool file_bucket_restore(struct file_bucket_delete *deletion);
+void file_bucket_delete_close(struct file_bucket_delete *deletion);
 
 #endif

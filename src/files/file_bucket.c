@@ -38,28 +38,42 @@ void file_bucket_create(struct file_flow *flow)
 
 /* --- deleting. Only the collector deletes chunks, because an upload may commit meanwhile. */
 
-static bool bucket_deleted(struct flow *flow, const struct result *result)
-{
-    struct file_flow *base = (struct file_flow *)flow;
+static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {FILE_CORS_KEY, FILE_VERSIONING_KEY};
 
-    if (result->status == STATUS_CONFLICT)
-        return file_finish(base, FILE_NOT_EMPTY);
-    return result->status != STATUS_OK && result->status != STATUS_MISSING &&
-           file_fail(base, result);
+static bool bucket_take_setting(struct file_bucket_delete *deletion);
+
+static bool bucket_setting_deleted(struct flow *flow, const struct result *result)
+{
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return file_fail((struct file_flow *)flow, result);
+    return bucket_take_setting((struct file_bucket_delete *)flow);
 }
 
-static bool bucket_settings_deleted(struct flow *flow, const struct result *result)
+static bool bucket_setting_read(struct flow *flow, const struct result *result)
 {
-    struct file_collect *collect = (struct file_collect *)flow;
+    struct file_bucket_delete *deletion = (struct file_bucket_delete *)flow;
+    struct file_flow *base = &deletion->collect.base;
+    struct buffer *saved = &deletion->settings[deletion->taken];
+    const char *key = SETTINGS[deletion->taken++];
 
-    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return file_fail(&collect->base, result);
-    if (slice_equal(flow->op.key, slice_text(FILE_CORS_KEY)))
-        return file_op(&collect->base, bucket_settings_deleted, OP_DELETE, collect->only_bucket,
-                       slice_text(FILE_VERSIONING_KEY));
-    file_op(&collect->base, bucket_deleted, OP_SPACE_DELETE, collect->only_bucket, SLICE_NONE);
-    flow->op.space = (struct op_space){.has_history = true}; /* the caller has checked it */
-    return true;
+    if (file_is_absent(result))
+        return bucket_take_setting(deletion);
+    if (result->status != STATUS_OK)
+        return file_fail(base, result);
+    saved->max = SIZE_MAX;
+    (void)file_keep(saved, result->values[0].body);
+    if (strcmp(key, FILE_VERSIONING_KEY) == 0)
+        file_versioning_pin(saved, result->values[0].modified_ms);
+    return file_op(base, bucket_setting_deleted, OP_DELETE, deletion->collect.only_bucket,
+                   slice_text(key));
+}
+
+/* Saves and deletes the next key with a setting, because the namespace must be empty. */
+static bool bucket_take_setting(struct file_bucket_delete *deletion)
+{
+    return deletion->taken < FILE_BUCKET_SETTINGS &&
+           file_op(&deletion->collect.base, bucket_setting_read, OP_GET,
+                   deletion->collect.only_bucket, slice_text(SETTINGS[deletion->taken]));
 }
 
 /* Runs the collector's steps, and begins another pass as long as it finds records. */
@@ -72,8 +86,7 @@ static bool bucket_collected(struct flow *flow, const struct result *result)
         if (collect->base.outcome != FILE_OK)
             return false;
         if (deletion->passes > 0 && (collect->found == 0 || deletion->passes == PASSES_MAX))
-            return file_op(&collect->base, bucket_settings_deleted, OP_DELETE, collect->only_bucket,
-                           slice_text(FILE_CORS_KEY));
+            return bucket_take_setting(deletion);
         deletion->passes++;
         file_collect_start(collect);
     }
@@ -91,7 +104,7 @@ static bool bucket_listed(struct flow *flow, const struct result *result)
     return bucket_collected(flow, result);
 }
 
-void file_bucket_delete(struct file_bucket_delete *deletion)
+void file_bucket_clear(struct file_bucket_delete *deletion)
 {
     struct file_flow *base = &deletion->collect.base;
 
@@ -99,4 +112,52 @@ void file_bucket_delete(struct file_bucket_delete *deletion)
     deletion->collect.only_bucket = base->bucket;
     file_op(base, bucket_listed, OP_LIST, base->bucket, SLICE_NONE);
     base->flow.op.list = (struct op_list){.after = slice_text(FILE_RESERVED "\xff"), .limit = 1};
+}
+
+static bool bucket_deleted(struct flow *flow, const struct result *result)
+{
+    struct file_flow *base = (struct file_flow *)flow;
+
+    if (result->status == STATUS_CONFLICT)
+        return file_finish(base, FILE_NOT_EMPTY);
+    return result->status != STATUS_OK && result->status != STATUS_MISSING &&
+           file_fail(base, result);
+}
+
+void file_bucket_delete(struct file_bucket_delete *deletion)
+{
+    struct file_flow *base = &deletion->collect.base;
+
+    file_flow_begin(base);
+    file_op(base, bucket_deleted, OP_SPACE_DELETE, deletion->collect.only_bucket, SLICE_NONE);
+    base->flow.op.space = (struct op_space){.has_history = true}; /* the caller has checked it */
+}
+
+static bool bucket_setting_restored(struct flow *flow, const struct result *result)
+{
+    (void)result; /* the client gets the error that has stopped the deletion */
+    return file_bucket_restore((struct file_bucket_delete *)flow);
+}
+
+bool file_bucket_restore(struct file_bucket_delete *deletion)
+{
+    struct file_flow *base = &deletion->collect.base;
+
+    while (deletion->taken > 0 && deletion->settings[deletion->taken - 1].size == 0)
+        deletion->taken--;
+    if (deletion->taken == 0)
+        return false;
+    file_op(base, bucket_setting_restored, OP_PUT, deletion->collect.only_bucket,
+            slice_text(SETTINGS[--deletion->taken]));
+    base->flow.op.condition = CONDITION_ABSENT;
+    base->flow.op.kv.body = buffer_slice(&deletion->settings[deletion->taken]);
+    base->flow.op.kv.ttl_ms = TTL_MAX_MS; /* not the TTL of the bucket */
+    return true;
+}
+
+void file_bucket_delete_close(struct file_bucket_delete *deletion)
+{
+    for (unsigned i = 0; i < FILE_BUCKET_SETTINGS; i++)
+        buffer_close(&deletion->settings[i]);
+    file_collect_close(&deletion->collect);
 }

@@ -34,6 +34,12 @@ static bool versioning_found(struct flow *flow, const struct result *result)
     return false;
 }
 
+void file_versioning_pin(struct buffer *value, uint64_t modified_ms)
+{
+    if (value->size >= 9 && bytes_load_u64(value->data + 1) == 0)
+        bytes_store_u64(value->data + 1, modified_ms);
+}
+
 /* --- changing */
 
 static bool versioning_stored(struct flow *flow, const struct result *result)

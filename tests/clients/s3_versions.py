@@ -3,6 +3,7 @@ import json
 import random
 from concurrent.futures import ThreadPoolExecutor
 
+from botocore.exceptions import ClientError
 from daemons import wait_until
 
 from files import LARGE, MIB, main, refused
@@ -91,6 +92,34 @@ def test_a_version_keeps_its_chunks_until_it_is_deleted(c):
     c.s3.delete_object(**at, VersionId=old["VersionId"])
     wait_until("the chunks are purged", lambda: not retained() and len(c.keys("chunks")) == 1)
     c.s3.delete_bucket(Bucket="chunks")
+    wait_until("the bucket has no size", lambda: not any(
+        row["namespace"] == "chunks" and row["bytes"]
+        for row in json.loads(c.api("/v1/namespaces?sizes=true")[2])["namespaces"]))
+
+
+def test_deleting_a_bucket_loses_neither_versions_nor_settings(c):
+    def attempt(call, **arguments):
+        try:
+            return call(**arguments)
+        except ClientError as error:
+            assert error.response["Error"]["Code"] in ("BucketNotEmpty", "NoSuchBucket"), error
+            return {}
+
+    rules = [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]
+    for i in range(12):
+        at = {"Bucket": f"doomed{i}", "Key": "k"}
+        set_versioning(c, at["Bucket"])
+        c.s3.put_bucket_cors(Bucket=at["Bucket"], CORSConfiguration={"CORSRules": rules})
+        with ThreadPoolExecutor(1) as pool:
+            deletion = pool.submit(attempt, c.other.delete_bucket, Bucket=at["Bucket"])
+            version = attempt(c.s3.put_object, **at, Body=b"v").get("VersionId")
+            marker = attempt(c.s3.delete_object, **at).get("VersionId")
+        if deletion.result():
+            assert not (version and marker)
+        elif version:
+            assert c.read(at["Bucket"], "k", VersionId=version) == b"v"
+            assert c.s3.get_bucket_versioning(Bucket=at["Bucket"])["Status"] == "Enabled"
+            assert c.s3.get_bucket_cors(Bucket=at["Bucket"])["CORSRules"] == rules
 
 
 def test_concurrent_deletions_leave_exactly_the_other_versions(c):

@@ -89,21 +89,66 @@ bool s3_create_bucket(struct s3_request *request)
 
 /* --- the others */
 
+static bool bucket_done(struct s3_request *request)
+{
+    (void)request;
+    return false;
+}
+
+/* The deletion has failed, perhaps because another client has written meanwhile. */
+static bool bucket_stays(struct s3_request *request)
+{
+    return file_bucket_restore(&request->deletion) &&
+           s3_run(request, &request->deletion.collect.base.flow, bucket_done);
+}
+
 static bool bucket_deleted(struct s3_request *request)
 {
-    (void)s3_succeeded(request, &request->deletion.collect.base);
-    return false;
+    return !s3_succeeded(request, &request->deletion.collect.base) && bucket_stays(request);
+}
+
+/* With a limit of 0, any version truncates the list. */
+static bool bucket_list_versions(struct s3_request *request, s3_stage *then)
+{
+    if (!s3_is_versioned(request))
+        return then(request);
+    file_version_list_close(&request->versions);
+    request->versions = (struct file_version_list){0};
+    s3_prepare(request, &request->versions.list.base);
+    file_version_list_start(&request->versions);
+    return s3_run(request, &request->versions.list.base.flow, then);
+}
+
+static bool bucket_has_no_versions(struct s3_request *request)
+{
+    return s3_succeeded(request, &request->versions.list.base) &&
+           (!request->versions.list.is_truncated ||
+            s3_fail(request, S3_BucketNotEmpty, "the bucket has versions or delete markers"));
 }
 
 static bool bucket_delete(struct s3_request *request)
 {
-    if (!s3_succeeded(request, &request->versions.list.base))
-        return false;
-    if (request->versions.list.is_truncated)
-        return s3_fail(request, S3_BucketNotEmpty, "the bucket has versions or delete markers");
-    s3_prepare(request, &request->deletion.collect.base);
+    if (!bucket_has_no_versions(request))
+        return bucket_stays(request);
     file_bucket_delete(&request->deletion);
     return s3_run(request, &request->deletion.collect.base.flow, bucket_deleted);
+}
+
+/* Another client may have written an object and hidden it with a delete marker meanwhile. */
+static bool bucket_cleared(struct s3_request *request)
+{
+    return s3_succeeded(request, &request->deletion.collect.base)
+               ? bucket_list_versions(request, bucket_delete)
+               : bucket_stays(request);
+}
+
+static bool bucket_clear(struct s3_request *request)
+{
+    if (!bucket_has_no_versions(request))
+        return false;
+    s3_prepare(request, &request->deletion.collect.base);
+    file_bucket_clear(&request->deletion);
+    return s3_run(request, &request->deletion.collect.base.flow, bucket_cleared);
 }
 
 /* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
@@ -114,11 +159,7 @@ bool s3_delete_bucket(struct s3_request *request)
     if (!s3_is_versioned(request) && request->versioning.has_history)
         return s3_fail(request, S3_BucketNotEmpty,
                        "the bucket keeps history; the setting history=off discards it");
-    if (!s3_is_versioned(request))
-        return bucket_delete(request);
-    s3_prepare(request, &request->versions.list.base);
-    file_version_list_start(&request->versions); /* with a limit of 0, any version truncates it */
-    return s3_run(request, &request->versions.list.base.flow, bucket_delete);
+    return bucket_list_versions(request, bucket_clear);
 }
 
 bool s3_head_bucket(struct s3_request *request)

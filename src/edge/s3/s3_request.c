@@ -12,7 +12,7 @@ static void request_close(struct edge_transfer *transfer)
     file_write_close(&request->write);
     file_read_close(&request->download.read);
     file_flow_close(&request->list.base);
-    file_collect_close(&request->deletion.collect);
+    file_bucket_delete_close(&request->deletion);
     file_flow_close(&request->versioning.base);
     file_version_list_close(&request->versions);
     file_remove_close(&request->removal);
