@@ -113,7 +113,9 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
-#define CRDT_PURGE_ACTOR UINT64_C(0xFFFFFFFFFFFC)   /* seen: the time of the latest purge */
+#define CRDT_AHEAD_ACTOR UINT64_C(0xFFFFFFFFFFFA)   /* seen: the last stamp that was too late */
+#define CRDT_TIME_ACTOR UINT64_C(0xFFFFFFFFFFFB)    /* seen: the true time of that write */
+#define CRDT_PURGE_ACTOR UINT64_C(0xFFFFFFFFFFFC)   /* seen: the stamp of the latest purge */
 #define CRDT_SHOWN_ACTOR UINT64_C(0xFFFFFFFFFFFD)   /* what clients see of a version */
 #define CRDT_ORDER_ACTOR UINT64_C(0xFFFFFFFFFFFE)   /* all versions */
 #define CRDT_PROMISE_ACTOR UINT64_C(0xFFFFFFFFFFFF) /* seen: the ballot that is promised */
@@ -181,12 +183,15 @@ uint64_t crdt_order_revision(const struct crdt_object *object);
  * write of the row will be. */
 uint64_t crdt_object_time(const struct crdt_object *object);
 uint64_t crdt_object_closed(const struct crdt_object *object);
+/* crdt_object_note_time gives the latest write of an eventual key a time before its stamp. It fails
+ * like a merge. */
+enum status crdt_object_note_time(struct crdt_object *object, uint64_t time) MUST_USE;
 /* The expiry of a tombstone that also deletes the history of its row. */
 #define CRDT_PURGED 2u
 /* crdt_object_is_purged returns whether a row has such a tombstone, and no value. */
 bool crdt_object_is_purged(const struct crdt_object *object);
 /* A row remembers its latest purge through later writes. crdt_object_note_purge records it in an
- * eventual key, and fails like a merge. crdt_object_last_purge returns its time, or for a strong
+ * eventual key, and fails like a merge. crdt_object_last_purge returns its stamp, or for a strong
  * key its revision; 0: there was none. */
 enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp) MUST_USE;
 uint64_t crdt_object_last_purge(const struct crdt_object *object);

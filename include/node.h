@@ -172,6 +172,8 @@ struct slice node_row_key(const struct node *node, struct slice ns, struct slice
 /* node_tombstones counts the rows of partitions this node owns in which nothing is live; `absent`
  * is the id8 of an owner they wait for, 0: none is away. */
 uint64_t node_tombstones(struct node *node, uint64_t *absent);
+/* Returns the time from which the versions of a namespace are retained, or UINT64_MAX. */
+uint64_t node_history_horizon(const struct node *node, struct slice ns);
 /* node_hints counts what this node remembers that owners lack. */
 uint32_t node_hints(const struct node *node);
 /* node_key_ids fills the ids of the cluster keys in use (SEAL_KEYS_MAX), the primary first. */

@@ -668,6 +668,7 @@ struct result_scan {
     struct slice next;
     uint32_t item_count;
     uint32_t partition, partition_count;
+    uint32_t later_count;  /* of a backup: rows that could not be read at its snapshot's time */
     bool is_truncated;     /* more rows may follow */
     bool has_all_replicas; /* with op.at: every replica has answered */
 };

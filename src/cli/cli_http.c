@@ -153,6 +153,7 @@ static size_t http_head(char *line, size_t one, size_t size, void *context)
                   {"Date:", reply->date, sizeof(reply->date)},
                   {"Gossamer-Expires:", reply->expires, sizeof(reply->expires)},
                   {"Gossamer-Next:", reply->next, sizeof(reply->next)},
+                  {"Gossamer-Later-Rows:", reply->later_rows, sizeof(reply->later_rows)},
                   {"Gossamer-Partitions:", reply->partitions, sizeof(reply->partitions)}};
 
     (void)one;

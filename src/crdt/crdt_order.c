@@ -333,12 +333,40 @@ uint64_t crdt_order_revision(const struct crdt_object *object)
     return revision > 1 ? revision : 0;
 }
 
+static uint64_t order_seen(const struct crdt_object *object, uint64_t actor)
+{
+    const struct crdt_entry *entry = crdt_object_find(object, actor);
+
+    return entry ? entry->seen : 0;
+}
+
+static enum status order_note(struct crdt_object *object, uint64_t actor, uint64_t seen)
+{
+    CRDT_SCRATCH struct crdt_object note;
+
+    crdt_object_clear(&note);
+    note.is_head = object->is_head;
+    note.entries[note.entry_count++] = (struct crdt_entry){.actor = actor, .seen = seen};
+    return crdt_object_merge(object, &note);
+}
+
+enum status crdt_object_note_time(struct crdt_object *object, uint64_t time)
+{
+    enum status status = order_note(object, CRDT_AHEAD_ACTOR, crdt_object_stamp_max(object));
+
+    return status == STATUS_OK ? order_note(object, CRDT_TIME_ACTOR, time) : status;
+}
+
 static uint64_t order_time(const struct crdt_object *object, bool is_closed)
 {
     CRDT_SCRATCH struct crdt_order order;
 
-    if (!crdt_order_is_closed(object) || !order_value(object))
-        return crdt_object_stamp_max(object);
+    if (!crdt_order_is_closed(object) || !order_value(object)) {
+        uint64_t stamp = crdt_object_stamp_max(object);
+
+        return order_seen(object, CRDT_AHEAD_ACTOR) == stamp ? order_seen(object, CRDT_TIME_ACTOR)
+                                                             : stamp;
+    }
     (void)order_show(order_value(object), &order);
     return is_closed && order.closed > order.time ? order.closed : order.time;
 }
@@ -367,21 +395,15 @@ bool crdt_object_is_purged(const struct crdt_object *object)
 
 enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp)
 {
-    CRDT_SCRATCH struct crdt_object note;
-
-    crdt_object_clear(&note);
-    note.entries[note.entry_count++] =
-        (struct crdt_entry){.actor = CRDT_PURGE_ACTOR, .seen = stamp};
-    return crdt_object_merge(object, &note);
+    return order_note(object, CRDT_PURGE_ACTOR, stamp);
 }
 
 uint64_t crdt_object_last_purge(const struct crdt_object *object)
 {
-    const struct crdt_entry *entry = crdt_object_find(object, CRDT_PURGE_ACTOR);
     CRDT_SCRATCH struct crdt_order order;
 
     if (!crdt_order_is_closed(object) || !order_value(object))
-        return entry ? entry->seen : 0;
+        return order_seen(object, CRDT_PURGE_ACTOR);
     (void)order_show(order_value(object), &order);
     return order.purged;
 }

@@ -24,6 +24,13 @@ static const struct crdt_value *settle_total(const struct crdt_object *object,
                : NULL;
 }
 
+/* The entries of reserved actors are notes for history, and stay. */
+static bool settle_is_bare(const struct crdt_entry *entry)
+{
+    return entry->value_count == 0 &&
+           (entry->actor < CRDT_AHEAD_ACTOR || entry->actor > CRDT_PURGE_ACTOR);
+}
+
 bool crdt_object_is_wide(const struct crdt_object *object, unsigned owners)
 {
     unsigned bare = 0, totals = 0;
@@ -31,7 +38,7 @@ bool crdt_object_is_wide(const struct crdt_object *object, unsigned owners)
     if (crdt_order_is_closed(object))
         return false; /* a promise is no part that may go */
     for (unsigned i = 0; i < object->entry_count; i++) {
-        bare += object->entries[i].value_count == 0;
+        bare += settle_is_bare(&object->entries[i]);
         totals += settle_total(object, &object->entries[i]) != NULL;
     }
     return (bare > 0 && object->entry_count > owners) || totals > CRDT_TOTALS_MAX;
@@ -46,7 +53,7 @@ unsigned crdt_object_marks(const struct crdt_object *object, struct crdt_mark *m
     for (unsigned i = 0; i < object->entry_count && count < max; i++) {
         const struct crdt_entry *entry = &object->entries[i];
 
-        if (entry->value_count == 0)
+        if (settle_is_bare(entry))
             marks[count++] = (struct crdt_mark){
                 .actor = entry->actor, .stamp = crdt_entry_top(object, entry), .is_fold = false};
         else if (totals > CRDT_TOTALS_MAX && settle_total(object, entry))

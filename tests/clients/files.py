@@ -705,6 +705,10 @@ def test_a_full_disk_allows_deletes_and_rollbacks(c):
         c.tool("namespaces", "set", "sites", "quota_bytes=1", port=peer.http)
         assert rolls_back(peer.http, second)
         c.tool("namespaces", "set", "sites", "quota_bytes=0", port=peer.http)
+        for conflict in ("strong", "siblings"):
+            c.tool("namespaces", "set", conflict, f"conflict={conflict}", "history=1h",
+                   port=peer.http)
+            c.tool("put", f"{conflict}/k", "v", port=peer.http)
     more_than_free = shutil.disk_usage(c.folder).free * 5 // 4 // MIB
     if more_than_free > MIB:
         print("SKIP a full disk: storage.min_free cannot exceed the free space of this disk")
@@ -718,6 +722,11 @@ def test_a_full_disk_allows_deletes_and_rollbacks(c):
         assert fetch(f"{url}/files/full/f", "DELETE")[0] == 204
         wait_until("the chunks are deleted",
                    lambda: not json.loads(fetch(f"{url}/kv/full")[2])["items"])
+        for ns, status, count in (("strong", 507, 1), ("siblings", 204, 2)):
+            assert fetch(f"{url}/kv/{ns}/k", "DELETE")[0] == status
+            assert len(json.loads(fetch(f"{url}/history/{ns}/k")[2])["versions"]) == count
+            c.tool("purge", f"{ns}/k", "--yes", port=peer.http)
+            assert fetch(f"{url}/kv/{ns}/k")[0] == 404
 
 
 def test_other_namespaces_are_not_buckets(c):

@@ -88,7 +88,7 @@ class Cluster:
         assert done.returncode == code, done
         return done.stderr if code else json.loads(done.stdout)
 
-    def redis(self, commands):
+    def redis(self, commands, token=ADMIN):
         def reply(lines):
             line = lines.readline()
             assert line[:1] != b"-", line
@@ -96,7 +96,7 @@ class Cluster:
                 return [reply(lines) for _ in range(int(line[1:]))]
             return lines.read(int(line[1:]) + 2) if line[:1] == b"$" and line[1:2] != b"-" else line
 
-        commands, replies = [("AUTH", ADMIN), *commands], []
+        commands, replies = [("AUTH", token), *commands], []
         with socket.create_connection(("127.0.0.1", self.resp)) as link:
             lines = link.makefile("rb")
             for start in range(0, len(commands), 500):
@@ -342,7 +342,11 @@ def test_flushdb(c):
     c.namespace("redis", conflict="strong")
     c.redis([*writes, ("EXPIRE", "k0", 9999)])
     before, good = c.redis(reads), moment()
-    assert c.redis([("FLUSHDB",), ("SET", "late", 1), ("DBSIZE",)])[2] == b":1\r\n"
+    secret = c.json("POST", "/v1/tokens", {"name": "flusher", "scopes": ["read", "write", "admin"]},
+                    peer=0)["token"]
+    assert c.redis([("FLUSHDB",), ("SET", "late", 1), ("DBSIZE",)], secret)[2] == b":1\r\n"
+    deletion = c.json("GET", "/v1/history/redis/k1", peer=0)["versions"][0]
+    assert (deletion["deleted"], deletion["token"]) == (True, "flusher"), deletion
     began, cpu = time.monotonic(), c.cpu_s()
     job = c.tool("rollback", "redis", "--to", good, "--yes")
     print(f"rolled back {KEYS} keys in {time.monotonic() - began:.1f} s, "

@@ -72,9 +72,8 @@ static void files_content(uint32_t version, char text[CONTENT_MAX + 1])
 
 /* --- requests */
 
-/* Appends the headers that sign a request of S3. `target` has its query in canonical form. */
-static void files_sign(const struct front_client *client, char *head, const char *method,
-                       const char *target, const char *source)
+void files_sign(const struct front_client *client, char *head, const char *method,
+                const char *target, const char *source)
 {
     const struct sim *sim = client->front->sim;
     const struct sim_node *peer = &sim->nodes[client->peer];

@@ -153,13 +153,11 @@ static struct front *files_open(struct sim *sim)
     return front;
 }
 
-static void files_start(struct sim *sim)
+/* Stores the access key of the S3 clients, and starts the collectors. */
+static void files_begin(struct sim *sim)
 {
-    struct front *front = files_open(sim);
     struct event key = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
 
-    front_add_clients(front, &FRONT_FILES, 3);
-    front_add_clients(front, &FRONT_OBJECTS, 3);
     key.request.op =
         (struct op){.kind = OP_PUT,
                     .consistency = CONSISTENCY_ALL,
@@ -170,6 +168,15 @@ static void files_start(struct sim *sim)
     sim_samples(sim, sim->now + INSTANT_S(1));
     for (uint32_t i = 0; i < sim->node_count; i++)
         collector_schedule(sim, i, PASS_US);
+}
+
+static void files_start(struct sim *sim)
+{
+    struct front *front = files_open(sim);
+
+    front_add_clients(front, &FRONT_FILES, 3);
+    front_add_clients(front, &FRONT_OBJECTS, 3);
+    files_begin(sim);
 }
 
 static bool files_fault(struct sim *sim)
@@ -243,6 +250,23 @@ const struct sim_profile SIM_FILES = {.name = "files",
                                       .lost = files_lost,
                                       .sample = sim_full_sample,
                                       .close = files_close};
+
+/* --- the profile `versions`, with the workload of sim_edge_versions.c */
+
+static void versions_start(struct sim *sim)
+{
+    front_add_clients(files_open(sim), &FRONT_VERSIONS, 5);
+    files_begin(sim);
+}
+
+const struct sim_profile SIM_VERSIONS = {.name = "versions",
+                                         .draw = files_draw,
+                                         .start = versions_start,
+                                         .run = front_run,
+                                         .act = files_act,
+                                         .reply = files_reply,
+                                         .lost = files_lost,
+                                         .close = files_close};
 
 /* --- the profile `sites`, with the workloads of sim_edge_sites.c */
 

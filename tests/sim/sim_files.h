@@ -12,8 +12,12 @@
 #define FILES_CHUNK_SIZE 100u
 #define FILES_GRACE_MS 3000u
 
-extern const struct front_workload FRONT_FILES, FRONT_OBJECTS, FRONT_DEPLOYS, FRONT_VISITS;
+extern const struct front_workload FRONT_FILES, FRONT_OBJECTS, FRONT_DEPLOYS, FRONT_VISITS,
+    FRONT_VERSIONS;
 
+/* Appends the headers that sign a request of S3. `target` has its query in canonical form. */
+void files_sign(const struct front_client *client, char *head, const char *method,
+                const char *target, const char *source);
 /* Returns whether the collectors of this run have right clocks, and keep to the stated times. */
 bool files_has_grace(const struct sim *sim);
 /* Runs until no peer stores a record or a part. */

@@ -152,6 +152,17 @@ static bool gc_is_of_before(const struct sim_node *peer)
     return peer->wiped_at > 0 && (!peer->node || node_is_recovering(peer->node));
 }
 
+/* Returns whether some peer's horizon has passed the retained version in gc_held. A replica votes
+ * to drop such a row without a tombstone. */
+static bool gc_is_past_horizon(const struct sim *sim, struct slice ns)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].node &&
+            crdt_object_stamp_max(&gc_held) <= node_history_horizon(sim->nodes[i].node, ns))
+            return true;
+    return false;
+}
+
 static void gc_check_drop(struct sim *sim, struct sim_node *peer, struct slice row_key)
 {
     uint8_t room[STORE_KEY_SIZE_MAX];
@@ -181,7 +192,8 @@ static void gc_check_drop(struct sim *sim, struct sim_node *peer, struct slice r
         const struct sim_node *other = &sim->nodes[i];
 
         if (!gc_is_owner(sim, peer, partition, other) || gc_is_of_before(other) ||
-            !sim_disk_get(other, row_key, &gc_held))
+            !sim_disk_get(other, row_key, &gc_held) ||
+            (store_name_is_version(key) && gc_is_past_horizon(sim, ns)))
             continue;
         (void)crdt_object_expire(&gc_held, other->node
                                                ? node_wall(other->node, sim_wall_ms(sim, other))

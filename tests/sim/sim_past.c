@@ -252,7 +252,7 @@ static void past_read_again(struct past_world *world)
         if (PAST_NAMES[walker->key].space != PAST_PLAIN)
             (void)past_run(world, walker, OP_VERSIONS);
     for (uint32_t i = 0; i < 2 * FINAL_MOMENTS && world->moment_count > 0; i++) {
-        uint64_t ms, age = 2 * world->keep_ms + 3000 + past_clock_error_ms(world, PAST_STRONG);
+        uint64_t ms, age = 2 * world->keep_ms + 3000 + past_clock_error_ms(world);
 
         reader->space = i % 2 ? PAST_EVENTUAL : PAST_STRONG;
         reader->key = 1;

@@ -148,7 +148,7 @@ static inline uint64_t past_ms(instant when)
     return SIM_WALL_BASE + when / 1000u;
 }
 /* Returns how far the time of a version may be from the true time of its write. */
-uint64_t past_clock_error_ms(const struct past_world *world, enum past_space space);
+uint64_t past_clock_error_ms(const struct past_world *world);
 /* Returns whether the policy must still cover a time. */
 bool past_is_kept(const struct past_world *world, enum past_space space, uint64_t ms);
 /* Adds a moment. If there are too many, it returns the last one. */

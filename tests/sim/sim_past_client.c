@@ -380,11 +380,8 @@ static void client_walked(struct past_world *world, struct past_actor *actor,
         past_check_walk(world, actor);
 }
 
-/* A purge does not reach a forgotten peer, which may return with retained rows of its own. */
 static void client_purged(struct past_world *world, const struct past_actor *actor)
 {
-    if (world->sim->plan.forget_s)
-        return;
     for (uint32_t id = 1; id < world->write_count; id++) {
         struct past_write *write = &world->writes[id];
 

@@ -30,23 +30,22 @@ const struct past_name PAST_NAMES[PAST_KEYS] = {
     {PAST_EVENTUAL, PAST_VALUE, "v4"},    {PAST_EVENTUAL, PAST_COUNTER, "c"},
     {PAST_STRONG, PAST_SECRET, "secret"}, {PAST_EVENTUAL, PAST_SECRET, "secret"}};
 
-/* The clocks of peers differ by up to 2 s, and an HLC starts up to 10 s ahead after a restart.
- * Only an eventual write can get the time of a wrong clock. */
-uint64_t past_clock_error_ms(const struct past_world *world, enum past_space space)
+/* The clocks of peers differ by up to 2 s, and an HLC starts up to 10 s ahead after a restart. */
+uint64_t past_clock_error_ms(const struct past_world *world)
 {
     const struct sim *sim = world->sim;
 
-    if (sim->plan.skew && space == PAST_EVENTUAL)
-        return UINT32_MAX * 64ull;
     return 2u + (sim->plan.has_equal_clocks ? 0u : 2000u) + (sim->plan.is_calm ? 0u : 10000u);
 }
 
 bool past_is_kept(const struct past_world *world, enum past_space space, uint64_t ms)
 {
-    uint64_t error = past_clock_error_ms(world, space);
+    uint64_t error = past_clock_error_ms(world);
 
     return space != PAST_PLAIN && world->on_at[space] != 0 && world->bytes_max == 0 &&
-           !world->is_off && ms > past_ms(world->on_at[space]) + error &&
+           !world->is_off &&
+           ms > past_ms(world->on_at[space]) + error +
+                    (world->sim->plan.skew ? CRDT_CLOCK_AHEAD_MS : 0) &&
            ms + world->keep_ms > past_ms(world->sim->now) + error;
 }
 
@@ -125,6 +124,10 @@ static void model_check_exact(struct past_world *world, const struct past_read *
 {
     const struct past_key *key = &world->keys[read->key];
     uint64_t time = world->moments[read->moment].time;
+    /* A version of an eventual counter lacks concurrent increments. model_check_counter has the
+     * upper bound. */
+    bool may_exceed =
+        PAST_NAMES[read->key].kind == PAST_COUNTER && PAST_NAMES[read->key].space == PAST_EVENTUAL;
 
     for (uint32_t i = 0; i < key->version_count; i++) {
         const struct past_version *version = &key->versions[i];
@@ -134,7 +137,7 @@ static void model_check_exact(struct past_world *world, const struct past_read *
         if (version->time == 0 && op_time_ms(time) < world->since_ms[PAST_NAMES[read->key].space])
             continue; /* only the policy of a backup has covered that time */
         if (version->time <= time && (time < version->until || version->time + 1 == key->current) &&
-            read->value != expected)
+            (may_exceed ? read->value < expected : read->value != expected))
             sim_fail(world->sim, "Y1: %s/%s at moment %u is %" PRId64 ", expected %" PRId64,
                      NAME(read->key), read->moment, read->value, expected);
     }
@@ -173,7 +176,7 @@ static void model_check_counter(struct past_world *world, const struct past_read
 {
     const struct past_moment *moment = &world->moments[read->moment];
     uint64_t ms = op_time_ms(moment->time);
-    uint64_t error = past_clock_error_ms(world, PAST_NAMES[read->key].space);
+    uint64_t error = past_clock_error_ms(world);
     int64_t least = 0, most = 0;
 
     for (uint32_t id = 1; id < world->write_count; id++) {
@@ -198,9 +201,8 @@ static void model_check_value(struct past_world *world, const struct past_read *
     const struct past_write *write = &world->writes[read->value];
     uint64_t ms = op_time_ms(world->moments[read->moment].time);
 
-    if (read->value != 0 &&
-        ((write->time_ms > ms && write->etag == read->etag) ||
-         past_ms(write->begun) > ms + past_clock_error_ms(world, PAST_NAMES[read->key].space)))
+    if (read->value != 0 && ((write->time_ms > ms && write->etag == read->etag) ||
+                             past_ms(write->begun) > ms + past_clock_error_ms(world)))
         sim_fail(world->sim, "Y1: %s/%s at moment %u is %" PRId64 ", which was written later",
                  NAME(read->key), read->moment, read->value);
     if (PAST_NAMES[read->key].space == PAST_EVENTUAL)
@@ -246,13 +248,13 @@ static void model_note_write(struct past_world *world, const struct past_actor *
                              struct past_write *write, const struct result_version *version)
 {
     uint64_t ms = op_time_ms(version->id.stamp);
-    uint64_t error = past_clock_error_ms(world, PAST_NAMES[walker->key].space);
+    uint64_t error = past_clock_error_ms(world);
+    uint64_t since = world->since_ms[PAST_NAMES[walker->key].space];
 
     write->listed = walker->walk;
     if (ms != version->value.modified_ms)
         return; /* it has no time, or has outlived the deletion of a sibling */
-    /* An HLC that is far ahead gives a deletion the same millisecond as a sibling. */
-    if (version->writer != 0 && version->writer != write->writer && error < UINT32_MAX)
+    if (version->writer != 0 && version->writer != write->writer)
         sim_fail(world->sim, "Y4: write %td is listed with the token %u, not %u",
                  write - world->writes, version->writer, write->writer);
     if (write->done == 0)
@@ -263,7 +265,9 @@ static void model_note_write(struct past_world *world, const struct past_actor *
     if (write->etag != version->value.etag)
         return; /* an eventual write was applied twice */
     write->time_ms = ms;
-    if (ms + error < past_ms(write->begun) || ms > past_ms(write->done) + error)
+    /* If the HLC is ahead when history is turned on, the history begins that much later. */
+    if (ms + error < past_ms(write->begun) ||
+        (ms > past_ms(write->done) + error && since != 0 && ms > since))
         sim_fail(world->sim, "Y5: write %td is dated %" PRId64 " ms after it began",
                  write - world->writes, (int64_t)(ms - past_ms(write->begun)));
 }
@@ -317,6 +321,11 @@ void past_note_version(struct past_world *world, struct past_actor *walker,
     write = model_write_of(world, walker, version, listed.value);
     if (write)
         model_note_write(world, walker, write, version);
+    /* The replicas of an eventual key answer at different times, so a list may have a version that
+     * was written during the walk, and lack the one before. */
+    if (PAST_NAMES[walker->key].space == PAST_EVENTUAL &&
+        op_time_ms(listed.until) + past_clock_error_ms(world) >= past_ms(walker->begun))
+        listed.until = 0;
     if (model_is_exact(world, walker->key))
         model_keep_version(world, walker->key, &listed);
 }

@@ -246,6 +246,7 @@ static int backup_rows(struct backup *backup)
     struct chain_writer *writer = &backup->writer;
     char next[CLI_NEXT_MAX] = "", note[80];
     double started = cli_now_s();
+    unsigned long later = 0;
     bool is_last = false;
     struct cli_large large;
     struct cli_bar bar;
@@ -268,6 +269,7 @@ static int backup_rows(struct backup *backup)
         if (code == CLI_DONE && reply.next[0] && strcmp(reply.next, next) == 0)
             code = cli_fail(CLI_FAILURE, NULL, "the backup makes no progress after %s", next);
         is_last = !reply.next[0];
+        later += strtoul(reply.later_rows, NULL, 10);
         if (code == CLI_DONE)
             code = cli_large_put(&large, slice_of(reply.body.data, reply.body.size), is_last);
         snprintf(next, sizeof(next), "%s", reply.next);
@@ -275,6 +277,11 @@ static int backup_rows(struct backup *backup)
         cli_bar_show(&bar, done, code == CLI_DONE && is_last);
         cli_reply_close(&reply);
     }
+    if (later > 0)
+        fprintf(stderr,
+                "warning: the backup has a later state than its snapshot for %lu %s, whose version "
+                "was deleted through S3 meanwhile or was dated by a wrong clock\n",
+                later, later == 1 ? "key" : "keys");
     backup->incomplete = large.files.incomplete;
     cli_large_close(&large);
     return code;

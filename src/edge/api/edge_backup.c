@@ -118,10 +118,7 @@ void edge_snapshot_reply(struct edge_answer *answer, const struct result *result
         edge_snapshot_refuse(answer, result);
         return;
     }
-    edge_answer_head(answer, 204);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
-    edge_answer_empty(answer);
+    edge_answer_no_content(answer, result);
 }
 
 /* --- out */
@@ -263,6 +260,10 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
                                                    : result->scan.partition_count);
     EDGE_PUT(out, "/");
     edge_put_number(out, result->scan.partition_count);
+    if (result->scan.later_count > 0) {
+        EDGE_PUT(out, "\r\nGossamer-Later-Rows: ");
+        edge_put_number(out, result->scan.later_count);
+    }
     EDGE_PUT(out, "\r\n");
     edge_answer_no_store(answer);
     if (result->scan.is_truncated)

@@ -69,6 +69,7 @@ enum edge_problem edge_problem_of(enum status status)
         [STATUS_ONE_ORDER] = PROBLEM_ONE_ORDER,
         [STATUS_NO_ORDER] = PROBLEM_NO_ORDER,
         [STATUS_NO_HISTORY] = PROBLEM_NO_HISTORY,
+        [STATUS_MISDATED] = PROBLEM_NO_HISTORY,
         [STATUS_FUTURE] = PROBLEM_FUTURE_TIME,
     };
     size_t index = (size_t)status;
@@ -272,7 +273,7 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
                                 : repeat,
                         is_rows ? "" : " with consistency=one", NULL);
     }
-    if (fault->problem == PROBLEM_NO_HISTORY)
+    if (result->status == STATUS_NO_HISTORY)
         edge_fault_history(fault, result);
     if (fault->problem == PROBLEM_QUOTA_EXCEEDED)
         edge_fault_quota(fault, result);

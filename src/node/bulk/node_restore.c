@@ -500,6 +500,7 @@ static void restore_decide(struct node *node, struct node_task *child,
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
     bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node)), is_present_page;
     enum status status;
+    uint64_t before;
 
     if (done->item_count > 0) {
         (void)read_slice(&in, read_u16(&in));
@@ -519,10 +520,13 @@ static void restore_decide(struct node *node, struct node_task *child,
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->row.read_stamp;
+    before = crdt_object_time(present);
     plan.has_history = node_history_is_on(node, child->op.ns) && !chunk_name_of_row(child->op.key);
     status = restore_is_internal(child->op.ns, child->op.key)
                  ? restore_plan_internal(node, child, &plan)
                  : node_restore_plan(node, &plan);
+    if (status == STATUS_OK && plan.step == RESTORE_WRITE && plan.has_history)
+        status = node_history_date(node, child->op.ns, present, before);
     /* An interrupted restore may have left the row at too few owners. It is written again. */
     child->row.is_known = plan.step == RESTORE_SAME || is_present_page;
     if (status != STATUS_OK)

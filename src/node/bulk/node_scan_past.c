@@ -106,7 +106,7 @@ enum status node_scan_keep_head(struct node *node, struct node_read *read, struc
     row_key = store_key_obj(prefix, ns, node_version_name(key, &version, name), buffer);
     if (version.object.size == 0 || slice_compare(row_key, blob_slice(read->until)) < 0)
         return STATUS_OK;
-    head = node_version_wrap(node, &version, 0, &node->object_a);
+    head = node_version_wrap(node, &version, 0, 0, &node->object_a);
     read->rows.max = FRAME_BODY_MAX;
     out = buffer_writer(&read->rows, 6 + row_key.size + head.size);
     if (!out.data || head.size == 0)

@@ -310,9 +310,8 @@ bool node_policy_is_complete(const struct history_policy *policy);
 bool node_history_is_on(const struct node *node, struct slice ns);
 /* Returns whether a namespace has the setting `history`. */
 bool node_history_is_set(const struct node *node, struct slice ns);
-/* These return the time from which versions are retained, and from which they can be read, or
- * UINT64_MAX. An empty `ns` stands for the backups. */
-uint64_t node_history_horizon(const struct node *node, struct slice ns);
+/* Returns the time from which versions can be read, or UINT64_MAX. An empty `ns` stands for the
+ * backups. */
 uint64_t node_history_since(const struct node *node, struct slice ns);
 bool node_history_covers(const struct node *node, struct slice ns, uint64_t time);
 /* Returns the wall clock time at which a read evaluates expiry. */
@@ -322,10 +321,19 @@ void node_history_raise(struct node *node, uint64_t time);
 void node_history_save_floor(struct node *node);
 /* Prepares this replica for a read at `time`; 0 is the present. LAYOUT: ask again. */
 enum status node_history_admits(struct node *node, struct slice ns, uint64_t time);
-/* Returns the present, for a horizon or as the latest time that can be read. */
-uint64_t node_history_now(struct node *node);
-/* Returns the time for a change of a strong key, above `after` and above the floor. */
-uint64_t node_history_next_time(struct node *node, uint64_t after);
+/* Returns whether only a wrong wall clock can have given a time that far in the future. */
+bool node_history_is_far(const struct node *node, uint64_t time);
+/* Returns a time after every write that the peers had dated when they last sent a message, except
+ * those with a far time. */
+uint64_t node_history_latest(struct node *node);
+/* Gives a new write of an eventual key the time of the wall clock, if its stamp is ahead of that.
+ * `before` is the time of the row that it has replaced. It fails like a merge. */
+enum status node_history_date(const struct node *node, struct slice ns, struct crdt_object *object,
+                              uint64_t before) MUST_USE;
+/* Returns the time that the next version in a namespace must exceed. */
+uint64_t node_history_floor(const struct node *node, struct slice ns);
+/* Returns the time for a change of a strong key, above `after` and above that floor. */
+uint64_t node_history_next_time(struct node *node, struct slice ns, uint64_t after);
 /* Returns whether rows with this name have versions. Idempotency records have none. */
 bool node_history_keeps_row(struct slice name);
 /* Returns a bit for a namespace, which others may share. */
@@ -388,7 +396,8 @@ void node_session_put(struct node *node, const struct crdt_session *session, str
 
 /* --- node_retain.c */
 
-/* Retains a copy from another replica that will not become the head here. `head` is what does. */
+/* Retains a copy from another replica that will not become the head here. `head` is what does.
+ * It may overwrite the node's scratch objects. */
 void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
                       const struct crdt_object *head);
 /* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
@@ -625,15 +634,19 @@ struct slice node_version_name(struct slice head, const struct version *version,
                                uint8_t buffer[VERSION_NAME_MAX]);
 struct slice node_version_prefix(struct slice head, uint64_t time,
                                  uint8_t buffer[VERSION_NAME_MAX]);
-/* Builds the row of a version, and returns it encoded; empty: it would be too large. */
+/* Builds the row of a version, and returns it encoded; empty: it would be too large. `writer` and
+ * `revision` are those of the write that replaced it, or 0. */
 struct slice node_version_wrap(struct node *node, const struct version *version, uint32_t writer,
-                               struct crdt_object *row);
+                               uint64_t revision, struct crdt_object *row);
 /* Decodes a scanned row into `row`, and describes it. False: it is no version. */
 bool node_version_open(struct node *node, const struct result_item *item, struct crdt_object *row,
                        struct version *version);
 /* Returns whether a value of such a row holds a version, rather than erasing it. */
 bool node_version_is_intact(const struct crdt_value *value);
-/* Returns the writer of the version with this time, if it replaced the one in `row`; or 0. */
-uint32_t node_version_writer(const struct crdt_object *row, uint64_t time);
+/* Returns the writer of the version with this revision and time, if it replaced the one in `row`;
+ * or 0. */
+uint32_t node_version_writer(const struct crdt_object *row, struct dot id);
+/* Reads the name of a version's row. False: it is too short. */
+bool node_version_locate(struct slice name, uint64_t *head_hash, uint64_t *time);
 
 #endif

@@ -47,6 +47,11 @@ void node_retain_found(struct node *node, struct node_task *task, struct slice r
 /* Queues the retained row of the head that `next` replaces. NOT_MODIFIED: none is needed. */
 enum status node_retain(struct node *node, const struct node_task *task, struct slice bytes,
                         const struct crdt_object *next);
+/* Returns whether a task merges a retained row from a peer that is not a replica. It must first
+ * pass the head of that key to node_retain_check. */
+bool node_retain_is_returning(struct node *node, const struct node_task *task);
+void node_retain_check(struct node *node, struct node_task *task, enum status status,
+                       struct slice root);
 /* Notes that a retained row is being written. */
 void node_retain_written(struct node *node, struct slice name);
 void node_retain_changed(struct node *node, struct slice row_key);

@@ -19,12 +19,12 @@
 
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
 #define HISTORY_MARKS_MAX 128u
+#define HISTORY_AHEAD_MS 1000u /* peers correct their wall clocks if they differ by more */
 #define HISTORY_SLOTS 4096u
 #define HISTORY_HEAD_SLOTS 65536u
 /* As the time of a read, it requires neither a policy nor a stable result. */
 #define HISTORY_ANY_TIME 1u
 #define VERSION_NAME_MAX (KEY_SIZE_MAX + 50u)
-#define VERSION_FIELDS_SIZE 40u /* of such a name, from its time on */
 /* `until` of a head that a scan shows as a version. */
 #define VERSION_CURRENT ((uint64_t)INT64_MAX)
 /* As the revision of a previous version: there was one, but no replica has retained it. */
@@ -42,7 +42,8 @@ struct history_policy {
     uint64_t stamp;
     uint64_t keep_ms; /* 0: the policy is off. For a backup, the length of its lease. */
     uint64_t bytes_max;
-    /* These only grow. The policy is complete if `confirmed` is above `stopped`. */
+    /* These only grow, except that the horizon and the marks start anew when `stopped` grows. The
+     * policy is complete if `confirmed` is above `stopped`. */
     uint64_t stopped;   /* when some peer may last have failed to retain a version */
     uint64_t confirmed; /* every quorum knows the policy, and of a `stopped` just below this */
     uint64_t horizon;
@@ -53,7 +54,7 @@ struct history_policy {
     bool has_new_mark;
     uint64_t saved_by; /* the ticket of the write that stores it; 0: it is durable */
     instant changed_at, asked_at;
-    uint64_t acks[LIST_PEERS_MAX]; /* the peers that know of `stopped` */
+    uint64_t acks[LIST_PEERS_MAX]; /* the peers that have stored `stopped` and `confirmed` */
     uint32_t ack_count;
 };
 
@@ -74,6 +75,7 @@ struct version {
     uint64_t revision;   /* of a strong key; otherwise 0 */
     struct dot previous; /* strong keys: the revision and the time of the version before; 0: none */
     uint64_t until;      /* when it was replaced, or later */
+    uint64_t sequence;   /* to compare with a purge: its revision, or the stamp of its last write */
     bool is_erased;      /* only the fields above are left */
     bool is_purged;
     struct slice object; /* encoded; empty if the key did not exist */
@@ -100,6 +102,7 @@ struct past {
     struct buffer rows, results, after;
     size_t at; /* in `rows` */
     uint32_t count, partition, partition_count;
+    uint32_t later_count; /* of a backup: rows that are newer than its snapshot */
     bool is_truncated;
 };
 

@@ -4,9 +4,6 @@
 #include "chunk.h"
 #include "txn.h"
 
-#define RESTART_AHEAD_MS 12000u /* the jump of an HLC at a restart, and the error of clocks */
-#define TIME_AHEAD_MS 1000u     /* peers correct their wall clocks if they differ by more */
-
 bool node_policy_is_backup(const struct history_policy *policy)
 {
     return policy->name[0] == '_';
@@ -79,31 +76,6 @@ uint64_t node_op_time_ms(const struct node *node, const struct op *op)
     if (op->kind == OP_GET && op->kv.past == PAST_VERSION)
         return 0; /* a version that is requested by its id is shown even if it has expired since */
     return op->at ? crdt_stamp_ms(op->at) : node_wall_ms(node);
-}
-
-/* --- times */
-
-/* A wall clock that was wrong may have left the HLC far ahead. The horizon and the floor never go
- * back, so such a time would make the history unreadable until then. */
-uint64_t node_history_now(struct node *node)
-{
-    uint64_t time = node_stamp(node);
-
-    if (crdt_stamp_ms(time) <= node->wall_ms + RESTART_AHEAD_MS)
-        return time;
-    time = crdt_stamp_of(node->wall_ms + 3 * TIME_AHEAD_MS); /* after any other peer's next time */
-    return time > node->history.floor ? time : node->history.floor + crdt_stamp_of(1);
-}
-
-/* The HLC orders a client's successive writes, but it runs ahead after a restart. */
-uint64_t node_history_next_time(struct node *node, uint64_t after)
-{
-    uint64_t time = node_stamp(node);
-
-    if (crdt_stamp_ms(time) > node->wall_ms + TIME_AHEAD_MS)
-        time = crdt_stamp_of(node->wall_ms);
-    after = after > node->history.floor ? after : node->history.floor;
-    return time > after ? time : after + 1;
 }
 
 /* --- garbage collection */

@@ -38,14 +38,11 @@ void node_retain_changed(struct node *node, struct slice row_key)
 
 void node_retain_written(struct node *node, struct slice name)
 {
-    struct reader in = reader_over(name);
-    uint64_t *newest, time;
+    uint64_t *newest, head_hash, time;
 
-    if (!node->history.newest || name.size < VERSION_FIELDS_SIZE + 8)
+    if (!node->history.newest || !node_version_locate(name, &head_hash, &time))
         return;
-    in.at = name.size - VERSION_FIELDS_SIZE - 8;
-    newest = &node->history.newest[read_u64(&in) % HISTORY_HEAD_SLOTS];
-    time = ~read_u64(&in);
+    newest = &node->history.newest[head_hash % HISTORY_HEAD_SLOTS];
     *newest = *newest > time ? *newest : time;
 }
 
@@ -132,7 +129,7 @@ static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
         step = node_policy_bytes(policy) / MARKS_UNLIMITED;
     if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
         return;
-    node_policy_mark(policy, (struct history_mark){node_history_now(node), policy->unmarked});
+    node_policy_mark(policy, (struct history_mark){crdt_stamp_of(node->wall_ms), policy->unmarked});
     policy->unmarked = 0;
     policy->has_new_mark = true;
 }
@@ -180,7 +177,7 @@ static bool retain_is_needed(const struct node *node, const struct op *op, struc
 {
     version->until = crdt_object_time(next);
     return version->until > node_history_horizon(node, op->ns) &&
-           (crdt_order_is_closed(next) ? version->revision : version->time) >=
+           (crdt_order_is_closed(next) ? version->revision : version->sequence) >=
                crdt_object_last_purge(next) &&
            (version->object.size > 0 || op->writer != 0) &&
            (version->revision == 0 || version->revision != crdt_order_revision(next));
@@ -201,7 +198,8 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
         return STATUS_OVERLOAD;
     /* If an earlier concurrent write arrives, the time of the row stays that of another writer. */
     bytes = node_version_wrap(node, &old->version,
-                              old->version.until > old->version.time ? task->op.writer : 0, &row);
+                              old->version.until > old->version.time ? task->op.writer : 0,
+                              crdt_order_revision(next), &row);
     if (bytes.size == 0)
         return STATUS_TOO_LARGE;
     writer.op.ns = task->op.ns;
@@ -224,10 +222,34 @@ void node_retain_copy(struct node *node, const struct node_task *task, struct sl
         !retain_is_needed(node, &op, &version, head))
         return;
     op.key = node_version_name(task->op.key, &version, name);
-    copy = node_version_wrap(node, &version, 0, &row);
+    copy = node_version_wrap(node, &version, 0, 0, &row);
     merge = copy.size > 0 ? node_replica_task(node, TASK_REPAIR, &op, copy) : NULL;
     if (!merge)
         return; /* the sender has it too */
     merge->gc = task->gc;
     node_task_load(node, merge);
+}
+
+/* --- retained rows of a former replica. A purge has not reached them. */
+
+bool node_retain_is_returning(struct node *node, const struct node_task *task)
+{
+    return task->kind == TASK_MERGE && store_name_is_version(task->op.key) &&
+           !place_owns(node->place, place_partition(node->place, task->hash_prefix), task->origin);
+}
+
+/* The chunks of a strong key have no revisions. Nothing lists them once their root is purged. */
+void node_retain_check(struct node *node, struct node_task *task, enum status status,
+                       struct slice root)
+{
+    struct result_item item = {.key = task->op.key, .object = blob_slice(task->object)};
+    SCRATCH struct crdt_object head, row;
+    struct version version;
+
+    task->old.returning = RETURNING_KEPT;
+    if (status == STATUS_OK && crdt_object_decode(root, &head) == STATUS_OK &&
+        node_version_open(node, &item, &row, &version) && !version.is_erased &&
+        node_version_of(node, version.object, &version) &&
+        (crdt_object_is_purged(&head) || version.sequence < crdt_object_last_purge(&head)))
+        task->old.returning = RETURNING_PURGED;
 }

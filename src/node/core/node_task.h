@@ -56,6 +56,8 @@ struct task_old {
     struct retained *retained; /* valid only in the step that has loaded the row */
     struct version_row version_row;
     bool awaits_version_row;
+    /* For a retained row of a former replica: whether its key was purged since. */
+    enum { RETURNING_UNKNOWN, RETURNING_LOADING, RETURNING_KEPT, RETURNING_PURGED } returning : 8;
 };
 
 /* Where an operation is that another owner runs for us (node_away.c). */

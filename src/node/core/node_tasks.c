@@ -307,6 +307,22 @@ static void task_row(struct node *node, struct node_task *task, enum status stat
     node->handlers[task->kind].loaded(node, task, status, object);
 }
 
+/* Loads the head of the key whose retained row the task merges. False: the task waits or failed. */
+static bool task_load_root(struct node *node, struct node_task *task)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice root, row_key = store_key_obj(task->hash_prefix, task->op.ns,
+                                               store_name_key(task->op.key), buffer);
+    enum status status = node_row_get(node, row_key, true, &root);
+
+    task->old.returning = RETURNING_LOADING;
+    if (status != STATUS_COLD)
+        node_retain_check(node, task, status, root);
+    else if (!task_wait(node, task, row_key))
+        task_row(node, task, STATUS_OVERLOAD, SLICE_NONE);
+    return status != STATUS_COLD;
+}
+
 void node_task_load(struct node *node, struct node_task *task)
 {
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
@@ -315,6 +331,9 @@ void node_task_load(struct node *node, struct node_task *task)
     enum status status = STATUS_COLD;
 
     task->old.awaits_version_row = false;
+    if (task->old.returning == RETURNING_UNKNOWN && node_retain_is_returning(node, task) &&
+        !task_load_root(node, task))
+        return;
     if (!node_row_read(node, row_key) && !node_atomic_holds(node, row_key))
         status = node_head_row(node, task, row_key, &object);
     if (status != STATUS_COLD)
@@ -336,6 +355,11 @@ void node_task_loaded(struct node *node, struct node_task *task, struct slice ro
     if (node_task_merges(task) && store_pending_get(node->pending, row_key)) {
         status = node_row_get(node, row_key, true, &queued);
         object = queued;
+    }
+    if (task->old.returning == RETURNING_LOADING) {
+        node_retain_check(node, task, status, object);
+        node_task_load(node, task);
+        return;
     }
     task_row(node, task, status, object);
 }

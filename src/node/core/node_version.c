@@ -6,12 +6,20 @@
  *
  * The versions of a head are adjacent, and the newest sorts first. All replicas give one version
  * the same name and contents, so their rows merge like any others. `writer` identifies the token of
- * the write that replaced the version. An object above VALUE_SIZE_MAX continues in a second value.
- * An ordinary write of the row erases the version, and a delete purges it. */
+ * the write that replaced the version, and the actor also holds a hash of that write's revision,
+ * because two proposals can have the same time. An object above VALUE_SIZE_MAX continues in a
+ * second value. An ordinary write of the row erases the version, and a delete purges it. */
 #include "node_core_impl.h"
 
 #define VERSION_ACTOR (UINT64_C(1) << 48)
 #define VERSION_REST (UINT64_C(1) << 32) /* in the actor of the second value */
+#define VERSION_TAG_SHIFT 33             /* of the revision's hash, which has 15 bits */
+#define VERSION_FIELDS_SIZE 40u          /* of a name, from its time on */
+
+static uint64_t version_tag(uint64_t revision)
+{
+    return revision % 32749;
+}
 
 struct slice node_version_prefix(struct slice head, uint64_t time, uint8_t buffer[VERSION_NAME_MAX])
 {
@@ -38,6 +46,18 @@ struct slice node_version_name(struct slice head, const struct version *version,
     return writer_done(&out);
 }
 
+bool node_version_locate(struct slice name, uint64_t *head_hash, uint64_t *time)
+{
+    struct reader in = reader_over(name);
+
+    if (name.size < VERSION_FIELDS_SIZE + 8)
+        return false;
+    in.at = name.size - VERSION_FIELDS_SIZE - 8;
+    *head_hash = read_u64(&in);
+    *time = ~read_u64(&in);
+    return true;
+}
+
 /* Leaves only what all replicas have in common for one revision of a strong key. */
 static void version_of_strong(struct node *node, struct crdt_object *object,
                               struct version *version)
@@ -50,7 +70,7 @@ static void version_of_strong(struct node *node, struct crdt_object *object,
         return;
     }
     version->time = order.time;
-    version->revision = order.revision;
+    version->sequence = version->revision = order.revision;
     version->previous = order.previous;
     order.count = order.forgot_count = 0;
     order.forgotten = order.closed = 0;
@@ -68,6 +88,7 @@ bool node_version_of(struct node *node, struct slice head, struct version *versi
         return false;
     if (!crdt_order_is_closed(&object)) {
         version->time = crdt_object_time(&object);
+        version->sequence = crdt_object_stamp_max(&object);
         return true;
     }
     version_of_strong(node, &object, version);
@@ -79,7 +100,7 @@ bool node_version_of(struct node *node, struct slice head, struct version *versi
 }
 
 struct slice node_version_wrap(struct node *node, const struct version *version, uint32_t writer,
-                               struct crdt_object *row)
+                               uint64_t revision, struct crdt_object *row)
 {
     struct reader in = reader_over(version->object);
     struct writer out;
@@ -88,7 +109,8 @@ struct slice node_version_wrap(struct node *node, const struct version *version,
     do {
         uint16_t at = row->value_count++;
         size_t size = reader_left(&in) < VALUE_SIZE_MAX ? reader_left(&in) : VALUE_SIZE_MAX;
-        uint64_t actor = VERSION_ACTOR | at * VERSION_REST | writer;
+        uint64_t actor = VERSION_ACTOR | at * VERSION_REST | writer |
+                         (writer ? version_tag(revision) << VERSION_TAG_SHIFT : 0);
 
         row->values[at] = (struct crdt_value){.actor = actor,
                                               .stamp = version->until,
@@ -111,11 +133,13 @@ bool node_version_is_intact(const struct crdt_value *value)
     return value->actor >> 48 == 1;
 }
 
-uint32_t node_version_writer(const struct crdt_object *row, uint64_t time)
+uint32_t node_version_writer(const struct crdt_object *row, struct dot id)
 {
+    uint64_t wanted = VERSION_ACTOR >> VERSION_TAG_SHIFT | version_tag(id.actor);
+
     for (unsigned i = 0; i < row->entry_count; i++)
-        if (row->entries[i].actor >> 48 == 1 && row->entries[i].seen == time &&
-            (uint32_t)row->entries[i].actor != 0)
+        if (row->entries[i].actor >> VERSION_TAG_SHIFT == wanted &&
+            row->entries[i].seen == id.stamp && (uint32_t)row->entries[i].actor != 0)
             return (uint32_t)row->entries[i].actor;
     return 0;
 }
@@ -123,7 +147,7 @@ uint32_t node_version_writer(const struct crdt_object *row, uint64_t time)
 bool node_version_open(struct node *node, const struct result_item *item, struct crdt_object *row,
                        struct version *version)
 {
-    const struct crdt_value *last;
+    struct slice rest = SLICE_NONE;
     struct reader in = reader_over(item->key);
 
     if (item->key.size < VERSION_FIELDS_SIZE ||
@@ -140,13 +164,13 @@ bool node_version_open(struct node *node, const struct result_item *item, struct
     }
     if (version->is_erased)
         return true;
-    last = &row->values[row->value_count - 1];
-    version->object = row->values[0].body;
-    if (last->actor & VERSION_REST) {
-        struct writer out = effects_writer(node->fx, version->object.size + last->body.size);
+    for (uint16_t i = 0; i < row->value_count; i++)
+        *(row->values[i].actor & VERSION_REST ? &rest : &version->object) = row->values[i].body;
+    if (rest.size > 0) {
+        struct writer out = effects_writer(node->fx, version->object.size + rest.size);
 
         write_slice(&out, version->object);
-        write_slice(&out, last->body);
+        write_slice(&out, rest);
         version->object = writer_done(&out);
     }
     return true;

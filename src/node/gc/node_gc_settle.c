@@ -201,6 +201,7 @@ static bool settle_object(struct node *node, const struct node_task *task, uint8
     struct crdt_mark marks[SETTLE_ROW_MAX];
     unsigned count = (unsigned)(task->object->size / sizeof(*marks));
     uint32_t partition = place_partition(node->place, task->hash_prefix);
+    uint64_t before = crdt_object_time(object);
     bool is_fold = false;
     struct dot dot;
 
@@ -217,7 +218,8 @@ static bool settle_object(struct node *node, const struct node_task *task, uint8
         node_trace(node, TRACE_GC_TRIMMED, partition, count, task->gc);
     }
     return crdt_object_settle(object, marks, count, is_fold ? &dot : NULL, room) &&
-           object->entry_count > 0;
+           object->entry_count > 0 &&
+           (!is_fold || node_history_date(node, task->op.ns, object, before) == STATUS_OK);
 }
 
 void node_gc_settle_row(struct node *node, struct node_task *task, enum status status,

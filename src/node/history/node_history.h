@@ -19,7 +19,8 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
 void node_policy_restart(struct node *node, struct slice name);
 /* Makes the running backups fail. */
 void node_snapshots_end(struct node *node);
-/* Takes the next step to complete a policy. Returns true if it is complete or off. */
+/* Takes the next step to complete a policy. Returns true if it is off, or if its quorums have
+ * stored that it is complete. */
 bool node_policy_confirm(struct node *node, struct slice name);
 /* Starts or continues an OP_SNAPSHOT. */
 void node_snapshot_begin(struct node *node, struct node_task *task);

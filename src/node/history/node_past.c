@@ -14,8 +14,7 @@ bool node_past_handles(const struct op *op)
                             (op->kind == OP_LIST && !op->list.is_raw)));
 }
 
-/* Returns whether the time of a request was chosen by a peer, whose clock may be ahead. */
-static bool past_is_snapshot(const struct op *op)
+bool node_past_is_backup(const struct op *op)
 {
     return op->kind == OP_SCAN ? op->scan.is_backup : op->kind == OP_GET && op->kv.is_backup;
 }
@@ -25,7 +24,7 @@ static bool past_exceeds_setting(const struct node *node, const struct node_task
 {
     const struct op *op = &task->op;
 
-    return !task->done && !past_is_snapshot(op) && op->at != HISTORY_ANY_TIME &&
+    return !task->done && !node_past_is_backup(op) && op->at != HISTORY_ANY_TIME &&
            (!node_history_is_set(node, op->ns) || op->at < node_policy(node, op->ns)->horizon);
 }
 
@@ -43,8 +42,8 @@ static bool past_is_readable(struct node *node, struct node_task *task)
         node_task_pause(node, task); /* another peer may just have completed the policy */
     else if (!is_covered || past_exceeds_setting(node, task))
         node_task_fail(node, task, STATUS_NO_HISTORY);
-    else if (op->at <= node_history_now(node) ||
-             (past_is_snapshot(op) &&
+    else if (op->at <= node_history_next_time(node, op->ns, 0) ||
+             (node_past_is_backup(op) &&
               crdt_stamp_ms(op->at) < node->wall_ms + CRDT_CLOCK_AHEAD_MS) ||
              crdt_stamp_ms(op->at) < node->wall_ms)
         return true;

@@ -9,7 +9,8 @@
  * A missing link is an error, never an older version. In a long history, a PROBE skips ahead by
  * binary search: the version that any row names as its predecessor is chosen.
  *
- * An eventual key has no such order. Its state at a time is the MERGE of all states up to it. */
+ * An eventual key has no such order. If its HEAD is too new, its state at a time is the MERGE of
+ * all states up to it. */
 #include "node_past_impl.h"
 
 #define ROWS_FEW 16u
@@ -21,15 +22,17 @@ enum stage { STAGE_HEAD, STAGE_CLOSE, STAGE_FOLLOW, STAGE_PROBE, STAGE_MERGE, ST
 static node_task_done key_heard;
 
 /* Returns what stands for an erased version. A backup gets the head, because it must not lose the
- * key. Others get a row that reads as absent, but tells a rollback that there was a value. */
+ * key. Others get a row that reads as absent, but shows a rollback that there was a value. */
 static struct slice key_erased(struct node *node, struct node_task *task)
 {
     const struct crdt_value value = {.kind = CRDT_TOMBSTONE, .expires = CRDT_PURGED};
     struct crdt_object *object = &node->object_b;
     struct blob *row;
 
-    if (task->object)
+    if (task->object) {
+        task->past->later_count = 1;
         return blob_slice(task->object);
+    }
     crdt_object_clear(object);
     if (crdt_object_write(object, NULL, CRDT_PURGE_ACTOR, 1, &value) != STATUS_OK)
         ensure_unreachable();
@@ -57,11 +60,6 @@ static uint64_t key_horizon(const struct node *node, const struct op *op)
     return own && node_policy_is_complete(own) ? own->horizon : UINT64_MAX;
 }
 
-static bool key_is_backup(const struct node_task *task)
-{
-    return task->op.kind == OP_GET && task->op.kv.is_backup;
-}
-
 /* Scans the versions up to `time`, newest first, or continues the previous scan if that is 0. */
 static void key_scan(struct node *node, struct node_task *task, enum stage stage,
                      const uint64_t *time)
@@ -80,17 +78,17 @@ static void key_scan(struct node *node, struct node_task *task, enum stage stage
     node_past_child(node, task, &op, key_heard, 0);
 }
 
-/* --- strong keys */
-
 static void key_read_head(struct node *node, struct node_task *task)
 {
     struct op op = node_past_op(task, OP_SCAN);
 
     op.scan.is_single_row = true;
-    op.scan.is_backup = key_is_backup(task);
+    op.scan.is_backup = node_past_is_backup(&task->op);
     task->past->stage = STAGE_HEAD;
     node_past_child(node, task, &op, key_heard, 0);
 }
+
+/* --- strong keys */
 
 /* The round also gives the head to lagging replicas, which then retain their own. */
 static void key_close(struct node *node, struct node_task *task)
@@ -138,8 +136,24 @@ static void key_from_head(struct node *node, struct node_task *task, struct slic
         node_task_fail(node, task, STATUS_CORRUPT);
         return;
     }
+    if (task->op.kind == OP_GET && node_history_is_far(node, version.time)) {
+        /* It was written at an unknown time, which may be before or after that of the read. */
+        task->past->later_count = 1;
+        if (node_past_is_backup(&task->op))
+            key_finish(node, task, version.object);
+        else
+            node_task_fail(node, task, STATUS_MISDATED);
+        return;
+    }
+    if (!node_space_is_strong(node, task->op.ns, task->op.key)) {
+        if (version.time > task->op.at)
+            key_scan(node, task, STAGE_MERGE, &task->op.at);
+        else
+            key_finish(node, task, head);
+        return;
+    }
     task->past->low = task->op.at;
-    if (key_is_backup(task) && version.time > task->op.at)
+    if (node_past_is_backup(&task->op) && version.time > task->op.at)
         task->object = blob_keep(version.object);
     if (key_take(node, task, &version))
         key_scan(node, task, STAGE_FOLLOW, &task->past->wanted.stamp);
@@ -331,12 +345,10 @@ void node_past_key_begin(struct node *node, struct node_task *task)
         from.stamp = VERSION_CURRENT;
     if (op->kind == OP_GET ? op->kv.past != PAST_AT : !is_strong) {
         key_scan(node, task, STAGE_FIND, &from.stamp);
-    } else if (!is_strong) {
-        key_scan(node, task, STAGE_MERGE, &op->at);
     } else if (from.actor != 0) {
         task->past->wanted = from;
         key_scan(node, task, STAGE_FOLLOW, &from.stamp);
-    } else if (task->was_unreachable) {
+    } else if (is_strong && task->was_unreachable) {
         key_close(node, task);
     } else if (op->kind == OP_GET && op->kv.body.size > 0) {
         key_from_head(node, task, op->kv.body);

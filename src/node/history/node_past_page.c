@@ -169,6 +169,7 @@ static void page_row_heard(struct node *node, struct node_task *child,
     if (past && outcome->status == STATUS_OK) {
         struct page_row row = page_next(past, &at, &item);
 
+        past->later_count += child->past->later_count;
         row.state = ROW_READ;
         row.read_at = past->results.size;
         row.read_size = outcome->object.size;
@@ -266,6 +267,7 @@ static void page_reply_scan(struct node *node, struct node_task *task, struct re
 {
     const struct past *past = task->past;
 
+    page->later_count = past->later_count;
     page->partition = past->partition;
     page->partition_count = past->partition_count;
     page->next = effects_copy(node->fx, slice_of(past->after.data, past->after.size));
@@ -279,7 +281,7 @@ static void page_reply_scan(struct node *node, struct node_task *task, struct re
     node_scan_reply(node, task, &(struct node_outcome){.page = page});
 }
 
-/* Replies, unless a listing has to go on to find a key. */
+/* Replies, unless a listing has to continue to find a key. */
 static void page_reply(struct node *node, struct node_task *task)
 {
     struct past *past = task->past;

@@ -7,7 +7,8 @@
  * it is turned on. So a peer that receives a write from a peer that retains versions does so too.
  *
  * A policy that was turned on is incomplete until a quorum of every partition has stored it. Its
- * horizon is then set to the present. Horizons move only by a change of the policy, and not with
+ * horizon is then set to the present, and is reported once the quorums have stored that too, so
+ * that no other peer sets a later one. Horizons move only by a change of the policy, and not with
  * the clock, so a wrong clock cannot make a peer read versions that others have collected. */
 #include <stdlib.h>
 
@@ -204,6 +205,8 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         policy->keep_ms = other->keep_ms;
         policy->bytes_max = other->bytes_max;
     }
+    if (other->stopped > policy->stopped)
+        horizon = policy->horizon = policy->mark_count = 0; /* wrong clocks may have set them */
     if (policy_raise(&policy->stopped, other->stopped) || was_on != (policy->keep_ms > 0)) {
         policy->changed_at = node->now;
         policy->ack_count = 0;
@@ -211,9 +214,13 @@ static bool policy_join(struct node *node, struct history_policy *policy,
     }
     if (node_policy_is_backup(policy) && policy->stopped > 0)
         policy->keep_ms = 0; /* a late renewal cannot bring collected versions back */
-    is_changed |= policy_raise(&policy->confirmed, other->confirmed);
-    (void)policy_raise(&policy->horizon, other->horizon);
-    for (uint32_t i = 0; i < other->mark_count; i++)
+    if (policy_raise(&policy->confirmed, other->confirmed)) {
+        policy->ack_count = 0;
+        is_changed = true;
+    }
+    if (other->stopped == policy->stopped)
+        (void)policy_raise(&policy->horizon, other->horizon);
+    for (uint32_t i = 0; other->stopped == policy->stopped && i < other->mark_count; i++)
         is_changed |= node_policy_mark(policy, other->marks[i]);
     policy_trim(policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
@@ -283,7 +290,8 @@ void node_policies_message(struct node *node, uint64_t peer, const struct messag
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && policy->saved_by == 0)
         policy_send(node, peer, policy, HISTORY_STORED);
-    if (message->step == HISTORY_STORED && theirs.keep_ms > 0 && theirs.stopped == policy->stopped)
+    if (message->step == HISTORY_STORED && theirs.keep_ms > 0 &&
+        theirs.stopped == policy->stopped && theirs.confirmed == policy->confirmed)
         policy_note_ack(policy, peer);
 }
 
@@ -357,31 +365,25 @@ static bool policy_has_quorums(struct node *node, const struct history_policy *p
     return true;
 }
 
-/* Returns a time after every write that the peers had dated when they last sent a message. */
-static uint64_t policy_snapshot_time(struct node *node)
-{
-    uint64_t time = node_stamp(node);
-
-    return time > node->history.floor ? time : node->history.floor + crdt_stamp_of(1);
-}
-
 bool node_policy_confirm(struct node *node, struct slice name)
 {
     struct history_policy *policy = node_policy(node, name);
 
-    if (!policy || policy->keep_ms == 0 || node_policy_is_complete(policy))
+    if (!policy || policy->keep_ms == 0)
         return true;
     if (policy->saved_by == 0)
         policy_note_ack(policy, node->self);
-    if ((policy->ack_count >= swim_alive_count(node->swim) ||
+    if (node_policy_is_complete(policy) && policy_has_quorums(node, policy))
+        return true;
+    if (!node_policy_is_complete(policy) && !node_clock_is_unconfirmed(node) &&
+        (policy->ack_count >= swim_alive_count(node->swim) ||
          node->now >= policy->changed_at + STRAGGLER_US) &&
         policy_has_quorums(node, policy)) {
         policy_publish(node, policy,
-                       &(struct history_policy){.confirmed = policy->stopped + 1,
-                                                .horizon = node_policy_is_backup(policy)
-                                                               ? policy_snapshot_time(node)
-                                                               : node_history_now(node)});
-        return true;
+                       &(struct history_policy){.stopped = policy->stopped,
+                                                .confirmed = policy->stopped + 1,
+                                                .horizon = node_history_latest(node)});
+        policy->asked_at = 0;
     }
     if (node->now >= policy->asked_at + ASK_US) {
         policy->asked_at = node->now;
@@ -409,6 +411,17 @@ void node_snapshots_end(struct node *node)
             (void)node_policy_set(node, policy_name(node->history.policies[i]), 0, 0);
 }
 
+/* Returns whether a snapshot must wait for its time. A read raises the floor to that time, and a
+ * namespace with history would then date its writes too late. */
+static bool policy_is_early(const struct node *node, const struct history_policy *policy)
+{
+    uint64_t ms = crdt_stamp_ms(policy->horizon);
+
+    return ms > node->wall_ms + (node->history.on_count > policy_count_backups(node)
+                                     ? HISTORY_AHEAD_MS
+                                     : BACKUP_AHEAD_MS);
+}
+
 /* The policy of a backup is named after its id. Its horizon is the time of the snapshot. */
 void node_snapshot_begin(struct node *node, struct node_task *task)
 {
@@ -427,14 +440,16 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
     else if (policy ? policy->keep_ms == 0 : snapshot->step == SNAPSHOT_RENEW)
         status = STATUS_NO_HISTORY;
     else if (snapshot->step == SNAPSHOT_OPEN &&
-             crdt_stamp_ms(policy_snapshot_time(node)) > node->wall_ms + BACKUP_AHEAD_MS)
+             crdt_stamp_ms(policy && node_policy_is_complete(policy)
+                               ? policy->horizon
+                               : node_history_latest(node)) > node->wall_ms + BACKUP_AHEAD_MS)
         status = STATUS_FUTURE; /* an earlier time could miss writes, and this one stalls history */
     else if (!policy && policy_count_backups(node) >= BACKUPS_MAX)
         status = STATUS_FULL;
     else if (!policy || snapshot->step == SNAPSHOT_RENEW)
         status = node_policy_set(node, name, BACKUP_LEASE_MS, 0);
     if (status == STATUS_OK && snapshot->step == SNAPSHOT_OPEN &&
-        !node_policy_confirm(node, name)) {
+        (!node_policy_confirm(node, name) || policy_is_early(node, node_policy(node, name)))) {
         node_task_pause_for(node, task, ASK_US / 4);
         return;
     }
@@ -462,7 +477,8 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     } else if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step) {
         policy_publish(
             node, policy,
-            &(struct history_policy){.horizon = crdt_stamp_of(node->wall_ms - policy->keep_ms)});
+            &(struct history_policy){.stopped = policy->stopped,
+                                     .horizon = crdt_stamp_of(node->wall_ms - policy->keep_ms)});
     } else if (policy->has_new_mark) {
         policy_publish(node, policy, &(struct history_policy){0});
     }

@@ -3,7 +3,8 @@
  * A purge deletes all rows of the key: the head, its elements and chunks, and their versions. Its
  * tombstones are marked, so replicas do not retain what they replace. It needs all replicas,
  * because one that is down would keep its copy, and ends after a pass in which they all show
- * nothing else.
+ * nothing else. The first row is deleted alone: it is the head, which would otherwise link to
+ * versions that are gone if the purge failed.
  *
  * An erased version keeps its row, whose name links the versions before and after it. */
 #include "node_past_impl.h"
@@ -107,7 +108,8 @@ static void purge_run(struct node *node, struct node_task *task)
     if (past->is_running)
         return;
     past->is_running = true;
-    while (past->status == STATUS_OK && past->at < past->rows.size && past->open < PAST_OPEN_MAX)
+    while (past->status == STATUS_OK && past->at < past->rows.size && past->open < PAST_OPEN_MAX &&
+           !(past->open > 0 && past->count == 1))
         purge_row(node, task);
     past->is_running = false;
     if (past->open > 0 || node_past_fails(node, task))

@@ -16,18 +16,22 @@ static void versions_describe(struct node *node, const struct version *version,
 {
     struct crdt_object *object = &node->object_b;
     struct result typed = {0};
+    uint64_t newest;
     uint16_t at;
 
     shown->value = (struct result_value){.is_tombstone = true, .type = TYPE_TOMBSTONE};
     if (crdt_object_decode(version->object, object) != STATUS_OK)
         return;
+    newest = version->revision ? version->time : crdt_object_stamp_max(object);
     (void)crdt_object_expire(object, 0);
     if (!crdt_object_winner(object, &at))
         return;
     for (uint16_t i = 0; i < object->value_count; i++)
-        if (object->values[i].stamp == version->time && object->values[i].kind == CRDT_VALUE)
+        if (object->values[i].stamp == newest && object->values[i].kind == CRDT_VALUE)
             at = i;
     node_value_show(&object->values[at], &shown->value);
+    if (object->values[at].stamp == newest)
+        shown->value.modified_ms = crdt_stamp_ms(version->time);
     node_update_show(object, &typed);
     shown->number = typed.number;
     shown->siblings = crdt_object_live_count(object);
@@ -64,7 +68,7 @@ void node_versions_note_writer(struct node_task *task, const struct crdt_object 
         struct result_version *shown = &versions_of(past)[i - 1];
 
         if (shown->writer == 0)
-            shown->writer = node_version_writer(row, shown->id.stamp);
+            shown->writer = node_version_writer(row, shown->id);
     }
 }
 

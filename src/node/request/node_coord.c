@@ -11,11 +11,14 @@
 static const struct node_outcome OUTCOME_CONTESTED = {
     .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
 
-/* A wrong clock would make the value expire at once, and the write may be applied even if it fails.
- * A write that needs no other peer goes ahead, unless the clock was wrong before the restart. */
+/* A wrong clock would make the value expire at once or give its version a wrong time, and the write
+ * may be applied even if it fails. A write that needs no other peer goes ahead, unless the clock
+ * was wrong before the restart. */
 static bool coord_may_misdate(const struct node *node, const struct node_task *task)
 {
-    return task->op.kv.ttl_ms > 0 && !task->coord.is_written && node_clock_is_unconfirmed(node) &&
+    return (task->op.kv.ttl_ms > 0 ||
+            (node_history_is_on(node, task->op.ns) && node_op_is_write(&task->op))) &&
+           !task->coord.is_written && node_clock_is_unconfirmed(node) &&
            (node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 
@@ -120,8 +123,11 @@ static enum status coord_change(struct node *node, struct node_task *task,
                                 struct crdt_object *object)
 {
     uint64_t data = node->quotas ? node_quota_data(object) : 0;
+    uint64_t before = node->history.on_count > 0 ? crdt_object_time(object) : 0;
     enum status status = node_coord_apply(node, task, object);
 
+    if (status == STATUS_OK && node->history.on_count > 0)
+        status = node_history_date(node, task->op.ns, object, before);
     return status == STATUS_OK ? node_quota_admits(node, task, object, data) : status;
 }
 

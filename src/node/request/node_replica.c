@@ -261,6 +261,10 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         node_quarantine_gone(node, task, status);
         return;
     }
+    if (task->old.returning == RETURNING_PURGED) {
+        node_replica_stored(node, task, STATUS_OK);
+        return;
+    }
     /* A damaged row is replaced by what others hold. */
     (void)node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before);
     if (status == STATUS_MISSING || status == STATUS_CORRUPT)

@@ -116,7 +116,8 @@ static void lane_finish(struct sql_run *run, struct sql_lane *lane,
             !buffer_take(&gathering->keys, &lane->keys))
             run->failure.status = STATUS_MEMORY;
     } else if (!run->op.sql.is_partial || outcome->status == STATUS_NO_HISTORY ||
-               outcome->status == STATUS_FUTURE || ++gathering->lost == gathering->needed) {
+               outcome->status == STATUS_FUTURE || outcome->status == STATUS_MISDATED ||
+               ++gathering->lost == gathering->needed) {
         run->failure = *outcome;
         run->failure.object = run->failure.context = run->failure.session = SLICE_NONE;
     }

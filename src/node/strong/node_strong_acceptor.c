@@ -132,19 +132,19 @@ void node_strong_copy_failed(struct node *node, struct node_task *task, enum sta
 static void acceptor_repair(struct node *node, struct node_task *task, uint64_t version,
                             const struct hash16 *before)
 {
+    uint64_t ours = crdt_order_version(&node->object_a);
     enum status status = STATUS_OK;
 
-    if (task->kind == TASK_MERGE && task->row.is_last &&
-        crdt_order_version(&node->object_a) < version) {
+    if (task->kind == TASK_MERGE && task->row.is_last && ours < version) {
         node_task_go(task, STEP_WRITE);
         status = node_write_object(node, task, blob_slice(task->object), &node->object_b, before);
         if (status != STATUS_OK)
             node_replica_stored(node, task, status);
         return;
     }
-    if (crdt_order_version(&node->object_a) > version)
+    if (ours > version)
         node_retain_copy(node, task, blob_slice(task->object), &node->object_a);
-    if (crdt_order_version(&node->object_a) >= version)
+    if (ours >= version)
         node_replica_stored(node, task, STATUS_OK);
     else
         node_strong_enqueue(node, task, version);

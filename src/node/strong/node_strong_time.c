@@ -14,7 +14,7 @@ static uint64_t time_closed(const struct crdt_order *order)
 uint64_t node_strong_next_time(struct node *node, struct node_task *round,
                                const struct crdt_order *order)
 {
-    uint64_t time = node_history_next_time(node, time_closed(order));
+    uint64_t time = node_history_next_time(node, round->op.ns, time_closed(order));
 
     if (round->dated == DATED_NOTHING || time < round->dated)
         round->dated = time;
@@ -24,7 +24,7 @@ uint64_t node_strong_next_time(struct node *node, struct node_task *round,
 bool node_strong_is_dated(const struct node *node, const struct node_task *task)
 {
     return !node_history_is_on(node, task->op.ns) || task->dated == DATED_NOTHING ||
-           task->dated > node->history.floor;
+           task->dated > node_history_floor(node, task->op.ns);
 }
 
 bool node_strong_must_wait(const struct node_task *task, const struct crdt_order *order)
@@ -36,7 +36,7 @@ void node_strong_close_key(struct node *node, const struct node_task *task,
                            struct crdt_order *order)
 {
     if (task->op.kv.closes > HISTORY_ANY_TIME && node_strong_must_wait(task, order))
-        order->closed = node_history_next_time(node, task->op.kv.closes - 1);
+        order->closed = node_history_next_time(node, task->op.ns, task->op.kv.closes - 1);
 }
 
 /* Returns whether a change may share its version with others of the same sort. */

@@ -3,7 +3,8 @@
 
 static const struct net_reply *open_after_error(struct net *net, uint64_t id, uint64_t ahead_ms)
 {
-    const struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = id, .step = SNAPSHOT_OPEN}};
+    const struct op open = {
+        .kind = OP_SNAPSHOT, .timeout_ms = 10000, .snapshot = {.id = id, .step = SNAPSHOT_OPEN}};
     struct node *wrong = net->peers[2].node;
 
     wrong->clock.last = crdt_stamp_of(wrong->wall_ms + ahead_ms);
@@ -13,10 +14,12 @@ static const struct net_reply *open_after_error(struct net *net, uint64_t id, ui
 TEST(test_a_snapshot_is_later_than_every_write_or_is_refused)
 {
     struct net *net = history_net();
-    uint64_t latest = crdt_stamp_of(net->peers[2].node->wall_ms + 30000);
+    uint64_t latest = crdt_stamp_of(net->peers[2].node->wall_ms + 8000);
 
-    assert_int_equal(open_after_error(net, 1, 30000)->status, STATUS_OK);
+    assert_int_equal(open_after_error(net, 1, 8000)->status, STATUS_OK);
     assert_true(net->reply.revision > latest);
+    /* It has waited, so that the writes that follow get their true times. */
+    assert_true(crdt_stamp_ms(net->reply.revision) <= net->peers[0].node->wall_ms + 1000);
     assert_int_equal(open_after_error(net, 2, 86400000)->status, STATUS_FUTURE);
     net_delete(net);
 }

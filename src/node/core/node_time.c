@@ -1,0 +1,114 @@
+/* node_time.c: chooses the times of versions, and keeps the floor (node_history.h,
+ * docs/internals/history.md#clocks). */
+#include "node_core_impl.h"
+
+#define FAR_MS (CRDT_CLOCK_AHEAD_MS + 2 * HISTORY_AHEAD_MS) /* no HLC follows another this far */
+
+static bool time_is_ahead(const struct node *node, uint64_t time, uint64_t ms)
+{
+    return crdt_stamp_ms(time) > node->wall_ms + ms;
+}
+
+bool node_history_is_far(const struct node *node, uint64_t time)
+{
+    return time_is_ahead(node, time, FAR_MS);
+}
+
+uint64_t node_history_latest(struct node *node)
+{
+    uint64_t time = node_stamp(node);
+
+    if (time <= node->history.floor)
+        time = node->history.floor + crdt_stamp_of(1);
+    return node_history_is_far(node, time) ? crdt_stamp_of(node->wall_ms + FAR_MS) : time;
+}
+
+/* A history may begin ahead of the wall clock, and would not keep a version from before then. */
+uint64_t node_history_floor(const struct node *node, struct slice ns)
+{
+    const struct history_policy *own = node_policy(node, ns);
+
+    return own && own->horizon > node->history.floor && !node_history_is_far(node, own->horizon)
+               ? own->horizon
+               : node->history.floor;
+}
+
+/* The HLC orders a client's successive writes, but it may run ahead of the wall clock. */
+uint64_t node_history_next_time(struct node *node, struct slice ns, uint64_t after)
+{
+    uint64_t time = node_stamp(node), floor = node_history_floor(node, ns);
+
+    if (time_is_ahead(node, time, HISTORY_AHEAD_MS))
+        time = crdt_stamp_of(node->wall_ms);
+    after = after > floor ? after : floor;
+    return time > after ? time : after + 1;
+}
+
+/* An eventual key has no order to keep, so it ignores a time that a wrong clock has left. The low
+ * bits of the stamp's hash keep the times of concurrent writes apart. */
+enum status node_history_date(const struct node *node, struct slice ns, struct crdt_object *object,
+                              uint64_t before)
+{
+    uint64_t time = crdt_stamp_of(node->wall_ms), stamp, floor;
+
+    if (!node_history_is_on(node, ns) ||
+        !time_is_ahead(node, stamp = crdt_object_time(object), HISTORY_AHEAD_MS))
+        return STATUS_OK;
+    if (before > time && !node_history_is_far(node, before))
+        time = before;
+    floor = node_history_floor(node, ns);
+    if (floor > time && !node_history_is_far(node, floor))
+        time = floor;
+    time += 1 + crdt_etag(node->actor, stamp) % 1024;
+    return time < stamp ? crdt_object_note_time(object, time) : STATUS_OK;
+}
+
+/* --- the floor */
+
+/* A floor that wrong clocks have left far ahead would date all later versions. It can go while no
+ * history depends on it. */
+static bool time_is_void(const struct node *node, uint64_t floor)
+{
+    return node->history.on_count == 0 && node->clocks.is_known && node_history_is_far(node, floor);
+}
+
+void node_history_save_floor(struct node *node)
+{
+    struct node_history *history = &node->history;
+    struct store_row *row;
+    struct node_write *write;
+    uint8_t body[8];
+
+    if (node->phase == NODE_OPEN && time_is_void(node, history->floor))
+        history->floor = 0;
+    if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
+        node->is_read_only || node->phase != NODE_OPEN)
+        return;
+    row = effects_alloc(node->fx, sizeof(*row));
+    bytes_store_u64(body, history->floor);
+    node_persist_row(node, row, slice_text(NODE_SYS_FLOOR), slice_of(body, sizeof(body)));
+    write = node_write_start(node, row, 1);
+    history->floor_ticket = write ? write->ticket : 0;
+    history->floor_written = history->floor;
+}
+
+void node_history_raise(struct node *node, uint64_t time)
+{
+    if (time <= node->history.floor || time > CRDT_STAMP_MAX / 2 ||
+        (node->phase == NODE_OPEN && time_is_void(node, time)))
+        return;
+    node->history.floor = time;
+    crdt_clock_observe(&node->clock, node->wall_ms, time);
+    node_history_save_floor(node);
+}
+
+/* Commits are ordered, so a durable floor also means that all earlier changes are visible. */
+enum status node_history_admits(struct node *node, struct slice ns, uint64_t time)
+{
+    if (time <= HISTORY_ANY_TIME)
+        return STATUS_OK;
+    if (!node_history_covers(node, ns, time))
+        return STATUS_LAYOUT;
+    node_history_raise(node, time);
+    return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
+}
