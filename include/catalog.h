@@ -97,6 +97,27 @@ enum route_policy {
     ROUTE_POLICIES
 };
 
+/* How the proxy connects to the instances of a route. All zeros means HTTP/1.1 without TLS. */
+struct route_backend {
+    bool is_http2;     /* use HTTP/2 instead of HTTP/1.1 */
+    bool is_tls;       /* use TLS, and verify the certificate of the instance */
+    struct slice name; /* the name to verify; empty: the host name or address of the instance */
+    struct slice ca;   /* trusted certificates as PEM text; empty: those of the system */
+};
+
+#define ROUTE_BACKEND_CA_MAX 8192u /* bytes of route_backend.ca */
+#define ROUTE_HEADERS_MAX 2048u    /* bytes of request_headers, and of response_headers */
+#define ROUTE_USERS_MAX 32u        /* users of one route */
+#define ROUTE_NETWORKS_MAX 64u     /* networks in `allow`, and in `deny` */
+/* Bytes of all fields of a route. The rest of a record holds the service and the host. */
+#define ROUTE_FIELDS_MAX (SERVICE_RECORD_MAX - 512)
+
+/* A route whose options an older peer must not ignore is stored under this service name. The name
+ * has no instances, so an older peer responds with 503. route_read returns the real service. */
+#define ROUTE_UPGRADE_SERVICE "_needs-a-newer-peer"
+/* The service of a route with `redirect`. It has no instances. */
+#define ROUTE_REDIRECT_SERVICE "_redirect"
+
 struct route {
     struct slice service;
     struct slice host;          /* in lower case; "*.example.org": all below it; empty: any */
@@ -114,6 +135,21 @@ struct route {
     enum route_policy policy;
     bool is_sticky; /* a cookie brings clients back to their instance */
     bool is_hedged; /* a read that gets no response may be sent to a second instance */
+
+    bool is_https;            /* the cluster obtains a certificate for `host`, an exact DNS name */
+    bool redirects_to_https;  /* requests without TLS are redirected to HTTPS */
+    bool strips_prefix;       /* `path` is removed from the request before it is forwarded */
+    bool compresses;          /* responses are compressed if the client accepts that */
+    uint16_t redirect_status; /* the status that is sent with `redirect` */
+    struct slice redirect;    /* the URL to which all requests are redirected; empty: none */
+    /* Headers to set, as lines "Name: value\r\n". An empty value removes the header. */
+    struct slice request_headers, response_headers;
+    struct slice users;          /* for basic authentication, as lines "name:password hash\n" */
+    struct slice allow, deny;    /* client networks, as lines "10.0.0.0/8\n"; `deny` wins */
+    uint64_t max_body;           /* bytes of a request body; 0: no limit */
+    uint32_t timeout_ms;         /* replaces proxy.timeout; 0: not set */
+    uint32_t connect_timeout_ms; /* for connecting to an instance; 0: the default */
+    struct route_backend backend;
 };
 
 /* Cache invalidations name a slot, the hash of a URL modulo this number, and invalidate every URL

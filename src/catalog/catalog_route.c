@@ -4,6 +4,8 @@
  */
 #include "catalog.h"
 
+#include <stddef.h>
+
 static const char *const policy_names[ROUTE_POLICIES] = {
     [ROUTE_LEAST_CONN] = "least_conn", [ROUTE_ROUND_ROBIN] = "round_robin",
     [ROUTE_WEIGHTED] = "weighted",     [ROUTE_LATENCY] = "latency",
@@ -34,11 +36,125 @@ static void write_field(struct writer *out, const char *name, struct slice value
     write_slice(out, value);
 }
 
+/* --- options. Each is a metadata field that is omitted if the option is not set. */
+
+enum option_type { OPTION_FLAG, OPTION_TEXT, OPTION_U16, OPTION_U32, OPTION_U64 };
+
+static const struct option_field {
+    const char *name; /* stored, so it must not change */
+    size_t offset;    /* in struct route */
+    enum option_type type;
+    bool is_optional; /* an older peer may serve the route without it */
+} option_fields[] = {
+    {"https", offsetof(struct route, is_https), OPTION_FLAG, true},
+    {"compress", offsetof(struct route, compresses), OPTION_FLAG, true},
+    {"timeout", offsetof(struct route, timeout_ms), OPTION_U32, true},
+    {"connect-timeout", offsetof(struct route, connect_timeout_ms), OPTION_U32, true},
+    {"https-redirect", offsetof(struct route, redirects_to_https), OPTION_FLAG, false},
+    {"strip", offsetof(struct route, strips_prefix), OPTION_FLAG, false},
+    {"redirect", offsetof(struct route, redirect), OPTION_TEXT, false},
+    {"redirect-status", offsetof(struct route, redirect_status), OPTION_U16, false},
+    {"request-headers", offsetof(struct route, request_headers), OPTION_TEXT, false},
+    {"response-headers", offsetof(struct route, response_headers), OPTION_TEXT, false},
+    {"users", offsetof(struct route, users), OPTION_TEXT, false},
+    {"allow", offsetof(struct route, allow), OPTION_TEXT, false},
+    {"deny", offsetof(struct route, deny), OPTION_TEXT, false},
+    {"max-body", offsetof(struct route, max_body), OPTION_U64, false},
+    {"backend-http2", offsetof(struct route, backend.is_http2), OPTION_FLAG, false},
+    {"backend-tls", offsetof(struct route, backend.is_tls), OPTION_FLAG, false},
+    {"backend-name", offsetof(struct route, backend.name), OPTION_TEXT, false},
+    {"backend-ca", offsetof(struct route, backend.ca), OPTION_TEXT, false},
+};
+#define OPTION_FIELDS (sizeof(option_fields) / sizeof(option_fields[0]))
+
+/* Returns the stored form of an option, or an empty slice if it is not set. Flags and numbers are
+ * stored as 8 big-endian bytes. */
+static struct slice option_encode(const struct route *route, const struct option_field *field,
+                                  uint8_t buffer[8])
+{
+    const void *member = (const uint8_t *)route + field->offset;
+    uint64_t number = 0;
+
+    switch (field->type) {
+    case OPTION_TEXT:
+        return *(const struct slice *)member;
+    case OPTION_FLAG:
+        number = *(const bool *)member;
+        break;
+    case OPTION_U16:
+        number = *(const uint16_t *)member;
+        break;
+    case OPTION_U32:
+        number = *(const uint32_t *)member;
+        break;
+    case OPTION_U64:
+        number = *(const uint64_t *)member;
+        break;
+    }
+    bytes_store_u64(buffer, number);
+    return slice_of(buffer, number > 0 ? 8 : 0);
+}
+
+static void option_decode(struct route *route, const struct option_field *field, struct slice value)
+{
+    void *member = (uint8_t *)route + field->offset;
+    uint64_t number = value.size == 8 ? bytes_load_u64(value.data) : 0;
+
+    switch (field->type) {
+    case OPTION_TEXT:
+        *(struct slice *)member = value;
+        break;
+    case OPTION_FLAG:
+        *(bool *)member = number > 0;
+        break;
+    case OPTION_U16:
+        *(uint16_t *)member = (uint16_t)number;
+        break;
+    case OPTION_U32:
+        *(uint32_t *)member = (uint32_t)number;
+        break;
+    case OPTION_U64:
+        *(uint64_t *)member = number;
+        break;
+    }
+}
+
+/* Returns true if the route has an option that older peers must not ignore. */
+static bool options_write(const struct route *route, struct writer *meta)
+{
+    bool needs_upgrade = false;
+    uint8_t buffer[8];
+
+    for (size_t i = 0; i < OPTION_FIELDS; i++) {
+        struct slice value = option_encode(route, &option_fields[i], buffer);
+
+        if (value.size == 0)
+            continue;
+        write_field(meta, option_fields[i].name, value);
+        needs_upgrade |= !option_fields[i].is_optional;
+    }
+    return needs_upgrade;
+}
+
+static void option_read(struct route *route, struct slice name, struct slice value)
+{
+    for (size_t i = 0; i < OPTION_FIELDS; i++)
+        if (slice_equal(name, slice_text(option_fields[i].name)))
+            option_decode(route, &option_fields[i], value);
+}
+
+/* --- the record. To make older peers refuse a route, its service and its deployment are stored in
+ * fields that they do not know. */
+
 void route_write(const struct route *route, struct writer *out)
 {
-    uint8_t room[SERVICE_ROUTE_MAX], number[8];
+    SCRATCH uint8_t room[ROUTE_FIELDS_MAX];
+    uint8_t number[8];
     struct writer meta = writer_over(room, sizeof(room));
+    bool needs_upgrade = options_write(route, &meta);
 
+    if (needs_upgrade)
+        write_field(&meta, "service", route->service);
     write_field(&meta, "path", route->path);
     write_field(&meta, "policy", slice_text(policy_names[route->policy]));
     if (route->key.size > 0)
@@ -48,7 +164,7 @@ void route_write(const struct route *route, struct writer *out)
     if (route->writes.size > 0)
         write_field(&meta, "writes", route->writes);
     if (route->deployment.size > 0)
-        write_field(&meta, "deployment", route->deployment);
+        write_field(&meta, needs_upgrade ? "site" : "deployment", route->deployment);
     if (route->max > 0)
         write_field(&meta, "max",
                     slice_of((uint8_t[]){(uint8_t)(route->max >> 8), (uint8_t)route->max}, 2));
@@ -66,7 +182,8 @@ void route_write(const struct route *route, struct writer *out)
         write_field(&meta, "sticky", SLICE_NONE);
     if (route->is_hedged)
         write_field(&meta, "hedge", SLICE_NONE);
-    service_write(&(struct service){.name = route->service,
+    service_write(&(struct service){.name = needs_upgrade ? slice_text(ROUTE_UPGRADE_SERVICE)
+                                                          : route->service,
                                     .address = route->host,
                                     .meta = writer_done(&meta)},
                   out);
@@ -90,8 +207,11 @@ struct route route_read(const struct service *record)
             route.reads = value;
         else if (slice_equal(name, slice_text("writes")))
             route.writes = value;
-        else if (slice_equal(name, slice_text("deployment")))
+        else if (slice_equal(name, slice_text("deployment")) ||
+                 slice_equal(name, slice_text("site")))
             route.deployment = value;
+        else if (slice_equal(name, slice_text("service")) && service_name_is_good(value))
+            route.service = value;
         else if (slice_equal(name, slice_text("max")) && value.size == 2)
             route.max = (uint16_t)(value.data[0] << 8 | value.data[1]);
         else if (slice_equal(name, slice_text("cache")) && value.size == 8)
@@ -107,6 +227,8 @@ struct route route_read(const struct service *record)
             route.is_hedged = true;
         else if (slice_equal(name, slice_text("policy")))
             (void)route_policy_read(value, &route.policy);
+        else
+            option_read(&route, name, value);
     }
     for (size_t i = 1; i < route.host.size && route.host.data[0] == ':'; i++)
         route.port = (uint16_t)(route.port * 10 + route.host.data[i] - '0');

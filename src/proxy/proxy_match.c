@@ -97,7 +97,8 @@ bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
     for (uint32_t i = 0; i < proxy->route_count; i++) {
         const struct proxy_route *other = &proxy->routes[i];
 
-        if (other != own && other->route.rate > 0 && other->service == own->service &&
+        if (other != own && other->route.rate > 0 &&
+            service_name_compare(other->route.service, own->route.service) == 0 &&
             (is_ambiguous || proxy_route_rank(other, own) < 0) &&
             host_matches(other->route.host, host) &&
             segments_match(blob_slice(other->path), writer_done(&path), is_ambiguous) &&
