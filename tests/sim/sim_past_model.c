@@ -244,6 +244,17 @@ static struct past_write *model_write_of(struct past_world *world, const struct 
     return NULL;
 }
 
+/* Returns whether a DELETE with this token may have made a version that shows a sibling. An HLC
+ * that is ahead gives both the same millisecond. */
+static bool model_may_outlive(const struct past_world *world, uint32_t key, uint32_t writer)
+{
+    for (uint32_t id = 1; !world->sim->plan.is_calm && id < world->write_count; id++)
+        if (world->writes[id].key == key && world->writes[id].is_delete &&
+            world->writes[id].writer == writer && PAST_NAMES[key].space == PAST_EVENTUAL)
+            return true;
+    return false;
+}
+
 static void model_note_write(struct past_world *world, const struct past_actor *walker,
                              struct past_write *write, const struct result_version *version)
 {
@@ -254,7 +265,8 @@ static void model_note_write(struct past_world *world, const struct past_actor *
     write->listed = walker->walk;
     if (ms != version->value.modified_ms)
         return; /* it has no time, or has outlived the deletion of a sibling */
-    if (version->writer != 0 && version->writer != write->writer)
+    if (version->writer != 0 && version->writer != write->writer &&
+        !model_may_outlive(world, walker->key, version->writer))
         sim_fail(world->sim, "Y4: write %td is listed with the token %u, not %u",
                  write - world->writes, version->writer, write->writer);
     if (write->done == 0)

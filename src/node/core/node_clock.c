@@ -223,7 +223,7 @@ bool node_clock_is_known(struct node *node)
     return node->clocks.is_known;
 }
 
-bool node_clock_is_unconfirmed(const struct node *node)
+bool node_clock_is_disputed(const struct node *node)
 {
     const struct node_clock *clock = &node->clocks;
 
@@ -232,7 +232,12 @@ bool node_clock_is_unconfirmed(const struct node *node)
     for (uint32_t i = 0; i < clock->count; i++)
         if (clock_apart(clock->heard[i].began, clock->own) < NEAR_MS)
             return false;
-    return !clock_is_enough(node, clock->count + 1);
+    return clock->count > 0 || !clock_is_enough(node, 1);
+}
+
+bool node_clock_is_unconfirmed(const struct node *node)
+{
+    return node_clock_is_disputed(node) && !clock_is_enough(node, node->clocks.count + 1);
 }
 
 void node_clock_reached(struct node *node)

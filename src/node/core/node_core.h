@@ -83,6 +83,8 @@ void node_clock_reached(struct node *node);
 /* Returns whether too few peers have reported their time since the start, and none of them agrees
  * with this peer's clock. */
 bool node_clock_is_unconfirmed(const struct node *node);
+/* The same, but also if enough peers have answered and all of them disagree with this clock. */
+bool node_clock_is_disputed(const struct node *node);
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. */

@@ -119,7 +119,7 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
 static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
 {
     struct history_policy *policy = node_policy(node, ns);
-    uint64_t step;
+    uint64_t step, last;
 
     if (!policy || policy->keep_ms == 0)
         return;
@@ -129,7 +129,9 @@ static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
         step = node_policy_bytes(policy) / MARKS_UNLIMITED;
     if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
         return;
-    node_policy_mark(policy, (struct history_mark){crdt_stamp_of(node->wall_ms), policy->unmarked});
+    last = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
+    node_policy_mark(
+        policy, (struct history_mark){node_history_next_time(node, ns, last), policy->unmarked});
     policy->unmarked = 0;
     policy->has_new_mark = true;
 }

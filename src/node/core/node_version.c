@@ -4,6 +4,9 @@
  *           | revision and time of the previous version | hash of the contents      (u64 each)
  *   value   the encoded object, under the dot (VERSION_ACTOR + writer, until)
  *
+ * An eventual key has its latest stamp in place of the previous time, so that a write sorts before
+ * its merges with concurrent ones.
+ *
  * The versions of a head are adjacent, and the newest sorts first. All replicas give one version
  * the same name and contents, so their rows merge like any others. `writer` identifies the token of
  * the write that replaced the version, and the actor also holds a hash of that write's revision,
@@ -41,7 +44,7 @@ struct slice node_version_name(struct slice head, const struct version *version,
     out.size = node_version_prefix(head, version->time, buffer).size;
     write_u64(&out, version->revision);
     write_u64(&out, version->previous.actor);
-    write_u64(&out, version->previous.stamp);
+    write_u64(&out, version->revision ? version->previous.stamp : version->sequence);
     write_u64(&out, hash_xxh64(0, version->object.data, version->object.size));
     return writer_done(&out);
 }
@@ -157,7 +160,7 @@ bool node_version_open(struct node *node, const struct result_item *item, struct
     *version = (struct version){.time = ~read_u64(&in), .until = crdt_object_stamp_max(row)};
     version->revision = read_u64(&in);
     version->previous.actor = read_u64(&in);
-    version->previous.stamp = read_u64(&in);
+    *(version->revision ? &version->previous.stamp : &version->sequence) = read_u64(&in);
     for (unsigned i = 0; i < row->value_count; i++) {
         version->is_erased |= !node_version_is_intact(&row->values[i]);
         version->is_purged |= row->values[i].kind == CRDT_TOMBSTONE;

@@ -375,7 +375,8 @@ bool node_policy_confirm(struct node *node, struct slice name)
         policy_note_ack(policy, node->self);
     if (node_policy_is_complete(policy) && policy_has_quorums(node, policy))
         return true;
-    if (!node_policy_is_complete(policy) && !node_clock_is_unconfirmed(node) &&
+    if (!node_policy_is_complete(policy) &&
+        (node_policy_is_backup(policy) || !node_clock_is_disputed(node)) &&
         (policy->ack_count >= swim_alive_count(node->swim) ||
          node->now >= policy->changed_at + STRAGGLER_US) &&
         policy_has_quorums(node, policy)) {

@@ -42,16 +42,20 @@ bool node_versions_add(struct node *node, struct node_task *task, const struct v
 {
     struct past *past = task->past;
     struct result_version shown = {.id = {version->revision, version->time}};
+    bool is_current = version->until == VERSION_CURRENT && task->op.versions.from.stamp == 0 &&
+                      task->op.versions.from.actor == 0;
 
-    if (version->is_erased || version->object.size == 0 ||
-        (past->count > 0 && versions_of(past)[past->count - 1].id.stamp == version->time &&
-         version->revision == 0))
+    if (version->is_erased || version->object.size == 0)
         return true;
+    if (past->count > 0 && versions_of(past)[past->count - 1].id.stamp == version->time &&
+        version->revision == 0) {
+        versions_of(past)->is_current |= past->count == 1 && is_current;
+        return true;
+    }
     if (past->count >= task->op.versions.limit)
         return false;
     versions_describe(node, version, &shown);
-    shown.is_current = past->count == 0 && version->until == VERSION_CURRENT &&
-                       task->op.versions.from.stamp == 0 && task->op.versions.from.actor == 0;
+    shown.is_current = past->count == 0 && is_current;
     if (!buffer_append(&past->results, &shown, sizeof(shown)) ||
         !buffer_append(&past->rows, shown.value.meta.data, shown.value.meta.size))
         past->status = STATUS_MEMORY;

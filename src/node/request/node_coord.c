@@ -16,9 +16,12 @@ static const struct node_outcome OUTCOME_CONTESTED = {
  * was wrong before the restart. */
 static bool coord_may_misdate(const struct node *node, const struct node_task *task)
 {
-    return (task->op.kv.ttl_ms > 0 ||
-            (node_history_is_on(node, task->op.ns) && node_op_is_write(&task->op))) &&
-           !task->coord.is_written && node_clock_is_unconfirmed(node) &&
+    bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
+                    node_op_is_write(&task->op);
+
+    return !task->coord.is_written &&
+           (is_dated ? node_clock_is_disputed(node)
+                     : task->op.kv.ttl_ms > 0 && node_clock_is_unconfirmed(node)) &&
            (node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 
