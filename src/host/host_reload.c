@@ -56,7 +56,7 @@ static void reload_tls(struct host *host, struct host_tls *first, const char *se
 {
     char detail[HOST_DETAIL_SIZE];
 
-    for (struct host_tls *tls = first; tls; tls = host_tls_next(tls)) {
+    for (struct host_tls *tls = first; tls && host_tls_has_files(tls); tls = host_tls_next(tls)) {
         if (!why && !host_tls_has_changed(tls))
             continue;
         if (host_tls_reload(tls, detail) == STATUS_OK) {

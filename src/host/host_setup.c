@@ -113,9 +113,11 @@ static int setup_proxy_tls(struct host *host)
         if (!is_open)
             return HOST_EXIT_CONFIG;
     }
+    if (!host->certs)
+        host->certs = host_tls_new();
     if (host->certs)
         return HOST_EXIT_OK;
-    host_log(&host->log, LEVEL_ERROR, "proxy.tls_listen needs proxy.certificates");
+    host_log(&host->log, LEVEL_ERROR, "proxy.tls_listen: cannot set up TLS: out of memory");
     return HOST_EXIT_CONFIG;
 }
 

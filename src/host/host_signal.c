@@ -3,6 +3,7 @@
 #include "core/host_room.h"
 #include "host_loop.h"
 #include "host_reload.h"
+#include "net/host_tls.h"
 
 #define LOOK_S 1. /* between two looks at the files of the certificate */
 
@@ -10,9 +11,10 @@ static void host_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     struct host *host = watcher->data;
 
-    (void)loop;
     (void)events;
     host_reload_certificates(host, NULL);
+    if (host->certs)
+        host_tls_rotate(host->certs, (uint64_t)ev_now(loop));
 }
 
 static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "bytes.h"
 #include "hash.h"
 #include "host_tls_impl.h"
 #include "os/host_secret.h"
@@ -34,28 +35,6 @@ static int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned 
                : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-/* Switches to the first certificate that matches the client's server name (SNI). */
-static int tls_choose_certificate(SSL *ssl, int *alert, void *first)
-{
-    const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-
-    (void)alert;
-    for (const struct host_tls *tls = first; name && tls; tls = tls->next)
-        if (X509_check_host(SSL_CTX_get0_certificate(tls->context), name, 0, 0, NULL) == 1) {
-            (void)SSL_set_SSL_CTX(ssl, tls->context);
-            break;
-        }
-    return SSL_TLSEXT_ERR_OK;
-}
-
-static void tls_enable_sni(struct host_tls *tls)
-{
-    if (!tls->next)
-        return;
-    (void)SSL_CTX_set_tlsext_servername_callback(tls->context, tls_choose_certificate);
-    (void)SSL_CTX_set_tlsext_servername_arg(tls->context, tls);
-}
-
 /* A key under a password is refused: the library would ask at the terminal. */
 static int tls_no_password(char *into, int size, int is_writing, void *context)
 {
@@ -78,20 +57,25 @@ static enum status tls_explain(const char *what, const char *path, char *detail)
     return STATUS_BAD;
 }
 
+EVP_PKEY *host_tls_parse_key(struct slice pem)
+{
+    BIO *text = pem.size <= INT_MAX ? BIO_new_mem_buf(pem.data, (int)pem.size) : NULL;
+    EVP_PKEY *key = text ? PEM_read_bio_PrivateKey(text, NULL, tls_no_password, NULL) : NULL;
+
+    BIO_free(text);
+    return key;
+}
+
 static enum status tls_read_key(SSL_CTX *context, const char *path, char *detail)
 {
     uint8_t text[KEY_FILE_MAX];
     size_t size;
     enum status status = host_secret_read(path, text, sizeof text, &size, detail);
-    EVP_PKEY *key = NULL;
-    BIO *file;
+    EVP_PKEY *key;
 
     if (status != STATUS_OK)
         return status;
-    file = BIO_new_mem_buf(text, (int)size);
-    if (file)
-        key = PEM_read_bio_PrivateKey(file, NULL, tls_no_password, NULL);
-    BIO_free(file);
+    key = host_tls_parse_key(slice_of(text, size));
     host_wipe(text, sizeof text);
     if (!key || SSL_CTX_use_PrivateKey(context, key) != 1)
         status = tls_explain("cannot use the key", path, detail);
@@ -113,9 +97,9 @@ static enum status tls_read_client_ca(SSL_CTX *context, const char *path, char *
     return STATUS_OK;
 }
 
-/* No resumption: clients keep their connections, and a certificate that is taken back ends here.
+/* Resumption is off, so every connection proves its client certificate; the proxy turns it on.
  * TLS 1.2 only with forward secrecy and authenticated encryption; 1.3 has nothing else. */
-static bool tls_harden(SSL_CTX *context)
+bool host_tls_harden(SSL_CTX *context)
 {
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                      SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -142,7 +126,7 @@ static enum status tls_read(const struct host_tls *tls, SSL_CTX *context, char *
 {
     enum status status;
 
-    if (!tls_harden(context))
+    if (!host_tls_harden(context))
         return tls_explain("cannot set up", "TLS", detail);
     if (SSL_CTX_use_certificate_chain_file(context, tls->cert) != 1)
         return tls_explain("cannot use the certificate", tls->cert, detail);
@@ -189,7 +173,7 @@ enum status host_tls_reload(struct host_tls *tls, char *detail)
     }
     SSL_CTX_free(tls->context);
     tls->context = context;
-    tls_enable_sni(tls);
+    host_random(&tls->id, sizeof tls->id);
     return STATUS_OK;
 }
 
@@ -215,6 +199,17 @@ static void tls_find_key(const char *cert, char key[HOST_PATH_SIZE])
         snprintf(key, HOST_PATH_SIZE, "%s", cert);
 }
 
+static enum status tls_load(struct host_tls *tls, const struct host_tls_paths *paths, char *detail)
+{
+    snprintf(tls->cert, sizeof tls->cert, "%s", paths->cert);
+    if (paths->key)
+        snprintf(tls->key, sizeof tls->key, "%s", paths->key);
+    else
+        tls_find_key(paths->cert, tls->key);
+    snprintf(tls->client_ca, sizeof tls->client_ca, "%s", paths->client_ca);
+    return host_tls_reload(tls, detail);
+}
+
 enum status host_tls_open(struct host_tls **made, const struct host_tls_paths *paths, char *detail)
 {
     struct host_tls *tls = calloc(1, sizeof *tls);
@@ -224,15 +219,8 @@ enum status host_tls_open(struct host_tls **made, const struct host_tls_paths *p
     snprintf(detail, HOST_DETAIL_SIZE, "out of memory");
     if (tls)
         tls->out = host_tls_out_method();
-    if (tls && tls->out) {
-        snprintf(tls->cert, sizeof tls->cert, "%s", paths->cert);
-        if (paths->key)
-            snprintf(tls->key, sizeof tls->key, "%s", paths->key);
-        else
-            tls_find_key(paths->cert, tls->key);
-        snprintf(tls->client_ca, sizeof tls->client_ca, "%s", paths->client_ca);
-        status = host_tls_reload(tls, detail);
-    }
+    if (tls && tls->out)
+        status = tls_load(tls, paths, detail);
     if (status == STATUS_OK)
         *made = tls;
     else
@@ -240,17 +228,36 @@ enum status host_tls_open(struct host_tls **made, const struct host_tls_paths *p
     return status;
 }
 
+struct host_tls *host_tls_new(void)
+{
+    struct host_tls *tls = calloc(1, sizeof *tls);
+
+    if (tls && host_tls_set_open(tls))
+        return tls;
+    host_tls_close(tls);
+    return NULL;
+}
+
 enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *paths, char *detail)
 {
     struct host_tls **last = first;
-    enum status status;
 
+    if (!*first)
+        *first = host_tls_new();
+    if (!*first) {
+        snprintf(detail, HOST_DETAIL_SIZE, "out of memory");
+        return STATUS_MEMORY;
+    }
+    if (!host_tls_has_files(*first))
+        return tls_load(*first, paths, detail);
     while (*last)
         last = &(*last)->next;
-    status = host_tls_open(last, paths, detail);
-    if (status == STATUS_OK)
-        tls_enable_sni(*first);
-    return status;
+    return host_tls_open(last, paths, detail);
+}
+
+bool host_tls_has_files(const struct host_tls *tls)
+{
+    return tls->context != NULL;
 }
 
 struct host_tls *host_tls_next(const struct host_tls *tls)
@@ -263,6 +270,7 @@ void host_tls_close(struct host_tls *tls)
     if (!tls)
         return;
     host_tls_close(tls->next);
+    host_tls_set_close(tls->set);
     SSL_CTX_free(tls->context);
     BIO_meth_free(tls->out);
     free(tls);

@@ -17,6 +17,9 @@
 /* Bytes read from a socket that host_tls_receive takes at once. */
 #define HOST_TLS_READ_MAX (64u << 10)
 
+/* Names in a set, and likewise its challenges. */
+#define HOST_TLS_NAMES_MAX 65536u
+
 /* ALPN protocol lists in wire format, the preferred protocol first. */
 #define HOST_ALPN_HTTP "\x02h2" HOST_ALPN_HTTP1
 #define HOST_ALPN_HTTP1 "\x08http/1.1"
@@ -39,10 +42,15 @@ struct host_tls_conn; /* one connection */
  * PERMISSION; MISSING; BAD. */
 enum status host_tls_open(struct host_tls **tls, const struct host_tls_paths *paths,
                           char *detail) MUST_USE;
-/* host_tls_add is host_tls_open for a list of certificates that starts at `*first` (NULL: empty).
- * A client gets the first one that matches its server name (SNI), or else the first of all. */
+/* host_tls_new creates the proxy's set of certificates, initially empty; NULL without memory. */
+struct host_tls *host_tls_new(void);
+/* host_tls_add is host_tls_open for the set `*first`, which it creates if that is NULL. The files
+ * of a set form a list. */
 enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *paths,
                          char *detail) MUST_USE;
+/* host_tls_has_files returns false for a set to which host_tls_add has added nothing. Such a set
+ * must not be reloaded. */
+bool host_tls_has_files(const struct host_tls *tls);
 /* host_tls_next returns the next certificate of a list, or NULL. */
 struct host_tls *host_tls_next(const struct host_tls *tls);
 /* host_tls_close frees a whole list; every connection must have been deleted before. */
@@ -53,6 +61,28 @@ enum status host_tls_reload(struct host_tls *tls, char *detail) MUST_USE;
 /* host_tls_has_changed tells that the files are others than those read last, and the same as at the
  * last call: whoever replaces a pair is done. */
 bool host_tls_has_changed(struct host_tls *tls);
+
+/* --- host_tls_set.c: the proxy's certificates by name
+ *
+ * `tls` is a set from host_tls_new or host_tls_add. The client's server name (SNI) selects the
+ * certificate of that name, else that of its wildcard, else the first file that matches, else the
+ * first file. If there is none, the handshake ends with an alert. */
+
+/* host_tls_put sets or replaces the certificate of `name`: a lower-case DNS name, or
+ * "*.example.org". Open connections keep their certificate. A challenge certificate (RFC 8737) is
+ * kept separately and shown only to clients that offer the protocol acme-tls/1; their connections
+ * carry no data. The arguments are copied. After an error, which `detail` (HOST_DETAIL_SIZE bytes)
+ * explains, the old certificate stays. OK; BAD; FULL beyond HOST_TLS_NAMES_MAX; MEMORY. */
+enum status host_tls_put(struct host_tls *tls, struct slice name, struct slice chain_pem,
+                         struct slice key_pem, bool is_challenge, char *detail) MUST_USE;
+/* host_tls_drop removes the certificate of `name`, if there is one. */
+void host_tls_drop(struct host_tls *tls, struct slice name, bool is_challenge);
+
+/* --- host_tls_ticket.c: session resumption, for the proxy only */
+
+/* host_tls_rotate replaces the key of session tickets when `now_s` has entered another hour, and
+ * erases the key before the previous one. Call it regularly. */
+void host_tls_rotate(struct host_tls *tls, uint64_t now_s);
 
 /* --- host_tls_conn.c: memory mode */
 
@@ -83,7 +113,7 @@ void host_tls_sent(struct host_tls_conn *conn, size_t size);
 
 /* --- host_tls_conn.c: socket mode */
 
-/* host_tls_socket_new makes the server's side of a connection; NULL without memory. */
+/* host_tls_socket_new makes the server's side of a connection for a set; NULL without memory. */
 struct ssl_st *host_tls_socket_new(const struct host_tls *tls, int fd);
 /* host_tls_socket_read and _write behave like recv and send. */
 ssize_t host_tls_socket_read(struct ssl_st *ssl, int fd, void *into, size_t size);

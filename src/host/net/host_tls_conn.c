@@ -171,7 +171,7 @@ void host_tls_sent(struct host_tls_conn *conn, size_t size)
 
 SSL *host_tls_socket_new(const struct host_tls *tls, int fd)
 {
-    SSL *ssl = SSL_new(tls->context);
+    SSL *ssl = SSL_new(tls->set->context);
 
     if (!ssl || !tls_attach(ssl, fd)) {
         SSL_free(ssl);
@@ -204,6 +204,10 @@ ssize_t host_tls_socket_read(SSL *ssl, int fd, void *into, size_t size)
 
     ERR_clear_error();
     done = SSL_read_ex(ssl, into, size, &got);
+    if (host_tls_is_challenge(ssl) && (done == 1 || SSL_is_init_finished(ssl))) {
+        host_tls_socket_end(ssl); /* the handshake was the whole answer (RFC 8737, section 4) */
+        return 0;
+    }
     return tls_result(ssl, fd, done, got);
 }
 

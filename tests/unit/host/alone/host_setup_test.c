@@ -48,7 +48,10 @@ TEST_WITH(test_proxy_certificates, world_open, world_close)
     char files[2 * SCRATCH_SIZE + 32];
 
     host_config_set(world_config, SETTING_PROXY_TLS_LISTEN, "127.0.0.1:0", "test");
-    assert_int_equal(host_setup_tls(&world), HOST_EXIT_CONFIG); /* no certificate */
+    assert_int_equal(host_setup_tls(&world), HOST_EXIT_OK); /* certificates can be added later */
+    assert_false(host_tls_has_files(world.certs));
+    host_tls_close(world.certs);
+    world.certs = NULL;
     cert_make(world_scratch, "a");
     snprintf(files, sizeof files, "%s/a.crt,%s/b.crt", world_scratch, world_scratch);
     host_config_set(world_config, SETTING_PROXY_CERTIFICATES, files, "test");
