@@ -352,8 +352,10 @@ static enum status order_note(struct crdt_object *object, uint64_t actor, uint64
 
 enum status crdt_object_note_time(struct crdt_object *object, uint64_t time)
 {
+    uint64_t before = order_seen(object, CRDT_TIME_ACTOR); /* it may come from a causal context */
     enum status status = order_note(object, CRDT_AHEAD_ACTOR, crdt_object_stamp_max(object));
 
+    time = time > before ? time : before + 1;
     return status == STATUS_OK ? order_note(object, CRDT_TIME_ACTOR, time) : status;
 }
 

@@ -116,7 +116,7 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
 }
 
 /* Counts retained bytes for history_bytes. Each replica counts its share of a row. */
-static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
+static void retain_count(struct node *node, struct slice ns, uint64_t bytes, uint64_t until)
 {
     struct history_policy *policy = node_policy(node, ns);
     uint64_t step, last;
@@ -130,6 +130,8 @@ static void retain_count(struct node *node, struct slice ns, uint64_t bytes)
     if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
         return;
     last = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
+    if (until > last && !node_history_is_far(node, until))
+        last = until;
     node_policy_mark(
         policy, (struct history_mark){node_history_next_time(node, ns, last), policy->unmarked});
     policy->unmarked = 0;
@@ -207,7 +209,8 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     writer.op.ns = task->op.ns;
     writer.op.key = old->name;
     writer.old.size = known->size;
-    retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size);
+    retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
+                 old->version.until);
     return node_write_object(node, &writer, bytes, &row, &known->fingerprint);
 }
 
