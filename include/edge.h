@@ -202,6 +202,7 @@ struct edge_config {
     const char *etcd_ns;    /* etcd.namespace; NULL: "etcd" */
 
     const struct files_config *files; /* NULL: the defaults */
+    struct certs *certs;              /* the certificates of the proxy; NULL: their routes fail */
 };
 
 /* --- the front end of a peer */

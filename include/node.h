@@ -121,6 +121,8 @@ const struct tokens *node_tokens(const struct node *node);
  * long as the node and changes in its steps. */
 struct catalog;
 const struct catalog *node_catalog(const struct node *node);
+/* Returns the current cluster keys. The pointer is valid as long as the node. */
+const struct seal_keyring *node_keyring(const struct node *node);
 /* node_distance tells how long the way to a peer and back takes, in microseconds; 0 for this peer,
  * UINT32_MAX when it is not known. */
 uint32_t node_distance(const struct node *node, uint64_t id8);

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "core/host_room.h"
+#include "host_certs.h"
 #include "host_loop.h"
 #include "os/host_files.h"
 #include "os/host_memory.h"
@@ -31,6 +32,7 @@ void host_gauges(struct host *host)
     metric_set(&host->metrics, METRIC_STORE_MEMORY,
                host_storage_memory(host->storage) + node_cache_size(host->node));
     metric_set(&host->metrics, METRIC_STORE_MEMORY_BUDGET, host_storage_budget(host->storage));
+    host_certs_gauges(host);
     if (statvfs(host->directory.path, &disk) != 0)
         return;
     metric_set(&host->metrics, METRIC_DISK_SIZE, (uint64_t)disk.f_blocks * disk.f_frsize);

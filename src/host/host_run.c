@@ -20,6 +20,7 @@
 #include "host_audit.h"
 #include "host_members.h"
 #include "host_loop.h"
+#include "host_certs.h"
 #include "host_collector.h"
 #include "host_order.h"
 #include "host_reload.h"
@@ -257,6 +258,8 @@ static int host_start(struct host *host, struct host_sockets *sockets, char *tok
     host_tell(host, sockets);
     exit = host_start_node(host, sockets);
     if (exit == HOST_EXIT_OK)
+        exit = host_certs_open(host, sockets);
+    if (exit == HOST_EXIT_OK)
         exit = host_start_rooms(host, sockets, token);
     if (exit == HOST_EXIT_OK)
         exit = host_start_services(host);
@@ -279,6 +282,7 @@ static void host_end(struct host *host)
     host_scale_close(host->scale);
     host_otlp_close(host->otlp);
     host_flow_close(host);
+    host_certs_close(host);
     host_services_close(host->services);
     host_order_close(host->order);
     host_collector_close(host->collector);

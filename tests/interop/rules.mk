@@ -29,6 +29,7 @@ interop: $(INTEROP_TESTS) $(PROMETHEUS) $(CONSUL_TEMPLATE) all ## Prometheus, co
 	@$(SELF) interop-python
 	@$(SELF) interop-redis
 	@$(SELF) interop-s3
+	@$(SELF) interop-acme
 
 # Python packages come from PyPI, into a virtual environment for each folder.
 $(BUILD)/interop/%/done: tests/interop/%/requirements.txt
@@ -46,3 +47,8 @@ interop-python: $(BUILD)/gossamerd $(BUILD)/interop/python/done ## pandas and Sp
 interop-s3: $(BUILD)/gossamerd $(BUILD)/interop/s3/done ## the AWS CLI, boto3, rclone, restic and s3cmd, while peers fail and join
 	@.ci/deps rclone restic s3cmd jq
 	@BUILD=$(BUILD) PYTHONPATH=tests/clients $(BUILD)/interop/s3/bin/python -B tests/interop/s3/tools.py
+
+.PHONY: interop-acme
+interop-acme: all ## automatic HTTPS at three peers, with Pebble as the certificate authority
+	@.ci/deps pebble openssl
+	@BUILD=$(BUILD) PYTHONPATH=tests/clients python3 -B tests/interop/acme.py

@@ -112,6 +112,7 @@ struct front {
     uint32_t padding;          /* bytes added to list elements, so that lists get chunked */
     struct files_world *files; /* of the profile `files`, or NULL */
     const struct files_config *files_config;
+    struct certs *(*certs_of)(struct sim *sim, const struct sim_node *peer); /* may be NULL */
     struct front_reply kept; /* by front_keep; owns its value and body */
 };
 

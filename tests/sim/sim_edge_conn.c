@@ -85,6 +85,8 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .resp_ns = FRONT_NS,
                                      .consul_ns = FRONT_NS,
                                      .files = front->files_config,
+                                     .certs =
+                                         front->certs_of ? front->certs_of(front->sim, peer) : NULL,
                                      .seed = prng_next(&front->rng),
                                      .metrics = {&front->net->metrics[peer->index]}};
 

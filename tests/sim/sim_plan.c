@@ -13,13 +13,13 @@ static const char *const plan_profiles[] = {"store", "membership", "rebalance", 
 extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK;
 extern const struct sim_profile SIM_RESIZE, SIM_REGAIN;
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
-    SIM_VERSIONS;
+    SIM_VERSIONS, SIM_CERTS;
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
     &SIM_FRONTEND, &SIM_UPKEEP,   &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,  &SIM_RESIZE,
     &SIM_REGAIN,   &SIM_TRIPS,    &SIM_QUERY,    &SIM_FILES,   &SIM_SITES, &SIM_AUDIT,
-    &SIM_HISTORY,  &SIM_ROLLBACK, &SIM_VERSIONS, NULL,
+    &SIM_HISTORY,  &SIM_ROLLBACK, &SIM_VERSIONS, &SIM_CERTS,   NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */

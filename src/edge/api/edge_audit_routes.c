@@ -27,6 +27,8 @@ static const struct {
     {"/v1/s3/keys/{id}", EDGE_DELETE, "s3-key.remove"},
     {"/v1/routes/{id}", EDGE_PUT, "route.set"},
     {"/v1/routes/{id}", EDGE_DELETE, "route.remove"},
+    {"/v1/certificates", EDGE_POST, "certificate.add"},
+    {"/v1/certificates/{name}", EDGE_DELETE, "certificate.remove"},
     {"/v1/cluster/invite", EDGE_POST, "member.invite"},
     {"/v1/cluster/join", EDGE_POST, "member.join"},
     {"/v1/cluster/leave", EDGE_POST, "member.leave"},

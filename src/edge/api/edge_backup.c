@@ -226,11 +226,13 @@ static void edge_backup_cursor(struct edge_answer *answer, const struct result *
 }
 
 /* A restored record would make the collector delete chunks whose file is restored later. Access
- * keys are secrets, and are left out like tokens. A restore must not change the audit log. */
+ * keys and certificates are secrets, and are left out like tokens. A restore must not change the
+ * audit log. */
 static bool edge_backup_includes(const struct result_item *row)
 {
     return !slice_equal(row->ns, slice_text(FILES_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(AUDIT_NAMESPACE)) &&
+           !slice_equal(row->ns, slice_text(CERTS_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(S3_KEYS_NAMESPACE));
 }
 

@@ -2,6 +2,7 @@
  * it on the same row that runs, so a permission cannot be checked on one path and used on another.
  */
 #include <strings.h>
+#include "certs/edge_certs.h"
 #include "edge_api_impl.h"
 
 #define KV_READ "consistency timeout siblings sibling wait at version timing"
@@ -306,6 +307,14 @@ static const struct edge_route EDGE_ROUTES[] = {
      edge_proxy_reply, "Show one proxy route", "200 /v1/routes/shop"},
     {"/v1/routes/{id}", EDGE_DELETE, SCOPE_WRITE, false, 0, "", "", edge_proxy_remove, NULL,
      edge_proxy_reply, "Delete a proxy route", "204 /v1/routes/shop"},
+    {"/v1/certificates", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_certs_list, NULL,
+     edge_certs_list_reply, "List the certificates of the proxy", "200 /v1/certificates"},
+    {"/v1/certificates", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "", edge_certs_add,
+     edge_certs_add_body, edge_certs_add_reply, "Add a certificate for the proxy",
+     "200 /v1/certificates {\"chain\":\"PEM\",\"key\":\"PEM\"}"},
+    {"/v1/certificates/{name}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_certs_remove, NULL,
+     edge_certs_remove_reply, "Delete the certificate of a name",
+     "204 /v1/certificates/shop.example"},
 /* Names with a meaning that is not built yet: nothing else may use them. */
 #define RESERVED(pattern)                                                                          \
     {                                                                                              \

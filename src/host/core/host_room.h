@@ -2,8 +2,8 @@
  *
  *   sockets, timer, threads --event--> host_step --effects--> sockets, threads
  *
- * The folders of src/host are layers. From the lowest: os; config and storage; core; net; proxy and
- * checks; the files in src/host itself; launch.
+ * The folders of src/host are layers. From the lowest: os; config and storage; core; net; proxy,
+ * certs and checks; the files in src/host itself; launch.
  *
  * Host moves bytes and completions and decides nothing about peers or keys. */
 #ifndef GOSSAMER_HOST_ROOM_H
@@ -39,6 +39,7 @@ struct host_http;
 struct host_dns;
 struct host_proxy;
 struct host_resolve;
+struct host_certs;
 struct host_checks;
 struct host_flow;
 struct host_services;
@@ -84,11 +85,13 @@ struct host {
     struct host_services *services;
     struct files_config files;
     struct host_collector *collector;
-    ev_timer audit;           /* until the next attempt to store audit entries */
-    bool is_auditing;         /* that timer or an attempt is running; a stop waits for it */
-    struct host_order *order; /* NULL: namespaces of Redis clients stay as they are */
-    struct host_scale *scale; /* NULL: nobody is to be called */
-    struct host_otlp *otlp;   /* NULL: nobody collects traces */
+    struct host_certs *certs_driver;
+    struct certs *certificates; /* of that driver */
+    ev_timer audit;             /* until the next attempt to store audit entries */
+    bool is_auditing;           /* that timer or an attempt is running; a stop waits for it */
+    struct host_order *order;   /* NULL: namespaces of Redis clients stay as they are */
+    struct host_scale *scale;   /* NULL: nobody is to be called */
+    struct host_otlp *otlp;     /* NULL: nobody collects traces */
     /* the loop */
     struct ev_loop *loop;
     ev_prepare prepare, ready; /* the second until a supervisor knows that the peer serves */

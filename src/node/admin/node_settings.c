@@ -8,6 +8,7 @@
  *
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
 #include "node_admin_impl.h"
+#include "txn.h"
 #include "history/node_history.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
@@ -54,9 +55,12 @@ static void space_list(struct node *node, struct result *result)
 {
     uint32_t count = place_spaces_count(node->spaces);
     struct result_space *rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
+    const struct space_record *hidden =
+        place_spaces_find(node->spaces, slice_text(CERTS_NAMESPACE));
 
     for (uint32_t i = 0; i < count; i++)
-        if (space_is_there(place_spaces_at(node->spaces, i)))
+        if (space_is_there(place_spaces_at(node->spaces, i)) &&
+            place_spaces_at(node->spaces, i) != hidden)
             space_show(node, place_spaces_at(node->spaces, i), &rows[result->spaces.count++]);
     result->spaces.items = rows;
 }

@@ -82,7 +82,8 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task,
 
         *is_counting |= read_u8(&in) != 0;
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
-            if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)))
+            if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
+                slice_equal(row.name, slice_text(CERTS_NAMESPACE)))
                 continue;
             if (rows)
                 rows[count] = row;

@@ -2,6 +2,11 @@
  * (keys/node_tokens.c says what they are). */
 #include "node_core_impl.h"
 
+const struct seal_keyring *node_keyring(const struct node *node)
+{
+    return &node->keyring;
+}
+
 const struct catalog *node_catalog(const struct node *node)
 {
     return node->catalog;

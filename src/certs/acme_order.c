@@ -1,0 +1,518 @@
+/* acme_order.c: obtains the certificate of one name (RFC 8555 section 7).
+ *
+ *   claim --> directory --> account --> new order --> poll the order --valid--> download --> store
+ *                                                      |pending  |ready
+ *                                               answer a challenge  finalize
+ *
+ * Each step follows from the state that the authority reports, and the record has the order's URL
+ * and its private key. So any peer can continue the order once the holder's lease has ended. Every
+ * write of the record requires its previous entity tag, and a holder stops when one fails. */
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "catalog.h"
+#include "certs_impl.h"
+#include "ensure.h"
+
+#define LEASE_MS (2 * ACME_TIMEOUT_MS)
+#define POLL_MS 250u /* it grows with each poll */
+#define POLLS_MAX 30u
+#define SLEEP_MAX_MS 8000u /* to wait longer, the holder releases its lease */
+#define NEW_ACCOUNT_MS 30000u
+/* The pause after a failure triples each time. Authorities allow few failed validations an hour. */
+#define TRANSIENT_FIRST_MS 2000u
+#define TRANSIENT_MAX_MS 1800000u
+#define REFUSED_FIRST_MS 30000u
+#define REFUSED_MAX_MS 21600000u
+
+static acme_step order_poll, order_use_account, order_read_account;
+
+static json_t *order_of(const struct acme *acme)
+{
+    return json_object_get(acme->record, "order");
+}
+
+static json_t *order_time(const struct acme *acme, uint64_t from_now_ms)
+{
+    return json_integer((json_int_t)(acme->base.certs->wall_ms + from_now_ms));
+}
+
+void acme_close(struct acme *acme)
+{
+    json_t *owned[] = {acme->record,  acme->directory, acme->account, acme->url,
+                       acme->payload, acme->reply,     acme->location};
+
+    for (size_t i = 0; i < sizeof owned / sizeof *owned; i++)
+        json_decref(owned[i]);
+    buffer_close(&acme->bytes);
+    buffer_close(&acme->nonce);
+    buffer_close(&acme->body);
+    *acme = (struct acme){.base.certs = acme->base.certs, .paused_until = acme->paused_until};
+}
+
+static struct acme_action order_end(struct acme *acme)
+{
+    acme_close(acme);
+    return (struct acme_action){.kind = ACME_IDLE};
+}
+
+/* Ends an order whose outcome is stored. Another name may be due. */
+static struct acme_action order_next(struct acme *acme)
+{
+    acme_close(acme);
+    return acme_start(acme->base.certs);
+}
+
+/* --- the store */
+
+static struct acme_action order_run(struct acme *acme, acme_step *then)
+{
+    acme->then = then;
+    return (struct acme_action){.kind = ACME_FLOW, .flow = &acme->base.flow};
+}
+
+static bool order_stored(struct flow *flow, const struct result *result)
+{
+    struct acme *acme = (struct acme *)flow;
+
+    acme->base.is_done = certs_take(&acme->base, result);
+    if (flow->op.kind == OP_PUT && strcmp(acme->base.key, acme->key) == 0)
+        acme->etag = result->etag;
+    return false;
+}
+
+static struct acme_action order_write(struct acme *acme, const char *key, const json_t *value,
+                                      uint64_t etag, acme_step *then)
+{
+    char *text = json_dumps(value, JSON_COMPACT);
+    bool fits;
+
+    acme->bytes.size = 0;
+    fits = text && buffer_append(&acme->bytes, text, strlen(text));
+    free(text);
+    acme->base.is_done = false;
+    return fits && certs_swap(&acme->base, order_stored, key, cert_bytes(&acme->bytes), etag)
+               ? order_run(acme, then)
+               : order_end(acme);
+}
+
+/* Writes the record, and renews the lease. */
+static struct acme_action order_save(struct acme *acme, acme_step *then)
+{
+    cert_set(order_of(acme), "until", order_time(acme, LEASE_MS));
+    return order_write(acme, acme->key, acme->record, acme->etag, then);
+}
+
+/* Writes the record without a lease. The name is due again after `pause_ms`. */
+static struct acme_action order_release(struct acme *acme, uint64_t pause_ms)
+{
+    json_object_del(order_of(acme), "until");
+    cert_set(acme->record, "next_attempt", order_time(acme, pause_ms));
+    return order_write(acme, acme->key, acme->record, acme->etag, order_next);
+}
+
+struct acme_action acme_hold(struct acme *acme, acme_step *then)
+{
+    return cert_number(order_of(acme), "until") < acme->base.certs->wall_ms + LEASE_MS * 3 / 4
+               ? order_save(acme, then)
+               : then(acme);
+}
+
+struct acme_action acme_continue(struct certs *certs)
+{
+    struct acme *acme = &certs->acme;
+
+    if (acme->base.error)
+        certs_log(certs, true, "cannot order a certificate for %s: %s", acme->name,
+                  acme->base.error);
+    return acme->base.is_done ? acme->then(acme) : order_end(acme);
+}
+
+struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const char *format, ...)
+{
+    uint64_t failures = cert_number(acme->record, "failures") + 1;
+    uint64_t pause = fault == ACME_TRANSIENT ? TRANSIENT_FIRST_MS : REFUSED_FIRST_MS;
+    uint64_t most = fault == ACME_TRANSIENT ? TRANSIENT_MAX_MS : REFUSED_MAX_MS;
+    char text[CERT_ERROR_MAX];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    for (char *c = text; *c; c++)
+        *c = *c >= ' ' && *c <= '~' ? *c : '?';
+    for (uint64_t i = 1; i < failures && pause < most; i++)
+        pause = 3 * pause < most ? 3 * pause : most;
+    pause = pause > acme->retry_after_ms ? pause : acme->retry_after_ms;
+    certs_log(acme->base.certs, true, "the order for %s has failed, next attempt in %llu s: %s",
+              acme->name, (unsigned long long)pause / 1000, text);
+    cert_set(acme->record, "failures", json_integer((json_int_t)failures));
+    cert_set(acme->record, "error", json_string(text));
+    if (fault == ACME_REFUSED) {
+        (void)json_object_set(acme->record, "failed_challenge",
+                              json_object_get(order_of(acme), "challenge"));
+        json_object_del(acme->record, "order");
+    }
+    return order_release(acme, pause);
+}
+
+static struct acme_action order_sleep(struct acme *acme, uint32_t ms, acme_step *then)
+{
+    acme->then = then;
+    return (struct acme_action){.kind = ACME_SLEEP, .sleep_ms = ms};
+}
+
+struct acme_action acme_wait(struct acme *acme)
+{
+    uint64_t ms = POLL_MS * (uint64_t)++acme->polls;
+
+    ms = ms > acme->retry_after_ms ? ms : acme->retry_after_ms;
+    if (acme->polls > POLLS_MAX)
+        return acme_fail(acme, ACME_REFUSED, "the authority does not finish the order");
+    return ms > SLEEP_MAX_MS ? order_release(acme, ms)
+                             : order_sleep(acme, (uint32_t)ms, order_poll);
+}
+
+/* --- the certificate */
+
+static struct acme_action order_finished(struct acme *acme)
+{
+    certs_log(acme->base.certs, false, "obtained a certificate for %s", acme->name);
+    return order_next(acme);
+}
+
+/* Makes the downloaded chain the record. Returns NULL, or what is wrong with it. */
+static const char *order_take_chain(struct acme *acme, struct slice key, struct cert_facts *facts)
+{
+    const struct certs *certs = acme->base.certs;
+    const char *error = certs->config.crypto.inspect(cert_bytes(&acme->body), key, facts);
+    unsigned i = 0;
+    json_t *record;
+
+    if (error)
+        return error;
+    while (i < facts->name_count && strcmp(facts->names[i], acme->name) != 0)
+        i++;
+    if (i == facts->name_count)
+        return "it is for another name";
+    if (acme->body.size > CERT_CHAIN_MAX || !buffer_append(&acme->body, "", 1) ||
+        !(record = certs_record(certs, (const char *)acme->body.data, key, facts)))
+        return "it is too large, or is not text";
+    if (certs_is_old(certs, record)) { /* it would be ordered again at once, without end */
+        json_decref(record);
+        return "it is about to expire, or the clocks of the cluster are wrong";
+    }
+    cert_set(record, "source", json_string("acme"));
+    json_decref(acme->record);
+    acme->record = record;
+    return NULL;
+}
+
+static struct acme_action order_downloaded(struct acme *acme)
+{
+    struct cert_facts *facts = malloc(sizeof *facts);
+    struct buffer key;
+    const char *error =
+        certs_open(acme->base.certs, cert_text(order_of(acme), "key"), &key) && facts
+            ? order_take_chain(acme, cert_bytes(&key), facts)
+            : "its private key cannot be decrypted";
+
+    certs_wipe(&key);
+    free(facts);
+    return error ? acme_fail(acme, ACME_REFUSED, "cannot use the new certificate: %s", error)
+                 : order_write(acme, acme->key, acme->record, acme->etag, order_finished);
+}
+
+static struct acme_action order_finalize(struct acme *acme)
+{
+    const struct certs *certs = acme->base.certs;
+    struct buffer key, der = {.max = CERT_KEY_MAX};
+    json_t *payload = certs_open(certs, cert_text(order_of(acme), "key"), &key) &&
+                              certs->config.crypto.request(cert_bytes(&key), acme->name, &der)
+                          ? json_pack("{s:o}", "csr", certs_base64(cert_bytes(&der)))
+                          : NULL;
+
+    certs_wipe(&key);
+    buffer_close(&der);
+    return payload ? acme_post(acme, cert_text(acme->reply, "finalize"), payload, acme_wait)
+                   : acme_fail(acme, ACME_REFUSED, "cannot create a certificate request");
+}
+
+/* --- challenges */
+
+static struct acme_action order_answer(struct acme *acme)
+{
+    return acme_post(acme, cert_text(order_of(acme), "answer"), json_object(), acme_wait);
+}
+
+/* The authority may connect to any peer, so all of them must first have synchronized. They answer
+ * HTTP-01 from the account alone. */
+static struct acme_action order_announced(struct acme *acme)
+{
+    const struct certs *certs = acme->base.certs;
+
+    return cert_text(order_of(acme), "digest")[0] ||
+                   certs->wall_ms < cert_number(acme->account, "created") + NEW_ACCOUNT_MS
+               ? order_sleep(acme, 2 * certs_interval_ms(certs), order_answer)
+               : order_answer(acme);
+}
+
+/* Prefers the type that this order has used already, and then one that has not just failed. */
+static const json_t *order_choose(const struct acme *acme)
+{
+    const json_t *challenge, *best = NULL;
+    unsigned best_rank = 0;
+    size_t i;
+
+    json_array_foreach(json_object_get(acme->reply, "challenges"), i, challenge)
+    {
+        const char *type = cert_text(challenge, "type");
+        unsigned bit = strcmp(type, "http-01") == 0       ? ACME_HTTP_01
+                       : strcmp(type, "tls-alpn-01") == 0 ? ACME_TLS_ALPN_01
+                                                          : 0;
+        unsigned rank = !(bit & acme->base.certs->config.challenges) ? 0
+                        : strcmp(type, cert_text(acme->record, "failed_challenge")) == 0
+                            ? 1
+                            : 2u + (bit == ACME_HTTP_01);
+
+        if (strcmp(type, cert_text(order_of(acme), "challenge")) == 0)
+            return challenge;
+        if (rank > best_rank) {
+            best = challenge;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+static struct acme_action order_challenge(struct acme *acme, const json_t *challenge)
+{
+    json_t *order = order_of(acme);
+
+    cert_set(order, "challenge", json_string(cert_text(challenge, "type")));
+    cert_set(order, "answer", json_string(cert_text(challenge, "url")));
+    if (strcmp(cert_text(challenge, "type"), "tls-alpn-01") == 0) {
+        json_t *proof = json_sprintf("%s.%s", cert_text(challenge, "token"),
+                                     cert_text(acme->account, "thumbprint"));
+
+        cert_set(order, "digest", acme_digest(proof));
+        json_decref(proof);
+    }
+    return order_save(acme, order_announced);
+}
+
+static bool order_has_status(const json_t *object, const char *status)
+{
+    return strcmp(cert_text(object, "status"), status) == 0;
+}
+
+static struct acme_action order_authorization_read(struct acme *acme)
+{
+    const json_t *challenge = order_choose(acme);
+
+    if (order_has_status(acme->reply, "valid"))
+        return acme_wait(acme);
+    if (!challenge)
+        return acme_fail(acme, ACME_REFUSED, "the authority offers no challenge that may be used");
+    if (!order_has_status(acme->reply, "pending"))
+        return acme_fail(acme, ACME_REFUSED, "%s has failed: %s", cert_text(challenge, "type"),
+                         cert_text(json_object_get(challenge, "error"), "detail"));
+    return order_has_status(challenge, "pending") ? order_challenge(acme, challenge)
+                                                  : acme_wait(acme);
+}
+
+/* --- the order */
+
+/* An order that has failed its validation says why in its authorization. */
+static struct acme_action order_polled(struct acme *acme)
+{
+    const json_t *reply = acme->reply, *error = json_object_get(reply, "error");
+    const char *authorization =
+        json_string_value(json_array_get(json_object_get(reply, "authorizations"), 0));
+
+    if (order_has_status(reply, "valid"))
+        return acme_post(acme, cert_text(reply, "certificate"), NULL, order_downloaded);
+    if (order_has_status(reply, "ready"))
+        return order_finalize(acme);
+    if (order_has_status(reply, "processing"))
+        return acme_wait(acme);
+    if (!authorization || (error && !cert_text(order_of(acme), "challenge")[0]))
+        return acme_fail(acme, ACME_REFUSED, "the order is invalid: %s",
+                         cert_text(error, "detail"));
+    return acme_post(acme, authorization, NULL, order_authorization_read);
+}
+
+static struct acme_action order_poll(struct acme *acme)
+{
+    return acme_post(acme, cert_text(order_of(acme), "url"), NULL, order_polled);
+}
+
+/* An authority may return a pending order again, so the key is made only now. */
+static struct acme_action order_created(struct acme *acme)
+{
+    const struct certs *certs = acme->base.certs;
+    struct buffer key = {.max = CERT_KEY_MAX};
+    json_t *sealed =
+        certs->config.crypto.new_key(&key) ? certs_seal(certs, cert_bytes(&key)) : NULL;
+
+    certs_wipe(&key);
+    cert_set(order_of(acme), "key", sealed);
+    (void)json_object_set(order_of(acme), "url", acme->location);
+    (void)json_object_set(order_of(acme), "account", json_object_get(acme->account, "url"));
+    return order_save(acme, order_polled);
+}
+
+/* An order belongs to the account that has created it. */
+static struct acme_action order_use_account(struct acme *acme)
+{
+    static const char *const fields[] = {"url", "key", "challenge", "answer", "digest"};
+    json_t *order = order_of(acme);
+
+    if (cert_text(order, "url")[0] &&
+        strcmp(cert_text(order, "account"), cert_text(acme->account, "url")) == 0)
+        return order_poll(acme);
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        json_object_del(order, fields[i]);
+    return acme_post(
+        acme, cert_text(acme->directory, "newOrder"),
+        json_pack("{s:[{s:s, s:s}]}", "identifiers", "type", "dns", "value", acme->name),
+        order_created);
+}
+
+/* --- the account. One key serves for all authorities, so HTTP-01 has one thumbprint. */
+
+/* If this write fails, another peer has probably registered too, and the order is retried. */
+static struct acme_action order_registered(struct acme *acme)
+{
+    if (!acme->location)
+        return acme_fail(acme, ACME_REFUSED, "the authority does not name the new account");
+    (void)json_object_set(acme->account, "url", acme->location);
+    cert_set(acme->account, "directory", json_string(acme->base.certs->config.directory));
+    return order_write(acme, KEY_ACCOUNT, acme->account, acme->account_etag, order_use_account);
+}
+
+struct acme_action acme_register(struct acme *acme)
+{
+    const struct certs_config *config = &acme->base.certs->config;
+    const char *url = cert_text(acme->directory, "newAccount");
+    json_t *payload, *binding = NULL;
+
+    if (config->eab_id[0] &&
+        !(binding = acme_binding(acme->base.certs, json_object_get(acme->account, "jwk"), url)))
+        return acme_fail(acme, ACME_REFUSED, "acme.eab_key_file does not hold a key in base64url");
+    payload =
+        json_pack("{s:b, s:o*}", "termsOfServiceAgreed", true, "externalAccountBinding", binding);
+    if (config->email[0])
+        cert_set(payload, "contact", json_pack("[o]", json_sprintf("mailto:%s", config->email)));
+    return acme_post(acme, url, payload, order_registered);
+}
+
+static struct acme_action order_create_account(struct acme *acme)
+{
+    const struct certs *certs = acme->base.certs;
+    struct buffer key = {.max = CERT_KEY_MAX};
+    json_t *jwk = certs->config.crypto.new_key(&key) ? acme_jwk(certs, cert_bytes(&key)) : NULL;
+
+    acme->account =
+        jwk ? json_pack("{s:o, s:o, s:o, s:o}", "key", certs_seal(certs, cert_bytes(&key)),
+                        "thumbprint", acme_digest(jwk), "jwk", jwk, "created", order_time(acme, 0))
+            : NULL;
+    certs_wipe(&key);
+    return order_write(acme, KEY_ACCOUNT, acme->account, 0, order_read_account);
+}
+
+static struct acme_action order_account_read(struct acme *acme)
+{
+    const struct cert_entry *entry = certs_entry(acme->base.certs, KEY_ACCOUNT, false);
+
+    json_decref(acme->account);
+    acme->account = NULL;
+    if (!entry || !entry->record)
+        return order_create_account(acme);
+    acme->account = json_deep_copy(entry->record);
+    acme->account_etag = entry->etag;
+    return strcmp(cert_text(acme->account, "directory"), acme->base.certs->config.directory) == 0
+               ? order_use_account(acme)
+               : acme_register(acme);
+}
+
+static struct acme_action order_read_account(struct acme *acme)
+{
+    certs_op(&acme->base, order_stored, OP_GET, KEY_ACCOUNT);
+    return order_run(acme, order_account_read);
+}
+
+/* --- starting */
+
+static struct acme_action order_directory_read(struct acme *acme)
+{
+    acme->directory = json_incref(acme->reply);
+    if (!cert_text(acme->directory, "newOrder")[0])
+        return acme_fail(acme, ACME_TRANSIENT,
+                         "acme.directory is not the URL of an ACME directory");
+    return order_read_account(acme);
+}
+
+static struct acme_action order_claimed(struct acme *acme)
+{
+    return acme_get(acme, acme->base.certs->config.directory, order_directory_read);
+}
+
+static struct acme_action order_claim(struct acme *acme)
+{
+    if (!json_is_object(order_of(acme)))
+        cert_set(acme->record, "order", json_object());
+    cert_set(order_of(acme), "holder", json_integer((json_int_t)acme->base.certs->config.self));
+    json_object_del(acme->record, "next_attempt");
+    return order_save(acme, order_claimed);
+}
+
+/* The lease of a dead peer counts as ended. If it is only cut off, its next write fails. */
+static bool order_is_due(struct certs *certs, const struct cert_entry *entry)
+{
+    const json_t *order = json_object_get(entry->record, "order");
+    uint64_t holder = cert_number(order, "holder");
+    const struct catalog_peer *peer = catalog_peer(certs->config.catalog, holder);
+
+    return certs_name(entry) && list_is_empty(&entry->in_stale) &&
+           certs_needs_order(certs, entry) &&
+           cert_number(entry->record, "next_attempt") <= certs->wall_ms &&
+           (cert_number(order, "until") <= certs->wall_ms || holder == certs->config.self ||
+            (peer && !peer->is_alive));
+}
+
+/* Chooses at random, so that the peers work on different names. */
+static const struct cert_entry *order_pick(struct certs *certs)
+{
+    const struct cert_entry *picked = NULL;
+    uint32_t count = 0, draw;
+    void *entry;
+
+    for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &entry));) {
+        if (!order_is_due(certs, entry))
+            continue;
+        certs->config.crypto.random(&draw, sizeof draw);
+        if (draw % ++count == 0)
+            picked = entry;
+    }
+    return picked;
+}
+
+struct acme_action acme_start(struct certs *certs)
+{
+    struct acme *acme = &certs->acme;
+    const struct cert_entry *entry;
+
+    ensure(!acme->record);
+    certs_follow_routes(certs);
+    if (!certs->config.directory[0] || certs->wall_ms < acme->paused_until ||
+        !(entry = order_pick(certs)) ||
+        !(acme->record = entry->record ? json_deep_copy(entry->record) : json_object()))
+        return order_end(acme);
+    (void)snprintf(acme->key, sizeof acme->key, "%s", entry->key);
+    (void)snprintf(acme->name, sizeof acme->name, "%s", certs_name(entry));
+    acme->etag = entry->etag;
+    acme->bytes.max = acme->nonce.max = acme->body.max = ACME_RESPONSE_MAX;
+    certs_prepare(&acme->base, NULL);
+    return order_run(acme, order_claim);
+}

@@ -1,0 +1,127 @@
+/* certs_edit.c: the flows that add and remove a certificate of the operator's, and the steps that
+ * precede every write: the namespace must be strong, and have a data key. */
+#include "certs_impl.h"
+#include "txn.h"
+
+/* --- preparing */
+
+static flow_step prepare_key_read;
+
+/* Another peer may have created the namespace or the key first. */
+static bool prepare_written(struct flow *base, const struct result *result)
+{
+    return (result->status == STATUS_OK || result->status == STATUS_PRECONDITION) &&
+           certs_op((struct certs_flow *)base, prepare_key_read, OP_GET, KEY_DATA);
+}
+
+static bool prepare_key_read(struct flow *base, const struct result *result)
+{
+    struct certs_flow *flow = (struct certs_flow *)base;
+    const struct cert_entry *entry;
+
+    if (result->status == STATUS_MISSING) {
+        json_t *record = certs_wrap_key(flow->certs);
+        size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
+
+        json_decref(record);
+        return size > 0 &&
+               certs_swap(flow, prepare_written, KEY_DATA, slice_of(flow->text, size), 0);
+    }
+    if (!certs_take(flow, result))
+        return false;
+    entry = certs_entry(flow->certs, KEY_DATA, false);
+    if (!entry || !certs_unwrap_key(flow->certs, entry->record)) {
+        flow->error = "the key that encrypts private keys was stored under a cluster key that has "
+                      "been removed; a peer that has served certificates before will repair that";
+        return false;
+    }
+    flow->is_done = !flow->then;
+    return flow->then && flow->then(flow);
+}
+
+void certs_prepare(struct certs_flow *flow, bool (*then)(struct certs_flow *flow))
+{
+    *flow = (struct certs_flow){.certs = flow->certs, .then = then};
+    certs_op(flow, prepare_written, OP_SPACE_PUT, "");
+    flow->flow.op.condition = CONDITION_ABSENT;
+    flow->flow.op.space.settings =
+        (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+}
+
+/* --- adding */
+
+static bool add_written(struct flow *base, const struct result *result)
+{
+    struct certs_add *add = (struct certs_add *)base;
+    char key[CERT_NAME_MAX + 8];
+
+    if (result && !certs_take(&add->base, result))
+        return false;
+    add->base.is_done = add->added == add->facts.name_count;
+    if (add->base.is_done)
+        return false;
+    (void)snprintf(key, sizeof key, KEY_NAME "%s", add->facts.names[add->added++]);
+    certs_op(&add->base, add_written, OP_PUT, key);
+    base->op.kv.body = slice_text(add->record);
+    return true;
+}
+
+static bool add_prepared(struct certs_flow *flow)
+{
+    struct certs_add *add = (struct certs_add *)flow;
+    json_t *record = certs_record(flow->certs, add->chain, slice_text(add->key), &add->facts);
+    size_t size;
+
+    sodium_memzero(add->key, sizeof add->key);
+    cert_set(record, "source", json_string("manual"));
+    size = json_dumpb(record, add->record, sizeof add->record, JSON_COMPACT);
+    json_decref(record);
+    if (size == 0 || size >= sizeof add->record) {
+        flow->error = "the certificate chain is too large, or is not text";
+        return false;
+    }
+    add->record[size] = 0;
+    return add_written(&flow->flow, NULL);
+}
+
+const char *certs_add(struct certs_add *add, struct slice chain, struct slice key)
+{
+    const struct certs *certs = add->base.certs;
+    const char *error;
+
+    if (chain.size > CERT_CHAIN_MAX || key.size > CERT_KEY_MAX)
+        return "the chain may have at most 32 KiB, and the key 8 KiB";
+    if (memmem(chain.data, chain.size, "PRIVATE KEY", 11))
+        return "the chain contains a private key, which would be stored without encryption";
+    if ((error = certs->config.crypto.inspect(chain, key, &add->facts)))
+        return error;
+    if (add->facts.not_after_ms <= certs->wall_ms)
+        return "the certificate has expired";
+    if (add->facts.not_before_ms > certs->wall_ms + 60000)
+        return "the certificate is not valid yet";
+    if (certs->entries.count + add->facts.name_count > CERTS_MAX)
+        return "a cluster holds certificates for at most 10,000 names";
+    memcpy(add->chain, chain.data, chain.size);
+    memcpy(add->key, key.data, key.size);
+    certs_prepare(&add->base, add_prepared);
+    return NULL;
+}
+
+/* --- removing */
+
+static bool remove_deleted(struct flow *base, const struct result *result)
+{
+    struct certs_flow *flow = (struct certs_flow *)base;
+
+    flow->is_done = result->status == STATUS_OK && certs_take(flow, result);
+    return false;
+}
+
+void certs_remove(struct certs_flow *flow, struct slice name)
+{
+    (void)snprintf(flow->key, sizeof flow->key, KEY_NAME "%.*s", (int)name.size, name.data);
+    for (char *c = flow->key; *c; c++)
+        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
+    certs_op(flow, remove_deleted, OP_DELETE, flow->key);
+    flow->flow.op.condition = CONDITION_EXISTS;
+}

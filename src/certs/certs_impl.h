@@ -1,0 +1,180 @@
+/* certs_impl.h: what the files of this module share. Every value of CERTS_NAMESPACE is JSON:
+ *
+ *   account     key, thumbprint, created; and after registration: directory, url
+ *   key         id, cluster_key, key: the data key, a hash of it, and the id of what encrypts it
+ *   name/NAME   source, chain, key, issuer, not_before, not_after: the certificate, if there is one
+ *               failures, error, next_attempt: since the last successful order
+ *               order: holder, until; url, key; challenge, digest
+ *
+ * A `key` is encrypted and in base64url. Times are milliseconds since 1970. */
+#ifndef GOSSAMER_CERTS_IMPL_H
+#define GOSSAMER_CERTS_IMPL_H
+
+#include <jansson.h>
+#include <sodium.h>
+#include <stdio.h>
+
+#include "certs.h"
+#include "list.h"
+#include "map.h"
+
+#define KEY_ACCOUNT "account"
+#define KEY_DATA "key"
+#define KEY_NAME "name/"
+
+/* A key of the namespace, as the mirror knows it. */
+struct cert_entry {
+    json_t *record;          /* owned; NULL: there is none */
+    uint64_t etag, revision; /* of the record; 0: it comes from a local file */
+    uint64_t seen;           /* the serial at which it was last known to exist */
+    struct list in_stale;    /* while the mirror lacks its latest value */
+    uint64_t served;         /* a hash of the chain that is served; 0: none */
+    uint64_t challenged;     /* the same of the digest for TLS-ALPN-01 */
+    uint64_t wanted_ms;      /* when a route last needed it, or the entry was created */
+    bool is_wanted;
+    char key[];
+};
+
+struct acme;
+typedef struct acme_action acme_step(struct acme *acme);
+
+/* The order that this peer is running. */
+struct acme {
+    struct certs_flow base;
+    acme_step *then; /* follows the flow, the sleep or a successful response */
+    char name[CERT_NAME_MAX + 1], key[CERT_NAME_MAX + 8];
+    json_t *record, *directory, *account; /* owned; `record` is NULL unless an order is running */
+    uint64_t etag, account_etag;
+    unsigned polls;
+    uint64_t paused_until; /* the authority is unavailable until then */
+    /* The request. */
+    acme_step *on_reply;
+    json_t *url, *payload; /* owned; a NULL payload makes it a POST-as-GET */
+    unsigned nonce_retries;
+    struct buffer bytes, nonce; /* what an op or a request sends; a text */
+    /* Its response. */
+    struct buffer body;
+    json_t *reply, *location; /* owned; may be NULL */
+    uint64_t retry_after_ms;  /* 0: none was given */
+};
+
+struct certs {
+    struct certs_config config;
+    struct map entries; /* by key; owned */
+    struct list stale;
+    uint64_t wall_ms, serial, catalog_seen;
+    bool has_data_key;
+    uint8_t data_key[crypto_secretbox_KEYBYTES];
+    struct acme acme;
+};
+
+/* --- JSON. A missing field reads as "" or 0. */
+
+static inline const char *cert_text(const json_t *object, const char *field)
+{
+    const char *text = json_string_value(json_object_get(object, field));
+
+    return text ? text : "";
+}
+
+static inline uint64_t cert_number(const json_t *object, const char *field)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, field));
+}
+
+/* Takes over `value`. */
+static inline void cert_set(json_t *object, const char *field, json_t *value)
+{
+    (void)json_object_set_new(object, field, value);
+}
+
+static inline struct slice cert_bytes(const struct buffer *buffer)
+{
+    return slice_of(buffer->data, buffer->size);
+}
+
+/* --- certs_secret.c */
+
+/* Returns bytes as a JSON string in base64url. */
+json_t *certs_base64(struct slice bytes);
+/* Decodes base64url, or base64, into `out`. */
+bool certs_unbase64(const char *text, struct buffer *out);
+/* Encrypt and decrypt with the data key. Wipe what certs_open returns with certs_wipe. */
+json_t *certs_seal(const struct certs *certs, struct slice plain);
+bool certs_open(const struct certs *certs, const char *sealed, struct buffer *plain);
+void certs_wipe(struct buffer *plain);
+/* Returns the record of the data key, which it creates if this peer has none. */
+json_t *certs_wrap_key(struct certs *certs);
+/* Adopts the data key of a record. False: no cluster key opens it, and this peer has another. */
+bool certs_unwrap_key(struct certs *certs, const json_t *record);
+/* Returns whether this peer can and must write that record again. */
+bool certs_must_rewrap(const struct certs *certs, const json_t *record);
+/* Takes the contents of the local file of the data key. */
+bool certs_load_key(struct certs *certs, const json_t *file);
+
+/* --- certs_mirror.c */
+
+/* Returns the entry of a key, which it adds if `adds`. NULL: there is none, or no capacity. */
+struct cert_entry *certs_entry(struct certs *certs, const char *key, bool adds);
+/* Returns the name of an entry, or NULL if it is not that of a certificate. */
+const char *certs_name(const struct cert_entry *entry);
+/* Takes over a record that was read or written, or NULL if the key is absent. */
+void certs_apply(struct certs *certs, const char *key, json_t *record, const struct result *result);
+/* Serves the certificates that the data key now opens. */
+void certs_serve_all(struct certs *certs);
+/* Updates `is_wanted` from the routes, and frees the entries that are of no use. */
+void certs_follow_routes(struct certs *certs);
+/* Returns whether two thirds of a certificate's lifetime have passed, or there is none. */
+bool certs_is_old(const struct certs *certs, const json_t *record);
+/* Returns whether the name of an entry needs an order. */
+bool certs_needs_order(struct certs *certs, const struct cert_entry *entry);
+/* Returns the fields of a record that describe a certificate. */
+json_t *certs_record(const struct certs *certs, const char *chain, struct slice key,
+                     const struct cert_facts *facts);
+void certs_log(const struct certs *certs, bool is_warning, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* --- certs_sync.c, certs_edit.c */
+
+/* Makes the next op of a flow one on a key, which it copies. It returns true. */
+bool certs_op(struct certs_flow *flow, flow_step *step, enum op_kind kind, const char *key);
+/* The same for a write that requires this entity tag, or if that is 0, that the key is absent. */
+bool certs_swap(struct certs_flow *flow, flow_step *step, const char *key, struct slice body,
+                uint64_t etag);
+/* Applies the result of an OP_GET of flow->key, or of a write that flow->flow.op still describes.
+ * False: it has failed. */
+bool certs_take(struct certs_flow *flow, const struct result *result);
+/* Starts a flow that creates the namespace and the data key if necessary, and continues with
+ * `then`, which may be NULL. */
+void certs_prepare(struct certs_flow *flow, bool (*then)(struct certs_flow *flow));
+
+/* --- acme_request.c */
+
+/* These continue with `then` after a successful response, and otherwise fail the order. acme_post
+ * takes over the payload. Only a request for the URL of newAccount carries the public key. */
+struct acme_action acme_get(struct acme *acme, const char *url, acme_step *then);
+struct acme_action acme_post(struct acme *acme, const char *url, json_t *payload, acme_step *then);
+/* Returns the JWK of a private key, or NULL. acme_digest hashes its canonical form, or any text. */
+json_t *acme_jwk(const struct certs *certs, struct slice key);
+json_t *acme_digest(const json_t *value);
+/* Returns the externalAccountBinding for a JWK, or NULL if its key is not in base64url. */
+json_t *acme_binding(const struct certs *certs, const json_t *jwk, const char *url);
+
+/* --- acme_order.c */
+
+enum acme_fault {
+    ACME_TRANSIENT, /* the order may be continued soon */
+    ACME_REFUSED,   /* a new order is needed, later */
+};
+/* Records a failure, and ends the order. */
+struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Renews the lease if it could end during a request, and continues with `then`. */
+struct acme_action acme_hold(struct acme *acme, acme_step *then);
+/* Polls the order again, when the authority has had time to work. */
+struct acme_action acme_wait(struct acme *acme);
+/* Registers the account again, because the authority does not know it. */
+struct acme_action acme_register(struct acme *acme);
+void acme_close(struct acme *acme);
+
+#endif

@@ -1,0 +1,167 @@
+/* edge_certs.c: the routes under /v1/certificates. They run the flows of certs.h. */
+#include <stdlib.h>
+
+#include "certs.h"
+#include "edge_certs.h"
+
+/* Returns the route's state, which begins with a flow. NULL: call->fault is set. */
+static struct certs_flow *cert_flow(struct edge_call *call, size_t size)
+{
+    struct certs *certs = call->conn->edge->config.certs;
+    struct certs_flow *flow = call->slot->route_data = certs ? calloc(1, size) : NULL;
+
+    if (!flow) {
+        (void)edge_call_fault(call, certs ? PROBLEM_OVERLOADED : PROBLEM_NOT_IMPLEMENTED,
+                              certs ? "out of memory for the request"
+                                    : "this peer does not manage certificates");
+        return NULL;
+    }
+    certs_set_wall(certs, call->conn->edge->wall_ms);
+    flow->certs = certs;
+    return flow;
+}
+
+/* Returns whether the flow has succeeded. Otherwise it renders the error. */
+static bool cert_check(struct edge_answer *answer, const struct result *result)
+{
+    const struct certs_flow *flow = answer->slot->route_data;
+    struct edge_fault fault;
+
+    if (flow->is_done)
+        return true;
+    if (!flow->error && result->status != STATUS_OK && result->status != STATUS_MISSING) {
+        edge_answer_refuse(answer, result);
+        return false;
+    }
+    edge_fault_set(&fault, flow->error ? PROBLEM_CONFLICT : PROBLEM_INTERNAL,
+                   flow->error ? flow->error : "a stored certificate cannot be read", NULL);
+    edge_answer_fault(answer, &fault, NULL);
+    return false;
+}
+
+/* --- listing */
+
+enum edge_verdict edge_certs_list(struct edge_call *call)
+{
+    struct certs_flow *flow = cert_flow(call, sizeof *flow);
+
+    if (!flow)
+        return VERDICT_FAULT;
+    certs_sync(flow, false);
+    call->slot->kind = OP_LIST;
+    return edge_call_flow(call, &flow->flow);
+}
+
+static json_t *cert_time(uint64_t ms)
+{
+    return ms ? edge_json_time(ms) : json_null();
+}
+
+static void cert_show(void *by_name, const struct cert_view *view)
+{
+    static const char *const states[CERT_STATES] = {"valid", "expiring", "expired", "pending"};
+
+    edge_json_put(by_name, view->name,
+                  json_pack("{s:s, s:s, s:s, s:o, s:o, s:s?, s:i, s:s?, s:o}", "name", view->name,
+                            "source", view->is_manual ? "manual" : "acme", "state",
+                            states[view->state], "not_before", cert_time(view->not_before_ms),
+                            "not_after", cert_time(view->not_after_ms), "issuer", view->issuer,
+                            "failures", (int)view->failures, "error", view->error, "next_attempt",
+                            cert_time(view->next_attempt_ms)));
+}
+
+static int cert_compare(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+void edge_certs_list_reply(struct edge_answer *answer, const struct result *result)
+{
+    json_t *by_name, *rows, *row;
+    const char **names, *name;
+    size_t count = 0;
+
+    if (!cert_check(answer, result))
+        return;
+    by_name = json_object();
+    rows = json_array();
+    certs_each(((struct certs_flow *)answer->slot->route_data)->certs, cert_show, by_name);
+    names = malloc(json_object_size(by_name) * sizeof *names + 1);
+    ensure(names);
+    json_object_foreach(by_name, name, row)
+    {
+        names[count++] = name;
+    }
+    qsort(names, count, sizeof *names, cert_compare);
+    for (size_t i = 0; i < count; i++)
+        (void)json_array_append(rows, json_object_get(by_name, names[i]));
+    free(names);
+    json_decref(by_name);
+    edge_json_reply(answer, 200, NULL, json_pack("{s:o}", "certificates", rows));
+}
+
+/* --- adding */
+
+enum edge_verdict edge_certs_add(struct edge_call *call)
+{
+    call->op->kind = call->slot->kind = OP_PUT;
+    return cert_flow(call, sizeof(struct certs_add)) ? VERDICT_OP : VERDICT_FAULT;
+}
+
+enum edge_verdict edge_certs_add_body(struct edge_call *call, struct slice body)
+{
+    struct certs_add *add = call->slot->route_data;
+    json_t *request = edge_json_read(call, body);
+    const char *chain, *key, *error;
+
+    if (!request)
+        return VERDICT_FAULT;
+    error = json_unpack(request, "{s:s, s:s !}", "chain", &chain, "key", &key) == 0
+                ? certs_add(add, slice_text(chain), slice_text(key))
+                : "the body must have `chain` and `key`, both as PEM text";
+    json_decref(request);
+    if (error)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, error);
+    return edge_call_flow(call, &add->base.flow);
+}
+
+void edge_certs_add_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct certs_add *add = answer->slot->route_data;
+    json_t *names;
+
+    if (!cert_check(answer, result))
+        return;
+    names = json_array();
+    for (unsigned i = 0; i < add->facts.name_count; i++)
+        (void)json_array_append_new(names, json_string(add->facts.names[i]));
+    edge_json_reply(answer, 200, NULL, json_pack("{s:o}", "names", names));
+}
+
+/* --- removing */
+
+enum edge_verdict edge_certs_remove(struct edge_call *call)
+{
+    struct certs_flow *flow;
+    struct slice name;
+
+    if (!edge_path_key(call, call->parts[0], &name) || !(flow = cert_flow(call, sizeof *flow)))
+        return VERDICT_FAULT;
+    if (name.size > CERT_NAME_MAX)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a name has at most 253 bytes");
+    certs_remove(flow, name);
+    call->slot->kind = OP_DELETE;
+    return edge_call_flow(call, &flow->flow);
+}
+
+void edge_certs_remove_reply(struct edge_answer *answer, const struct result *result)
+{
+    struct edge_fault fault;
+
+    if (result->status == STATUS_MISSING || result->status == STATUS_PRECONDITION) {
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no certificate for this name", NULL);
+        edge_answer_fault(answer, &fault, NULL);
+    } else if (cert_check(answer, result)) {
+        edge_answer_no_content(answer, NULL);
+    }
+}
