@@ -140,6 +140,7 @@ struct route {
     bool redirects_to_https;  /* requests without TLS are redirected to HTTPS */
     bool strips_prefix;       /* `path` is removed from the request before it is forwarded */
     bool compresses;          /* responses are compressed if the client accepts that */
+    uint16_t https_port;      /* the port in that redirect; 0: the port of proxy.tls_listen */
     uint16_t redirect_status; /* the status that is sent with `redirect` */
     struct slice redirect;    /* the URL to which all requests are redirected; empty: none */
     /* Headers to set, as lines "Name: value\r\n". An empty value removes the header. */
@@ -170,6 +171,45 @@ bool route_path_normalize(struct slice target, bool keeps_parents, struct writer
 /* route_policy_text names a policy; route_policy_read finds it: false, there is none. */
 const char *route_policy_text(enum route_policy policy);
 bool route_policy_read(struct slice text, enum route_policy *policy);
+
+/* --- the values of route options (catalog_option.c, catalog_password.c) */
+
+/* route_line_next removes the first line from a list and returns it without its line ending. It
+ * returns false if the list is empty. */
+bool route_line_next(struct slice *lines, struct slice *line);
+/* route_pair_next does the same for headers and users, and splits the line at its first colon. */
+bool route_pair_next(struct slice *lines, struct slice *name, struct slice *value);
+/* route_is_dns_name returns whether a host is an exact DNS name in ASCII. A wildcard, an IP address
+ * and a name with a trailing dot are not. */
+bool route_is_dns_name(struct slice host);
+/* route_is_redirect returns whether a URL is valid in `redirect`. */
+bool route_is_redirect(struct slice url);
+/* route_header_check returns NULL if a route may set this header, and otherwise the reason. */
+const char *route_header_check(struct slice name, struct slice value, bool is_request);
+/* route_is_user returns whether a user name is valid. */
+bool route_is_user(struct slice name);
+
+/* An address range. IPv4 addresses are mapped into IPv6, as in ::ffff:10.0.0.0/104. */
+struct route_network {
+    uint8_t ip[16];
+    uint8_t bits; /* the prefix length */
+};
+/* route_network_parse reads "10.0.0.0/8", "fd00::/8" or a single address. It returns false if the
+ * text is invalid or has bits set after the prefix. */
+bool route_network_parse(struct slice text, struct route_network *network);
+/* route_network_has returns whether a network contains an address. An IPv6 network such as ::/0
+ * contains no IPv4 address. */
+bool route_network_has(const struct route_network *network, const struct address *address);
+
+#define ROUTE_HASH_MAX 128u     /* bytes of a password hash */
+#define ROUTE_USER_MAX 64u      /* bytes of a user name */
+#define ROUTE_PASSWORD_MAX 256u /* bytes of a password */
+/* route_is_password_hash returns whether a text is an Argon2id hash in libsodium's format that
+ * needs at most 64 MiB and 4 passes. */
+bool route_is_password_hash(struct slice hash);
+/* route_password_verify is slow by design, and may be called on any thread. OK: the password
+ * matches; BAD: it does not; MEMORY. */
+enum status route_password_verify(struct slice hash, struct slice password) MUST_USE;
 
 /* --- static sites (docs/internals/sites.md). A site is a route that names a deployment. */
 

@@ -63,6 +63,7 @@ struct proxy_head {
     unsigned refusal;                    /* BAD: the status to answer a request with */
     uint64_t routed; /* private: the change of the table at which `route` was found; 0: not yet */
     const struct proxy_route *route;
+    uint64_t route_name; /* if not 0, the route with this catalog_name applies without matching */
     unsigned count;
     struct proxy_field fields[PROXY_FIELDS_MAX];
 };
@@ -90,8 +91,9 @@ bool proxy_is_idempotent(const struct proxy_head *head);
 struct proxy_client {
     struct slice address; /* as text, without a port */
     bool is_tls;
-    bool is_trusted;    /* another proxy: what it says of the one before it is passed on */
-    struct slice lines; /* more fields of its request, each with its end */
+    bool is_trusted;      /* another proxy: what it says of the one before it is passed on */
+    struct slice lines;   /* more fields of its request, each with its end */
+    struct slice headers; /* the headers that its route sets or removes, as in struct route */
 };
 
 /* proxy_request_write writes the head that the instance gets; is_full when it does not fit. */
@@ -121,7 +123,10 @@ struct proxy_body {
     bool is_plain; /* whoever gets it knows no chunks: it gets what is in them */
     bool is_cut;   /* endless: whoever gets it gets chunks, and so knows the end from a break */
     bool is_done;
-    uint64_t left; /* bytes of the body, or of the chunk */
+    bool is_limited;   /* the chunks may hold at most `allowed` more bytes */
+    bool is_too_large; /* proxy_body_pass has failed because of that limit */
+    uint64_t left;     /* bytes of the body, or of the chunk */
+    uint64_t allowed;
 };
 
 /* proxy_body_of_request and proxy_body_of_answer tell how a body ends; `is_head`: the request of
@@ -336,6 +341,93 @@ uint64_t proxy_cached_bytes(const struct proxy *proxy);
  * request for the listener `site`, whose target it writes to `target`. Call it right after
  * proxy_cache_enter, so that the response and the cache belong to the same deployment. */
 bool proxy_site_rewrite(const struct proxy *proxy, struct proxy_head *head, struct writer *target);
+
+/* --- the options of routes (proxy_admit.c, proxy_option.c, proxy_login.c, proxy_redirect.c) */
+
+enum proxy_coding { PROXY_IDENTITY, PROXY_GZIP, PROXY_ZSTD };
+
+/* The options that apply to one request. All zeros means that there are none. They remain valid if
+ * the route changes, until proxy_options_close. */
+struct proxy_options {
+    uint64_t route_name;                             /* for proxy_head.route_name */
+    struct blob *request_headers, *response_headers; /* owned; NULL: none */
+    uint64_t max_body;                               /* as in struct route */
+    uint32_t timeout_ms, connect_timeout_ms;         /* as in struct route */
+    uint16_t prefix_size;     /* bytes to remove from the start of the request target */
+    bool is_private;          /* the client has logged in, so other caches must not share */
+    bool compresses;          /* the route compresses responses */
+    enum proxy_coding coding; /* the best coding that the client accepts */
+    bool has_weak_tag;        /* If-None-Match contains a weak entity tag */
+};
+
+#define PROXY_LOGIN_KEY_SIZE 16u
+
+/* A password that must be checked with route_password_verify. */
+struct proxy_login {
+    uint8_t key[PROXY_LOGIN_KEY_SIZE]; /* identifies the check in the cache of results */
+    uint8_t hash[ROUTE_HASH_MAX], password[ROUTE_PASSWORD_MAX];
+    size_t hash_size, password_size;
+};
+
+enum proxy_decision {
+    PROXY_FORWARD, /* pass the request to the cache or to an instance */
+    PROXY_RESPOND, /* the proxy sends the response itself */
+    PROXY_VERIFY   /* verify `login`, call proxy_login_remember, and then admit the request again */
+};
+
+/* The result of proxy_request_admit. The caller need not initialize it. */
+struct proxy_admission {
+    unsigned status;          /* RESPOND: the status */
+    const char *text;         /* RESPOND: a message for the body, or NULL if `body` is set */
+    struct slice lines, body; /* RESPOND: further header lines, and the exact body; in `buffer` */
+    struct proxy_login login; /* VERIFY */
+    uint8_t buffer[PROXY_HEAD_MAX + 2048];
+};
+
+/* proxy_request_admit decides what happens to a request, in this order: ACME challenge, address
+ * lists, redirect to HTTPS, rate limit, authentication, redirect, body limit. `is_counted` means
+ * that an earlier call has charged the request to the rate limit. `options` is replaced. */
+enum proxy_decision proxy_request_admit(struct proxy *proxy, const struct proxy_ask *ask,
+                                        bool is_counted, struct proxy_options *options,
+                                        struct proxy_admission *admission);
+/* proxy_port_admits returns whether the address lists of a TCP route allow a client. */
+bool proxy_port_admits(struct proxy *proxy, const struct proxy_ask *ask);
+/* proxy_options_close releases the options and sets them to zeros. */
+void proxy_options_close(struct proxy_options *options);
+/* proxy_options_apply removes the route's prefix from the request target, and ties the request to
+ * its route. The new target may be written to `target`. Call it after the cache lookup. */
+void proxy_options_apply(const struct proxy_options *options, struct proxy_head *head,
+                         struct writer *target);
+/* proxy_login_remember stores the result of a password check. */
+void proxy_login_remember(struct proxy *proxy, const struct proxy_login *login, bool is_correct);
+/* proxy_https_port sets the port for redirects to HTTPS. The default is 443. */
+void proxy_https_port(struct proxy *proxy, uint16_t port);
+
+#define PROXY_THUMBPRINT_MAX 128u /* bytes */
+/* proxy_acme_account sets the base64url thumbprint of the ACME account key (RFC 8555 section 8.1),
+ * which it copies. While it is not empty, the proxy answers the HTTP-01 challenges of every host
+ * that has a route with `is_https`. */
+void proxy_acme_account(struct proxy *proxy, struct slice thumbprint);
+
+/* --- response headers and compression (proxy_filter.c)
+ *
+ * A filter rewrites one complete HTTP/1.1 response just before it is sent. It therefore treats
+ * responses from instances, from the cache and from the proxy itself alike. */
+
+struct proxy_filter;
+
+/* proxy_filter_is_needed returns whether the options change responses. */
+bool proxy_filter_is_needed(const struct proxy_options *options);
+/* proxy_filter_new borrows `options` until proxy_filter_delete. It returns NULL without memory. */
+struct proxy_filter *proxy_filter_new(const struct proxy_options *options, bool is_head);
+void proxy_filter_delete(struct proxy_filter *filter);
+/* proxy_filter_take consumes and overwrites the next bytes, which must not end inside a header
+ * section or a chunk header. The output must be empty. `growth` is set to the number of bytes by
+ * which header sections have grown. It returns false on invalid input or without memory. */
+bool proxy_filter_take(struct proxy_filter *filter, uint8_t *bytes, size_t size, int64_t *growth);
+/* proxy_filter_output returns the bytes to send, and proxy_filter_sent removes the first `size`. */
+struct slice proxy_filter_output(const struct proxy_filter *filter);
+void proxy_filter_sent(struct proxy_filter *filter, size_t size);
 
 /* --- how much clients ask for (proxy_rate.c) */
 

@@ -51,6 +51,7 @@ static const struct option_field {
     {"timeout", offsetof(struct route, timeout_ms), OPTION_U32, true},
     {"connect-timeout", offsetof(struct route, connect_timeout_ms), OPTION_U32, true},
     {"https-redirect", offsetof(struct route, redirects_to_https), OPTION_FLAG, false},
+    {"https-port", offsetof(struct route, https_port), OPTION_U16, true},
     {"strip", offsetof(struct route, strips_prefix), OPTION_FLAG, false},
     {"redirect", offsetof(struct route, redirect), OPTION_TEXT, false},
     {"redirect-status", offsetof(struct route, redirect_status), OPTION_U16, false},

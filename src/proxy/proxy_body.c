@@ -72,6 +72,10 @@ static bool chunk_line(struct proxy_body *body, struct piece *piece, size_t size
     for (size_t i = digits; i < size - 2; i++)
         if (line[i] < ' ' && line[i] != '\t')
             return false;
+    body->is_too_large = body->is_limited && body->left > body->allowed;
+    if (body->is_too_large)
+        return false;
+    body->allowed -= body->is_limited ? body->left : 0;
     if (!body->is_plain) {
         piece_keep(piece, piece->at, digits);
         piece_keep(piece, piece->at + size - 2, 2);
@@ -148,7 +152,7 @@ bool proxy_body_pass(struct proxy_body *body, uint8_t *bytes, size_t size, size_
                      size_t *kept)
 {
     struct piece piece = {.bytes = bytes, .size = size};
-    bool is_good = true;
+    bool is_good = !body->is_too_large;
     size_t line = 1;
 
     if (!body->is_done && body->framing != PROXY_CHUNKED) {

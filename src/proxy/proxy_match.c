@@ -32,6 +32,14 @@ static bool path_matches(struct slice prefix, struct slice path)
                                  path.data[prefix.size] == '/'));
 }
 
+static const struct proxy_route *route_named(const struct proxy *proxy, uint64_t name)
+{
+    for (uint32_t i = 0; i < proxy->route_count; i++)
+        if (proxy->routes[i].name == name)
+            return &proxy->routes[i];
+    return NULL;
+}
+
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head)
 {
     SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
@@ -42,6 +50,8 @@ const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy
         return head->route;
     head->routed = proxy->changed;
     head->route = NULL;
+    if (head->route_name != 0)
+        return head->route = route_named(proxy, head->route_name);
     (void)route_path_normalize(head->target, false, &path);
     for (uint32_t i = 0; i < proxy->route_count && !head->route; i++)
         if (host_matches(proxy->routes[i].route.host, host) &&
@@ -76,16 +86,33 @@ static bool segments_match(struct slice prefix, struct slice path, bool may_skip
     return prefix.size == 0 || (prefix.size == 1 && (may_skip || path.size > 0));
 }
 
+/* Which other routes to visit. */
+struct alias_search {
+    bool is_for_restrictions; /* restricted routes; otherwise those with a rate limit */
+    bool (*visit)(const struct proxy_route *route, void *context);
+    void *context;
+};
+
+bool proxy_has_parent_segment(struct slice target)
+{
+    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
+    struct writer removed = writer_over(buffer, sizeof(buffer)), kept = removed;
+
+    (void)route_path_normalize(target, false, &removed);
+    (void)route_path_normalize(target, true, &kept);
+    return removed.size != kept.size;
+}
+
 /* Express and ASP.NET ignore case, so a more specific route may apply. In an ambiguous path any
  * segment may be the one that ".." removes, so every route that could be left over may apply. */
-bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
-                        bool (*visit)(const struct proxy_route *route, void *context),
-                        void *context)
+static bool aliases_visit(const struct proxy *proxy, struct proxy_head *head,
+                          const struct alias_search *search)
 {
     const struct proxy_route *own = proxy_route_of(proxy, head);
     SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
     struct writer path = writer_over(buffer, sizeof(buffer));
-    bool is_ambiguous = route_path_normalize(head->target, false, &path);
+    bool is_ambiguous = route_path_normalize(head->target, false, &path) ||
+                        (search->is_for_restrictions && proxy_has_parent_segment(head->target));
     struct slice host = proxy_host_trim(head->host);
 
     if (!own)
@@ -97,13 +124,27 @@ bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
     for (uint32_t i = 0; i < proxy->route_count; i++) {
         const struct proxy_route *other = &proxy->routes[i];
 
-        if (other != own && other->route.rate > 0 &&
-            service_name_compare(other->route.service, own->route.service) == 0 &&
-            (is_ambiguous || proxy_route_rank(other, own) < 0) &&
+        if (other != own &&
+            (search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) &&
+            other->service == own->service && (is_ambiguous || proxy_route_rank(other, own) < 0) &&
             host_matches(other->route.host, host) &&
             segments_match(blob_slice(other->path), writer_done(&path), is_ambiguous) &&
-            !visit(other, context))
+            !search->visit(other, search->context))
             return false;
     }
-    return visit(own, context);
+    return search->visit(own, search->context);
+}
+
+bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
+                        bool (*visit)(const struct proxy_route *route, void *context),
+                        void *context)
+{
+    return aliases_visit(proxy, head, &(struct alias_search){false, visit, context});
+}
+
+bool proxy_restricted_visit(const struct proxy *proxy, struct proxy_head *head,
+                            bool (*visit)(const struct proxy_route *route, void *context),
+                            void *context)
+{
+    return aliases_visit(proxy, head, &(struct alias_search){true, visit, context});
 }

@@ -13,6 +13,7 @@ struct proxy_service {
     struct proxy_target **targets; /* owned array of borrowed targets */
     uint32_t count;
     struct proxy_tally *tally;
+    bool is_restricted; /* one of its routes is */
 };
 
 struct proxy_route {
@@ -21,6 +22,19 @@ struct proxy_route {
     uint64_t name;             /* catalog_name */
     uint32_t service;          /* index */
     struct proxy_cache *cache; /* NULL: none */
+    bool has_options;          /* proxy_request_admit has more to do than to limit the rate */
+    bool is_restricted;        /* it has users, an address list or a body limit */
+    struct blob *request_headers, *response_headers; /* owned; NULL: none */
+    struct route_network *networks; /* owned: those of route.deny, then those of route.allow */
+    uint32_t deny_count, allow_count;
+};
+
+#define LOGIN_SETS 256u
+#define LOGIN_WAYS 4u
+
+/* A set-associative cache of proxy_login.key. In each set, the newest key is first. */
+struct proxy_logins {
+    uint8_t keys[LOGIN_SETS][LOGIN_WAYS][PROXY_LOGIN_KEY_SIZE];
 };
 
 struct proxy {
@@ -41,7 +55,12 @@ struct proxy {
     unsigned unsent_count;
     struct proxy_tally tallies[PROXY_TALLIES + 1]; /* the last is for those that are too many */
     unsigned tally_count;
-    uint64_t draws; /* of ROUTE_RANDOM */
+    uint64_t draws;   /* of ROUTE_RANDOM */
+    bool has_options; /* one of the routes does */
+    uint16_t https_port;
+    uint8_t thumbprint[PROXY_THUMBPRINT_MAX]; /* of the ACME account */
+    size_t thumbprint_size;
+    struct proxy_logins correct, incorrect; /* separate, so that guesses cannot evict logins */
 };
 
 /* --- proxy_head.c */
@@ -236,6 +255,61 @@ const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy
 bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
                         bool (*visit)(const struct proxy_route *route, void *context),
                         void *context);
+
+/* The same for restricted routes. Every ".." makes a path ambiguous here, because an instance that
+ * does not remove dot segments would serve "/admin/../x" from "/admin". */
+bool proxy_restricted_visit(const struct proxy *proxy, struct proxy_head *head,
+                            bool (*visit)(const struct proxy_route *route, void *context),
+                            void *context);
+/* Whether a ".." in the path of a request target removes a segment. */
+bool proxy_has_parent_segment(struct slice target);
+
+/* --- proxy_option.c */
+
+/* Derives the fields for options from route->route. Returns false without memory. */
+bool proxy_route_prepare(struct proxy_route *route);
+void proxy_route_release(struct proxy_route *route);
+/* Fills in the options that do not depend on checks. */
+void proxy_options_open(struct proxy_options *options, const struct proxy_route *route,
+                        const struct proxy_head *head);
+/* Whether the headers of a route, as in struct route, set or remove a header. */
+bool proxy_headers_have(struct slice headers, struct slice name);
+/* Finds how many bytes of the request target match the route's path, without a trailing slash.
+ * Returns false if the target cannot be split safely. */
+bool proxy_prefix_find(const struct proxy_route *route, struct slice target, uint16_t *size);
+
+/* --- proxy_login.c */
+
+enum proxy_login_state { LOGIN_ACCEPTED, LOGIN_REFUSED, LOGIN_UNVERIFIED };
+/* Checks the credentials of a request against `users`. With UNVERIFIED, it fills in `login`. */
+enum proxy_login_state proxy_login_check(const struct proxy *proxy, struct slice users,
+                                         const struct proxy_head *head, struct proxy_login *login);
+
+/* --- proxy_redirect.c */
+
+/* Each returns true if it has filled in a response. */
+bool proxy_acme_respond(const struct proxy *proxy, const struct proxy_head *head,
+                        struct proxy_admission *admission);
+bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
+                         const struct proxy_ask *ask, struct proxy_admission *admission);
+/* Fills in the response of a route with `redirect`. */
+void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_head *head,
+                            struct proxy_admission *admission);
+
+/* --- proxy_admit.c */
+
+/* Sets the status and the message of a response without further headers. */
+enum proxy_decision proxy_respond(struct proxy_admission *admission, unsigned status,
+                                  const char *text);
+
+/* --- proxy_coding.c */
+
+/* The best coding that a request accepts. */
+enum proxy_coding proxy_coding_accepted(const struct proxy_head *request);
+/* Whether a response is compressed for clients that accept a coding. */
+bool proxy_is_compressible(const struct proxy_head *response);
+/* Whether a header with a comma-separated list contains a word. */
+bool proxy_list_has(const struct proxy_head *head, const char *name, const char *word);
 
 /* --- proxy_site.c */
 

@@ -91,8 +91,11 @@ static void table_clear(struct proxy *proxy)
 
     for (uint32_t i = 0; i < proxy->service_count; i++)
         free(proxy->services[i].targets);
-    for (uint32_t i = 0; i < proxy->route_count; i++)
+    for (uint32_t i = 0; i < proxy->route_count; i++) {
         blob_drop(&proxy->routes[i].path);
+        proxy_route_release(&proxy->routes[i]);
+    }
+    proxy->has_options = false;
     free(proxy->services);
     free(proxy->routes);
     proxy->services = NULL;
@@ -185,6 +188,53 @@ static struct blob *path_normalized(struct slice path)
     return blob_copy(slice_of(out.data, out.size));
 }
 
+static int route_compare_services(const void *a, const void *b)
+{
+    const struct proxy_route *one = a, *other = b;
+
+    return service_name_compare(one->route.service, other->route.service);
+}
+
+static bool table_add_route(struct proxy *proxy, const struct catalog_instance *instance)
+{
+    struct proxy_route *added = &proxy->routes[proxy->route_count++];
+    struct route *route = &added->route;
+
+    *route = route_read(&instance->service);
+    route->host = proxy_host_trim(route->host);
+    added->path = path_normalized(route->path);
+    added->name = catalog_name(instance->home, instance->id);
+    if (route->cache > 0)
+        added->cache = proxy_cache_of(proxy, instance, route->cache);
+    if (added->cache)
+        added->cache->is_immutable = route->deployment.size > 0;
+    if (route->rate > 0 && !proxy->buckets)
+        proxy->buckets = calloc(BUCKETS, sizeof(*proxy->buckets));
+    return added->path && proxy_route_prepare(added);
+}
+
+/* The catalog sorts routes by their stored service, which may be ROUTE_UPGRADE_SERVICE. */
+static bool table_add_services(struct proxy *proxy, instant now)
+{
+    struct proxy_service *service = NULL;
+
+    qsort(proxy->routes, proxy->route_count, sizeof(*proxy->routes), route_compare_services);
+    for (uint32_t i = 0; i < proxy->route_count; i++) {
+        struct proxy_route *route = &proxy->routes[i];
+
+        if (!service || service_name_compare(service->name, route->route.service) != 0) {
+            service = &proxy->services[proxy->service_count++];
+            service->name = route->route.service;
+            if (!service_fill(proxy, service, now))
+                return false;
+        }
+        route->service = proxy->service_count - 1;
+        service->is_restricted |= route->is_restricted;
+        proxy->has_options |= route->has_options;
+    }
+    return true;
+}
+
 static bool table_make(struct proxy *proxy, instant now)
 {
     uint32_t count = catalog_routes(proxy->catalog);
@@ -193,34 +243,11 @@ static bool table_make(struct proxy *proxy, instant now)
     proxy->services = calloc(count + 1, sizeof(*proxy->services));
     if (!proxy->routes || !proxy->services)
         return false;
-    for (uint32_t i = 0; i < count; i++) { /* they stand in the order of their services */
-        const struct catalog_instance *instance = catalog_route(proxy->catalog, i);
-        struct route route = route_read(&instance->service);
-        struct proxy_cache *cache = NULL;
-        struct proxy_service *last = &proxy->services[proxy->service_count];
-
-        if (i == 0 || service_name_compare(last[-1].name, route.service) != 0) {
-            last->name = route.service;
-            proxy->service_count++;
-            if (!service_fill(proxy, last, now))
-                return false;
-        }
-        if (route.cache > 0)
-            cache = proxy_cache_of(proxy, instance, route.cache);
-        if (cache)
-            cache->is_immutable = route.deployment.size > 0;
-        if (route.rate > 0 && !proxy->buckets)
-            proxy->buckets = calloc(BUCKETS, sizeof(*proxy->buckets));
-        route.host = proxy_host_trim(route.host);
-        proxy->routes[proxy->route_count++] =
-            (struct proxy_route){.route = route,
-                                 .path = path_normalized(route.path),
-                                 .name = catalog_name(instance->home, instance->id),
-                                 .service = proxy->service_count - 1,
-                                 .cache = cache};
-        if (!proxy->routes[i].path)
+    for (uint32_t i = 0; i < count; i++)
+        if (!table_add_route(proxy, catalog_route(proxy->catalog, i)))
             return false;
-    }
+    if (!table_add_services(proxy, now))
+        return false;
     qsort(proxy->routes, count, sizeof(*proxy->routes), route_compare);
     return true;
 }
@@ -252,6 +279,7 @@ struct proxy *proxy_new(const struct catalog *catalog, const uint8_t seed[HASH_S
         return NULL;
     proxy->catalog = catalog;
     proxy->panic = PANIC;
+    proxy->https_port = 443;
     map_init(&proxy->targets, 2 * CATALOG_INSTANCES_MAX, seed);
     memcpy(proxy->seed, seed, sizeof(proxy->seed));
     memcpy(&proxy->draws, seed, sizeof(proxy->draws)); /* peers must not draw the same */

@@ -36,8 +36,25 @@ static bool has_field(const struct proxy_head *head, const char *name)
     return proxy_field_find(head, slice_text(name)).data != NULL;
 }
 
-static void write_forwarded(const struct proxy_head *head, const struct proxy_client *client,
-                            struct writer *out)
+/* Whether the client's route sets or removes a header. */
+static bool route_sets(const struct proxy_client *client, struct slice name)
+{
+    return client->headers.size > 0 && proxy_headers_have(client->headers, name);
+}
+
+static void write_route_headers(struct slice headers, struct writer *out)
+{
+    struct slice name, value;
+
+    while (route_pair_next(&headers, &name, &value))
+        if (value.size > 0) {
+            write_slice(out, name);
+            write_line(out, ": ", value);
+        }
+}
+
+static void write_forwarded_for(const struct proxy_head *head, const struct proxy_client *client,
+                                struct writer *out)
 {
     write_words(out, "X-Forwarded-For: ");
     for (unsigned i = 0; client->is_trusted && i < head->count; i++)
@@ -47,10 +64,19 @@ static void write_forwarded(const struct proxy_head *head, const struct proxy_cl
         }
     write_slice(out, client->address);
     write_words(out, "\r\n");
-    if (!client->is_trusted || !has_field(head, "x-forwarded-proto"))
+}
+
+static void write_forwarded(const struct proxy_head *head, const struct proxy_client *client,
+                            struct writer *out)
+{
+    if (!route_sets(client, slice_text("x-forwarded-for")))
+        write_forwarded_for(head, client, out);
+    if ((!client->is_trusted || !has_field(head, "x-forwarded-proto")) &&
+        !route_sets(client, slice_text("x-forwarded-proto")))
         write_words(out, client->is_tls ? "X-Forwarded-Proto: https\r\n"
                                         : "X-Forwarded-Proto: http\r\n");
-    if (!client->is_trusted || !has_field(head, "x-forwarded-host"))
+    if ((!client->is_trusted || !has_field(head, "x-forwarded-host")) &&
+        !route_sets(client, slice_text("x-forwarded-host")))
         write_line(out, "X-Forwarded-Host: ", head->authority);
 }
 
@@ -109,15 +135,19 @@ void proxy_request_write(const struct proxy_head *head, const struct proxy_clien
     write_u8(out, ' ');
     write_slice(out, head->target);
     write_words(out, " HTTP/1.1\r\n");
-    write_line(out, "Host: ", head->authority);
+    if (!route_sets(client, slice_text("host")))
+        write_line(out, "Host: ", head->authority);
+    if (client->headers.size > 0)
+        write_route_headers(client->headers, out);
     for (unsigned i = 0; i < head->count; i++)
-        if (request_passes(head, &head->fields[i], client->is_trusted))
+        if (request_passes(head, &head->fields[i], client->is_trusted) &&
+            !route_sets(client, head->fields[i].name))
             write_line(out, "", head->fields[i].line);
     write_framing(head, out);
     write_forwarded(head, client, out);
     write_wishes(head, out);
     write_slice(out, client->lines);
-    write_words(out, "Via: 1.1 gossamer\r\n\r\n");
+    write_words(out, route_sets(client, slice_text("via")) ? "\r\n" : "Via: 1.1 gossamer\r\n\r\n");
 }
 
 /* --- answers */

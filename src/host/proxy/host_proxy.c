@@ -114,11 +114,11 @@ void host_proxy_spent(struct host *host, const struct spent *row)
 }
 
 /* Requests that wait for an instance which may stand still. */
-static void proxy_doubt(struct host_proxy *proxy)
+static void proxy_doubt(struct host_proxy *proxy, enum host_proxy_wait wait)
 {
     uint64_t after = INSTANT_MS(host_config_number(proxy->host->config, SETTING_PROXY_DOUBT_AFTER));
 
-    list_for_each_safe (&proxy->waits[PROXY_WAIT_MOVE], link) {
+    list_for_each_safe (&proxy->waits[wait], link) {
         struct host_proxy_client *client =
             list_entry(link, struct host_proxy_client, timed.in_waits);
 
@@ -130,22 +130,51 @@ static void proxy_doubt(struct host_proxy *proxy)
     }
 }
 
+/* How long a connection may wait, in microseconds. */
+static uint64_t proxy_timeout(const struct host_proxy *proxy, struct host_proxy_timed *timed)
+{
+    const struct host_proxy_client *client;
+
+    if (timed->wait == PROXY_WAIT_ROUTE)
+        return INSTANT_MS(list_entry(timed, struct host_proxy_client, timed)->options.timeout_ms);
+    if (timed->wait != PROXY_WAIT_CONNECT)
+        return proxy->patience[timed->wait];
+    client = list_entry(timed, struct host_proxy_server, timed)->client;
+    return client && client->options.connect_timeout_ms > 0
+               ? INSTANT_MS(client->options.connect_timeout_ms)
+               : proxy->patience[timed->wait];
+}
+
+/* Handles the timeouts of one list. Where routes set timeouts, it is not sorted by deadline. */
+static void proxy_expire(struct host_proxy *proxy, enum host_proxy_wait wait)
+{
+    struct list due;
+
+    list_init(&due);
+    list_for_each_safe (&proxy->waits[wait], link) {
+        struct host_proxy_timed *timed = list_entry(link, struct host_proxy_timed, in_waits);
+
+        if (instant_is_due(instant_add(timed->since, proxy_timeout(proxy, timed)),
+                           proxy->host->now)) {
+            list_remove(link);
+            list_push_back(&due, link);
+        } else if (wait != PROXY_WAIT_ROUTE && wait != PROXY_WAIT_CONNECT) {
+            break;
+        }
+    }
+    while (!list_is_empty(&due))
+        proxy_late(list_entry(due.next, struct host_proxy_timed, in_waits));
+}
+
 static void proxy_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     struct host_proxy *proxy = watcher->data;
-    instant now = proxy->host->now;
 
     (void)events;
     for (unsigned i = 0; i < PROXY_WAITS; i++)
-        while (!list_is_empty(&proxy->waits[i])) {
-            struct host_proxy_timed *timed =
-                list_entry(proxy->waits[i].next, struct host_proxy_timed, in_waits);
-
-            if (!instant_is_due(instant_add(timed->since, proxy->patience[i]), now))
-                break;
-            proxy_late(timed);
-        }
-    proxy_doubt(proxy);
+        proxy_expire(proxy, (enum host_proxy_wait)i);
+    proxy_doubt(proxy, PROXY_WAIT_MOVE);
+    proxy_doubt(proxy, PROXY_WAIT_ROUTE);
     host_proxy_log_flush(proxy);
     host_proxy_cache_look(proxy);
     proxy_tell_spent(proxy);
@@ -282,11 +311,23 @@ static void proxy_set_patience(struct host_proxy *proxy)
         INSTANT_MS(host_config_number(config, SETTING_PROXY_TIMEOUT));
     proxy->patience[PROXY_WAIT_TUNNEL] = INSTANT_NEVER;
     proxy->patience[PROXY_WAIT_TURN] = INSTANT_S(10);
+    proxy->patience[PROXY_WAIT_LOGIN] = INSTANT_S(10);
     proxy->patience[PROXY_WAIT_COPY] = INSTANT_S(5);
     proxy->patience[PROXY_WAIT_LINGER] = INSTANT_S(1);
     proxy->patience[PROXY_WAIT_CONNECT] = INSTANT_S(2);
     proxy->patience[PROXY_WAIT_USE] =
         INSTANT_MS(host_config_number(config, SETTING_PROXY_IDLE_TIMEOUT));
+}
+
+/* The port for redirects to HTTPS: 443, unless all TLS listeners use other ports. */
+static uint16_t proxy_tls_port(const struct host_sockets *sockets)
+{
+    uint16_t port = 0;
+
+    for (unsigned i = 0; i < sockets->proxy_count; i++)
+        if (sockets->proxy_is_tls[i] && (port == 0 || sockets->proxy[i].port == 443))
+            port = sockets->proxy[i].port;
+    return port > 0 ? port : 443;
 }
 
 bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
@@ -319,6 +360,8 @@ bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
     proxy_set_patience(proxy);
     if (proxy->table)
         proxy_panic(proxy->table, (unsigned)host_config_number(host->config, SETTING_PROXY_PANIC));
+    if (proxy->table)
+        proxy_https_port(proxy->table, proxy_tls_port(sockets));
     ev_timer_init(&proxy->look, proxy_on_look, LOOK_S, LOOK_S);
     ev_timer_init(&proxy->next, proxy_on_next, 0., 0.);
     proxy->look.data = proxy->next.data = proxy;
@@ -401,6 +444,7 @@ void host_proxy_close(struct host_proxy *proxy)
         }
     ev_timer_stop(proxy->host->loop, &proxy->look);
     ev_timer_stop(proxy->host->loop, &proxy->next); /* forgets that it was fed */
+    host_proxy_login_close(proxy);
     host_proxy_log_close(proxy);
     host_proxy_names_close(proxy);
     host_proxy_rooms_close(&proxy->rooms);

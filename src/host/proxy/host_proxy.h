@@ -45,9 +45,10 @@ struct host_proxy_pipe {
     struct host_proxy_rooms *rooms;
     struct host_proxy_room *unread, *out; /* owned; NULL: empty */
     struct proxy_body body;
-    bool is_kept;              /* `out` holds all since the head, also what has left */
-    struct proxy_visit *visit; /* takes in what passes; NULL: nobody does */
-    uint64_t sent;             /* bytes that have left, without the head that is counted off */
+    bool is_kept;                /* `out` holds all since the head, also what has left */
+    struct proxy_visit *visit;   /* takes in what passes; NULL: nobody does */
+    struct proxy_filter *filter; /* owned: rewrites what leaves `out`; NULL: none */
+    uint64_t sent;               /* bytes that have left, without the head that is counted off */
 };
 
 /* host_proxy_room returns the buffer at `*room`, or a new one there. NULL: no memory. */
@@ -87,6 +88,8 @@ enum host_proxy_wait {
     PROXY_WAIT_NEXT,    /* a client has no request */
     PROXY_WAIT_HEAD,    /* a request has begun */
     PROXY_WAIT_MOVE,    /* an exchange: no byte moves */
+    PROXY_WAIT_ROUTE,   /* the same, on a route with its own timeout */
+    PROXY_WAIT_LOGIN,   /* a request, until its password has been verified */
     PROXY_WAIT_TUNNEL,  /* two that speak another protocol: for ever */
     PROXY_WAIT_TURN,    /* a request, until an instance may take it */
     PROXY_WAIT_COPY,    /* same, for the answer that somebody else gets */
@@ -143,7 +146,9 @@ struct host_proxy_client {
     char cookie_path[256];              /* "": no cookie is told */
     struct proxy_visit visit;           /* at the cache */
     struct list in_page;                /* while it waits for what another one asks for */
-    uint32_t later_s;                   /* until it may make the request; 0: now */
+    struct proxy_options options;       /* of its route */
+    bool is_counted;                    /* the request has been charged to the rate limit */
+    bool is_login_late;                 /* it has waited too long for its password check */
     size_t poured;                      /* bytes of the body of a copy that are in down.out */
     struct {                            /* for proxy.log */
         struct blob *line, *instance;   /* owned; line NULL: nothing is logged */
@@ -202,9 +207,11 @@ struct host_proxy {
     uint16_t ports[2 * HOST_CLIENTS_MAX]; /* our own */
     unsigned port_count;
     int files_max;
-    struct host_proxy_log *log; /* owned; NULL: there is none */
-    ev_timer look;              /* while there are connections */
-    ev_timer next;              /* never started: fed when one that waits may go on */
+    struct host_proxy_log *log;           /* owned; NULL: there is none */
+    struct host_proxy_verifier *verifier; /* owned; NULL: no password is being verified */
+    struct host_log_site failures;        /* limits the log lines about failed requests */
+    ev_timer look;                        /* while there are connections */
+    ev_timer next;                        /* never started: fed when one that waits may go on */
     struct list woken; /* clients who waited for an answer that is there, or will not come */
     struct list waits[PROXY_WAITS];
     uint64_t patience[PROXY_WAITS]; /* us */
@@ -237,8 +244,6 @@ void host_proxy_client_serve(void *context, int fd, const struct host_h2_client 
 void host_proxy_client_left(void *context);
 /* host_proxy_client_free ends the connection, and that to the instance if it has one. */
 void host_proxy_client_free(struct host_proxy_client *client);
-/* host_proxy_client_tell answers in place of an instance. */
-void host_proxy_client_tell(struct host_proxy_client *client, unsigned status, const char *text);
 /* host_proxy_client_name says where a client comes from. */
 void host_proxy_client_name(struct host_proxy_client *client, const struct address *from);
 /* host_proxy_client_head reads the request once more that waits in client->up; false: it cannot be
@@ -251,6 +256,23 @@ bool host_proxy_client_answer(struct host_proxy_client *client, const char **why
 void host_proxy_client_turn(struct host_proxy_client *client);
 /* host_proxy_client_late is called when its patience is over. */
 void host_proxy_client_late(struct host_proxy_client *client);
+
+/* --- host_proxy_respond.c */
+
+/* host_proxy_client_tell responds in place of an instance. The text of a 502 describes an instance,
+ * so it goes to the log, and the client gets a general message. */
+void host_proxy_client_tell(struct host_proxy_client *client, unsigned status, const char *text);
+/* host_proxy_client_respond sends the response that proxy_request_admit has chosen. */
+void host_proxy_client_respond(struct host_proxy_client *client,
+                               const struct proxy_admission *response);
+
+/* --- host_proxy_login.c */
+
+/* host_proxy_login_wait makes a client wait for a password check, and runs the client again after
+ * each check that finishes. It returns false if the client cannot wait, or has waited too long. */
+bool host_proxy_login_wait(struct host_proxy_client *client, const struct proxy_login *login);
+/* host_proxy_login_close waits for the check that is running, if there is one. */
+void host_proxy_login_close(struct host_proxy *proxy);
 
 /* --- host_proxy_stream.c */
 

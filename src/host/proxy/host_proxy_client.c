@@ -16,71 +16,6 @@
 #define UNSENT_MAX (128 << 10) /* bytes the kernel holds for a client that does not read them */
 #define POURS_MAX 4u           /* buffers of a copy that are sent in one turn */
 
-/* --- our own answers */
-
-static const char *status_name(unsigned status)
-{
-    static const struct {
-        unsigned status;
-        const char *name;
-    } rows[] = {{400, "Bad Request"},
-                {404, "Not Found"},
-                {408, "Request Timeout"},
-                {429, "Too Many Requests"},
-                {431, "Request Header Fields Too Large"},
-                {501, "Not Implemented"},
-                {502, "Bad Gateway"},
-                {503, "Service Unavailable"},
-                {504, "Gateway Timeout"},
-                {505, "HTTP Version Not Supported"}};
-
-    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        if (rows[i].status == status)
-            return rows[i].name;
-    return "Error";
-}
-
-void host_proxy_client_tell(struct host_proxy_client *client, unsigned status, const char *text)
-{
-    struct host_proxy_room *out;
-    char later[32] = "";
-    int size;
-
-    if (client->port > 0) { /* it would not know what this says */
-        client->is_asking = client->is_answered = client->is_closing = true;
-        client->up.body.is_done = client->down.body.is_done = true;
-        metric_add(&client->proxy->host->metrics, METRIC_PROXY_FAILED, 1);
-        return;
-    }
-    if (status >= 502 && status <= 504 && host_proxy_cache_saves(client))
-        return;
-    host_proxy_cache_leave(client, false);
-    client->is_asking = client->is_answered = true;
-    client->is_closing |= !client->up.body.is_done;
-    client->down.body = (struct proxy_body){.is_done = true};
-    metric_add(&client->proxy->host->metrics,
-               status >= 502 && status <= 504 ? METRIC_PROXY_FAILED
-               : status == 429                ? METRIC_PROXY_LIMITED
-                                              : METRIC_PROXY_REFUSED,
-               1);
-    if (status == 429)
-        snprintf(later, sizeof later, "Retry-After: %u\r\n", client->later_s);
-    host_proxy_room_drop(client->down.rooms, &client->down.out);
-    out = host_proxy_room(client->down.rooms, &client->down.out);
-    if (!out) {
-        client->is_closing = true;
-        return;
-    }
-    size = snprintf((char *)out->bytes, HOST_PROXY_BYTES,
-                    "HTTP/1.1 %u %s\r\nContent-Type: text/plain; charset=utf-8\r\n"
-                    "Content-Length: %zu\r\nCache-Control: no-store\r\n"
-                    "X-Content-Type-Options: nosniff\r\n%s%s\r\n%s\n",
-                    status, status_name(status), strlen(text) + 1, later,
-                    client->is_closing ? "Connection: close\r\n" : "", text);
-    host_proxy_log_head(client, status, (size_t)size - strlen(text) - 1);
-    out->ready = out->size = (uint32_t)size - (client->is_head ? (uint32_t)strlen(text) + 1 : 0);
-}
-
 /* --- requests */
 
 bool host_proxy_client_head(const struct host_proxy_client *client, struct proxy_head *head)
@@ -91,7 +26,10 @@ bool host_proxy_client_head(const struct host_proxy_client *client, struct proxy
         memset(head, 0, sizeof *head);
         return true;
     }
-    return out && proxy_request_read(head, slice_of(out->bytes, out->ready)) == STATUS_OK;
+    if (!out || proxy_request_read(head, slice_of(out->bytes, out->ready)) != STATUS_OK)
+        return false;
+    head->route_name = client->options.route_name; /* the path or the host may be rewritten */
+    return true;
 }
 
 /* Has an instance asked. */
@@ -108,10 +46,14 @@ static void client_ask(struct host_proxy_client *client, struct proxy_head *head
     }
     client->is_site = proxy_site_rewrite(client->proxy->table, head, &target);
     proxy_cache_ask(&client->visit, head, &lines);
+    if (client->options.route_name != 0 && !client->is_site) {
+        proxy_options_apply(&client->options, head, &target);
+        client->who.headers = blob_slice(client->options.request_headers);
+    }
     client->who.lines = writer_done(&lines);
     writer = writer_over(out->bytes, HOST_PROXY_BYTES);
     proxy_request_write(head, &client->who, &writer);
-    client->who.lines = SLICE_NONE;
+    client->who.lines = client->who.headers = SLICE_NONE;
     out->ready = out->size = (uint32_t)writer.size;
     proxy_budget_asked(&client->proxy->budget);
     if (writer.is_full || target.is_full)
@@ -120,22 +62,42 @@ static void client_ask(struct host_proxy_client *client, struct proxy_head *head
         host_proxy_ask(client, head);
 }
 
-/* Seconds until it may make this request; 0: now. */
-static uint32_t client_is_early(const struct host_proxy_client *client, struct proxy_head *head)
+/* Applies the options of the request's route. With PROXY_VERIFY the client is waiting. */
+static enum proxy_decision client_admit(struct host_proxy_client *client, struct proxy_head *head,
+                                        struct proxy_admission *admission)
 {
+    struct host_proxy *proxy = client->proxy;
     struct proxy_ask ask = {.head = head,
                             .client = client->who.address,
+                            .is_tls = client->who.is_tls,
                             .is_trusted = client->who.is_trusted,
-                            .now = client->proxy->host->now};
-    uint32_t seconds = 0;
+                            .now = proxy->host->now};
+    enum proxy_decision decision =
+        proxy_request_admit(proxy->table, &ask, client->is_counted, &client->options, admission);
 
-    return proxy_rate_admits(client->proxy->table, &ask, &seconds) ? 0 : seconds;
+    client->is_counted = true;
+    if (decision != PROXY_FORWARD) /* it may have waited for a cache entry that it must not get */
+        host_proxy_cache_leave(client, false);
+    if (decision == PROXY_VERIFY && host_proxy_login_wait(client, &admission->login))
+        return PROXY_VERIFY;
+    if (client->timed.wait == PROXY_WAIT_LOGIN)
+        host_proxy_wait(proxy, &client->timed, PROXY_WAIT_MOVE);
+    if (decision != PROXY_VERIFY)
+        return decision;
+    admission->status = 503;
+    admission->text = "too many passwords are waiting to be verified";
+    admission->lines = slice_text("Retry-After: 1\r\n");
+    return PROXY_RESPOND;
 }
 
+/* `own` is the response if the proxy sends it itself, and otherwise NULL. */
 static void client_begin(struct host_proxy_client *client, struct proxy_head *head,
-                         enum proxy_cached cached)
+                         enum proxy_cached cached, const struct proxy_admission *own)
 {
+    bool needs_filter = proxy_filter_is_needed(&client->options);
+
     client->is_asking = true;
+    client->is_counted = client->is_login_late = false;
     client->is_answered = client->is_tunnel = client->is_shut = false;
     client->is_head = slice_equal(head->method, slice_text("HEAD"));
     client->is_idempotent = proxy_is_idempotent(head);
@@ -146,10 +108,17 @@ static void client_begin(struct host_proxy_client *client, struct proxy_head *he
     client->tries = 0;
     client->last[0] = client->last[1] = NULL;
     client->up.body = proxy_body_of_request(head);
+    client->up.body.allowed = client->options.max_body;
+    client->up.body.is_limited = client->options.max_body > 0;
     client->up.is_kept = true;
     host_proxy_log_begin(client, head);
-    if (client->later_s > 0) {
-        host_proxy_client_tell(client, 429, "rate limit exceeded");
+    if (needs_filter)
+        client->down.filter = proxy_filter_new(&client->options, client->is_head);
+    if (needs_filter && !client->down.filter) {
+        host_proxy_cache_leave(client, false);
+        host_proxy_client_tell(client, 503, "this peer is out of memory");
+    } else if (own) {
+        host_proxy_client_respond(client, own);
     } else if (cached == PROXY_CACHE_HIT) {
         host_proxy_cache_tell(client);
     } else if (cached == PROXY_CACHE_ONLY) {
@@ -166,6 +135,8 @@ static bool client_next(struct host_proxy_client *client)
 {
     struct slice bytes = host_proxy_unread(&client->up);
     SCRATCH struct proxy_head head;
+    SCRATCH struct proxy_admission admission;
+    enum proxy_decision decision;
     enum proxy_cached cached;
     enum status status;
 
@@ -189,12 +160,13 @@ static bool client_next(struct host_proxy_client *client)
     }
     client->who.is_trusted = host_proxy_trusts(client);
     client->is_authenticated |= proxy_authenticates_connection(&head);
-    if (!client->visit.page) /* else it has waited, and counts already */
-        client->later_s = client_is_early(client, &head);
-    cached = client->later_s > 0 ? PROXY_CACHE_ASK : host_proxy_cache_enter(client, &head);
+    decision = client_admit(client, &head, &admission);
+    if (decision == PROXY_VERIFY)
+        return false;
+    cached = decision == PROXY_RESPOND ? PROXY_CACHE_ASK : host_proxy_cache_enter(client, &head);
     if (cached == PROXY_CACHE_WAIT)
         return false;
-    client_begin(client, &head, cached);
+    client_begin(client, &head, cached, decision == PROXY_RESPOND ? &admission : NULL);
     host_proxy_took(&client->up, head.size);
     return true;
 }
@@ -300,6 +272,14 @@ static void client_close(struct host_proxy_client *client)
     host_proxy_watch(client->proxy, &client->io, EV_READ);
 }
 
+static void client_refuse_body(struct host_proxy_client *client)
+{
+    if (client->up.body.is_too_large)
+        host_proxy_client_tell(client, 413, "the request body is too large");
+    else
+        host_proxy_client_tell(client, 400, "invalid framing of the request body");
+}
+
 /* To the instance. */
 static void client_move_up(struct host_proxy_client *client)
 {
@@ -315,7 +295,7 @@ static void client_move_up(struct host_proxy_client *client)
     if (status == STATUS_BAD && !client->is_answered) {
         host_proxy_server_free(server, PROXY_LEFT);
         client->up.body.is_done = false;
-        host_proxy_client_tell(client, 400, "invalid framing of the request body");
+        client_refuse_body(client);
     } else if (status != STATUS_OK) {
         server->is_deaf = true; /* reading tells the rest */
     } else if (client->is_tunnel && client->up.body.is_done && !client->is_shut &&
@@ -380,7 +360,9 @@ void host_proxy_client_turn(struct host_proxy_client *client)
             return;
         if (client->server || host_proxy_left(&client->down) > 0) {
             host_proxy_wait(client->proxy, &client->timed,
-                            client->is_tunnel ? PROXY_WAIT_TUNNEL : PROXY_WAIT_MOVE);
+                            client->is_tunnel                ? PROXY_WAIT_TUNNEL
+                            : client->options.timeout_ms > 0 ? PROXY_WAIT_ROUTE
+                                                             : PROXY_WAIT_MOVE);
             client_watch(client);
             return;
         }
@@ -390,6 +372,9 @@ void host_proxy_client_turn(struct host_proxy_client *client)
             return;
         }
         client->is_asking = false;
+        proxy_filter_delete(client->down.filter);
+        client->down.filter = NULL;
+        proxy_options_close(&client->options);
         host_proxy_cache_leave(client, true);
         host_proxy_room_drop(client->up.rooms, &client->up.out);
     }
@@ -429,7 +414,7 @@ static bool client_read(struct host_proxy_client *client)
     if (size < 0 && errno == EBADMSG && !client->is_answered) {
         if (client->server)
             host_proxy_server_free(client->server, PROXY_LEFT);
-        host_proxy_client_tell(client, 400, "invalid framing of the request body");
+        client_refuse_body(client);
         return true;
     }
     host_proxy_client_free(client);
@@ -476,6 +461,8 @@ void host_proxy_client_late(struct host_proxy_client *client)
 {
     if (client->timed.wait == PROXY_WAIT_COPY) {
         host_proxy_cache_late(client);
+    } else if (client->timed.wait == PROXY_WAIT_LOGIN) {
+        client->is_login_late = true;
     } else if (client->timed.wait == PROXY_WAIT_HEAD) {
         client->is_closing = true;
         client->up.body.is_done = false;
@@ -488,6 +475,10 @@ void host_proxy_client_late(struct host_proxy_client *client)
     } else if (client->timed.wait == PROXY_WAIT_MOVE && client->server && !client->is_answered) {
         host_proxy_server_free(client->server, PROXY_FAILED);
         host_proxy_client_tell(client, 504, "the instance did not respond in time (proxy.timeout)");
+    } else if (client->timed.wait == PROXY_WAIT_ROUTE && client->server && !client->is_answered) {
+        host_proxy_server_free(client->server, PROXY_FAILED);
+        host_proxy_client_tell(client, 504,
+                               "the instance did not respond within the route's timeout");
     } else {
         host_proxy_client_free(client);
         return;
@@ -520,6 +511,7 @@ void host_proxy_client_free(struct host_proxy_client *client)
     host_proxy_wait(proxy, &client->timed, PROXY_WAITS);
     host_proxy_pipe_close(&client->up);
     host_proxy_pipe_close(&client->down);
+    proxy_options_close(&client->options);
     ev_io_stop(proxy->host->loop, &client->io);
     host_tls_socket_delete(client->end.ssl);
     if (client->io.fd >= 0)

@@ -68,6 +68,8 @@ void host_proxy_pipe_close(struct host_proxy_pipe *pipe)
 {
     host_proxy_room_drop(pipe->rooms, &pipe->unread);
     host_proxy_room_drop(pipe->rooms, &pipe->out);
+    proxy_filter_delete(pipe->filter);
+    pipe->filter = NULL;
 }
 
 /* --- sockets */
@@ -282,11 +284,44 @@ void host_proxy_reset(int fd)
 
 size_t host_proxy_left(const struct host_proxy_pipe *pipe)
 {
-    return pipe->out ? pipe->out->ready - pipe->out->at : 0;
+    return (pipe->out ? pipe->out->ready - pipe->out->at : 0) +
+           (pipe->filter ? proxy_filter_output(pipe->filter).size : 0);
+}
+
+/* host_proxy_drain for a pipe with a filter, which takes more only when its output has left. */
+static enum status pipe_drain_filtered(struct host_proxy_pipe *pipe,
+                                       const struct host_proxy_end *to)
+{
+    for (;;) {
+        struct slice output = proxy_filter_output(pipe->filter);
+        ssize_t size = output.size > 0 ? end_write(to, output.data, output.size) : 0;
+        int64_t growth;
+        size_t left;
+
+        if (size < 0)
+            return errno == EAGAIN ? STATUS_OK : STATUS_CLOSED;
+        proxy_filter_sent(pipe->filter, (size_t)size);
+        pipe->sent += (uint64_t)size;
+        if ((size_t)size < output.size)
+            return STATUS_OK;
+        if (!pipe_carry(pipe))
+            return STATUS_BAD;
+        left = host_proxy_left(pipe);
+        if (left == 0)
+            return STATUS_OK;
+        if (!proxy_filter_take(pipe->filter, pipe->out->bytes + pipe->out->at, left, &growth))
+            return STATUS_BAD;
+        pipe->sent -= (uint64_t)growth;
+        pipe->out->at += (uint32_t)left;
+        if (pipe->out->at == pipe->out->size)
+            host_proxy_room_drop(pipe->rooms, &pipe->out);
+    }
 }
 
 enum status host_proxy_drain(struct host_proxy_pipe *pipe, const struct host_proxy_end *to)
 {
+    if (pipe->filter)
+        return pipe_drain_filtered(pipe, to);
     do {
         size_t left;
         ssize_t size;

@@ -142,9 +142,16 @@ bool host_proxy_streams_has(const struct host_proxy *proxy, uint16_t port)
 
 static void stream_begin(struct host_proxy_client *client)
 {
+    const struct proxy_ask ask = {
+        .client = client->who.address, .port = client->port, .now = client->proxy->host->now};
     SCRATCH struct proxy_head none;
     int on = 1;
 
+    if (!proxy_port_admits(client->proxy->table, &ask)) {
+        metric_add(&client->proxy->host->metrics, METRIC_PROXY_REFUSED, 1);
+        host_proxy_client_free(client);
+        return;
+    }
     memset(&none, 0, sizeof none);
     (void)setsockopt(client->io.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
     client->is_asking = client->up.is_kept = true;

@@ -1,0 +1,188 @@
+/* catalog_option.c: the syntax of route options. The API, the command line and the proxy all use
+ * these functions, so they agree on what is valid. */
+#include <strings.h>
+
+#include "catalog.h"
+#include "field.h"
+#include "hash.h"
+
+#define DNS_NAME_MAX 253u
+#define DNS_LABEL_MAX 63u
+#define REDIRECT_MAX 1024u /* bytes */
+#define MAPPED_BITS 96u
+
+static const uint8_t mapped_prefix[MAPPED_BITS / 8] = {[10] = 0xff, [11] = 0xff};
+
+/* Removes and returns the text before the first `separator`, or all of it if there is none. */
+static struct slice option_split(struct slice *text, uint8_t separator)
+{
+    const uint8_t *end = text->size > 0 ? memchr(text->data, separator, text->size) : NULL;
+    struct slice first = slice_of(text->data, end ? (size_t)(end - text->data) : text->size);
+
+    *text = end ? slice_of(end + 1, text->size - first.size - 1) : SLICE_NONE;
+    return first;
+}
+
+bool route_line_next(struct slice *lines, struct slice *line)
+{
+    if (lines->size == 0)
+        return false;
+    *line = option_split(lines, '\n');
+    line->size -= line->size > 0 && line->data[line->size - 1] == '\r';
+    return true;
+}
+
+bool route_pair_next(struct slice *lines, struct slice *name, struct slice *value)
+{
+    if (!route_line_next(lines, value))
+        return false;
+    *name = option_split(value, ':');
+    while (value->size > 0 && value->data[0] == ' ')
+        *value = slice_of(value->data + 1, value->size - 1);
+    return true;
+}
+
+/* --- names and URLs */
+
+static bool option_is_label(struct slice label)
+{
+    for (size_t i = 0; i < label.size; i++) {
+        uint8_t byte = label.data[i], lower = byte | 0x20;
+        bool is_inside = i > 0 && i + 1 < label.size;
+
+        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') &&
+            !(byte == '-' && is_inside))
+            return false;
+    }
+    return label.size > 0 && label.size <= DNS_LABEL_MAX;
+}
+
+bool route_is_dns_name(struct slice host)
+{
+    struct slice label;
+
+    if (host.size == 0 || host.size > DNS_NAME_MAX || host.data[host.size - 1] == '.')
+        return false;
+    do {
+        label = option_split(&host, '.');
+        if (!option_is_label(label))
+            return false;
+    } while (host.size > 0);
+    return label.data[0] > '9'; /* no top-level domain starts with a digit, but an address does */
+}
+
+bool route_is_redirect(struct slice url)
+{
+    size_t scheme = slice_has_prefix(url, slice_text("https://"))  ? 8
+                    : slice_has_prefix(url, slice_text("http://")) ? 7
+                                                                   : 0;
+    const uint8_t *star;
+
+    if (url.size <= scheme || url.size > REDIRECT_MAX)
+        return false;
+    for (size_t i = 0; i < url.size; i++)
+        if (url.data[i] <= ' ' || url.data[i] >= 0x7f || url.data[i] == '\\')
+            return false;
+    if (scheme > 0 ? strchr("/?#*", url.data[scheme]) != NULL
+                   : url.data[0] != '/' || slice_has_prefix(url, slice_text("//")))
+        return false;
+    star = memchr(url.data, '*', url.size);
+    return !star || (star == url.data + url.size - 1 && star[-1] == '/' &&
+                     !memchr(url.data, '?', url.size) && !memchr(url.data, '#', url.size));
+}
+
+/* --- headers and users */
+
+static bool option_is_name(struct slice name, const char *word)
+{
+    return name.size == strlen(word) && strncasecmp((const char *)name.data, word, name.size) == 0;
+}
+
+const char *route_header_check(struct slice name, struct slice value, bool is_request)
+{
+    static const char *const reserved[] = {"connection",
+                                           "content-encoding",
+                                           "content-length",
+                                           "content-range",
+                                           "expect",
+                                           "keep-alive",
+                                           "te",
+                                           "trailer",
+                                           "proxy-connection",
+                                           "upgrade",
+                                           "transfer-encoding"};
+
+    if (!field_is_token(name))
+        return "its name is invalid";
+    if (!field_is_value(value))
+        return "its value contains a control character";
+    for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+        if (option_is_name(name, reserved[i]))
+            return "it controls the connection or the framing of the body";
+    if (!is_request || !option_is_name(name, "host"))
+        return NULL;
+    for (size_t i = 0; i < value.size; i++)
+        if (value.data[i] <= ' ' || value.data[i] >= 0x7f || strchr(",/@?#\\%", value.data[i]))
+            return "its value is not a host";
+    return value.size > 0 ? NULL : "a request must have a host";
+}
+
+bool route_is_user(struct slice name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] < ' ' || name.data[i] == 0x7f || name.data[i] == ':')
+            return false;
+    return name.size > 0 && name.size <= ROUTE_USER_MAX;
+}
+
+/* --- networks */
+
+static void network_map(const struct address *address, uint8_t ip[16])
+{
+    memcpy(ip, address->ip, 16);
+    if (address->family != 4)
+        return;
+    memcpy(ip, mapped_prefix, sizeof(mapped_prefix));
+    memcpy(ip + sizeof(mapped_prefix), address->ip, 4);
+}
+
+/* Clears all but the first `bits` bits. */
+static void network_mask(uint8_t ip[16], unsigned bits)
+{
+    for (unsigned i = bits / 8; i < 16; i++)
+        ip[i] &= (uint8_t)(i == bits / 8 ? 0xff00u >> bits % 8 : 0);
+}
+
+bool route_network_parse(struct slice text, struct route_network *network)
+{
+    size_t size = text.size;
+    struct slice host = option_split(&text, '/');
+    struct address address;
+    unsigned bits = 0;
+
+    if (host.size == 0 || !address_parse_host(host, &address) || text.size > 3 ||
+        (host.size < size && text.size == 0))
+        return false;
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9')
+            return false;
+        bits = bits * 10 + (unsigned)(text.data[i] - '0');
+    }
+    bits = text.size == 0 ? 128 : bits + (address.family == 4 ? MAPPED_BITS : 0);
+    if (bits > 128)
+        return false;
+    network_map(&address, network->ip);
+    network->bits = (uint8_t)bits;
+    return route_network_has(network, &address);
+}
+
+bool route_network_has(const struct route_network *network, const struct address *address)
+{
+    uint8_t ip[16];
+
+    network_map(address, ip);
+    if (network->bits < MAPPED_BITS && memcmp(ip, mapped_prefix, sizeof(mapped_prefix)) == 0)
+        return false;
+    network_mask(ip, network->bits);
+    return memcmp(ip, network->ip, sizeof(ip)) == 0;
+}

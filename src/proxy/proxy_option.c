@@ -1,0 +1,162 @@
+/* proxy_option.c: prepares the options of a route for use, and copies them for each request. */
+#include <stdlib.h>
+
+#include "proxy_private.h"
+
+#define PREFIX_HEADER "X-Forwarded-Prefix"
+#define PREFIX_SEARCH_MAX 1024u /* bytes; a path of 255 bytes fits even if it is percent-encoded   \
+                                 */
+
+static struct slice without_trailing_slash(struct slice path)
+{
+    while (path.size > 0 && path.data[path.size - 1] == '/')
+        path.size--;
+    return path;
+}
+
+bool proxy_headers_have(struct slice headers, struct slice name)
+{
+    struct slice other, value;
+
+    while (route_pair_next(&headers, &other, &value))
+        if (proxy_is_same_name(other, name))
+            return true;
+    return false;
+}
+
+/* --- routes */
+
+/* Appends the networks of a list to route->networks, and counts them. An invalid entry is an error,
+ * because skipping it could admit a client. */
+static bool networks_add(struct proxy_route *route, struct slice list, uint32_t *count)
+{
+    struct slice line;
+
+    while (route_line_next(&list, &line)) {
+        if (*count == ROUTE_NETWORKS_MAX ||
+            !route_network_parse(line, &route->networks[route->deny_count + route->allow_count]))
+            return false;
+        ++*count;
+    }
+    return true;
+}
+
+static bool networks_prepare(struct proxy_route *route)
+{
+    if (route->route.allow.size + route->route.deny.size == 0)
+        return true;
+    route->networks = calloc(2 * ROUTE_NETWORKS_MAX, sizeof(*route->networks));
+    if (!route->networks)
+        return false;
+    if (!networks_add(route, route->route.deny, &route->deny_count) ||
+        !networks_add(route, route->route.allow, &route->allow_count))
+        route->deny_count = route->allow_count = 0; /* empty lists admit no client */
+    return true;
+}
+
+static bool headers_prepare(struct proxy_route *route)
+{
+    SCRATCH uint8_t buffer[ROUTE_FIELDS_MAX];
+    struct writer lines = writer_over(buffer, sizeof(buffer));
+    const struct route *stored = &route->route;
+
+    write_slice(&lines, stored->request_headers);
+    if (stored->strips_prefix &&
+        !proxy_headers_have(stored->request_headers, slice_text(PREFIX_HEADER)))
+        proxy_put_field(&lines, PREFIX_HEADER ": ", without_trailing_slash(stored->path));
+    if (lines.size > 0)
+        route->request_headers = blob_copy(writer_done(&lines));
+    if (stored->response_headers.size > 0)
+        route->response_headers = blob_copy(stored->response_headers);
+    return (lines.size == 0 || route->request_headers) &&
+           (stored->response_headers.size == 0 || route->response_headers);
+}
+
+bool proxy_route_prepare(struct proxy_route *route)
+{
+    const struct route *stored = &route->route;
+
+    route->is_restricted =
+        stored->users.size + stored->allow.size + stored->deny.size > 0 || stored->max_body > 0;
+    route->has_options =
+        route->is_restricted || stored->is_https || stored->redirects_to_https ||
+        stored->strips_prefix || stored->compresses || stored->timeout_ms > 0 ||
+        stored->connect_timeout_ms > 0 ||
+        stored->redirect.size + stored->request_headers.size + stored->response_headers.size > 0;
+    return networks_prepare(route) && headers_prepare(route);
+}
+
+void proxy_route_release(struct proxy_route *route)
+{
+    blob_drop(&route->request_headers);
+    blob_drop(&route->response_headers);
+    free(route->networks);
+}
+
+/* --- requests */
+
+void proxy_options_open(struct proxy_options *options, const struct proxy_route *route,
+                        const struct proxy_head *head)
+{
+    options->route_name = route->name;
+    options->timeout_ms = route->route.timeout_ms;
+    options->connect_timeout_ms = route->route.connect_timeout_ms;
+    options->compresses = route->route.compresses;
+    options->request_headers = blob_take(route->request_headers);
+    options->response_headers = blob_take(route->response_headers);
+    if (options->compresses) {
+        struct slice tags = proxy_value(head, "if-none-match");
+
+        options->coding = proxy_coding_accepted(head);
+        options->has_weak_tag = tags.size > 0 && memmem(tags.data, tags.size, "W/\"", 3);
+    }
+}
+
+void proxy_options_close(struct proxy_options *options)
+{
+    if (options->route_name == 0)
+        return;
+    blob_drop(&options->request_headers);
+    blob_drop(&options->response_headers);
+    *options = (struct proxy_options){0};
+}
+
+/* The rest of the target keeps its exact bytes. It must not contain an effective "..", which could
+ * lead out of the prefix. */
+bool proxy_prefix_find(const struct proxy_route *route, struct slice target, uint16_t *size)
+{
+    struct slice prefix = without_trailing_slash(blob_slice(route->path));
+
+    *size = 0;
+    if (prefix.size == 0)
+        return true;
+    if (proxy_has_parent_segment(target))
+        return false;
+    for (size_t end = prefix.size; end <= target.size && end <= PREFIX_SEARCH_MAX; end++) {
+        SCRATCH uint8_t buffer[PREFIX_SEARCH_MAX];
+        struct writer path = writer_over(buffer, sizeof(buffer));
+
+        if (end < target.size && target.data[end] != '/' && target.data[end] != '?')
+            continue;
+        (void)route_path_normalize(slice_of(target.data, end), false, &path);
+        *size = (uint16_t)end;
+        if (slice_equal(writer_done(&path), prefix))
+            return true;
+    }
+    return false;
+}
+
+void proxy_options_apply(const struct proxy_options *options, struct proxy_head *head,
+                         struct writer *target)
+{
+    struct slice rest = slice_of(head->target.data + options->prefix_size,
+                                 head->target.size - options->prefix_size);
+
+    head->route_name = options->route_name;
+    if (options->prefix_size == 0)
+        return;
+    if (rest.size == 0 || rest.data[0] != '/')
+        write_u8(target, '/');
+    write_slice(target, rest);
+    head->target = slice_of(target->data, target->size);
+}

@@ -1,0 +1,160 @@
+/* proxy_redirect.c: redirects, and the responses to ACME HTTP-01 challenges. The parser has already
+ * refused control characters and spaces in the host and the target that these responses repeat. */
+#include "ensure.h"
+#include "proxy_private.h"
+
+#define CHALLENGE_PATH "/.well-known/acme-challenge/"
+#define TOKEN_MAX 128u /* bytes */
+
+/* --- ACME (RFC 8555 section 8.3). The response depends only on the token and the account key, so
+ * every peer can send it without knowing about the order. */
+
+void proxy_acme_account(struct proxy *proxy, struct slice thumbprint)
+{
+    ensure(thumbprint.size <= sizeof(proxy->thumbprint));
+    if (thumbprint.size > 0)
+        memcpy(proxy->thumbprint, thumbprint.data, thumbprint.size);
+    proxy->thumbprint_size = thumbprint.size;
+}
+
+static bool acme_is_token(struct slice token)
+{
+    for (size_t i = 0; i < token.size; i++) {
+        uint8_t byte = token.data[i], lower = byte | 0x20;
+
+        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && byte != '-' &&
+            byte != '_')
+            return false;
+    }
+    return token.size > 0 && token.size <= TOKEN_MAX;
+}
+
+static bool acme_has_host(const struct proxy *proxy, struct slice host)
+{
+    for (uint32_t i = 0; i < proxy->route_count; i++)
+        if (proxy->routes[i].route.is_https &&
+            service_name_compare(proxy->routes[i].route.host, host) == 0)
+            return true;
+    return false;
+}
+
+bool proxy_acme_respond(const struct proxy *proxy, const struct proxy_head *head,
+                        struct proxy_admission *admission)
+{
+    const struct slice path = slice_text(CHALLENGE_PATH);
+    struct writer body;
+    struct slice token;
+
+    if (proxy->thumbprint_size == 0 || !slice_has_prefix(head->target, path) ||
+        (!proxy_is_method(head, "GET") && !proxy_is_method(head, "HEAD")))
+        return false;
+    token = slice_of(head->target.data + path.size, head->target.size - path.size);
+    if (!acme_is_token(token) || !acme_has_host(proxy, proxy_host_trim(head->host)))
+        return false;
+    body = writer_over(admission->buffer, sizeof(admission->buffer));
+    write_slice(&body, token);
+    write_u8(&body, '.');
+    write_bytes(&body, proxy->thumbprint, proxy->thumbprint_size);
+    (void)proxy_respond(admission, 200, NULL);
+    admission->body = writer_done(&body);
+    return true;
+}
+
+/* --- redirects */
+
+void proxy_https_port(struct proxy *proxy, uint16_t port)
+{
+    proxy->https_port = port;
+}
+
+static struct writer location_begin(struct proxy_admission *admission)
+{
+    struct writer out = writer_over(admission->buffer, sizeof(admission->buffer));
+
+    proxy_put_text(&out, "Location: ");
+    return out;
+}
+
+static void location_end(struct proxy_admission *admission, unsigned status, struct writer *out)
+{
+    proxy_put_text(out, "\r\n");
+    (void)proxy_respond(admission, status, "redirecting");
+    admission->lines = writer_done(out);
+}
+
+/* The scheme that the client used according to a trusted proxy, or an empty slice. */
+static struct slice forwarded_scheme(const struct proxy_ask *ask)
+{
+    struct slice value = ask->is_trusted ? proxy_value(ask->head, "x-forwarded-proto") : SLICE_NONE;
+    const uint8_t *comma = value.size > 0 ? memchr(value.data, ',', value.size) : NULL;
+
+    return comma ? proxy_trim(slice_of(value.data, (size_t)(comma - value.data))) : value;
+}
+
+bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
+                         const struct proxy_ask *ask, struct proxy_admission *admission)
+{
+    struct slice scheme = forwarded_scheme(ask), target = ask->head->target;
+    /* The clients of another proxy do not connect to this peer's port. */
+    uint16_t port = route->https_port ? route->https_port : scheme.size ? 443 : proxy->https_port;
+    struct writer out;
+
+    if (scheme.size > 0 ? proxy_is_word(scheme, "https") || proxy_is_word(scheme, "wss")
+                        : ask->is_tls)
+        return false;
+    if (ask->head->host.size == 0) {
+        (void)proxy_respond(admission, 400, "this site requires HTTPS");
+        return true;
+    }
+    out = location_begin(admission);
+    proxy_put_text(&out, "https://");
+    write_slice(&out, ask->head->host);
+    if (port != 443) {
+        write_u8(&out, ':');
+        proxy_put_number(&out, port);
+    }
+    write_slice(&out, target.data[0] == '/' ? target : slice_text("/"));
+    location_end(admission, 308, &out);
+    return true;
+}
+
+/* Whether a URL is only a scheme and an authority, such as "https://example.org". */
+static bool redirect_is_origin(struct slice url)
+{
+    unsigned slashes = 0;
+
+    for (size_t i = 0; i < url.size; i++) {
+        if (url.data[i] == '?' || url.data[i] == '#')
+            return false;
+        slashes += url.data[i] == '/';
+    }
+    return url.data[0] != '/' && slashes == 2;
+}
+
+void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_head *head,
+                            struct proxy_admission *admission)
+{
+    struct slice url = route->route.redirect, rest = SLICE_NONE;
+    struct slice target = head->target.data[0] == '/' ? head->target : slice_text("/");
+    struct writer out = location_begin(admission);
+    uint16_t skipped;
+
+    if (url.data[url.size - 1] == '*') {
+        if (!proxy_prefix_find(route, target, &skipped)) {
+            (void)proxy_respond(admission, 400, "the request path is not in normal form");
+            return;
+        }
+        /* Browsers would read "//x" and "/\x" as the host x. */
+        while (skipped < target.size &&
+               (target.data[skipped] == '/' || target.data[skipped] == '\\'))
+            skipped++;
+        url.size--;
+        rest = slice_of(target.data + skipped, target.size - skipped);
+    } else if (redirect_is_origin(url)) {
+        rest = target;
+    }
+    write_slice(&out, url);
+    write_slice(&out, rest);
+    location_end(admission, route->route.redirect_status ? route->route.redirect_status : 308,
+                 &out);
+}
