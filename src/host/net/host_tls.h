@@ -118,7 +118,8 @@ struct ssl_st *host_tls_socket_new(const struct host_tls *tls, int fd);
 /* host_tls_socket_read and _write behave like recv and send. */
 ssize_t host_tls_socket_read(struct ssl_st *ssl, int fd, void *into, size_t size);
 ssize_t host_tls_socket_write(struct ssl_st *ssl, int fd, const void *bytes, size_t size);
-/* host_tls_socket_waits returns whether decrypted bytes are pending. They do not wake the loop. */
+/* host_tls_socket_waits returns whether data, or the end of the stream, has already been taken from
+ * the socket. The caller must then read without waiting for the loop. */
 bool host_tls_socket_waits(const struct ssl_st *ssl);
 /* host_tls_socket_end sends close_notify, and _delete frees the connection. Both accept NULL. */
 void host_tls_socket_end(struct ssl_st *ssl);

@@ -199,7 +199,7 @@ static ssize_t tls_result(SSL *ssl, int fd, int done, size_t size)
 
 ssize_t host_tls_socket_read(SSL *ssl, int fd, void *into, size_t size)
 {
-    size_t got = 0;
+    size_t got = 0, more;
     int done;
 
     ERR_clear_error();
@@ -208,6 +208,11 @@ ssize_t host_tls_socket_read(SSL *ssl, int fd, void *into, size_t size)
         host_tls_socket_end(ssl); /* the handshake was the whole answer (RFC 8737, section 4) */
         return 0;
     }
+    /* Records that were read ahead do not wake the loop. If one of them is an error or the end of
+     * the stream, the next call reports it. */
+    while (done == 1 && got < size && SSL_has_pending(ssl) &&
+           SSL_read_ex(ssl, (uint8_t *)into + got, size - got, &more) == 1)
+        got += more;
     return tls_result(ssl, fd, done, got);
 }
 
@@ -223,7 +228,8 @@ ssize_t host_tls_socket_write(SSL *ssl, int fd, const void *bytes, size_t size)
 
 bool host_tls_socket_waits(const SSL *ssl)
 {
-    return ssl && SSL_pending(ssl) > 0;
+    return ssl && (SSL_pending(ssl) > 0 || (SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN) ||
+                   (SSL_has_pending(ssl) && !SSL_want_read(ssl))); /* or a record is incomplete */
 }
 
 void host_tls_socket_end(SSL *ssl)

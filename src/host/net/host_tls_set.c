@@ -279,6 +279,7 @@ bool host_tls_set_open(struct host_tls *tls)
     if (!set->issuers || !set->context || !host_tls_harden(set->context))
         return false;
     SSL_CTX_set_mode(set->context, SSL_MODE_NO_AUTO_CHAIN); /* chains are sent as they are */
+    (void)SSL_CTX_set_read_ahead(set->context, 1); /* one system call per record instead of two */
     SSL_CTX_set_client_hello_cb(set->context, set_on_hello, tls);
     (void)SSL_CTX_set_tlsext_servername_callback(set->context, set_on_name);
     return host_tls_tickets_enable(set);

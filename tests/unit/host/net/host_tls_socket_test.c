@@ -123,6 +123,37 @@ TEST_ANEW(test_bytes_pass_both_ways)
     free(got);
 }
 
+TEST_ANEW(test_records_that_were_read_ahead_are_not_left_behind)
+{
+    char got[8];
+
+    meet("one");
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(SSL_write(client, "ab", 2), 2);
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, 4), 4);
+    assert_true(host_tls_socket_waits(server));
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, sizeof got), 2);
+    assert_false(host_tls_socket_waits(server));
+    assert_int_equal(SSL_write(client, "cd", 2), 2);
+    (void)SSL_shutdown(client);
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, sizeof got), 2);
+    assert_true(host_tls_socket_waits(server));
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, sizeof got), 0);
+    part();
+}
+
+TEST_ANEW(test_an_incomplete_record_waits_for_the_socket)
+{
+    char got[8];
+
+    meet("one");
+    assert_int_equal(SSL_write(client, "ab", 2), 2);
+    assert_int_equal(send(ends[1], "\x17\x03\x03", 3, 0), 3);
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, sizeof got), 2);
+    assert_false(host_tls_socket_waits(server));
+    part();
+}
+
 TEST_ANEW(test_who_speaks_no_tls_is_told)
 {
     static const char text[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
