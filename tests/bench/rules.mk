@@ -1,10 +1,12 @@
 # `make bench`: ratios to the echo floor and to etcd on this machine (docs/internals/testing.md#benchmarks). Its own client,
 # its own ports and directories; nothing of it runs in `make check`.
-BENCH_PROGRAMS := $(addprefix $(BUILD)/bench/,load echo_floor large_floor)
+BENCH_PROGRAMS := $(addprefix $(BUILD)/bench/,load tls_load echo_floor large_floor)
 PROVIDES += bench bench-balance bench-elastic bench-sync bench-membership
 
 $(BUILD)/bench/load: $(call objects,release,$(wildcard tests/bench/load*.c))
 	$(call link_release,-lm)
+$(BUILD)/bench/tls_load: $(call objects,release,tests/bench/tls_load.c $(wildcard tests/bench/load_*.c))
+	$(call link_release,-lssl -lcrypto -lm)
 $(BUILD)/bench/echo_floor: $(call objects,release,tests/bench/echo_floor.c)
 	$(call link_release,)
 $(BUILD)/bench/large_floor: $(call objects,release,tests/bench/large_floor.c)
@@ -73,8 +75,8 @@ bench-files: $(BUILD)/gossamerd $(BUILD)/gossamer $(BENCH_PROGRAMS) ## files and
 
 PROVIDES += bench-proxy
 .PHONY: bench-proxy
-bench-proxy: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## requests to a service through a peer, nginx and haproxy
-	@.ci/deps nginx haproxy
+bench-proxy: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## HTTP and HTTPS through a peer, nginx, haproxy and caddy
+	@.ci/deps nginx haproxy openssl
 	@tests/bench/proxy.py $(BUILD)
 
 PROVIDES += bench-services
