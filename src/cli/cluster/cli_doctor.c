@@ -9,6 +9,8 @@
 
 #include <stdarg.h>
 
+#include "cli_cert.h"
+
 #define TEXT_MAX 600
 
 void doctor_find(const struct doctor *doctor, const char *level, const char *next,
@@ -129,6 +131,17 @@ static int doctor_cluster(const struct doctor *doctor)
     return code;
 }
 
+static void doctor_certificates(const struct doctor *doctor)
+{
+    json_t *warnings = cli_cert_warnings(doctor->cli), *warning;
+    size_t at;
+
+    json_array_foreach(warnings, at, warning)(void)
+        json_object_set_new(warning, "level", json_string("warning"));
+    (void)json_array_extend(doctor->findings, warnings);
+    json_decref(warnings);
+}
+
 /* --- every peer */
 
 static void doctor_peers(const struct doctor *doctor)
@@ -218,6 +231,7 @@ int cli_doctor(struct cli *cli)
         code = doctor_cluster(&doctor);
     }
     if (code == CLI_DONE) {
+        doctor_certificates(&doctor);
         doctor_peers(&doctor);
         doctor_network(&doctor);
         code = doctor_tell(&doctor);

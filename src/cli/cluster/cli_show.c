@@ -6,6 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli_cert.h"
+
 static const struct cli_column peer_columns[] = {
     {"ID", "short", false}, /* if wanted, or if a name stands for two */
     {"NAME", "name", false},  {"STATE", "state", false},     {"PLACE", "place", false},
@@ -239,19 +241,20 @@ static void status_away(const json_t *json)
     putchar('\n'); /* what to do stands with the warnings: giving up is the last of it */
 }
 
-static void status_warnings(const json_t *json)
+static void status_warnings(const json_t *warnings)
 {
     size_t at;
     json_t *warning;
 
-    json_array_foreach(json_object_get(json, "warnings"), at, warning)
+    json_array_foreach(warnings, at, warning)
     {
         char room[2][32], next[CLI_SAY_MAX];
 
         putchar('\n');
         cli_paint(stdout, "yellow", "warning:");
-        printf(" %s\n   next: %s\n", cli_text(warning, "text", room[0]),
-               cli_say(cli_text(warning, "next", room[1]), next));
+        putchar(' ');
+        cli_plain(stdout, slice_text(cli_text(warning, "text", room[0])), false);
+        printf("\n   next: %s\n", cli_say(cli_text(warning, "next", room[1]), next));
     }
 }
 
@@ -312,10 +315,14 @@ int cli_status(struct cli *cli)
     if (code == CLI_DONE && cli->is_json) {
         code = cli_put_body(&reply);
     } else if (code == CLI_DONE) {
+        json_t *certificates = cli_cert_warnings(cli);
+
         status_numbers(json);
         status_away(json);
         status_seeds(cli, json);
-        status_warnings(json);
+        status_warnings(json_object_get(json, "warnings"));
+        status_warnings(certificates);
+        json_decref(certificates);
         putchar('\n');
         code = cli_members(cli);
     }
