@@ -114,3 +114,31 @@ groups:
         annotations:
           summary: "{{ $value }} service instances are failing their health checks"
           description: "Run `gossamer services` to see which services are affected."
+      - alert: GossamerCertificateExpired
+        expr: max by (job) (gossamer_certificates{state="expired"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} certificates of the proxy have expired"
+          description: Clients cannot connect to these hosts. Run `gossamer cert list` to see which they are.
+      - alert: GossamerCertificateExpiring
+        expr: max by (job) (gossamer_certificates{state="expiring"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} certificates of the proxy expire soon"
+          description: Run `gossamer cert list`. Replace your own certificates with `gossamer cert add`.
+      - alert: GossamerCertificateMissing
+        expr: max by (job) (gossamer_certificates{state="pending"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} HTTPS hosts have no certificate"
+          description: "`gossamer cert list` shows the hosts and the reason."
+      - alert: GossamerCertificateOrdersFailing
+        expr: max by (job) (gossamer_certificates_failing) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} certificates cannot be obtained or renewed"
+          description: "`gossamer cert list` shows the error from the certificate authority."

@@ -19,6 +19,7 @@ ui_files:
     entry "", index.html
     file app.js
     file ask.js
+    file certificates.js
     file chart.js
     file collection.js
     file cron.js

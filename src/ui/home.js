@@ -1,5 +1,6 @@
 /* home.js: the first sight: whether the data is safe, what happens now, what to do, and the mesh. */
 import { askJson } from "./ask.js";
+import { askCertificates, certificateAlerts } from "./certificates.js";
 import { charts } from "./chart.js";
 import { cancel, canPause, forget, invite, mend, pause, resume } from "./deeds.js";
 import { ago, el, many, named, number, released, short, show, to, toKey } from "./dom.js";
@@ -122,7 +123,12 @@ function critical(services) {
   );
 }
 
-function tasks(store, services) {
+const certificateTasks = (certificates) =>
+  certificateAlerts(certificates).map(([tone, text, note], at) =>
+    task(tone, text, note, link("View", to("services"), `certificate ${at}`)),
+  );
+
+function tasks(store, services, certificates) {
   const said = warnings(store).map((warning) =>
     task(
       "warn",
@@ -156,6 +162,7 @@ function tasks(store, services) {
     ...silent(store),
     ...doubted(store),
     ...critical(services),
+    ...certificateTasks(certificates),
     ...first,
     ...few,
     ...said,
@@ -240,9 +247,10 @@ export function open(root) {
     graphs,
   );
   let latest = null,
-    services = [];
+    services = [],
+    certificates = [];
   function showTasks() {
-    const todo = tasks(latest, services);
+    const todo = tasks(latest, services, certificates);
     about.textContent = lead(latest, todo.length);
     show(now, todo.length ? todo : task("calm", "No alerts, and no data is being moved.", null));
   }
@@ -264,6 +272,7 @@ export function open(root) {
   const stop = poll(async () => {
     /* After a failed request the last known state stays. */
     ({ services } = await askJson("/v1/services").catch(() => ({ services })));
+    certificates = await askCertificates(certificates);
     await released();
     if (latest) showTasks();
   });

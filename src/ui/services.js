@@ -1,5 +1,6 @@
 /* services.js: registered services with their instances and proxy routes. Unhealthy ones come first. */
 import { askJson, change } from "./ask.js";
+import { askCertificates, certificateTable } from "./certificates.js";
 import {
   askFirst,
   el,
@@ -197,7 +198,8 @@ function sections(services, update) {
 export function open(root) {
   const lead = el("p", { class: "lead" }),
     list = el("div");
-  let shown = "";
+  let shown = "",
+    certificates = [];
   root.append(el("h1", {}, "Services"), lead, list);
   async function update() {
     try {
@@ -205,14 +207,21 @@ export function open(root) {
         askJson("/v1/services"),
         askJson("/v1/routes"),
       ]);
+      certificates = await askCertificates(certificates);
       await released();
       const all = services.flatMap((service) => service.instances),
         critical = all.filter((instance) => stateOf(instance) === "critical").length,
-        latest = JSON.stringify([services, routes]);
+        latest = JSON.stringify([services, routes, certificates]);
       lead.textContent = !all.length
         ? "No services are registered. To register one, run: gossamer service add NAME"
         : `${many(services.length, "service")} with ${many(all.length, "instance")}, ${critical || "none"} critical.${all.length > SHOWN_MAX ? ` Only ${SHOWN_MAX} instances are shown.` : ""}`;
-      if (latest !== shown) show(list, sections(services, update), routeTable(routes, services));
+      if (latest !== shown)
+        show(
+          list,
+          sections(services, update),
+          routeTable(routes, services),
+          certificateTable(certificates),
+        );
       shown = latest;
     } catch (error) {
       lead.textContent = error.message;

@@ -10,6 +10,9 @@ tests:
       - {series: 'gossamer_partitions{job="gossamer",instance="n1",state="under_replicated"}', values: 0x180}
       - {series: 'gossamer_members{job="gossamer",instance="n1",state="dead"}', values: 0x180}
       - {series: 'gossamer_store_read_only{job="gossamer",instance="n1"}', values: 0x180}
+      - {series: 'gossamer_certificates{job="gossamer",instance="n1",state="valid"}', values: 3x180}
+      - {series: 'gossamer_certificates{job="gossamer",instance="n1",state="expired"}', values: 0x180}
+      - {series: 'gossamer_certificates_failing{job="gossamer",instance="n1"}', values: 0x180}
       - {series: 'gossamer_store_corrupt_total{job="gossamer",instance="n1"}', values: 0x180}
       - {series: 'gossamer_incidents_total{job="gossamer",instance="n1"}', values: 2x180}
       - {series: 'gossamer_clock_wrong_seconds{job="gossamer",instance="n1"}', values: 0x180}
@@ -140,3 +143,35 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 170m
         exp_samples: [{labels: '{alertname="GossamerServiceDown"}', value: 1}]
+  - name: GossamerCertificateExpired
+    interval: 1m
+    input_series:
+      - {series: 'gossamer_certificates{job="gossamer",instance="n1",state="expired"}', values: 1x180}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 170m
+        exp_samples: [{labels: '{alertname="GossamerCertificateExpired"}', value: 1}]
+  - name: GossamerCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'gossamer_certificates{job="gossamer",instance="n1",state="expiring"}', values: 1x180}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 170m
+        exp_samples: [{labels: '{alertname="GossamerCertificateExpiring"}', value: 1}]
+  - name: GossamerCertificateMissing
+    interval: 1m
+    input_series:
+      - {series: 'gossamer_certificates{job="gossamer",instance="n1",state="pending"}', values: 1x180}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 170m
+        exp_samples: [{labels: '{alertname="GossamerCertificateMissing"}', value: 1}]
+  - name: GossamerCertificateOrdersFailing
+    interval: 1m
+    input_series:
+      - {series: 'gossamer_certificates_failing{job="gossamer",instance="n1"}', values: 1x180}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 170m
+        exp_samples: [{labels: '{alertname="GossamerCertificateOrdersFailing"}', value: 1}]

@@ -35,6 +35,7 @@ class Scene:
     jobs: list[dict[str, Any]] = field(default_factory=list)
     conflicts: list[dict[str, Any]] = field(default_factory=list)
     hot: list[dict[str, Any]] = field(default_factory=list)
+    certificates: list[dict[str, Any]] = field(default_factory=list)
     calm: bool = False  # no request in the last moments
     idle: bool = False  # nor in the last hour
     sql: queue.Queue[bytes] = field(default_factory=queue.Queue)  # see Answer.do_POST
@@ -201,8 +202,10 @@ def answer(scene: Scene, path: str, since: int | None) -> dict[str, Any] | None:
         return {"peers": [{"id": f"{i:016x}", "share": part} for i in range(scene.peers)]}
     if path == "/v1/ring/preview":
         return {"partitions": 0, "of": 49152, "bytes": 0, "moves": []}
-    if path in ("/v1/services", "/v1/events"):
+    if path in ("/v1/services", "/v1/routes", "/v1/events"):
         return {path.removeprefix("/v1/"): []}
+    if path == "/v1/certificates":
+        return {"certificates": scene.certificates}
     if path == "/v1/jobs":
         return {"jobs": scene.jobs, "peers_silent": 0}
     return {"version": "0.1.0"} if path == "/version" else None

@@ -160,6 +160,30 @@ def test_fifty(browser: Browser) -> None:
     browser.quiet()
 
 
+def test_certificates(browser: Browser) -> None:
+    """Certificates that need attention are alerts, and all of them are listed, as text."""
+    usual = {"source": "acme", "not_after": "2030-01-02T03:04:05Z", "issuer": "<i>CA"}
+    rows = [
+        usual | {"name": "fine.example", "state": "valid"},
+        usual | {"name": "stuck.example", "state": "valid", "error": "<b>refused"},
+        usual | {"name": "old.example", "state": "expired", "source": "manual"},
+        usual | {"name": "off.example", "state": "pending", "error": "ACME is off"},
+    ]
+    fake = Fake(Scene(3, 1, certificates=rows))
+    browser.open(f"{fake.url}/ui/")
+    browser.see("The certificate for old.example expired on")
+    browser.see("The certificate for stuck.example cannot be renewed")
+    browser.see("off.example has no certificate yet")
+    assert "fine.example" not in browser.text()
+    browser.run("location.hash = '#/services'")
+    for words in ("fine.example\tvalid\tACME", "<i>CA", "<b>refused"):
+        browser.see(words)
+    browser.shoot(PICTURES / "certificates.png")
+    browser.open("about:blank")
+    fake.close()
+    browser.quiet()
+
+
 def test_charts(browser: Browser) -> None:
     """Charts have labelled axes. A peer that reports no resource usage gets dashes."""
     fake = Fake(Scene(3, 1))
@@ -464,7 +488,7 @@ def main() -> int:
         return 0
     PICTURES.mkdir(parents=True, exist_ok=True)
     alone: list[Callable[[Browser], None]] = [test_size, test_sentences, test_fifty, test_token]
-    alone += [test_silence, test_charts]
+    alone += [test_silence, test_charts, test_certificates]
     alone += hands.ALONE + drafts.ALONE + entries.ALONE + console.ALONE + buckets.ALONE
     shared: list[Callable[[Browser, Cluster], None]] = [
         test_keys,
