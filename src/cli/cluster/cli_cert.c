@@ -89,6 +89,8 @@ static int cert_take(json_t *body, const char *path, const struct buffer *text,
         (void)json_object_set_new(body, kind == CLI_PEM_KEY ? "key" : "chain",
                                   json_stringn((const char *)pem.data, pem.size));
     buffer_close(&pem);
+    if (!text->data[0])
+        return cli_fail(CLI_USAGE, NULL, "%s is empty", path);
     if (count == 0)
         return cli_fail(CLI_USAGE,
                         strstr((const char *)text->data, "-----BEGIN ")
