@@ -16,6 +16,7 @@
 #define CLI_URL_MAX 8192         /* bytes: the longest key all in escapes, and a query */
 #define CLI_NEXT_MAX 6000        /* bytes: a cursor with the longest row name, in base64 */
 #define CLI_ADDRESSES_MAX 32     /* peers one import feeds */
+#define CLI_GIVEN_MAX 256        /* options on one command line */
 #define CLI_ADDRESS_DEFAULT "http://127.0.0.1:7480"
 
 enum cli_option {
@@ -66,6 +67,27 @@ enum cli_option {
     OPTION_BURST,
     OPTION_TCP,
     OPTION_PROXY_PROTOCOL,
+    OPTION_HTTPS,
+    OPTION_HTTPS_REDIRECT,
+    OPTION_NO_HTTPS_REDIRECT,
+    OPTION_HTTPS_PORT,
+    OPTION_REDIRECT,
+    OPTION_REDIRECT_STATUS,
+    OPTION_STRIP_PREFIX,
+    OPTION_COMPRESS,
+    OPTION_SET_HEADER,
+    OPTION_REQUEST_HEADER,
+    OPTION_BASIC_AUTH,
+    OPTION_ALLOW,
+    OPTION_DENY,
+    OPTION_MAX_BODY,
+    OPTION_RESPONSE_TIMEOUT,
+    OPTION_CONNECT_TIMEOUT,
+    OPTION_BACKEND_HTTP2,
+    OPTION_BACKEND_TLS,
+    OPTION_BACKEND_NAME,
+    OPTION_BACKEND_CA,
+    OPTION_RESET_OPTIONS,
     OPTION_REVOKE,
     OPTION_FORMAT,
     OPTION_KEY,
@@ -110,6 +132,11 @@ typedef unsigned __int128 cli_option_set; /* one bit for each option */
 #define OPTIONS_COMMON                                                                             \
     (OPTION(HELP) | OPTION(ADDR) | OPTION(OUTPUT) | OPTION(TOKEN_FILE) | OPTION(CA_FILE) |         \
      OPTION(CERT_FILE) | OPTION(TIMEOUT))
+/* The options that `route add` and `site deploy` share. */
+#define OPTIONS_ROUTE                                                                              \
+    (OPTION(HTTPS) | OPTION(HTTPS_REDIRECT) | OPTION(NO_HTTPS_REDIRECT) | OPTION(HTTPS_PORT) |     \
+     OPTION(SET_HEADER) | OPTION(BASIC_AUTH) | OPTION(ALLOW) | OPTION(DENY))
+_Static_assert(OPTION_COUNT <= 128, "cli_option_set has one bit for each option");
 
 struct cli;
 struct cli_command {
@@ -135,9 +162,14 @@ struct cli {
     const char *arguments[CLI_ARGUMENTS_MAX + 1]; /* NULL ends them, as execvp wants it */
     unsigned argument_count;
     const char *options[OPTION_COUNT]; /* value, "" for a flag, NULL when absent */
-    const char *addresses;             /* from --addr, GOSSAMER_ADDR or the default */
-    char *token;                       /* owned; NULL: none */
-    char at[32];                       /* for cli_time_option */
+    struct cli_given {
+        enum cli_option option;
+        const char *value;
+    } given[CLI_GIVEN_MAX]; /* every occurrence of an option, for those that are repeatable */
+    unsigned given_count;
+    const char *addresses; /* from --addr, GOSSAMER_ADDR or the default */
+    char *token;           /* owned; NULL: none */
+    char at[32];           /* for cli_time_option */
     long timeout_ms;
     bool is_json, is_wide;
     bool is_short; /* the command was named by a short word, such as del: no old script does that */
@@ -310,6 +342,14 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
  * this tag (NULL: none), and tells `done`. CLI_CONFLICT: somebody else has changed the key. */
 int cli_rewrite(const struct cli *cli, const struct cli_request *request, const char *etag,
                 const char *done);
+
+/* --- options of routes (cli_proxy_option.c) */
+
+/* cli_route_options sets the fields of `route` for the options on the command line. It returns an
+ * exit code, and has printed the error unless that is CLI_DONE. */
+int cli_route_options(const struct cli *cli, const char *host, json_t *route);
+/* cli_route_option_field returns the names of those fields by index, and NULL after the last. */
+const char *cli_route_option_field(unsigned index);
 
 /* --- times (cli_time.c) */
 

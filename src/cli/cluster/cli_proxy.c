@@ -6,7 +6,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define COLUMNS_USUAL 7u /* of routes; the others are for -o wide */
+#define COLUMNS_USUAL 8u /* of routes; the others are for -o wide */
+
+/* Adds the member "options" to each route: the names of its options, such as "https,compress". */
+static void routes_summarize(const json_t *routes)
+{
+    for (size_t at = 0; at < json_array_size(routes); at++) {
+        json_t *route = json_array_get(routes, at);
+        const char *field, *last = "";
+        char names[512] = "";
+
+        for (unsigned i = 0; (field = cli_route_option_field(i)); last = field, i++) {
+            const json_t *value = json_object_get(route, field);
+
+            if (value && !json_is_false(value) && strcmp(field, last) != 0)
+                (void)snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s%s",
+                               names[0] ? "," : "", field);
+        }
+        if (names[0])
+            (void)json_object_set_new(route, "options", json_string(names));
+    }
+}
 
 int cli_routes(struct cli *cli)
 {
@@ -18,6 +38,7 @@ int cli_routes(struct cli *cli)
         {"SERVICE", "service", false},
         {"POLICY", "policy", false},
         {"STICKY", "sticky", false},
+        {"OPTIONS", "options", false},
         {"RATE", "rate", true},
         {"BURST", "burst", true},
         {"CACHE", "cache_bytes", true},
@@ -26,13 +47,15 @@ int cli_routes(struct cli *cli)
         {"READS", "reads", false},
         {"WRITES", "writes", false},
         {"HEDGE", "hedge", false},
-        {"PROXY", "proxy_protocol", true}}; /* from RATE on: -o wide */
+        {"PROXY", "proxy_protocol", true},
+        {"REDIRECT", "redirect", false}}; /* from RATE on: -o wide */
     struct cli_reply reply;
     json_t *json = NULL;
     const json_t *routes;
     int code = cli_get_json(cli, "/v1/routes", &json, &reply);
 
     routes = json_object_get(json, "routes");
+    routes_summarize(routes);
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
@@ -150,9 +173,10 @@ static json_t *route_body(const struct cli *cli)
                   {OPTION_TCP, "tcp", true},
                   {OPTION_PROXY_PROTOCOL, "proxy_protocol", true}};
     const char *service = cli->arguments[cli->argument_count - 1];
-    json_t *body = cli->argument_count > 1
-                       ? json_pack("{s:s,s:s}", "host", cli->arguments[0], "service", service)
-                       : json_pack("{s:s}", "service", service);
+    json_t *body =
+        cli->argument_count > 1
+            ? json_pack("{s:s,s:s}", "host", cli->arguments[0], "service", service)
+            : json_pack("{s:s}", cli->options[OPTION_REDIRECT] ? "host" : "service", service);
 
     if (body)
         (void)json_object_set_new(body, "sticky", json_boolean(cli->options[OPTION_STICKY]));
@@ -176,8 +200,14 @@ static void route_warn_lost(const json_t *before, const json_t *now)
 {
     static const char *const names[] = {"policy", "key",          "reads",       "writes",
                                         "rate",   "max_requests", "cache_bytes", "proxy_protocol"};
+    const char *field, *last = "";
     char room[32];
 
+    for (unsigned i = 0; (field = cli_route_option_field(i)); last = field, i++)
+        if (json_object_get(before, field) && !json_is_false(json_object_get(before, field)) &&
+            !json_object_get(now, field) && strcmp(field, last) != 0 &&
+            !(strcmp(field, "https_redirect") == 0 && json_object_get(now, "https")))
+            fprintf(stderr, "warning: the route no longer has %s\n", field);
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (json_object_get(before, names[i]) && !json_object_get(now, names[i]) &&
             strcmp(cli_text(before, names[i], room), "least_conn") != 0)
@@ -238,7 +268,8 @@ static void route_warn(const struct cli *cli)
                 "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");
     if (cli->options[OPTION_KEY] && (!policy || strcmp(policy, "key") != 0))
         fprintf(stderr, "warning: --key has no effect without `--policy key`\n");
-    if (cli_service_path(service, url) != CLI_DONE || route_look(cli, url, &json) != CLI_DONE)
+    if (cli->options[OPTION_REDIRECT] || cli_service_path(service, url) != CLI_DONE ||
+        route_look(cli, url, &json) != CLI_DONE)
         return;
     instances = json_object_get(json, "instances");
     if (json_is_array(instances) && json_array_size(instances) == 0)
@@ -249,6 +280,24 @@ static void route_warn(const struct cli *cli)
     json_decref(json);
 }
 
+static int route_check_arguments(const struct cli *cli)
+{
+    bool is_redirect = cli->options[OPTION_REDIRECT] != NULL;
+
+    if (is_redirect && (cli->argument_count > 1 || cli->options[OPTION_TCP]))
+        return cli_fail(CLI_USAGE, "use `gossamer route add HOST --redirect URL`",
+                        "a route with --redirect has a host, but no service or TCP port");
+    if (!is_redirect && (cli->argument_count == 1) != (cli->options[OPTION_TCP] != NULL))
+        return cli_fail(CLI_USAGE, "to match every host, use `gossamer route add '*' SERVICE`",
+                        "a route needs either a host or --tcp PORT");
+    if (!cli->options[OPTION_TCP] && !cli_is_ascii(cli->arguments[0]))
+        return cli_fail(
+            CLI_USAGE,
+            "use the Punycode form, such as xn--bcher-kva.example for b\303\274cher.example",
+            "the host of a route must be ASCII");
+    return CLI_DONE;
+}
+
 int cli_route_add(struct cli *cli)
 {
     char path[CLI_URL_MAX], made[300] = "", done[400];
@@ -257,16 +306,17 @@ int cli_route_add(struct cli *cli)
     json_t *body, *known;
     const json_t *routes;
     char *text;
-    int code;
+    int code = route_check_arguments(cli);
 
-    if ((cli->argument_count == 1) != (cli->options[OPTION_TCP] != NULL))
-        return cli_fail(CLI_USAGE, "to match every host, use `gossamer route add '*' SERVICE`",
-                        "a route needs either a host or --tcp PORT");
-    if (cli->argument_count > 1 && !cli_is_ascii(cli->arguments[0]))
-        return cli_fail(
-            CLI_USAGE,
-            "use the Punycode form, such as xn--bcher-kva.example for b\303\274cher.example",
-            "the host of a route must be ASCII");
+    if (code != CLI_DONE)
+        return code;
+    body = route_body(cli);
+    code = body ? cli_route_options(cli, cli->options[OPTION_TCP] ? "" : cli->arguments[0], body)
+                : CLI_DONE;
+    if (code != CLI_DONE) {
+        json_decref(body);
+        return code;
+    }
     code = route_look(cli, "/v1/routes", &known);
     routes = json_object_get(known, "routes");
     if (!cli->options[OPTION_ID]) {
@@ -275,7 +325,6 @@ int cli_route_add(struct cli *cli)
     }
     if (code == CLI_DONE)
         code = route_path(id, path);
-    body = route_body(cli);
     text = body ? json_dumps(body, JSON_COMPACT) : NULL;
     if (code == CLI_DONE && !text)
         code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");

@@ -133,11 +133,15 @@ int cli_site_deploy(struct cli *cli)
                         cli->arguments[0], strerror(errno));
     paths = json_array();
     code = site_open(&site, cli, cli->arguments[1], true);
+    site.options = json_object();
+    if (code == CLI_DONE)
+        code = cli_route_options(cli, site.host, site.options);
     if (code == CLI_DONE)
         code = cli_site_scan(&site, root, paths);
     if (code == CLI_DONE)
         code = deploy_run(&site, root, paths, &marker);
     json_decref(paths);
+    json_decref(site.options);
     json_decref(marker.json);
     json_decref(site.route);
     close(root);

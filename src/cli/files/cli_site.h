@@ -21,6 +21,7 @@ struct site {
     struct file_client client;
     char host[SITE_HOST_MAX + 1];
     json_t *route;    /* owned; as of the last cli_site_route_read, and NULL if there was none */
+    json_t *options;  /* owned: the fields that `site deploy` sets in the route; NULL: none */
     bool is_id_taken; /* at that time, some route had the id site-HOST */
 };
 
@@ -46,7 +47,7 @@ int cli_site_route_delete(struct site *site);
  * switches to the newest remaining deployment, or deletes the route if there is none. */
 int cli_site_route_repair_if_dead(struct site *site);
 /* cli_site_switch makes a deployment live, unless it is incomplete. The route keeps its other
- * settings. */
+ * settings, except those that site->options and --reset-options change. */
 int cli_site_switch(struct site *site, struct site_marker *marker);
 
 /* --- cli_site_store.c */

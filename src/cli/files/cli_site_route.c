@@ -140,6 +140,18 @@ int cli_site_route_delete(struct site *site)
                        : route_delete_unknown(site);
 }
 
+/* Applies the options of `site deploy` to a route. Returns false without memory. */
+static bool route_apply_options(const struct site *site, json_t *route)
+{
+    const char *const *flags = site->client.cli->options;
+
+    for (unsigned i = 0; flags[OPTION_RESET_OPTIONS] && cli_route_option_field(i); i++)
+        (void)json_object_del(route, cli_route_option_field(i));
+    if (flags[OPTION_NO_HTTPS_REDIRECT])
+        (void)json_object_del(route, "https_port");
+    return !site->options || json_object_update(route, site->options) == 0;
+}
+
 static int route_write_deployment(struct site *site, const char *deployment)
 {
     json_t *route = site->route ? json_copy(site->route) : json_pack("{s:s}", "host", site->host);
@@ -148,7 +160,8 @@ static int route_write_deployment(struct site *site, const char *deployment)
 
     snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
     (void)json_object_del(route, "id");
-    body = json_object_set_new(route, "deployment", json_string(deployment)) == 0
+    body = route_apply_options(site, route) &&
+                   json_object_set_new(route, "deployment", json_string(deployment)) == 0
                ? json_dumps(route, JSON_COMPACT)
                : NULL;
     code = body ? route_send(site, "PUT", site->route ? cli_file_text(site->route, "id") : id, body)

@@ -3,6 +3,7 @@
 #include "edge_api_impl.h"
 
 #include "catalog.h"
+#include "text/edge_proxy_option.h"
 
 #define ROUTE_TEXT_MAX 255  /* bytes of a host, a path and the name of a field */
 #define CACHE_MIN (1 << 20) /* bytes; less keeps no usual page */
@@ -120,8 +121,8 @@ static const char *proxy_number(const char *name, const json_t *value, struct ro
             route->cache = (uint64_t)number;
         return NULL;
     }
-    return "removed; the valid fields are host, path, service, policy, key, reads, writes, "
-           "max_requests, rate, burst, cache_bytes, sticky, hedge, tcp, proxy_protocol, deployment";
+    return "removed; the valid fields are host, path, service and the others that the schema "
+           "RouteUpdate in the OpenAPI document lists";
 }
 
 static const char *proxy_text(const char *name, struct slice text, struct route *route)
@@ -185,7 +186,8 @@ static const char *proxy_site(struct route *route, bool has_host)
         !slice_equal(route->path, slice_text("/")) || route->port > 0 || route->max > 0 ||
         route->key.size + route->reads.size + route->writes.size > 0 || route->is_sticky ||
         route->is_hedged || route->policy != ROUTE_LEAST_CONN)
-        return "a route with `deployment` can only set `host`, `rate`, `burst` and `cache_bytes`";
+        return "a route with `deployment` cannot have a path, a service or options for load "
+               "balancing";
     if (!has_host)
         return "a route with `deployment` needs a `host`, which may be `*`; PUT replaces the whole "
                "route";
@@ -204,7 +206,7 @@ static const char *proxy_clash(const struct route *route)
                    route->reads.size > 0 || route->policy == ROUTE_KEY;
 
     if (route->service.size == 0)
-        return "a route needs a service or a deployment; PUT replaces the whole route";
+        return "a route needs a service, a deployment or a redirect; PUT replaces the whole route";
     if (route->port > 0 && is_http)
         return "a TCP route cannot have the fields `host`, `path`, `key`, `reads`, `rate`, "
                "`cache_bytes`, `hedge` or `sticky`";
@@ -246,7 +248,8 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     json_t *json = edge_json_read(call, body), *value;
     struct route route = {.path = slice_text("/")};
     struct buffer *echo = &call->slot->base.body;
-    uint8_t room[SERVICE_ROUTE_MAX + 512];
+    struct edge_proxy_lists lists = {0};
+    uint8_t room[SERVICE_RECORD_MAX];
     struct writer out = writer_over(room, sizeof room);
     const char *name, *wrong = NULL, *clash;
     const struct catalog_instance *other;
@@ -258,10 +261,12 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     {
         if (wrong)
             break;
-        wrong = proxy_field(name, value, &route);
+        wrong = edge_proxy_option_is(name) ? edge_proxy_option_read(name, value, &route, &lists)
+                                           : proxy_field(name, value, &route);
         edge_text_copy(field, sizeof field, slice_text(name));
     }
     clash = route.deployment.size > 0 ? proxy_site(&route, json_object_get(json, "host")) : NULL;
+    clash = clash ? clash : edge_proxy_options_finish(json, &route);
     clash = clash ? clash : proxy_clash(&route);
     if (route.port > 0) {
         (void)snprintf(port, sizeof port, ":%u", route.port);
@@ -279,7 +284,9 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
         return edge_call_fault(call, PROBLEM_CONFLICT, "the route \"",
                                edge_text_copy(id, sizeof id, other->id),
                                "\" has this host and path: change or remove that route");
-    if (out.is_full || !buffer_append(echo, out.data, out.size))
+    if (out.is_full)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a route is limited to 15 KiB");
+    if (!buffer_append(echo, out.data, out.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     call->op->service.record = slice_of(echo->data, echo->size);
     return VERDICT_OP;
@@ -326,6 +333,7 @@ static json_t *proxy_json(const struct catalog_instance *instance)
     if (route.is_hedged)
         edge_json_put(object, "hedge", json_true());
     edge_json_put(object, "sticky", json_boolean(route.is_sticky));
+    edge_proxy_options_put(&route, object);
     return object;
 }
 

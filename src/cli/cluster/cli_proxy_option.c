@@ -1,0 +1,249 @@
+/* cli_proxy_option.c: converts the flags that `route add` and `site deploy` share into the JSON
+ * fields of a route. Passwords are hashed here, so they never reach a peer's API. */
+#include "cli_room.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+
+#include "catalog.h"
+
+/* OWASP's recommended minimum for Argon2id. */
+#define HASH_PASSES 2u
+#define HASH_MEMORY (19u << 20) /* bytes */
+#define FILE_MAX 65536u         /* bytes */
+
+enum flag_kind { FLAG_TRUE, FLAG_FALSE, FLAG_TEXT, FLAG_SIZE, FLAG_TIME, FLAG_FILE, FLAG_LIST };
+
+static const struct route_flag {
+    const char *field;
+    enum cli_option option;
+    enum flag_kind kind;
+} route_flags[] = {
+    {"https", OPTION_HTTPS, FLAG_TRUE},
+    {"https_redirect", OPTION_HTTPS_REDIRECT, FLAG_TRUE},
+    {"https_redirect", OPTION_NO_HTTPS_REDIRECT, FLAG_FALSE},
+    {"https_port", OPTION_HTTPS_PORT, FLAG_SIZE},
+    {"redirect", OPTION_REDIRECT, FLAG_TEXT},
+    {"redirect_status", OPTION_REDIRECT_STATUS, FLAG_SIZE},
+    {"strip_prefix", OPTION_STRIP_PREFIX, FLAG_TRUE},
+    {"compress", OPTION_COMPRESS, FLAG_TRUE},
+    {"response_headers", OPTION_SET_HEADER, FLAG_LIST},
+    {"request_headers", OPTION_REQUEST_HEADER, FLAG_LIST},
+    {"basic_auth", OPTION_BASIC_AUTH, FLAG_LIST},
+    {"allow", OPTION_ALLOW, FLAG_LIST},
+    {"deny", OPTION_DENY, FLAG_LIST},
+    {"max_body_bytes", OPTION_MAX_BODY, FLAG_SIZE},
+    {"response_timeout_ms", OPTION_RESPONSE_TIMEOUT, FLAG_TIME},
+    {"connect_timeout_ms", OPTION_CONNECT_TIMEOUT, FLAG_TIME},
+    {"backend_http2", OPTION_BACKEND_HTTP2, FLAG_TRUE},
+    {"backend_tls", OPTION_BACKEND_TLS, FLAG_TRUE},
+    {"backend_name", OPTION_BACKEND_NAME, FLAG_TEXT},
+    {"backend_ca", OPTION_BACKEND_CA, FLAG_FILE},
+};
+#define ROUTE_FLAGS (sizeof(route_flags) / sizeof(route_flags[0]))
+
+const char *cli_route_option_field(unsigned index)
+{
+    return index < ROUTE_FLAGS ? route_flags[index].field : NULL;
+}
+
+/* --- repeatable flags. Each function adds one value to an object or array. */
+
+static int flag_add_header(json_t *headers, const char *text, bool is_request)
+{
+    const char *colon = strchr(text, ':'), *reason, *other;
+    struct slice name, value;
+    json_t *known;
+
+    if (!colon)
+        return cli_fail(CLI_USAGE, "write 'NAME: VALUE', or 'NAME:' to remove a header",
+                        "a header needs a colon");
+    name = slice_of(text, (size_t)(colon - text));
+    value = slice_text(colon + 1 + strspn(colon + 1, " \t"));
+    reason = route_header_check(name, value, is_request);
+    json_object_foreach(headers, other, known)
+    {
+        if (service_name_compare(slice_text(other), name) == 0)
+            reason = "it appears twice; join the values with commas";
+    }
+    if (!reason &&
+        json_object_setn_new(headers, text, name.size, json_string((const char *)value.data)) != 0)
+        reason = "its value is not UTF-8";
+    return reason ? cli_fail(CLI_USAGE, NULL, "cannot set the header \"%.*s\": %s", (int)name.size,
+                             text, reason)
+                  : CLI_DONE;
+}
+
+static int flag_add_networks(json_t *networks, const char *text)
+{
+    for (size_t size;; text += size + 1) {
+        struct route_network network;
+
+        size = strcspn(text, ",");
+        if (!route_network_parse(slice_of(text, size), &network))
+            return cli_fail(CLI_USAGE,
+                            "write 192.0.2.7, 10.0.0.0/8 or fd00::/8, with no bits set after the "
+                            "prefix",
+                            "invalid network \"%.*s\"", (int)size, text);
+        if (json_array_size(networks) == ROUTE_NETWORKS_MAX ||
+            json_array_append_new(networks, json_stringn(text, size)) != 0)
+            return cli_fail(CLI_USAGE, NULL, "a list can have at most %u networks",
+                            ROUTE_NETWORKS_MAX);
+        if (!text[size])
+            return CLI_DONE;
+    }
+}
+
+/* Hashes from an htpasswd file must not be mistaken for passwords. */
+static bool flag_is_other_hash(struct slice password)
+{
+    static const char *const prefixes[] = {"$argon2", "$2a$", "$2b$", "$2y$", "$apr1$",
+                                           "$1$",     "$5$",  "$6$",  "$y$",  "{SHA}"};
+
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        if (slice_has_prefix(password, slice_text(prefixes[i])))
+            return true;
+    return false;
+}
+
+/* Messages never quote the entry, because it may be a password. */
+static int flag_add_user(json_t *users, struct slice entry)
+{
+    const uint8_t *colon = entry.size > 0 ? memchr(entry.data, ':', entry.size) : NULL;
+    struct slice name = slice_of(entry.data, colon ? (size_t)(colon - entry.data) : 0), password;
+    char hash[crypto_pwhash_STRBYTES] = "";
+
+    if (!colon || !route_is_user(name) || !cli_is_utf8(name))
+        return cli_fail(CLI_USAGE, NULL,
+                        "--basic-auth needs USER:PASSWORD, with a user name of 1 to %u bytes",
+                        ROUTE_USER_MAX);
+    password = slice_of(colon + 1, entry.size - name.size - 1);
+    if (password.size == 0 || password.size > ROUTE_PASSWORD_MAX)
+        return cli_fail(CLI_USAGE, NULL, "a password must have 1 to %u bytes", ROUTE_PASSWORD_MAX);
+    if (json_object_size(users) == ROUTE_USERS_MAX ||
+        json_object_getn(users, (const char *)name.data, name.size))
+        return cli_fail(CLI_USAGE, NULL, "a route can have at most %u users, each listed once",
+                        ROUTE_USERS_MAX);
+    if (route_is_password_hash(password))
+        (void)snprintf(hash, sizeof(hash), "%.*s", (int)password.size, (const char *)password.data);
+    else if (flag_is_other_hash(password))
+        return cli_fail(CLI_USAGE, "give the password itself",
+                        "only Argon2id hashes with at most m=65536,t=4,p=1 are supported");
+    else if (sodium_init() < 0 ||
+             crypto_pwhash_str_alg(hash, (const char *)password.data, password.size, HASH_PASSES,
+                                   HASH_MEMORY, crypto_pwhash_ALG_ARGON2ID13) != 0)
+        return cli_fail(CLI_FAILURE, NULL, "cannot hash the password: out of memory");
+    return json_object_setn_new(users, (const char *)name.data, name.size, json_string(hash)) == 0
+               ? CLI_DONE
+               : cli_fail(CLI_FAILURE, NULL, "out of memory");
+}
+
+static int flag_add_users(json_t *users, const char *text)
+{
+    size_t before = json_object_size(users);
+    struct slice lines, line;
+    struct buffer file;
+    int code;
+
+    if (text[0] != '@')
+        return flag_add_user(users, slice_text(text));
+    buffer_init(&file, FILE_MAX);
+    code = cli_read_file(text + 1, &file) ? CLI_DONE : CLI_FAILURE;
+    lines = slice_of(file.data, file.size);
+    if (slice_has_prefix(lines, slice_text("\xef\xbb\xbf"))) /* a byte order mark */
+        lines = slice_of(lines.data + 3, lines.size - 3);
+    while (code == CLI_DONE && route_line_next(&lines, &line))
+        if (line.size > 0 && line.data[0] != '#')
+            code = flag_add_user(users, line);
+    buffer_close(&file);
+    return code == CLI_DONE && json_object_size(users) == before
+               ? cli_fail(CLI_USAGE, NULL, "%s has no line of the form USER:PASSWORD", text + 1)
+               : code;
+}
+
+static int flag_read_list(const struct cli *cli, enum cli_option option, json_t **value)
+{
+    bool is_array = option == OPTION_ALLOW || option == OPTION_DENY;
+    int code = CLI_DONE;
+
+    *value = is_array ? json_array() : json_object();
+    for (unsigned i = 0; code == CLI_DONE && i < cli->given_count; i++) {
+        const char *text = cli->given[i].value;
+
+        if (cli->given[i].option == option)
+            code = is_array ? flag_add_networks(*value, text)
+                   : option == OPTION_BASIC_AUTH
+                       ? flag_add_users(*value, text)
+                       : flag_add_header(*value, text, option == OPTION_REQUEST_HEADER);
+    }
+    return code;
+}
+
+/* --- all flags */
+
+static int flag_read_file(const char *path, json_t **value)
+{
+    struct buffer file;
+    bool is_read;
+
+    buffer_init(&file, FILE_MAX);
+    is_read = cli_read_file(path, &file);
+    if (is_read)
+        *value = json_stringn(file.size > 0 ? (const char *)file.data : "", file.size);
+    buffer_close(&file);
+    return is_read ? CLI_DONE : CLI_FAILURE;
+}
+
+/* Leaves `value` NULL if the text is invalid. */
+static int flag_read(const struct cli *cli, const struct route_flag *flag, json_t **value)
+{
+    const char *text = cli->options[flag->option];
+    unsigned long size;
+    long ms;
+
+    switch (flag->kind) {
+    case FLAG_TRUE:
+    case FLAG_FALSE:
+        *value = json_boolean(flag->kind == FLAG_TRUE);
+        break;
+    case FLAG_TEXT:
+        *value = json_string(text);
+        break;
+    case FLAG_SIZE:
+        *value = cli_size(text, &size) ? json_integer((json_int_t)size) : NULL;
+        break;
+    case FLAG_TIME:
+        *value = cli_duration_ms(text, &ms) ? json_integer(ms) : NULL;
+        break;
+    case FLAG_FILE:
+        return flag_read_file(text, value);
+    case FLAG_LIST:
+        return flag_read_list(cli, flag->option, value);
+    }
+    return CLI_DONE;
+}
+
+int cli_route_options(const struct cli *cli, const char *host, json_t *route)
+{
+    if (cli->options[OPTION_HTTPS] && !route_is_dns_name(slice_text(host)))
+        return cli_fail(CLI_USAGE,
+                        "with a certificate of your own, use --https-redirect instead of --https",
+                        "--https needs an exact DNS name such as shop.example, not a wildcard or "
+                        "an IP address");
+    if (cli->options[OPTION_HTTPS_REDIRECT] && cli->options[OPTION_NO_HTTPS_REDIRECT])
+        return cli_fail(CLI_USAGE, NULL, "--https-redirect conflicts with --no-https-redirect");
+    for (size_t i = 0; i < ROUTE_FLAGS; i++) {
+        const struct cli_option_row *row = &cli_options[route_flags[i].option];
+        json_t *value = NULL;
+        int code;
+
+        if (!cli->options[route_flags[i].option])
+            continue;
+        code = flag_read(cli, &route_flags[i], &value);
+        if (json_object_set_new(route, route_flags[i].field, value) != 0 && code == CLI_DONE)
+            code = cli_fail(CLI_USAGE, NULL, "--%s needs a valid %s", row->name, row->value);
+        if (code != CLI_DONE)
+            return code;
+    }
+    return CLI_DONE;
+}
