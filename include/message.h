@@ -80,16 +80,17 @@ struct self_record {
     uint32_t features; /* FEATURE_*; bits 16-31 reserved */
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
-#define FEATURE_LABELS 1u         /* reads placement records with labels to come: gos-place-5 */
-#define FEATURE_SERVICES 2u       /* keeps a catalog of services */
-#define FEATURE_STRONG 4u         /* knows namespaces with conflict=strong, and gos-place-6 */
-#define FEATURE_SCALES 8u         /* calls somebody when one needs more instances, or fewer */
-#define FEATURE_MESH 16u          /* answers MESH */
-#define FEATURE_CHANNELS 32u      /* passes on what is published */
-#define FEATURE_HISTORY 64u       /* retains versions, and answers HISTORY */
-#define FEATURE_TXN_REPLICAS 256u /* finds transaction records in _txn1 to _txn7 */
-#define FEATURE_SQL 1024u         /* answers SQL_MAP and INDEXES */
-#define FEATURE_BULK 2048u        /* accepts a second link for large messages */
+#define FEATURE_LABELS 1u             /* reads placement records with labels to come: gos-place-5 */
+#define FEATURE_SERVICES 2u           /* keeps a catalog of services */
+#define FEATURE_STRONG 4u             /* knows namespaces with conflict=strong, and gos-place-6 */
+#define FEATURE_SCALES 8u             /* calls somebody when one needs more instances, or fewer */
+#define FEATURE_MESH 16u              /* answers MESH */
+#define FEATURE_CHANNELS 32u          /* passes on what is published */
+#define FEATURE_HISTORY 64u           /* retains versions, and answers HISTORY */
+#define FEATURE_CERTS FEATURE_HISTORY /* reads the record of CERTS_NAMESPACE; same release */
+#define FEATURE_TXN_REPLICAS 256u     /* finds transaction records in _txn1 to _txn7 */
+#define FEATURE_SQL 1024u             /* answers SQL_MAP and INDEXES */
+#define FEATURE_BULK 2048u            /* accepts a second link for large messages */
 #define FEATURE_GC_STAMP 512u /* votes to drop no row that is newer than the GC round proposes */
 #define FEATURE_COUNTS FEATURE_TXN_REPLICAS  /* counts subscribers for scripts; same release */
 #define FEATURE_NOTIFY 8192u                 /* answers NOTIFY_ASK */

@@ -73,8 +73,6 @@ uint8_t txn_record_replicas(struct slice ns);
 #define FILES_NAMESPACE "_files"
 /* Holds the audit log. It is not backed up, restored, listed or counted. */
 #define AUDIT_NAMESPACE "_audit"
-/* Holds the records of certs.h. It is made strong, and is neither backed up nor listed. */
-#define CERTS_NAMESPACE "_certs"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
 /* The scheduled job NS/NAME is stored in the key NS/.cron/NAME. */

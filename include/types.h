@@ -77,5 +77,7 @@ struct label {
 
 /* The strong namespace in which new clusters store the keys of Consul's clients. */
 #define CONSUL_KV_NS "consul-kv"
+/* Holds the records of certs.h. It is made strong, and is neither backed up nor listed. */
+#define CERTS_NAMESPACE "_certs"
 
 #endif

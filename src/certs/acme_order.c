@@ -122,9 +122,9 @@ struct acme_action acme_continue(struct certs *certs)
 {
     struct acme *acme = &certs->acme;
 
-    if (acme->base.error)
-        certs_log(certs, true, "cannot order a certificate for %s: %s", acme->name,
-                  acme->base.error);
+    if (acme->base.error && acme->base.error != certs->obstacle)
+        certs_log(certs, true, "cannot order certificates: %s", acme->base.error);
+    certs->obstacle = acme->base.error;
     return acme->base.is_done ? acme->then(acme) : order_end(acme);
 }
 

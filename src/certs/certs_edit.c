@@ -1,7 +1,6 @@
 /* certs_edit.c: the flows that add and remove a certificate of the operator's, and the steps that
  * precede every write: the namespace must be strong, and have a data key. */
 #include "certs_impl.h"
-#include "txn.h"
 
 /* --- preparing */
 
@@ -10,6 +9,9 @@ static flow_step prepare_key_read;
 /* Another peer may have created the namespace or the key first. */
 static bool prepare_written(struct flow *base, const struct result *result)
 {
+    if (result->status == STATUS_FOREIGN)
+        ((struct certs_flow *)base)->error =
+            "a peer runs an older version; upgrade all peers first";
     return (result->status == STATUS_OK || result->status == STATUS_PRECONDITION) &&
            certs_op((struct certs_flow *)base, prepare_key_read, OP_GET, KEY_DATA);
 }

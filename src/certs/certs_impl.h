@@ -66,6 +66,7 @@ struct certs {
     bool has_data_key;
     uint8_t data_key[crypto_secretbox_KEYBYTES];
     struct acme acme;
+    const char *obstacle; /* why this peer cannot start orders; or NULL */
 };
 
 /* --- JSON. A missing field reads as "" or 0. */

@@ -315,6 +315,8 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
         view.error = "this peer cannot decrypt the private key";
     else if (!record && !certs->config.directory[0])
         view.error = "ACME is off at this peer; set acme.directory, or add a certificate";
+    else if (!record)
+        view.error = certs->obstacle;
     return view;
 }
 

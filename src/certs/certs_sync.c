@@ -5,7 +5,6 @@
  * An entry that the listing lacks is read too, so only a linearizable read removes a certificate.
  */
 #include "certs_impl.h"
-#include "txn.h"
 
 #define UNWANTED_MS 60000u /* a peer that has just started may not know all routes yet */
 

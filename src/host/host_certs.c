@@ -15,7 +15,6 @@
 #include "net/host_tls.h"
 #include "os/host_secret.h"
 #include "proxy/host_proxy.h"
-#include "txn.h"
 
 #define IDLE_US INSTANT_S(30) /* between the passes of a peer without a proxy */
 
@@ -107,8 +106,10 @@ static struct certs *certs_now(const struct host_certs *driver)
 
 static void certs_on_flow(struct flow *flow, const struct result *result)
 {
+    struct host_certs *driver = flow->context;
+
     if (result)
-        certs_perform(flow->context, acme_continue(certs_now(flow->context)));
+        certs_perform(driver, acme_continue(certs_now(driver)));
 }
 
 static void certs_on_response(void *context, const struct acme_response *response)

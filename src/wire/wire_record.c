@@ -304,10 +304,10 @@ enum status wire_place_decode(struct slice record, struct place_record *place)
     return STATUS_OK;
 }
 
-/* [A-Za-z0-9][A-Za-z0-9._-]*, or "_default". */
+/* [A-Za-z0-9][A-Za-z0-9._-]*, "_default" or CERTS_NAMESPACE. */
 static bool wire_space_name_is_valid(struct slice name)
 {
-    if (slice_equal(name, slice_text("_default")))
+    if (slice_equal(name, slice_text("_default")) || slice_equal(name, slice_text(CERTS_NAMESPACE)))
         return true;
     for (size_t i = 0; i < name.size; i++) {
         uint8_t c = name.data[i];
@@ -335,7 +335,9 @@ static bool wire_space_is_valid(const struct space_record *space)
     return wire_space_name_is_valid(slice_of(space->name, space->name_size)) &&
            (!space->is_deleted ||
             (own->set & ~(space->replicas_stamp ? SPACE_REPLICAS | SPACE_STRONG : 0)) == 0) &&
-           (!is_strong || (space->replicas_stamp > 0 && space->name[0] != '_')) &&
+           (!is_strong ||
+            (space->replicas_stamp > 0 &&
+             !slice_equal(slice_of(space->name, space->name_size), slice_text("_default")))) &&
            (has_replicas ? own->replicas >= 1 && own->replicas <= REPLICAS_MAX
                          : own->replicas == 0) &&
            (has_consistency ? own->consistency >= 1 && own->consistency <= 3

@@ -2,7 +2,6 @@
  * certificates as host_certs.c does, and may crash after any response of the authority. Clients
  * add routes with `https`, and list the certificates. */
 #include "sim_acme.h"
-#include "txn.h"
 
 #define FILES_MAX (ACME_NAMES + 1)
 #define SETTLE_US INSTANT_S(600) /* after failed validations, an order waits for minutes */

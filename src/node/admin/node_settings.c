@@ -8,7 +8,6 @@
  *
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
 #include "node_admin_impl.h"
-#include "txn.h"
 #include "history/node_history.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
@@ -97,6 +96,8 @@ static enum status space_check(const struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (is_strong && slice_equal(op->ns, slice_text(CONSUL_KV_NS)) &&
         !node_all_have(node, FEATURE_CONSUL_KV_NS))
+        return STATUS_FOREIGN;
+    if (slice_equal(op->ns, slice_text(CERTS_NAMESPACE)) && !node_all_have(node, FEATURE_CERTS))
         return STATUS_FOREIGN;
     return is_strong && !node_all_have(node, FEATURE_STRONG) ? STATUS_FOREIGN : STATUS_OK;
 }

@@ -262,7 +262,8 @@ bool node_all_said(struct node *node, enum node_said what, uint64_t number,
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
 /* Returns whether a peer with these features cannot be a replica, because a replication factor was
- * changed or history is on. node_peer_is_too_old returns the same for a known member. */
+ * changed, history is on or there are certificates. node_peer_is_too_old returns the same for a
+ * known member. */
 bool node_is_too_old(const struct node *node, uint32_t features);
 bool node_peer_is_too_old(const struct node *node, uint64_t id8);
 /* Records for the status and the log that such a peer was refused. */

@@ -84,7 +84,8 @@ bool node_peer_is_reachable(struct node *node, uint64_t id8)
 bool node_is_too_old(const struct node *node, uint32_t features)
 {
     return (!(features & FEATURE_REPLICAS) && node->place && place_factors(node->place) != 0) ||
-           (!(features & FEATURE_HISTORY) && node->history.on_count > 0);
+           (!(features & FEATURE_HISTORY) && node->history.on_count > 0) ||
+           (!(features & FEATURE_CERTS) && node->has_certs);
 }
 
 bool node_peer_is_too_old(const struct node *node, uint64_t id8)

@@ -148,7 +148,8 @@ struct node {
     const struct task_handlers *handlers; /* one row for each kind of task: node_dispatch.c */
     const struct node_above *above;       /* upward calls that do not continue a task */
     struct seal_keyring keyring;
-    uint64_t self; /* id8 */
+    bool has_certs; /* CERTS_NAMESPACE exists */
+    uint64_t self;  /* id8 */
     enum node_phase phase;
     /* the step that is running */
     instant now, started;           /* started: when the store was first open */
