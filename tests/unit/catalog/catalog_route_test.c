@@ -64,6 +64,59 @@ TEST(test_a_route_is_no_instance)
     catalog_delete(catalog);
 }
 
+/* An older peer reads the service from the name of the record, and a site from "deployment". */
+TEST(test_an_older_peer_cannot_serve_a_protected_route)
+{
+    const struct slice text = slice_text("x");
+    struct route routes[] = {{.users = text},
+                             {.allow = text},
+                             {.deny = text},
+                             {.max_body = 1},
+                             {.redirects_to_https = true},
+                             {.backend.is_tls = true},
+                             {.request_headers = text},
+                             {.strips_prefix = true},
+                             {.compresses = true, .is_https = true, .timeout_ms = 1}};
+    const unsigned count = sizeof routes / sizeof routes[0];
+    struct catalog *catalog = catalog_new();
+
+    for (unsigned i = 0; i < count; i++) {
+        const struct service *stored;
+        bool is_served = i == count - 1;
+
+        routes[i].service = slice_text("shop");
+        routes[i].deployment = slice_text("0123456789abcdef");
+        assert_int_equal(tell(catalog, "a", &routes[i], i + 1), STATUS_OK);
+        stored = &catalog_route(catalog, 0)->service;
+        assert_int_equal(slice_equal(stored->name, routes[i].service), is_served);
+        assert_int_equal(memmem(stored->meta.data, stored->meta.size, "deployment", 10) != NULL,
+                         is_served);
+        assert_true(slice_equal(route_read(stored).service, routes[i].service));
+        assert_true(slice_equal(route_read(stored).deployment, routes[i].deployment));
+    }
+    catalog_delete(catalog);
+}
+
+TEST(test_networks_have_a_family_and_an_exact_prefix)
+{
+    static const char *const invalid[] = {
+        "", "/8", "10.0.0.0/", "10.0.0.1/8", "10.0.0.0/33", "::/129", "10.0.0.0/x", "a.test"};
+    const struct address four = {.family = 4, .ip = {10, 0, 1, 255}},
+                         six = {.family = 6, .ip = {1}};
+    struct route_network network;
+
+    for (unsigned i = 0; i < sizeof invalid / sizeof invalid[0]; i++)
+        assert_false(route_network_parse(slice_text(invalid[i]), &network));
+    assert_true(route_network_parse(slice_text("10.0.0.0/23"), &network));
+    assert_true(route_network_has(&network, &four));
+    assert_true(route_network_parse(slice_text("10.0.0.0/24"), &network));
+    assert_false(route_network_has(&network, &four));
+    assert_true(route_network_parse(slice_text("0.0.0.0/0"), &network));
+    assert_true(route_network_has(&network, &four) && !route_network_has(&network, &six));
+    assert_true(route_network_parse(slice_text("::/0"), &network));
+    assert_true(!route_network_has(&network, &four) && route_network_has(&network, &six));
+}
+
 TEST(test_policies_have_names)
 {
     enum route_policy policy;

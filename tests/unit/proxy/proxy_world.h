@@ -12,7 +12,7 @@ static struct proxy_head head;
 static instant now = INSTANT_S(1000);
 
 /* An instance of "shop"; its port is its weight, too, and that of 2 is the master. */
-static void tell(const char *id, uint16_t weight, uint8_t flags)
+static inline void tell(const char *id, uint16_t weight, uint8_t flags)
 {
     static uint64_t stamp;
     uint8_t record[256];
@@ -47,7 +47,7 @@ static void lead(const char *id, struct route route)
 }
 
 /* Chooses for a request with more fields; "-": no instance, "": no route. */
-static const char *ask(const char *host, const char *path, const char *fields)
+static inline const char *ask(const char *host, const char *path, const char *fields)
 {
     static char id[64];
     static char text[512];

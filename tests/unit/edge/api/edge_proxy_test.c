@@ -82,6 +82,66 @@ TEST_ANEW(test_a_route_lives)
     client_close(&client);
 }
 
+#define OPTIONS                                                                                    \
+    "\"https\":true,\"strip_prefix\":true,\"compress\":true,\"request_headers\":{\"A\":\"b: "      \
+    "c\",\"B\":\"\"},\"response_headers\":{\"C\":\"d\"},\"basic_auth\":{\"ann\":\"$argon2id$v=19$" \
+    "m=8,t=1,p=1$TTssuJ/"                                                                          \
+    "G7pa87GMC+Fnmhg$pdiHOBlf7zooShUgGT7qStkHgDlSr0jCJpW7LZKukpg\"},\"allow\":[\"10.0.0.0/"        \
+    "8\",\"::1\"],\"deny\":[\"10.0.0.1\"],\"max_body_bytes\":5000000000,\"response_timeout_ms\":"  \
+    "100,\"connect_timeout_ms\":200,\"backend_http2\":true,\"backend_tls\":true,\"backend_name\":" \
+    "\"b.test\",\"backend_ca\":\"-----BEGIN CERTIFICATE-----\\n-----END "                          \
+    "CERTIFICATE-----\\n\",\"https_redirect\":false}"
+
+TEST_ANEW(test_options_are_shown_as_they_were_set)
+{
+    struct client client;
+
+    open_client(&client);
+    assert_true(put(&client, "{\"host\":\"a.test\",\"path\":\"/a\",\"service\":\"a\"," OPTIONS));
+    answer(&client, 1);
+    assert_has(client_take(&client),
+               "\"service\":\"a\",\"policy\":\"least_conn\",\"sticky\":false," OPTIONS);
+    client_close(&client);
+}
+
+TEST_ANEW(test_an_invalid_option_is_refused)
+{
+    static const char *const bad[][2] = {
+        {"{\"service\":\"a\",\"https\":true}", "exact DNS name"},
+        {"{\"service\":\"a\",\"https\":true,\"host\":\"*.a\"}", "exact DNS name"},
+        {"{\"service\":\"a\",\"https\":true,\"host\":\"192.0.2.1\"}", "exact DNS name"},
+        {"{\"service\":\"a\",\"https\":true,\"host\":\"[::1]\"}", "exact DNS name"},
+        {"{\"service\":\"a\",\"response_headers\":{\"A\":\"b\\r\\nC: d\"}}", "control character"},
+        {"{\"service\":\"a\",\"request_headers\":{\"A\\n\":\"b\"}}", "name is invalid"},
+        {"{\"service\":\"a\",\"request_headers\":{\"content-length\":\"1\"}}", "framing"},
+        {"{\"service\":\"a\",\"response_headers\":{\"A\":\"1\",\"a\":\"2\"}}", "twice"},
+        {"{\"service\":\"a\",\"basic_auth\":{\"ann\":\"secret\"}}", "not of passwords"},
+        {"{\"service\":\"a\",\"basic_auth\":{\"ann\":\"$argon2id$v=19$m=65537,t=1,p=1$TTssuJ/"
+         "G7pa87GMC+Fnmhg$pdiHOBlf7zooShUgGT7qStkHgDlSr0jCJpW7LZKukpg\"}}",
+         "not of passwords"},
+        {"{\"service\":\"a\",\"basic_auth\":{}}", "1 to 32"},
+        {"{\"service\":\"a\",\"allow\":[]}", "1 to 64"},
+        {"{\"service\":\"a\",\"deny\":[\"10.0.0.1/8\"]}", "no bits set"},
+        {"{\"redirect\":\"https://a/\\r\\n\"}", "visible ASCII"},
+        {"{\"redirect\":\"https://a*\"}", "visible ASCII"},
+        {"{\"service\":\"a\",\"redirect\":\"/a\"}", "forwards nothing"},
+        {"{\"redirect\":\"/a\",\"redirect_status\":304}", "301, 302"},
+        {"{\"service\":\"a\",\"strip_prefix\":true}", "requires a `path`"},
+        {"{\"service\":\"a\",\"backend_name\":\"a\"}", "require `backend_tls`"},
+        {"{\"service\":\"a\",\"backend_ca\":\"x\"}", "PEM"},
+        {"{\"service\":\"a\",\"tcp\":1,\"backend_tls\":true}", "a TCP route"},
+        {"{\"host\":\"a\",\"deployment\":\"0123456789abcdef\",\"compress\":true}",
+         "a site cannot"}};
+    struct client client;
+
+    for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        open_client(&client);
+        assert_false(put(&client, bad[i][0]));
+        assert_has(client_take(&client), bad[i][1]);
+        client_close(&client);
+    }
+}
+
 TEST_ANEW(test_a_bad_field_is_named)
 {
     static const char *const bad[][2] = {

@@ -1,0 +1,289 @@
+/* route_options_test.c: the options of routes, set with the command line and checked with curl over
+ * HTTP/1.1 and HTTP/2. Commands go to the first peer, and requests to the proxy of the second. */
+#include <limits.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "test.h"
+
+#include "cluster.h"
+#include "proc.h"
+
+#define TEXT_LINES 60000u /* of /text, which is the output of `seq 60000` */
+
+static char output[8192];
+static int listener;
+static pthread_t acceptor;
+
+/* --- the backend. It handles one request per connection. */
+
+static void backend_text(FILE *out, bool is_chunked)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *memory = open_memstream(&text, &size);
+
+    for (unsigned i = 1; i <= TEXT_LINES; i++)
+        fprintf(memory, "%u\n", i);
+    fclose(memory);
+    fputs("Cache-Control: public, max-age=60\r\nETag: \"v1\"\r\n", out);
+    if (is_chunked)
+        fprintf(out, "Transfer-Encoding: chunked\r\n\r\n%zx\r\n%s\r\n0\r\n\r\n", size, text);
+    else
+        fprintf(out, "Content-Length: %zu\r\n\r\n%s", size, text);
+    free(text);
+}
+
+/* Reads and discards a body. A chunked body must not contain an empty line. */
+static void backend_skip_body(FILE *in, const char *head)
+{
+    const char *length = strstr(head, "Content-Length: ");
+    char line[256];
+
+    for (long left = length ? strtol(length + 16, NULL, 10) : 0; left > 0 && fgetc(in) >= 0; left--)
+        continue;
+    while (strstr(head, "chunked\r\n") && fgets(line, sizeof line, in) && strcmp(line, "\r\n") != 0)
+        continue;
+}
+
+/* /text and /chunks return a long text, /slow nothing, /broken garbage, and others the request. */
+static void *backend_serve(void *context)
+{
+    FILE *in = context, *out = fdopen(dup(fileno(in)), "w");
+    char head[4096] = "";
+
+    while (!strstr(head, "\r\n\r\n") &&
+           fgets(head + strlen(head), (int)(sizeof head - strlen(head)), in))
+        continue;
+    backend_skip_body(in, head);
+    if (strstr(head, " /slow ")) {
+        (void)fgetc(in);
+    } else if (strstr(head, " /broken ")) {
+        fputs("garbage\r\n\r\n", out);
+    } else {
+        fputs("HTTP/1.1 200 OK\r\nConnection: close\r\nServer: backend\r\n"
+              "Content-Type: text/plain\r\n",
+              out);
+        if (strstr(head, " /text ") || strstr(head, " /chunks "))
+            backend_text(out, strstr(head, " /chunks "));
+        else
+            fprintf(out, "Content-Length: %zu\r\n\r\n%s", strlen(head), head);
+    }
+    fclose(out);
+    fclose(in);
+    return NULL;
+}
+
+static void *backend_accept(void *context)
+{
+    pthread_t thread;
+    int fd;
+
+    while ((fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0)
+        if (pthread_create(&thread, NULL, backend_serve, fdopen(fd, "r")) == 0)
+            pthread_detach(thread);
+    return context;
+}
+
+/* --- the shell. `get HOST PATH ARGUMENTS...` requests a URL through the proxy. `tool` runs a
+ * command, and waits until both peers have the same routes. */
+
+static const char prelude[] =
+    "cd \"$WORK\"; set -o pipefail\n"
+    "get() { curl -sS --noproxy '*' -m 20 $VERSION -H \"Host: $1\" -H Expect: --path-as-is "
+    "\"${@:3}\" "
+    "\"http://127.0.0.1:$PROXY$2\"; }\n"
+    "status() { get \"$@\" -o /dev/null -w '<%{http_code}>'; }\n"
+    "headers() { get \"$@\" -o /dev/null -D - | tr A-Z a-z; }\n"
+    "routes() { \"$TOOL\" routes -o json \"$@\"; }\n"
+    "tool() { \"$TOOL\" \"$@\" || return; "
+    "until [ \"$(routes)\" = \"$(routes --addr $SECOND)\" ]; do sleep .02; done; }\n";
+
+static int shell(const char *line)
+{
+    char script[2048], log[200], *arguments[] = {"bash", "-c", script, NULL};
+    FILE *file;
+    int status;
+
+    snprintf(script, sizeof script, "%s%s", prelude, line);
+    snprintf(log, sizeof log, "%s/output", cluster.directory);
+    (void)unlink(log);
+    status = proc_wait(proc_start(arguments, log), 60000);
+    file = fopen(log, "r");
+    assert_non_null(file);
+    output[fread(output, 1, sizeof output - 1, file)] = 0;
+    fclose(file);
+    return status;
+}
+
+static void run(const char *line)
+{
+    if (shell(line) != 0)
+        fail_msg("`%s` failed: %s", line, output);
+}
+
+/* Checks that a command prints a text, or with a leading "!" does not, in both HTTP versions. */
+static void expect(const char *line, const char *text)
+{
+    static const char *const versions[] = {"--http1.1", "--http2-prior-knowledge"};
+    bool is_wanted = text[0] != '!';
+
+    for (unsigned i = 0; i < 2; i++) {
+        setenv("VERSION", versions[i], 1);
+        if ((shell(line) != 0 && !is_wanted) ||
+            (strstr(output, text + !is_wanted) != NULL) != is_wanted)
+            fail_msg("`%s` with %s should print %s, but printed: %s", line, versions[i], text,
+                     output);
+    }
+}
+
+static void set_number(const char *name, unsigned number)
+{
+    char text[16];
+
+    snprintf(text, sizeof text, "%u", number);
+    setenv(name, text, 1);
+}
+
+static void set_tool(void)
+{
+    const char *build = getenv("BUILD");
+    char path[4096], whole[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/asan/gossamer", build ? build : "build");
+    if (access(path, X_OK) != 0)
+        snprintf(path, sizeof path, "%s/gossamer", build ? build : "build");
+    assert_non_null(realpath(path, whole));
+    setenv("TOOL", whole, 1);
+}
+
+FIXTURE(setup)
+{
+    struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    unsigned port = proc_port();
+    char setting[48];
+
+    signal(SIGPIPE, SIG_IGN);
+    name.sin_port = htons(proc_port());
+    listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(listener, (struct sockaddr *)&name, sizeof name), 0);
+    assert_int_equal(listen(listener, 16), 0);
+    assert_int_equal(pthread_create(&acceptor, NULL, backend_accept, NULL), 0);
+    snprintf(setting, sizeof setting, "proxy.listen=127.0.0.1:%u", port);
+    cluster_open(1);
+    peer_start_with(cluster_add(), (const char *const[]){"--set", setting, "--set",
+                                                         "proxy.trusted=127.0.0.2", NULL});
+    cluster_await_full(2);
+    set_tool();
+    setenv("WORK", cluster.directory, 1);
+    set_number("PROXY", port);
+    set_number("BACKEND", ntohs(name.sin_port));
+    set_number("GOSSAMER_ADDR", cluster.peers[0].http);
+    set_number("SECOND", cluster.peers[1].http);
+    run("tool service add web --id secret-name --port $BACKEND --addr $SECOND");
+    return 0;
+}
+
+FIXTURE(teardown)
+{
+    (void)shutdown(listener, SHUT_RDWR);
+    pthread_join(acceptor, NULL);
+    close(listener);
+    return cluster_down(NULL);
+}
+
+TEST(test_requests_are_redirected)
+{
+    run("tool route add s.test web --https --https-port 8443 && tool route add old.test "
+        "--redirect https://new.test --redirect-status 301");
+    expect("headers s.test '/a?b' -H 'X-Forwarded-Proto: https'",
+           "location: https://s.test:8443/a?b\r");
+    expect("status s.test / -H 'X-Forwarded-Proto: https' --interface 127.0.0.2", "<200>");
+    expect("get old.test '/a?b' -w '%{http_code} %{redirect_url}'", "301 https://new.test/a?b");
+    expect("tool route add '*.test' web --https", "needs an exact DNS name");
+    expect("tool routes", "https,https_redirect,https_port");
+}
+
+TEST(test_paths_and_headers_are_rewritten)
+{
+    run("tool route add h.test web --path /api --strip-prefix --set-header 'X-A: 1' "
+        "--set-header Server: --request-header 'X-B: 2' --request-header 'Host: inner'");
+    expect("get h.test '/api/x?y' -H 'X-B: forged' | tr -d '\\r' | tr '\\n' '|'",
+           "GET /x?y HTTP/1.1|X-B: 2|Host: inner|X-Forwarded-Prefix: /api|");
+    expect("get h.test /api -H 'X-B: forged' -H 'X_B: forged'", "!forged");
+    expect("headers h.test /api", "x-a: 1\r");
+    expect("headers h.test /api", "!server:");
+    /* The first instance refuses connections, so the rewritten request is routed again. */
+    run("tool service add two --id a --port 1 --addr $SECOND && "
+        "tool service add two --id b --port $BACKEND --addr $SECOND && "
+        "tool route add r.test two --path /api --strip-prefix --policy round_robin");
+    expect("for i in 1 2 3 4; do status r.test /api/x; done", "<200><200><200><200>");
+}
+
+TEST(test_responses_are_compressed_also_from_the_cache)
+{
+    run("seq 60000 >text && tool route add c.test web --compress --cache 8MB");
+    expect("get c.test /chunks -H 'Accept-Encoding: gzip' | gunzip | cmp - text && echo same",
+           "same");
+    expect("get c.test /text --compressed -H 'Accept-Encoding: zstd' -D seen | cmp - text && "
+           "tr A-Z a-z <seen",
+           "content-encoding: zstd");
+    expect("get c.test /text | cmp - text && headers c.test /text", "gossamer; hit");
+    expect("headers c.test /text -H 'Accept-Encoding: gzip' -H 'If-None-Match: W/\"v1\"' | "
+           "grep -c -e ' 304' -e '^etag: w/' -e '^vary: accept-encoding'",
+           "3");
+    expect("get c.test /text -H 'Accept-Encoding: gzip' -r 0-5", "1\n2\n3\n");
+}
+
+TEST(test_access_is_restricted_also_for_cached_responses)
+{
+    run("echo 'bob:open sesame' >users && tool route add a.test web --cache 8MB --basic-auth "
+        "ann:swordfish --basic-auth @users --deny 127.0.0.3 --allow 127.0.0.0/30,10.0.0.0/8");
+    expect("status a.test /text -u ann:swordfish; status a.test /text -u 'bob:open sesame'; "
+           "status a.test /text; status a.test /text -u bob:swordfish",
+           "<200><200><401><401>");
+    expect("headers a.test /text -u ann:swordfish", "gossamer; hit");
+    expect("for from in 127.0.0.3 127.0.0.4; do status a.test /text -u ann:swordfish --interface "
+           "$from; done",
+           "<403><403>");
+    expect("for from in 10.1.1.1 11.1.1.1; do status a.test / -u ann:swordfish --interface "
+           "127.0.0.2 -H \"X-Forwarded-For: $from\"; done",
+           "<200><403>");
+    expect("routes", "!swordfish");
+    expect("tool route add a.test web; tool route add a.test web --basic-auth a:b; "
+           "tool route add a.test web",
+           "no longer has basic_auth");
+    cluster_keeps_secret("swordfish");
+}
+
+TEST(test_limits_apply_and_errors_name_no_instance)
+{
+    run("head -c 100000 /dev/zero >fits && head -c 100001 /dev/zero >large && "
+        "tool route add l.test web --max-body 100KB && "
+        "tool route add t.test web --response-timeout 100ms");
+    expect("status l.test / -T fits; status l.test / -T large", "<200><413>");
+    expect("status l.test /x -T - <fits; status l.test /x -T - <large", "<200><413>");
+    expect("status t.test /slow; status t.test /", "<504><200>");
+    expect("get l.test /broken -w '<%{http_code}>'; status l.test /",
+           "did not return a valid response\n<502>");
+    setenv("LOG", cluster.peers[1].log, 1);
+    run("grep 'invalid response from secret-name' \"$LOG\"");
+}
+
+TEST(test_a_site_keeps_its_options)
+{
+    run("mkdir site && echo one >site/index.html && "
+        "tool site deploy site w.test --basic-auth ann:x --set-header 'X-A: 1' && "
+        "echo two >site/index.html && tool site deploy site w.test");
+    expect("status w.test /; get w.test / -u ann:x", "<401>two");
+    run("tool site rollback w.test");
+    expect("status w.test /; get w.test / -u ann:x", "<401>one");
+    expect("headers w.test / -u ann:x", "x-a: 1\r");
+    run("tool site deploy site w.test --reset-options");
+    expect("get w.test /", "two");
+}
+
+TEST_FILE(setup, teardown);

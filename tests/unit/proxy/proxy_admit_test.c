@@ -1,0 +1,237 @@
+/* proxy_admit_test.c: which requests are forwarded, and what the proxy responds to the others. */
+#include "blob.h"
+#include "proxy_world.h"
+
+/* The password is "secret". The parameters are the cheapest that libsodium allows. */
+#define HASH                                                                                       \
+    "$argon2id$v=19$m=8,t=1,p=1$TTssuJ/"                                                           \
+    "G7pa87GMC+Fnmhg$pdiHOBlf7zooShUgGT7qStkHgDlSr0jCJpW7LZKukpg"
+#define ANN "Authorization: Basic YW5uOnNlY3JldA==\r\n"     /* ann:secret */
+#define WRONG "Authorization: Basic YW5uOndyb25n\r\n"       /* ann:wrong */
+#define UNKNOWN "Authorization: Basic ZXZlOnNlY3JldA==\r\n" /* eve:secret */
+#define CHALLENGE "/.well-known/acme-challenge/"
+
+static struct proxy_admission admission;
+static struct proxy_ask asked;
+static unsigned verifications;
+
+/* Admits a request from `asked`. Returns "STATUS HEADERS BODY", or the forwarded request. */
+static const char *admit(const char *host, const char *path, const char *fields)
+{
+    static char text[1024], result[1024];
+    struct writer out = writer_over(result, sizeof result - 1);
+    uint8_t buffer[512];
+    struct writer target = writer_over(buffer, sizeof buffer);
+    struct proxy_options options = {0};
+    enum proxy_decision decision;
+    bool is_counted = false;
+
+    (void)snprintf(text, sizeof text, "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\n", path, host, fields);
+    assert_int_equal(proxy_request_read(&head, slice_text(text)), STATUS_OK);
+    asked.head = &head;
+    asked.now = now;
+    while ((decision = proxy_request_admit(proxy, &asked, is_counted, &options, &admission)) ==
+           PROXY_VERIFY) {
+        const struct proxy_login *login = &admission.login;
+        enum status status = route_password_verify(slice_of(login->hash, login->hash_size),
+                                                   slice_of(login->password, login->password_size));
+
+        proxy_login_remember(proxy, login, status == STATUS_OK);
+        verifications++;
+        is_counted = true;
+    }
+    if (decision == PROXY_RESPOND) {
+        out.size = (size_t)snprintf(result, sizeof result, "%u ", admission.status);
+        write_slice(&out, admission.lines);
+        write_slice(&out, admission.body);
+    } else {
+        proxy_options_apply(&options, &head, &target);
+        proxy_request_write(&head,
+                            &(struct proxy_client){.address = asked.client,
+                                                   .headers = blob_slice(options.request_headers)},
+                            &out);
+    }
+    result[out.size] = 0;
+    proxy_options_close(&options);
+    return result;
+}
+
+#define assert_starts(text, prefix) assert_memory_equal(text, prefix, strlen(prefix))
+
+static void client_is(const char *address, bool is_trusted)
+{
+    asked = (struct proxy_ask){.client = slice_text(address), .is_trusted = is_trusted};
+}
+
+TEST_ANEW(test_a_challenge_is_answered_before_every_check)
+{
+    char path[256];
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){
+                  .host = slice_text("a.test"), .path = slice_text("/api"), .is_https = true});
+    lead("b", (struct route){.host = slice_text("a.test"),
+                             .path = slice_text("/"),
+                             .redirects_to_https = true,
+                             .users = slice_text("ann:" HASH "\n"),
+                             .deny = slice_text("0.0.0.0/0\n")});
+    lead("c", (struct route){.path = slice_text("/")});
+    assert_starts(admit("a.test", CHALLENGE "t", ""), "403");
+    proxy_acme_account(proxy, slice_text("PRINT"));
+    assert_string_equal(admit("A.test.:80", CHALLENGE "aZ0-_", ""), "200 aZ0-_.PRINT");
+    assert_starts(admit("b.test", CHALLENGE "t", ""), "GET " CHALLENGE "t ");
+    assert_starts(admit("a.test", CHALLENGE, ""), "403");
+    assert_starts(admit("a.test", CHALLENGE "<b>", ""), "403");
+    assert_starts(admit("a.test", CHALLENGE "t?x", ""), "403");
+    (void)snprintf(path, sizeof path, CHALLENGE "%0128d", 0);
+    assert_starts(admit("a.test", path, ""), "200");
+    (void)snprintf(path, sizeof path, CHALLENGE "%0129d", 0);
+    assert_starts(admit("a.test", path, ""), "403");
+    proxy_acme_account(proxy, SLICE_NONE);
+    assert_starts(admit("a.test", CHALLENGE "t", ""), "403");
+}
+
+TEST_ANEW(test_plain_http_is_redirected)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"), .redirects_to_https = true});
+    assert_string_equal(admit("a:80", "/x?y", ""), "308 Location: https://a/x?y\r\n");
+    proxy_https_port(proxy, 8443);
+    assert_string_equal(admit("[::1]:80", "/", "X-Forwarded-Proto: https\r\n"),
+                        "308 Location: https://[::1]:8443/\r\n");
+    asked.is_tls = true;
+    assert_starts(admit("a", "/", ""), "GET");
+    asked.is_trusted = true;
+    assert_string_equal(admit("a", "/", "X-Forwarded-Proto: http\r\n"),
+                        "308 Location: https://a/\r\n");
+    asked.is_tls = false;
+    assert_starts(admit("a", "/", "X-Forwarded-Proto: https\r\n"), "GET");
+}
+
+TEST_ANEW(test_a_redirect_keeps_what_its_url_asks_for)
+{
+    static const char *const cases[][3] = {
+        {"https://b", "/old/x?y", "308 Location: https://b/old/x?y\r\n"},
+        {"https://b/", "/old/x?y", "308 Location: https://b/\r\n"},
+        {"https://b/new/*", "/old/x?y", "308 Location: https://b/new/x?y\r\n"},
+        {"/new/*", "/old?y", "308 Location: /new/?y\r\n"},
+        {"/*", "/old//\\other.test", "308 Location: /other.test\r\n"}};
+
+    client_is("10.0.0.9", false);
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        lead("a", (struct route){.path = slice_text("/old"), .redirect = slice_text(cases[i][0])});
+        assert_string_equal(admit("a", cases[i][1], ""), cases[i][2]);
+    }
+}
+
+TEST_ANEW(test_a_password_is_verified_once)
+{
+    struct route route = {.path = slice_text("/"), .users = slice_text("ann:" HASH "\n")};
+
+    client_is("10.0.0.9", false);
+    verifications = 0;
+    lead("a", route);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_starts(admit("a", "/", ""), "401 WWW-Authenticate: Basic");
+        assert_starts(admit("a", "/", ANN), "GET");
+        assert_starts(admit("a", "/", WRONG), "401");
+        assert_starts(admit("a", "/", UNKNOWN), "401");
+        assert_starts(admit("a", "/", ANN UNKNOWN), "401");
+        assert_starts(admit("a", "/", "Authorization: Basic !\r\n"), "401");
+    }
+    assert_int_equal(verifications, 3);
+    route.users = slice_text("ann:$argon2id$v=19$m=8,t=1,p=1$0Kgh07NLd9R0vmEzfmk2pg$"
+                             "y9aU0mvsIsL5aP6Tj0tXJ5/T/Z9LwFYrMiZCyHsi7YY\n");
+    lead("a", route);
+    assert_starts(admit("a", "/", ANN), "401");
+}
+
+TEST_ANEW(test_the_rate_limits_guesses_and_counts_a_request_once)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"),
+                             .users = slice_text("ann:" HASH "\n"),
+                             .rate = 1,
+                             .burst = 2});
+    assert_starts(admit("a", "/", WRONG), "401");
+    assert_starts(admit("a", "/", ANN), "GET");
+    assert_starts(admit("a", "/", ANN), "429 Retry-After: ");
+}
+
+TEST_ANEW(test_another_spelling_of_a_path_is_restricted_too)
+{
+    static const char *const paths[] = {"/admin",      "/ADMIN/x",    "//admin",
+                                        "/%61dmin",    "/admin/../x", "/admin/%2e%2e/x",
+                                        "/x/../admin", "/admin;a"};
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/")});
+    lead("b", (struct route){.path = slice_text("/admin"), .users = slice_text("ann:" HASH "\n")});
+    for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        assert_starts(admit("a", paths[i], ""), "401");
+        assert_starts(admit("a", paths[i], ANN), "GET");
+    }
+    assert_starts(admit("a", "/administrator", ""), "GET");
+    lead("c", (struct route){.path = slice_text("/admin/open")});
+    assert_starts(admit("a", "/admin/open/x", ""), "GET");
+    assert_starts(admit("a", "/admin/x/../open", ""), "401");
+}
+
+TEST_ANEW(test_address_lists_apply_to_the_real_client)
+{
+    static const char *const cases[][2] = {
+        {"10.1.0.1", "GET"}, {"10.9.0.1", "403"},   {"11.0.0.1", "403"}, {"::ffff:10.9.0.1", "403"},
+        {"fd00::1", "GET"},  {"10.1.0.1:9", "GET"}, {"unknown", "403"},  {"", "403"}};
+    const struct route route = {.path = slice_text("/"),
+                                .allow = slice_text("10.0.0.0/8\nfd00::/8\n"),
+                                .deny = slice_text("10.9.0.0/16\n")};
+    char field[80];
+
+    lead("a", route);
+    client_is("10.0.0.9", true);
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        (void)snprintf(field, sizeof field, "X-Forwarded-For: 10.0.0.1, %s\r\n", cases[i][0]);
+        assert_starts(admit("a", "/", field), cases[i][1]);
+    }
+    client_is("11.0.0.1", false);
+    assert_starts(admit("a", "/", "X-Forwarded-For: 10.0.0.1\r\n"), "403");
+    lead("b", (struct route){.host = slice_text(":5432"), .allow = route.allow});
+    asked.port = 5432;
+    assert_false(proxy_port_admits(proxy, &asked));
+    asked.client = slice_text("10.0.0.1");
+    assert_true(proxy_port_admits(proxy, &asked));
+}
+
+TEST_ANEW(test_a_prefix_is_stripped_and_headers_are_replaced)
+{
+    client_is("10.0.0.9", false);
+    lead("a",
+         (struct route){.path = slice_text("/api"),
+                        .strips_prefix = true,
+                        .request_headers = slice_text("X-Forwarded-Proto: https\r\nCookie: \r\n")});
+    assert_string_equal(admit("a", "/api/a%2Fb?c", "Cookie: x\r\nX_Forwarded_Prefix: /y\r\n"),
+                        "GET /a%2Fb?c HTTP/1.1\r\nHost: a\r\nX-Forwarded-Proto: https\r\n"
+                        "X-Forwarded-Prefix: /api\r\nX-Forwarded-For: 10.0.0.9\r\n"
+                        "X-Forwarded-Host: a\r\nVia: 1.1 gossamer\r\n\r\n");
+    assert_starts(admit("a", "/api", ""), "GET / ");
+    assert_starts(admit("a", "/api?x", ""), "GET /?x ");
+    assert_starts(admit("a", "//%61pi/x", ""), "GET /x ");
+    assert_starts(admit("a", "/api/../api/x", ""), "400");
+    assert_starts(admit("a", "/api%2Fx", ""), "400");
+}
+
+TEST_ANEW(test_a_body_is_limited)
+{
+    struct proxy_body body = {.framing = PROXY_CHUNKED, .is_limited = true, .allowed = 5};
+    uint8_t fits[] = "3\r\nabc\r\n2\r\nde\r\n", more[] = "1\r\nf\r\n";
+    size_t taken, kept;
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"), .max_body = 5});
+    assert_starts(admit("a", "/", "Content-Length: 5\r\n"), "GET");
+    assert_starts(admit("a", "/", "Content-Length: 6\r\n"), "413");
+    assert_true(proxy_body_pass(&body, fits, sizeof fits - 1, &taken, &kept));
+    assert_false(proxy_body_pass(&body, more, sizeof more - 1, &taken, &kept));
+    assert_true(body.is_too_large);
+    assert_int_equal(kept, 0);
+}
