@@ -4,8 +4,7 @@
 #include "proxy_private.h"
 
 #define PREFIX_HEADER "X-Forwarded-Prefix"
-#define PREFIX_SEARCH_MAX 1024u /* bytes; a path of 255 bytes fits even if it is percent-encoded   \
-                                 */
+#define PREFIX_SEARCH_MAX 1024u /* bytes; enough for 255 percent-encoded ones */
 
 static struct slice without_trailing_slash(struct slice path)
 {

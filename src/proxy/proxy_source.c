@@ -10,8 +10,8 @@
 #include "hash.h"
 #include "proxy.h"
 
-#define LINE_MAX 107u /* bytes of version 1, with its end */
-#define HEAD_SIZE 16u /* of version 2, before the addresses */
+#define SOURCE_LINE_MAX 107u /* bytes of version 1, with its end */
+#define HEAD_SIZE 16u        /* of version 2, before the addresses */
 
 static const uint8_t signature[12] = {'\r', '\n', '\r', '\n', 0,   '\r',
                                       '\n', 'Q',  'U',  'I',  'T', '\n'};
@@ -29,14 +29,14 @@ static struct slice word_next(struct slice *line)
 
 static enum status line_read(struct slice bytes, struct address *from, size_t *size)
 {
-    const uint8_t *end =
-        memchr(bytes.data, '\n', bytes.size < LINE_MAX ? bytes.size : (size_t)LINE_MAX);
+    const uint8_t *end = memchr(
+        bytes.data, '\n', bytes.size < SOURCE_LINE_MAX ? bytes.size : (size_t)SOURCE_LINE_MAX);
     struct slice line, kind, source, port;
     char text[ADDRESS_TEXT_MAX + 8];
     bool is_v6;
 
     if (!end)
-        return bytes.size < LINE_MAX ? STATUS_INCOMPLETE : STATUS_BAD;
+        return bytes.size < SOURCE_LINE_MAX ? STATUS_INCOMPLETE : STATUS_BAD;
     *size = (size_t)(end - bytes.data) + 1;
     if (*size < 15 || end[-1] != '\r')
         return STATUS_BAD;

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "catalog.h"
 #include "edge_json.h"
 #include "edge_problem.h"
 #include "hash.h"

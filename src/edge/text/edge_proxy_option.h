@@ -4,11 +4,14 @@
 
 #include <jansson.h>
 
-#include "catalog.h"
+#include "bounds.h"
+#include "bytes.h"
+
+struct route;
 
 /* Storage for reading options. It must start as zeros, and outlive the route. */
 struct edge_proxy_lists {
-    uint8_t bytes[ROUTE_FIELDS_MAX]; /* the headers, users and networks */
+    uint8_t bytes[SERVICE_RECORD_MAX]; /* the headers, users and networks */
     size_t size;
     char message[256];
 };

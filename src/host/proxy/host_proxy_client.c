@@ -72,8 +72,9 @@ static enum proxy_decision client_admit(struct host_proxy_client *client, struct
                             .is_tls = client->who.is_tls,
                             .is_trusted = client->who.is_trusted,
                             .now = proxy->host->now};
+    bool is_counted = client->is_counted || client->visit.page; /* a cache lookup is under way */
     enum proxy_decision decision =
-        proxy_request_admit(proxy->table, &ask, client->is_counted, &client->options, admission);
+        proxy_request_admit(proxy->table, &ask, is_counted, &client->options, admission);
 
     client->is_counted = true;
     if (decision != PROXY_FORWARD) /* it may have waited for a cache entry that it must not get */
