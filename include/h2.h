@@ -47,6 +47,24 @@ enum status h2_answer_write(const struct h2_fields *fields, bool is_whole,
 /* h2_trailers_write appends the last chunk and the trailers behind it; returns as above. */
 enum status h2_trailers_write(const struct h2_fields *fields, struct buffer *out) MUST_USE;
 
+/* --- stream ids (h2_ids.c) */
+
+/* Clients rarely skip ids. A stream in an older gap is ignored, and the connection stays open. */
+#define H2_ID_GAPS_MAX 8u
+
+/* The stream ids that a client has used on one connection. All zeros is the initial state. */
+struct h2_ids {
+    uint32_t highest;
+    struct h2_id_gap {
+        uint32_t after, before; /* the ids between these two were skipped */
+    } gaps[H2_ID_GAPS_MAX];     /* a ring of the most recent gaps */
+    unsigned next_gap;          /* the index that is overwritten next */
+};
+
+/* h2_ids_use records the stream id of a HEADERS frame. It returns false if the client has skipped
+ * this id, and so may no longer use it. */
+bool h2_ids_use(struct h2_ids *ids, uint32_t id);
+
 /* --- chunks (h2_chunks.c) */
 
 struct h2_chunks {

@@ -19,6 +19,18 @@ static struct h2_lane *lane_of(nghttp2_session *session, int32_t id)
     return nghttp2_session_get_stream_user_data(session, id);
 }
 
+static int h2_on_begin_frame(nghttp2_session *session, const nghttp2_frame_hd *frame, void *context)
+{
+    struct h2_conn *conn = context;
+
+    if (frame->type != NGHTTP2_HEADERS || conn->is_call ||
+        h2_ids_use(&conn->ids, (uint32_t)frame->stream_id))
+        return 0;
+    return nghttp2_session_terminate_session(session, NGHTTP2_PROTOCOL_ERROR) == 0
+               ? 0
+               : NGHTTP2_ERR_CALLBACK_FAILURE;
+}
+
 static int h2_on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *context)
 {
     struct h2_conn *conn = context;
@@ -118,6 +130,7 @@ static int h2_on_close(nghttp2_session *session, int32_t id, uint32_t error, voi
 
 void h2_conn_callbacks(nghttp2_session_callbacks *callbacks)
 {
+    nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, h2_on_begin_frame);
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, h2_on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, h2_on_header);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, h2_on_frame);

@@ -45,6 +45,7 @@ struct h2_conn {
     struct list in_conns;
     struct list lanes, idle; /* those with a stream, and those without: the last used comes first */
     struct h2_fields fields; /* of the head that is being read */
+    struct h2_ids ids;       /* the stream ids that the client has used */
     struct buffer out;
     size_t sent;      /* bytes of it */
     instant since;    /* it has had no stream, or has moved no byte */

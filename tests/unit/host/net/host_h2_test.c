@@ -509,3 +509,28 @@ TEST_ANEW(test_an_incomplete_header_block_times_out)
     pass(INSTANT_S(2));
     assert_true(is_gone);
 }
+
+/* Opens a stream with any id, which the library's client would not do. */
+static void send_get(uint8_t id)
+{
+    const uint8_t frame[] = {0, 0, 6, NGHTTP2_HEADERS, 5, 0, 0, 0, id, 0x82, 0x86, 0x84, 1, 1, 'a'};
+
+    assert_int_equal(send(client, frame, sizeof frame, MSG_NOSIGNAL), sizeof frame);
+    for (unsigned i = 0; i < TURNS; i++)
+        ev_run(host.loop, EVRUN_NOWAIT);
+}
+
+TEST_ANEW(test_a_lower_stream_id_is_a_connection_error)
+{
+    uint8_t frame[256];
+
+    move();
+    send_get(5);
+    assert_int_equal(recv(client, frame, sizeof frame, 0), -1);
+    send_get(3);
+    assert_true(recv(client, frame, sizeof frame, 0) >= 17);
+    assert_int_equal(frame[3], NGHTTP2_GOAWAY);
+    assert_int_equal(frame[16], NGHTTP2_PROTOCOL_ERROR);
+    assert_int_equal(recv(client, frame, sizeof frame, 0), 0);
+    assert_int_equal(lane_count, 1);
+}
