@@ -125,6 +125,7 @@ static void write_line(struct writer *out, struct slice name, struct slice value
 struct parts {
     struct slice method, path, authority, host, length;
     bool has_cookie, is_bad;
+    bool expects_trailers; /* of a response */
 };
 
 static void parts_take(struct parts *parts, struct slice *part, struct slice value)
@@ -282,6 +283,14 @@ enum status h2_request_write(const struct h2_fields *fields, bool is_whole,
 
 /* --- answers */
 
+/* Whether a header announces trailers. A gRPC response always ends with some. */
+static bool announces_trailers(const struct field *field)
+{
+    return slice_equal(field->name, slice_text("trailer")) ||
+           (slice_equal(field->name, slice_text("content-type")) &&
+            slice_has_prefix(field->value, slice_text("application/grpc")));
+}
+
 /* Takes the status, three digits, and the length. False: it is malformed. */
 static bool answer_read(const struct h2_fields *fields, struct h2_message *message,
                         struct parts *parts)
@@ -297,6 +306,7 @@ static bool answer_read(const struct h2_fields *fields, struct h2_message *messa
             return false;
         if (slice_equal(field.name, slice_text("content-length")))
             parts_take(parts, &parts->length, field.value);
+        parts->expects_trailers |= announces_trailers(&field);
         for (size_t i = 0; is_status && i < field.value.size; i++) {
             if (field.value.data[i] < '0' || field.value.data[i] > '9' || message->status > 99)
                 return false;
@@ -327,6 +337,8 @@ enum status h2_answer_write(const struct h2_fields *fields, bool is_whole,
     snprintf(line, sizeof line, "HTTP/1.1 %u \r\n", message->status);
     write_slice(&out, slice_text(line));
     write_fields(fields, &out);
+    /* HTTP/2 allows trailers after a body of known length, but HTTP/1.1 needs chunks for them. */
+    message->is_chunked |= parts.expects_trailers && !is_whole;
     if (is_bare) {
         message->is_chunked = false;
         message->length = 0;

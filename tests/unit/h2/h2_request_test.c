@@ -199,3 +199,20 @@ TEST_ANEW(test_answers_end_where_they_say)
     assert_int_equal(answered("200", "connection", "b", true), STATUS_BAD);
     assert_int_equal(answered("200", "a", "b\r\nc: d", true), STATUS_BAD);
 }
+
+TEST_ANEW(test_a_response_that_announces_trailers_is_chunked)
+{
+    request.is_head = false;
+    assert_int_equal(answered("200", "content-type", "application/grpc+proto", true), STATUS_OK);
+    written("HTTP/1.1 200 \r\ncontent-type: application/grpc+proto\r\nContent-Length: 0\r\n\r\n");
+    buffer_clear(&out, 0);
+    add("content-length", "5");
+    assert_int_equal(h2_answer_write(&fields, false, &request, &out), STATUS_OK);
+    written("HTTP/1.1 200 \r\ncontent-type: application/grpc+proto\r\n"
+            "Transfer-Encoding: chunked\r\n\r\n");
+    assert_int_equal(answered("200", "trailer", "digest", true), STATUS_OK);
+    buffer_clear(&out, 0);
+    add("content-length", "5");
+    assert_int_equal(h2_answer_write(&fields, false, &request, &out), STATUS_OK);
+    assert_true(request.is_chunked);
+}
