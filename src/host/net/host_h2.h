@@ -46,9 +46,9 @@ void host_h2_delete(struct host_h2 *h2);
 void host_h2_count_in(struct host_h2 *h2, struct host_origins *origins);
 /* host_h2_take takes over a connection, and what was read from it. */
 void host_h2_take(struct host_h2 *h2, const struct host_h2_client *client, struct slice bytes);
-/* host_h2_call takes over a connection to a server that speaks HTTP/2 in clear, and returns a
- * socket at which it speaks HTTP/1.1; who closes that ends the connection. -1: no memory. */
-int host_h2_call(struct host_h2 *h2, int fd);
+/* host_h2_call takes over a connection to an HTTP/2 server, with its established TLS (NULL: none).
+ * It returns a socket that speaks HTTP/1.1; closing that ends the connection. -1: no memory. */
+int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl);
 /* host_h2_yield closes the connection that has been idle longest, or else stalled longest. False:
  * there is none. */
 bool host_h2_yield(struct host_h2 *h2);

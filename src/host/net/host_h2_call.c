@@ -23,7 +23,8 @@ static bool call_ask(struct h2_lane *lane, const struct proxy_head *head)
     size_t count = 4;
 
     fields[0] = h2_lane_field(slice_text(":method"), head->method);
-    fields[1] = h2_lane_field(slice_text(":scheme"), slice_text("http"));
+    fields[1] =
+        h2_lane_field(slice_text(":scheme"), slice_text(lane->conn->client.ssl ? "https" : "http"));
     fields[2] = h2_lane_field(slice_text(":path"), head->target);
     fields[3] = h2_lane_field(slice_text(":authority"), head->authority);
     count = h2_lane_fields(head, fields, count);
@@ -107,9 +108,9 @@ static bool call_begin(struct h2_conn *conn)
                0;
 }
 
-int host_h2_call(struct host_h2 *h2, int fd)
+int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl)
 {
-    struct h2_conn *conn = h2_conn_new(h2, &(struct host_h2_client){.fd = fd});
+    struct h2_conn *conn = h2_conn_new(h2, &(struct host_h2_client){.fd = fd, .ssl = ssl});
     struct h2_lane *lane = NULL;
     int other = -1;
 

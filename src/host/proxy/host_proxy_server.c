@@ -12,6 +12,7 @@
 #include "net/host_conn.h"
 #include "net/host_reach.h"
 #include "net/host_socket.h"
+#include "net/host_tls.h"
 #include "os/host_sys.h"
 
 /* --- life */
@@ -36,6 +37,7 @@ void host_proxy_server_free(struct host_proxy_server *server, enum proxy_outcome
     list_remove(&server->in_idle);
     host_proxy_wait(proxy, &server->timed, PROXY_WAITS);
     ev_io_stop(proxy->host->loop, &server->io);
+    host_backend_close(server);
     if (server->end.fd >= 0)
         close(server->end.fd);
     free(server);
@@ -93,9 +95,12 @@ static bool server_bridge(struct host_proxy_server *server, const char **why)
 }
 
 /* A connection that is being made; NULL: `why`. */
-static struct host_proxy_server *server_new(struct host_proxy *proxy, struct proxy_target *target,
+static struct host_proxy_server *server_new(const struct host_proxy_client *client,
+                                            struct proxy_target *target,
+                                            const struct host_backend_options *options,
                                             const char **why)
 {
+    struct host_proxy *proxy = client->proxy;
     struct host_proxy_server *server = calloc(1, sizeof *server);
     struct address to = target->address;
     enum status status = STATUS_OK;
@@ -116,7 +121,9 @@ static struct host_proxy_server *server_new(struct host_proxy *proxy, struct pro
     ev_set_priority(&server->io, HOST_PRIORITY_REST);
     server->io.data = server;
     host_proxy_wait(proxy, &server->timed, PROXY_WAIT_CONNECT);
-    if (to.family == 0 && target->host.size > 0)
+    if (!host_backend_open(server, client, options, why))
+        status = STATUS_BAD;
+    else if (to.family == 0 && target->host.size > 0)
         status = host_proxy_name_find(proxy, target->host, server, &to);
     to.port = target->address.port;
     if (status == STATUS_INCOMPLETE ||
@@ -139,19 +146,20 @@ void host_proxy_server_named(struct host_proxy_server *server, const struct addr
     host_proxy_client_turn(client);
 }
 
-/* One that waits. A request that must not be sent twice gets none that was closed meanwhile. */
-static struct host_proxy_server *server_idle(struct host_proxy *proxy, struct proxy_target *target,
+/* Takes the newest idle connection with these options. A request that must not be sent twice gets
+ * none that was closed meanwhile. */
+static struct host_proxy_server *server_idle(struct proxy_target *target,
+                                             const struct host_backend_options *options,
                                              bool is_careful)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&target->idle))) {
+    list_for_each_safe (&target->idle, link) {
         struct host_proxy_server *server = list_entry(link, struct host_proxy_server, in_idle);
-        char byte;
 
-        if (!is_careful || (recv(server->end.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 &&
-                            (errno == EAGAIN || errno == EWOULDBLOCK))) {
-            host_proxy_wait(proxy, &server->timed, PROXY_WAITS);
+        if (!host_backend_matches(&server->backend, options))
+            continue;
+        if (!is_careful || host_backend_is_quiet(server)) {
+            list_remove(link);
+            host_proxy_wait(server->proxy, &server->timed, PROXY_WAITS);
             return server;
         }
         host_proxy_server_free(server, PROXY_LEFT);
@@ -161,13 +169,28 @@ static struct host_proxy_server *server_idle(struct host_proxy *proxy, struct pr
 
 /* An idle connection that this client may use, its private one if possible; NULL: there is none. */
 static struct host_proxy_server *server_reuse(struct host_proxy_client *client,
-                                              struct proxy_target *target)
+                                              struct proxy_target *target,
+                                              const struct host_backend_options *options)
 {
-    if (client->pinned && client->pinned->target == target) {
+    if (client->pinned && client->pinned->target == target &&
+        host_backend_matches(&client->pinned->backend, options)) {
         list_push_front(&target->idle, &client->pinned->in_idle); /* taken again at once */
         client->pinned = NULL;
     }
-    return server_idle(client->proxy, target, !client->is_idempotent);
+    return server_idle(target, options, !client->is_idempotent);
+}
+
+/* An idle or a new connection of the kind that the route requires; NULL: `why`. */
+static struct host_proxy_server *server_take(struct host_proxy_client *client,
+                                             const struct proxy_head *head,
+                                             const struct proxy_way *way, const char **why)
+{
+    SCRATCH struct host_backend_options options;
+    struct host_proxy_server *server;
+
+    host_backend_choose(client, head, way, &options);
+    server = client->port ? NULL : server_reuse(client, way->target, &options);
+    return server ? server : server_new(client, way->target, &options, why);
 }
 
 /* Keeps a connection for the next request: in the pool, or for its owner until that disconnects. */
@@ -264,9 +287,7 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
             ask_refuse(client, verdict, head, &way);
             return;
         }
-        server = client->port ? NULL : server_reuse(client, way.target);
-        if (!server)
-            server = server_new(proxy, way.target, &why);
+        server = server_take(client, head, &way, &why);
         proxy_begun(way.target);
         if (!server) {
             proxy_ended(way.target, PROXY_FAILED, host->now);
@@ -317,6 +338,10 @@ void host_proxy_server_lost(struct host_proxy_server *server, const char *why)
     struct list *link;
     char text[512];
 
+    if (server->backend.is_handshaking) { /* only the timeout ends a handshake from outside */
+        host_backend_log_failure(server, "the handshake timed out");
+        why = "did not complete the TLS handshake in time";
+    }
     host_proxy_server_free(server, is_stale ? PROXY_LEFT : PROXY_FAILED);
     while ((link = list_pop_front(&target->idle))) /* what closed this one has closed them, too */
         host_proxy_server_free(list_entry(link, struct host_proxy_server, in_idle), PROXY_LEFT);
@@ -366,7 +391,8 @@ void host_proxy_server_done(struct host_proxy_server *server)
     client->is_closing |= !client->up.body.is_done;
     if (!is_whole || server->is_deaf || server->is_last || client->is_tunnel ||
         client->down.unread || client->down.body.framing == PROXY_ENDLESS ||
-        !server->target->is_live || proxy->is_leaving) {
+        !server->target->is_live || proxy->is_leaving ||
+        (server->end.ssl && host_tls_socket_waits(server->end.ssl))) {
         host_proxy_room_drop(client->down.rooms, &client->down.unread);
         host_proxy_server_free(server, outcome);
         return;
@@ -392,6 +418,8 @@ void host_proxy_server_watch(struct host_proxy_server *server)
         return;
     host_proxy_watch(server->proxy, &server->io,
                      (is_reading ? EV_READ : 0) | (is_writing ? EV_WRITE : 0));
+    if (is_reading && server->end.ssl && host_tls_socket_waits(server->end.ssl))
+        ev_feed_event(server->proxy->host->loop, &server->io, EV_READ);
 }
 
 void host_proxy_server_begins(struct host_proxy_server *server)
@@ -401,6 +429,8 @@ void host_proxy_server_begins(struct host_proxy_server *server)
     uint64_t name = server->client->doubted;
     struct proxy_target *doubted = name ? proxy_target_at(server->proxy->table, name) : NULL;
 
+    if (server->client->is_tunnel && server->end.ssl)
+        host_tls_client_allow_eof(server->end.ssl); /* WebSocket has its own closing handshake */
     proxy_answered(server->target, (uint32_t)(host->now - server->asked), host->now);
     metric_add(&host->metrics, METRIC_PROXY_ANSWERED, 1);
     if (!doubted || instant_is_due(instant_add(server->asked, patience), host->now))
@@ -421,33 +451,30 @@ static void server_is_stream(struct host_proxy_server *server)
     host_proxy_server_begins(server);
 }
 
-/* Instances that take nothing but HTTP/2 get it from a translator in between. */
-static bool server_translate(struct host_proxy_server *server)
+/* Handles an event of a connection that is not established yet. Returns as host_backend_establish.
+ */
+static enum status server_establish(struct host_proxy_server *server, const char **why)
 {
-    struct host_proxy *proxy = server->proxy;
-    const struct catalog_instance *instance =
-        catalog_named(node_catalog(proxy->host->node), server->target->name);
+    socklen_t size = sizeof server->error;
 
-    if (server->client->port > 0 || !instance || !service_speaks_http2(&instance->service))
-        return true;
-    ev_io_stop(proxy->host->loop, &server->io);
-    server->end.fd = host_h2_call(proxy->h2, server->end.fd);
-    ev_io_set(&server->io, server->end.fd, EV_WRITE);
-    return server->end.fd >= 0;
+    if (server->error == 0 && !server->backend.is_handshaking)
+        (void)getsockopt(server->end.fd, SOL_SOCKET, SO_ERROR, &server->error, &size);
+    if (server->error == 0)
+        return host_backend_establish(server, why);
+    *why = server->error == ECONNREFUSED ? "refuses connections" : "cannot be reached";
+    return STATUS_CLOSED;
 }
 
 static void server_connected(struct host_proxy_server *server)
 {
     struct host_proxy_client *client = server->client;
-    socklen_t size = sizeof server->error;
+    const char *why;
+    enum status status = server_establish(server, &why);
 
-    if (server->error == 0)
-        (void)getsockopt(server->end.fd, SOL_SOCKET, SO_ERROR, &server->error, &size);
-    if (server->error != 0) {
-        host_proxy_server_lost(server, server->error == ECONNREFUSED ? "refuses connections"
-                                                                     : "cannot be reached");
-    } else if (!server_translate(server)) {
-        host_proxy_server_lost(server, "cannot be reached: this peer is out of memory");
+    if (status == STATUS_INCOMPLETE)
+        return;
+    if (status != STATUS_OK) {
+        host_proxy_server_lost(server, why);
     } else {
         server->is_connecting = false;
         host_proxy_wait(server->proxy, &server->timed, PROXY_WAITS);
@@ -473,6 +500,18 @@ static bool server_end(struct host_proxy_server *server, bool is_closed)
     return false;
 }
 
+/* Logs why a read from a TLS connection has failed. An instance that closes an idle connection just
+ * as it is reused is not worth a line. */
+static void server_log_tls(struct host_proxy_server *server)
+{
+    char cause[HOST_TLS_CAUSE_SIZE];
+
+    if (server->is_used && !server->client->is_answered)
+        return;
+    host_tls_client_explain(server->end.ssl, cause);
+    host_backend_log_failure(server, cause);
+}
+
 static void server_read(struct host_proxy_server *server)
 {
     struct host_proxy_client *client = server->client;
@@ -482,6 +521,8 @@ static void server_read(struct host_proxy_server *server)
 
     if (size < 0 && errno == EAGAIN)
         return;
+    if (size < 0 && errno == EPROTO && server->end.ssl)
+        server_log_tls(server);
     if (size <= 0 && !server_end(server, size == 0))
         return;
     if (size > 0 && !host_proxy_client_answer(client, &why)) {
@@ -501,12 +542,14 @@ static void server_on_event(struct ev_loop *loop, ev_io *watcher, int events)
     struct host_proxy_server *server = watcher->data;
 
     (void)loop;
-    if (!server->client)
-        host_proxy_server_free(server, PROXY_LEFT); /* it was closed while it waited */
-    else if (server->is_connecting)
+    if (!server->client) {
+        if (!host_backend_is_quiet(server)) /* it was closed while it waited */
+            host_proxy_server_free(server, PROXY_LEFT);
+    } else if (server->is_connecting) {
         server_connected(server);
-    else if (events & EV_READ)
+    } else if (events & EV_READ) {
         server_read(server);
-    else
+    } else {
         host_proxy_client_turn(server->client);
+    }
 }

@@ -41,7 +41,7 @@ FIXTURE(setup)
     there = -1;
     h2 = host_h2_new(&host, &home);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-    here = host_h2_call(h2, ends[0]);
+    here = host_h2_call(h2, ends[0], NULL);
     assert_true(here >= 0);
     host_h2_take(h2, &(struct host_h2_client){.fd = ends[1]}, SLICE_NONE);
     return 0;
