@@ -147,7 +147,7 @@ static enum status backend_handshake(struct host_proxy_server *server)
     return status;
 }
 
-/* Hands the socket and its TLS over to the HTTP/2 client. False: no memory. */
+/* Hands the socket and its TLS over to the HTTP/2 client. False: resources are exhausted. */
 static bool backend_translate(struct host_proxy_server *server)
 {
     ev_io_stop(server->proxy->host->loop, &server->io);
@@ -166,7 +166,7 @@ enum status host_backend_establish(struct host_proxy_server *server, const char 
     *why = BACKEND_NO_TLS;
     if (status != STATUS_OK || !server->backend.is_http2)
         return status;
-    *why = BACKEND_NO_MEMORY;
+    *why = "cannot be reached: this peer has too many HTTP/2 streams, or is out of memory";
     return backend_translate(server) ? STATUS_OK : STATUS_MEMORY;
 }
 
