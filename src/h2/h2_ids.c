@@ -1,7 +1,7 @@
 /* h2_ids.c: detects a client that opens a stream with a lower id than an earlier stream, which is a
  * connection error (RFC 9113 section 5.1.1). nghttp2 ignores such a HEADERS frame, because it
- * cannot tell it from late trailers of a stream that was reset. The ids that the client skipped
- * were never open, so remembering them settles the question. */
+ * could be late trailers of a stream that was reset. An id that the client skipped was never open,
+ * so this file remembers the skipped ids. */
 #include "h2.h"
 
 bool h2_ids_use(struct h2_ids *ids, uint32_t id)

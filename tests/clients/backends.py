@@ -15,8 +15,9 @@ from pathlib import Path
 from daemons import BUILD, daemon, free_port, wait_until
 
 LARGE = random.Random(1).randbytes((1 << 20) + 123)
-PROTOCOLS = {"http": [], "https": ["--backend-tls"], "h2c": ["--backend-http2"],
-             "h2": ["--backend-tls", "--backend-http2"]}
+PROTOCOLS: dict[str, list[str]] = {
+    "http": [], "https": ["--backend-tls"], "h2c": ["--backend-http2"],
+    "h2": ["--backend-tls", "--backend-http2"]}
 
 
 def make_certificates(folder):
@@ -84,7 +85,7 @@ class Setup:
         if ca and "--backend-tls" in flags:
             flags += ["--backend-ca", self.folder / f"{ca}.crt"]
         subprocess.run([BUILD / "gossamer", "--addr", f"127.0.0.1:{self.peer.http}", "route", "add",
-                        host, service, *flags], check=True, stdout=subprocess.DEVNULL)
+                        host, service, *flags], check=True, capture_output=True)
         return host
 
     def seen(self, host):
@@ -135,7 +136,8 @@ def test_an_unverified_instance_gets_no_request(s):
               "expired": "certificate has expired", "plain": "probably does not use TLS",
               "silent": "handshake timed out"}
     for server, cause in causes.items():
-        s.assert_fails(s.route(s.service(server)), cause)
+        flags = ["--connect-timeout", "200ms"] if server == "silent" else []
+        s.assert_fails(s.route(s.service(server), flags=flags), cause)
     requests = json.loads(fetch(s.port, s.route(s.service("good")), "/requests")[1])
     assert not requests.keys() & causes.keys(), requests
 

@@ -1,5 +1,5 @@
-/* host_tls_client_test.c: options that must be refused before a connection is made, and the cache of
- * CA bundles. tests/clients/backends.py covers the handshake. */
+/* host_tls_client_test.c: options that must be refused before a connection is made, and the cache
+ * of CA bundles. tests/clients/backends.py covers the handshake. */
 #include <openssl/ssl.h>
 
 #include "test.h"
