@@ -1,7 +1,7 @@
-/* host_proxy_backend.h: the protocols of a connection to an instance: HTTP/1.1 or HTTP/2, with or
- * without TLS (docs/reference/backends.md). */
-#ifndef GOSSAMER_HOST_PROXY_BACKEND_H
-#define GOSSAMER_HOST_PROXY_BACKEND_H
+/* host_backend.h: the protocols of a connection to an instance: HTTP/1.1 or HTTP/2, with or
+ * without TLS (docs/reference/backends.md). Implemented in host_proxy_backend.c. */
+#ifndef GOSSAMER_HOST_BACKEND_H
+#define GOSSAMER_HOST_BACKEND_H
 
 #include "net/host_tls_client.h"
 #include "os/host_log.h"
