@@ -103,6 +103,7 @@ static void copy_freshen(struct proxy_visit *visit, const struct proxy_head *new
     }
     copy->terms = terms;
     copy->since = when->asked;
+    copy->retry_at = 0;
     blob_drop(&copy->head);
     copy->head = text;
 }
@@ -115,6 +116,23 @@ static bool copy_hides_error(const struct proxy_copy *copy, unsigned status, ins
     return terms->may_fail && !terms->is_strict &&
            (status == 500 || (status >= 502 && status <= 504)) &&
            proxy_copy_age(copy, now) < (uint64_t)terms->lifetime + terms->stale_error;
+}
+
+/* Handles a 304 to the client's own conditions. It has no body to store, but its headers show
+ * whether the next request should fetch one. */
+static void visit_not_modified(struct proxy_visit *visit, const struct proxy_head *head,
+                               const struct proxy_moment *when)
+{
+    SCRATCH struct proxy_head full;
+    struct proxy_terms terms;
+
+    full = *head;
+    full.status = 200;
+    terms = proxy_terms_of(&full, visit->shown, when->wall_ms);
+    if (terms.is_kept && !terms.is_asked_for && (terms.lifetime > 0 || terms.stale_while > 0))
+        proxy_page_mark_cacheable(visit->page, &terms, when->now);
+    else if (visit->is_first || !visit->shown)
+        proxy_page_mark(visit->page, when->now);
 }
 
 bool proxy_cache_answer(struct proxy_visit *visit, const struct proxy_head *head,
@@ -139,10 +157,16 @@ bool proxy_cache_answer(struct proxy_visit *visit, const struct proxy_head *head
     }
     if (!visit->asked || head->status == 101)
         return false;
-    if (visit->copy && head->status < 500)
-        proxy_copy_forget(visit->copy); /* this one stands in its place */
+    if (head->status == 304) {
+        visit_not_modified(visit, head, when);
+        proxy_visit_wake(visit, woken);
+        return false;
+    }
     kept = *head;
     visit_fill(visit, &kept, when);
+    /* During a background request, the stale response is served until the new one is complete. */
+    if (visit->copy && head->status < 500 && !(visit->is_background && visit->fill))
+        proxy_copy_forget(visit->copy);
     if (!visit->fill && head->status < 500 && (visit->is_first || !visit->shown))
         proxy_page_mark(visit->page, when->now);
     if (!visit->fill)

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "date.h"
+#include "proxy_dictionary.h"
 #include "proxy_private.h"
 
 #define SECONDS_MAX 2147483648u /* RFC 9111 section 1.2.2: more is as good as this */
@@ -80,22 +81,84 @@ static void control_take(struct proxy_control *control, struct slice part)
     }
 }
 
-struct proxy_control proxy_control_of(const struct proxy_head *head)
+static struct proxy_control control_read(const struct proxy_head *head, const char *name)
 {
     struct proxy_control control = {0};
 
     for (unsigned i = 0; i < head->count; i++) {
         struct slice list = head->fields[i].value;
 
-        while (proxy_is_word(head->fields[i].name, "cache-control") && list.size > 0)
+        while (proxy_is_word(head->fields[i].name, name) && list.size > 0)
             control_take(&control, part_next(&list));
     }
     return control;
 }
 
+struct proxy_control proxy_control_of(const struct proxy_head *head)
+{
+    return control_read(head, "cache-control");
+}
+
 bool proxy_says(const struct proxy_control *control, enum proxy_word word)
 {
     return control->said >> word & 1;
+}
+
+/* --- CDN-Cache-Control (RFC 9213) */
+
+#define TARGETED "cdn-cache-control"
+
+/* The last member with a key counts. Returns false if a duration is not a whole number. */
+static bool targeted_take(struct proxy_control *control, const struct proxy_member *member)
+{
+    struct slice value = member->value;
+
+    for (unsigned i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        enum proxy_word word = words[i].word;
+        bool is_duration = word == WORD_MAX_AGE || word == WORD_S_MAXAGE ||
+                           word == WORD_STALE_ERROR || word == WORD_STALE_WHILE;
+
+        if (!proxy_is_word(member->key, words[i].name))
+            continue;
+        if (is_duration &&
+            (value.data[0] < '0' || value.data[0] > '9' || memchr(value.data, '.', value.size)))
+            return false;
+        control->said &= ~(1u << word);
+        control->said |= slice_equal(value, slice_text("?0")) ? 0 : 1u << word;
+        control->seconds[word] = is_duration ? seconds_of(value) : 0;
+    }
+    return true;
+}
+
+/* Returns false if the field is absent, empty or invalid. */
+static bool targeted_read(const struct proxy_head *answer, struct proxy_control *control)
+{
+    struct proxy_member member;
+    bool has_member = false;
+
+    *control = (struct proxy_control){0};
+    for (unsigned i = 0; i < answer->count; i++) {
+        struct slice text = answer->fields[i].value;
+
+        while (proxy_is_word(answer->fields[i].name, TARGETED) && text.size > 0) {
+            if (!proxy_dictionary_next(&text, &member) || !targeted_take(control, &member))
+                return false;
+            has_member = true;
+        }
+    }
+    return has_member;
+}
+
+/* Reads the directives of a response, and returns whether they are those of CDN-Cache-Control. An
+ * invalid field is ignored, but a typing error in it must not make a private response shared. */
+static bool response_control(const struct proxy_head *answer, struct proxy_control *control)
+{
+    if (targeted_read(answer, control))
+        return true;
+    *control = proxy_control_of(answer);
+    control->said |= control_read(answer, TARGETED).said &
+                     (1u << WORD_PRIVATE | 1u << WORD_NO_STORE | 1u << WORD_NO_CACHE);
+    return false;
 }
 
 /* --- requests */
@@ -162,9 +225,8 @@ static bool vary_read(const struct proxy_head *answer, struct proxy_terms *terms
 
 /* Section 4.2.1. False: nothing is said of it. */
 static bool lifetime_read(const struct proxy_head *answer, const struct proxy_control *control,
-                          uint64_t wall_ms, uint32_t *lifetime)
+                          struct slice expires, uint64_t wall_ms, uint32_t *lifetime)
 {
-    struct slice expires = proxy_field_find(answer, slice_text("expires"));
     uint64_t end = 0, date = wall_ms;
 
     *lifetime = 0;
@@ -173,7 +235,7 @@ static bool lifetime_read(const struct proxy_head *answer, const struct proxy_co
     else if (proxy_says(control, WORD_MAX_AGE))
         *lifetime = control->seconds[WORD_MAX_AGE];
     else if (!expires.data)
-        return false;
+        return proxy_says(control, WORD_NO_CACHE); /* it is revalidated each time */
     else if (date_read(expires, wall_ms, &end)) {
         (void)date_read(proxy_field_find(answer, slice_text("date")), wall_ms, &date);
         end = end > date ? (end - date) / 1000 : 0;
@@ -189,7 +251,9 @@ static bool has_field_of(const struct proxy_head *head, const char *name)
 
 struct proxy_terms proxy_terms_of(const struct proxy_head *answer, uint8_t shown, uint64_t wall_ms)
 {
-    struct proxy_control control = proxy_control_of(answer);
+    struct proxy_control control;
+    struct slice expires =
+        response_control(answer, &control) ? SLICE_NONE : proxy_value(answer, "expires");
     struct slice age = proxy_field_find(answer, slice_text("age"));
     struct proxy_terms terms = {
         .is_for_all = proxy_says(&control, WORD_PUBLIC) || proxy_says(&control, WORD_S_MAXAGE),
@@ -198,17 +262,21 @@ struct proxy_terms proxy_terms_of(const struct proxy_head *answer, uint8_t shown
                      proxy_says(&control, WORD_NO_CACHE),
         .may_fail = proxy_says(&control, WORD_STALE_ERROR),
         .stale_error = control.seconds[WORD_STALE_ERROR],
-        .stale_while = control.seconds[WORD_STALE_WHILE],
         .age = seconds_of(part_next(&age))};
 
+    /* s-maxage also forbids stale responses, but applications combine it with this directive. */
+    if (!proxy_says(&control, WORD_STRICT) && !terms.is_asked_for)
+        terms.stale_while = control.seconds[WORD_STALE_WHILE];
     terms.is_kept = is_kept_status(answer->status) && !proxy_says(&control, WORD_NO_STORE) &&
                     !proxy_says(&control, WORD_PRIVATE) && !has_field_of(answer, "set-cookie") &&
                     vary_read(answer, &terms) &&
-                    lifetime_read(answer, &control, wall_ms, &terms.lifetime) &&
+                    lifetime_read(answer, &control, expires, wall_ms, &terms.lifetime) &&
                     proxy_is_for(&terms, shown);
-    /* What has to be asked for each time may be another's: one tag can stand for both. */
-    if (terms.lifetime == 0 || terms.is_asked_for)
-        terms.is_kept &= terms.is_for_all &&
-                         (has_field_of(answer, "etag") || has_field_of(answer, "last-modified"));
+    /* A response that is never fresh is only useful with a validator. Unless it is public, it may
+     * depend on a login that the proxy cannot see, so the application must approve each use. */
+    if ((terms.lifetime == 0 && terms.stale_while == 0) || terms.is_asked_for) {
+        terms.is_kept &= has_field_of(answer, "etag") || has_field_of(answer, "last-modified");
+        terms.is_strict |= !terms.is_for_all;
+    }
     return terms;
 }

@@ -46,8 +46,20 @@ static bool copy_may(const struct proxy_copy *copy, const struct proxy_control *
     if (terms->is_strict || age < terms->lifetime)
         return false;
     late = age - terms->lifetime;
-    return (proxy_says(wish, WORD_MAX_STALE) && late <= wish->seconds[WORD_MAX_STALE]) ||
-           (copy->page->is_asked && late < terms->stale_while);
+    return proxy_says(wish, WORD_MAX_STALE) && late <= wish->seconds[WORD_MAX_STALE];
+}
+
+/* Whether stale-while-revalidate applies (RFC 5861 section 3). It does not if the client asks for
+ * a fresh response, or if its login belongs to its connection and so cannot be repeated. */
+static bool copy_may_be_stale(const struct proxy_copy *copy, const struct proxy_control *wish,
+                              const struct proxy_ask *ask)
+{
+    uint64_t age = proxy_copy_age(copy, ask->now);
+
+    return age >= copy->terms.lifetime && age - copy->terms.lifetime < copy->terms.stale_while &&
+           !proxy_says(wish, WORD_NO_CACHE) && !proxy_says(wish, WORD_MAX_AGE) &&
+           !proxy_says(wish, WORD_MIN_FRESH) && !proxy_says(wish, WORD_NO_STORE) &&
+           !ask->is_authenticated;
 }
 
 /* Whether the client has the same already (section 4.3.2, RFC 9110 section 13.2.2). */
@@ -92,7 +104,19 @@ static bool page_is_marked(const struct proxy_page *page, instant now)
     list_for_each (&page->copies, link) {
         const struct proxy_copy *copy = list_entry(link, struct proxy_copy, in_copies);
 
-        if (copy->is_mark && now - copy->since < MARK_US)
+        if (copy->is_mark && !copy->terms.is_kept && now - copy->since < MARK_US)
+            return true;
+    }
+    return false;
+}
+
+/* Whether a 304 has shown that the response to such a client could be cached. */
+static bool page_is_cacheable(const struct proxy_page *page, uint8_t shown)
+{
+    list_for_each (&page->copies, link) {
+        const struct proxy_copy *copy = list_entry(link, struct proxy_copy, in_copies);
+
+        if (copy->is_mark && copy->terms.is_kept && proxy_is_for(&copy->terms, shown))
             return true;
     }
     return false;
@@ -173,8 +197,13 @@ static enum proxy_cached visit_begin(struct proxy_visit *visit, const struct pro
         (uint8_t)(proxy_shown_by(ask->head) | (ask->is_authenticated ? SHOWN_PASSWORD : 0));
     visit_find(visit, ask);
     if (visit->copy) {
+        bool is_stale = copy_may_be_stale(visit->copy, &wish, ask);
+
         visit->is_known = copy_is_known(visit->copy, ask);
-        if (copy_may(visit->copy, &wish, ask->now)) {
+        if (is_stale || copy_may(visit->copy, &wish, ask->now)) {
+            visit->wants_background = is_stale && !visit->copy->is_revalidating &&
+                                      ask->now >= visit->copy->retry_at &&
+                                      !proxy_says(&wish, WORD_ONLY_CACHED);
             visit->why = NULL;
             visit->is_told = true;
             visit->part = copy_part(visit->copy, ask);
@@ -202,6 +231,10 @@ enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask 
     SCRATCH uint8_t room[KEY_MAX];
     struct writer key = writer_over(room, sizeof(room));
 
+    if (visit->is_background) {
+        visit->asked = blob_copy(slice_of(ask->head->text, ask->head->size));
+        return PROXY_CACHE_ASK;
+    }
     if (visit->page)
         proxy_cache_leave(visit, false, NULL);
     *visit = again;
@@ -236,13 +269,14 @@ bool proxy_cache_is_slow(const struct proxy_visit *visit)
     return visit->page && visit->page->is_begun;
 }
 
-/* Section 4.3.1. */
+/* Section 4.3.1. Without a stored response, the client's conditions are forwarded, unless the full
+ * response is known to be worth fetching for the cache. */
 void proxy_cache_ask(const struct proxy_visit *visit, struct proxy_head *head, struct writer *lines)
 {
     SCRATCH struct proxy_head kept;
     struct slice tag, modified;
 
-    if (!visit->asked)
+    if (!visit->asked || (!visit->copy && !page_is_cacheable(visit->page, visit->shown)))
         return;
     proxy_field_drop(head, "if-none-match");
     proxy_field_drop(head, "if-modified-since");
@@ -275,17 +309,24 @@ void proxy_visit_wake(struct proxy_visit *visit, struct list *woken)
     visit->is_first = false;
 }
 
-/* Nobody has to wait for the next ones. */
-void proxy_page_mark(struct proxy_page *page, instant now)
+void proxy_page_mark_cacheable(struct proxy_page *page, const struct proxy_terms *terms,
+                               instant now)
 {
     struct proxy_copy *mark = page_is_marked(page, now) ? NULL : proxy_copy_new(page);
 
     if (!mark)
         return;
     mark->is_mark = true;
+    mark->terms = *terms;
     mark->since = now;
     proxy_copy_keep(mark);
     proxy_copy_drop(mark);
+}
+
+/* Nobody has to wait for the next ones. */
+void proxy_page_mark(struct proxy_page *page, instant now)
+{
+    proxy_page_mark_cacheable(page, &(struct proxy_terms){.is_kept = false}, now);
 }
 
 /* --- the end */
@@ -296,6 +337,11 @@ void proxy_cache_leave(struct proxy_visit *visit, bool is_whole, struct list *wo
         return;
     if (visit->is_change) /* no response came, but the instance may have applied it */
         proxy_page_tell(visit->page);
+    if (visit->is_background) {
+        visit->copy->is_revalidating = false;
+        if (visit->fill && (is_whole || visit->fill->is_spoilt))
+            proxy_copy_forget(visit->copy);
+    }
     if (visit->fill && visit->fill->is_spoilt)
         proxy_page_mark(visit->page, visit->fill->since);
     else if (visit->fill && is_whole)

@@ -6,6 +6,7 @@
  *        --> an instance, and what it says is taken in while it passes
  */
 #include "host_proxy.h"
+#include "host_proxy_revalidate.h"
 
 #define LINES_MAX 256u       /* bytes */
 #define SLOW_US INSTANT_S(1) /* so long others wait for the rest of an answer that has begun */
@@ -47,6 +48,8 @@ enum proxy_cached host_proxy_cache_enter(struct host_proxy_client *client, struc
         list_push_back(proxy_cache_waiting(&client->visit), &client->in_page);
         host_proxy_wait(proxy, &client->timed, PROXY_WAIT_COPY);
     }
+    if (client->visit.wants_background)
+        host_proxy_revalidate(client, head);
     return cached;
 }
 
@@ -113,7 +116,7 @@ void host_proxy_cache_tell(struct host_proxy_client *client)
     status = proxy_cache_write(&client->visit, &told, &text);
     host_proxy_log_head(client, status, text.size);
     out->ready = out->size = out->size + (uint32_t)text.size;
-    metric_add(&host->metrics, METRIC_PROXY_CACHED, 1);
+    metric_add(&host->metrics, METRIC_PROXY_CACHED, !client->visit.is_background);
     (void)host_proxy_cache_pour(client);
 }
 
@@ -158,6 +161,7 @@ void host_proxy_cache_leave(struct host_proxy_client *client, bool is_whole)
     list_remove(&client->in_page);
     if (!client->visit.page)
         return;
+    host_proxy_revalidate_end(client);
     client->down.visit = NULL;
     proxy_cache_leave(&client->visit, is_whole, &proxy->woken);
     cache_wake(proxy);

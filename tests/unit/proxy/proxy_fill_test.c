@@ -136,3 +136,66 @@ TEST_ANEW(test_an_old_answer_is_better_than_none)
     assert_false(proxy_cache_saves(&visit, now));
     proxy_cache_leave(&visit, true, NULL);
 }
+
+/* Returns the If-None-Match that the instance receives for a client that has sent "mine". */
+static const char *forwarded(struct proxy_visit *visit, const char *fields)
+{
+    static char text[256];
+    struct writer lines = writer_over(text, sizeof text - 1);
+    struct proxy_head head;
+
+    assert_int_equal(enter(visit, "GET /", fields), PROXY_CACHE_ASK);
+    assert_int_equal(
+        proxy_request_read(
+            &head, slice_text("GET / HTTP/1.1\r\nHost: a\r\nIf-None-Match: \"mine\"\r\n\r\n")),
+        STATUS_OK);
+    proxy_cache_ask(visit, &head, &lines);
+    write_slice(&lines, proxy_field_find(&head, slice_text("if-none-match")));
+    text[lines.size] = 0;
+    return text;
+}
+
+TEST_ANEW(test_conditions_for_a_private_response_are_forwarded)
+{
+    struct proxy_visit visit = {0};
+
+    for (unsigned i = 0; i < 4; i++) {
+        assert_string_equal(forwarded(&visit, i % 2 ? "Cookie: a=b\r\n" : ""), "\"mine\"");
+        assert_false(answer(&visit, "304 Not Modified", "Cache-Control: private, max-age=9\r\n"));
+        proxy_cache_leave(&visit, true, NULL);
+        now += INSTANT_S(100);
+    }
+}
+
+TEST_ANEW(test_conditional_requests_alone_still_fill_the_cache)
+{
+    struct proxy_visit visit = {0}, waiter = {0};
+
+    assert_string_equal(forwarded(&visit, ""), "\"mine\"");
+    assert_false(answer(&visit, "304 Not Modified", MAX_AGE));
+    proxy_cache_leave(&visit, true, NULL);
+    assert_string_equal(forwarded(&visit, "Cookie: a=b\r\n"), "\"mine\""); /* not for the cache */
+    proxy_cache_leave(&visit, false, NULL);
+    assert_string_equal(forwarded(&visit, ""), "");
+    assert_int_equal(enter(&waiter, "GET /", ""), PROXY_CACHE_WAIT);
+    assert_false(answer(&visit, "200 OK", MAX_AGE));
+    proxy_cache_take(&visit, (const uint8_t *)"page", 4);
+    proxy_cache_leave(&visit, true, NULL);
+    proxy_cache_leave(&waiter, false, NULL);
+    assert_string_equal(cached("GET /", ""), "page");
+}
+
+TEST_ANEW(test_no_cache_is_revalidated_each_time)
+{
+    struct proxy_visit visit = {0};
+
+    fetch("GET /", "", "Cache-Control: no-cache\r\n" TAG, "page");
+    for (unsigned i = 0; i < 2; i++) {
+        assert_string_equal(forwarded(&visit, "Cache-Control: max-stale\r\n"),
+                            "If-None-Match: \"one\"\r\n");
+        assert_false(proxy_cache_saves(&visit, now));
+        assert_true(answer(&visit, "304 Not Modified", TAG));
+        assert_true(slice_equal(proxy_cache_body(&visit), slice_text("page")));
+        proxy_cache_leave(&visit, true, NULL);
+    }
+}

@@ -36,7 +36,13 @@ TEST(test_what_is_kept)
         {"200 OK", "Cache-Control: max-age=60\r\nVary: *\r\n", false}, /* 4.1 */
         {"200 OK", "Cache-Control: max-age=60\r\nVary: Accept, X-Forwarded-For\r\n", false},
         {"200 OK", "Cache-Control: max-age=60\r\nVary: Accept\r\n", true},
-        {"200 OK", "Cache-Control: max-age=0\r\nETag: \"a\"\r\n", false},
+        {"200 OK", "Cache-Control: max-age=0\r\nETag: \"a\"\r\n", true},
+        {"200 OK", "Cache-Control: max-age=0\r\n", false},
+        {"200 OK", "Cache-Control: max-age=0, stale-while-revalidate=9\r\n", true},
+        {"200 OK", "Cache-Control: no-cache\r\nETag: \"a\"\r\n", true},
+        {"200 OK", "Cache-Control: no-cache\r\nLast-Modified: x\r\n", true},
+        {"200 OK", "Cache-Control: no-cache\r\n", false},
+        {"200 OK", "Cache-Control: no-cache, private\r\nETag: \"a\"\r\n", false},
         {"200 OK", "Cache-Control: public, no-cache, max-age=9\r\nETag: \"a\"\r\n", true},
         {"200 OK", "Cache-Control: public, no-cache, max-age=9\r\n", false}, /* 5.2.2.4 */
     };
@@ -101,6 +107,63 @@ TEST(test_when_it_is_old)
     assert_true(terms_of("200 OK", "Cache-Control: proxy-revalidate\r\n", 0).is_strict);
     assert_true(terms_of("200 OK", "Cache-Control: s-maxage=1\r\n", 0).is_strict); /* 5.2.2.10 */
     assert_int_equal(terms_of("200 OK", "Cache-Control: stale-if-error=9\r\n", 0).stale_error, 9);
+}
+
+TEST(test_a_response_that_is_never_fresh_is_not_served_unchecked)
+{
+    static const char no_cache[] = "Cache-Control: no-cache\r\nETag: \"a\"\r\n";
+
+    assert_true(terms_of("200 OK", "Cache-Control: max-age=0\r\nETag: \"a\"\r\n", 0).is_strict);
+    assert_false(terms_of("200 OK", no_cache, SHOWN_COOKIE).is_kept);
+    assert_false(terms_of("200 OK", no_cache, SHOWN_PASSWORD).is_kept);
+}
+
+/* RFC 9213. Cache-Control alone gives 60 seconds; -1 means that the response is not stored. */
+TEST(test_cdn_cache_control)
+{
+    static const struct {
+        const char *value;
+        int lifetime;
+    } rows[] = {{"max-age=7", 7},
+                {"max-age=600", 600},
+                {"max-age=5, max-age=7", 7},
+                {"max-age=5\r\nCDN-Cache-Control: s-maxage=7", 7},
+                {"a, b=(1 \"x,\\\"\";p :eA==:);q=?0 ,\tc=-1.5, d=T/x, max-age=7;e", 7},
+                {"no-store=?0, max-age=7", 7},
+                {"max-age=0", -1},
+                {"private", -1},
+                {"private=\"x\", max-age=7", -1},
+                {"no-store", -1},
+                {"no-cache", -1},
+                {"unknown", -1}, /* it still replaces Cache-Control and Expires */
+                {"", 60},
+                {"max-age=7, &", 60},
+                {"max-age=7,", 60},
+                {"max-age =7", 60},
+                {"max-age=", 60},
+                {"max-age=\"7\"", 60},
+                {"max-age=7.5", 60},
+                {"max-age=-7", 60},
+                {"max-age=7, a=\"x", 60},
+                {"max-age=7, a=(1", 60},
+                {"Max-Age=7", 60},
+                {"Private", -1},
+                {"no-store, &", -1}};
+
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct proxy_terms terms;
+        char fields[256];
+
+        (void)snprintf(fields, sizeof fields,
+                       "Cache-Control: max-age=60\r\nExpires: Sun, 06 Nov 1994 09:00:00 GMT\r\n"
+                       "CDN-Cache-Control: %s\r\n",
+                       rows[i].value);
+        terms = terms_of("200 OK", fields, 0);
+        if ((terms.is_kept ? (int)terms.lifetime : -1) != rows[i].lifetime)
+            fail_msg("%s: %d, %u", rows[i].value, terms.is_kept, terms.lifetime);
+    }
+    assert_true(terms_of("200 OK", "Cache-Control: no-store\r\nCDN-Cache-Control: max-age=7\r\n", 0)
+                    .is_kept);
 }
 
 static uint8_t shown(const char *fields)

@@ -180,3 +180,65 @@ TEST_WITH(test_an_old_answer_when_nobody_is_there, cache_open, proxy_close_world
     assert_non_null(strstr(proxy_read(client, "ok"), "; hit; ttl=-2\r\n"));
     close(client);
 }
+
+#define STALE                                                                                      \
+    "HTTP/1.1 200 OK\r\nCache-Control: max-age=9, stale-while-revalidate=600\r\nAge: 9\r\n"        \
+    "ETag: \"1\"\r\nConnection: close\r\nContent-Length: 3\r\n\r\nold"
+
+/* Caches a stale response and requests it three times. Returns the background request's socket. */
+static int start_revalidation(void)
+{
+    int client = world_connect(&proxy_at, SOCK_STREAM), server;
+
+    proxy_send(client, GET);
+    server = proxy_accept(instances[0]);
+    (void)proxy_read(server, "\r\n\r\n");
+    proxy_send(server, STALE);
+    (void)proxy_read(client, "\r\n\r\nold");
+    close(server);
+    for (unsigned i = 0; i < 3; i++) {
+        proxy_send(client, GET);
+        assert_non_null(strstr(proxy_read(client, "\r\n\r\nold"), "; hit"));
+    }
+    close(client); /* the background request does not depend on it */
+    server = proxy_accept(instances[1]);
+    assert_non_null(strstr(proxy_read(server, "\r\n\r\n"), "If-None-Match: \"1\"\r\n"));
+    assert_int_equal(world.proxy->revalidations, 1);
+    return server;
+}
+
+static void await_revalidation(void)
+{
+    for (unsigned i = 0; i < TURNS_MAX && world.proxy->revalidations > 0; i++)
+        proxy_turn();
+    assert_int_equal(world.proxy->revalidations, 0);
+}
+
+TEST_WITH(test_a_stale_response_is_replaced_in_the_background, cache_open, proxy_close_world)
+{
+    int server = start_revalidation(), client;
+
+    proxy_send(server, KEPT);
+    await_revalidation();
+    client = world_connect(&proxy_at, SOCK_STREAM);
+    proxy_send(client, GET);
+    assert_non_null(strstr(proxy_read(client, "\r\n\r\nok"), "; hit"));
+    assert_int_equal(world.metrics.values[METRIC_PROXY_ANSWERED], 2);
+    close(client);
+    close(server);
+}
+
+TEST_WITH(test_an_endless_background_response_is_abandoned, cache_open, proxy_close_world)
+{
+    int server = start_revalidation();
+
+    proxy_send(server, "HTTP/1.1 200 OK\r\n\r\nand so on");
+    await_revalidation();
+    assert_string_equal(proxy_read(server, "never"), "");
+    close(server);
+}
+
+TEST_WITH(test_the_proxy_closes_during_a_background_request, cache_open, proxy_close_world)
+{
+    close(start_revalidation());
+}
