@@ -1,0 +1,132 @@
+/* cli_apply_namespace.c: the settings of a namespace. As with `gossamer namespaces set`, those that
+ * the file does not name keep their values. */
+#include "cli_apply.h"
+
+#include "files/cli_file.h"
+
+/* Removes the settings whose value means that they are not set. */
+static void namespace_trim(json_t *settings)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+
+    if (strcmp(cli_file_text(settings, "history"), "off") == 0)
+        (void)json_object_del(settings, "history");
+    json_object_foreach_safe(settings, next, name, value)
+    {
+        if (json_is_null(value) || (json_is_integer(value) && json_integer_value(value) == 0))
+            (void)json_object_del(settings, name);
+    }
+}
+
+/* Returns the settings that the namespace in a response has itself, as a new object. */
+static json_t *namespace_own(const struct cli_reply *reply)
+{
+    json_t *shown = reply->status < 300
+                        ? json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL)
+                        : NULL;
+    json_t *own = cli_space_own(shown);
+
+    (void)json_object_set(own, "history", json_object_get(shown, "history"));
+    (void)json_object_set(own, "history_bytes", json_object_get(shown, "history_bytes"));
+    namespace_trim(own);
+    json_decref(shown);
+    return own;
+}
+
+static int namespace_read(const struct apply *apply, struct apply_entry *entry, const char *path)
+{
+    struct cli_reply reply;
+    int code = cli_ask(apply->cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
+
+    if (code == CLI_DONE && reply.status >= 300 && reply.status != 404)
+        code = cli_problem(apply->cli, &reply);
+    entry->before = namespace_own(&reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* Keeps the cluster's spelling of a duration that is the same, such as 1d for 24h. */
+static void namespace_match_duration(struct apply_entry *entry, const char *name)
+{
+    long before, after;
+
+    if (cli_duration_ms(cli_file_text(entry->before, name), &before) &&
+        cli_duration_ms(cli_file_text(entry->after, name), &after) && before == after)
+        (void)json_object_set(entry->after, name, json_object_get(entry->before, name));
+}
+
+/* Finds the changes that are valid by themselves, but impossible for this namespace. */
+static int namespace_check(const struct apply *apply, const struct apply_entry *entry)
+{
+    bool was_strong = strcmp(cli_file_text(entry->before, "conflict"), "strong") == 0;
+    bool is_strong = strcmp(cli_file_text(entry->after, "conflict"), "strong") == 0;
+
+    if (json_object_get(entry->before, "replicas") && !json_object_get(entry->after, "replicas"))
+        return cli_apply_fail(apply, cli_apply_line(entry, "replicas"),
+                              "`replicas` cannot return to the default; specify a number");
+    if (was_strong && !json_object_get(entry->after, "conflict"))
+        return cli_apply_fail(apply, cli_apply_line(entry, "conflict"),
+                              "a strong namespace cannot return to the default; specify a value");
+    if (json_object_get(entry->after, "history_bytes") && !json_object_get(entry->after, "history"))
+        return cli_apply_fail(apply, cli_apply_line(entry, "history_bytes"),
+                              "`history_bytes` needs `history`, which is off");
+    if (was_strong != is_strong && cli_census_count(apply->cli, entry->name, NULL))
+        return cli_apply_fail(apply, cli_apply_line(entry, "conflict"),
+                              "%s has keys, so it cannot change to or from `conflict: strong`",
+                              entry->name);
+    return CLI_DONE;
+}
+
+int cli_apply_namespace_plan(const struct apply *apply, struct apply_entry *entry)
+{
+    char path[CLI_URL_MAX];
+    json_t *value, *shown = NULL;
+    int code = cli_space_path(entry->name, path);
+    const char *name;
+
+    json_object_foreach(entry->fields, name, value)
+    {
+        if (strcmp(cli_file_text(entry->fields, name), "default") == 0)
+            (void)json_object_set_new(entry->fields, name, json_null());
+    }
+    code = code == CLI_DONE ? cli_apply_validate(apply, entry, path, &shown) : code;
+    json_decref(shown);
+    code = code == CLI_DONE ? namespace_read(apply, entry, path) : code;
+    if (code != CLI_DONE)
+        return code;
+    entry->after = json_copy(entry->before);
+    (void)json_object_update(entry->after, entry->fields);
+    namespace_trim(entry->after);
+    if (!json_object_get(entry->after, "history") &&
+        !json_object_get(entry->fields, "history_bytes"))
+        (void)json_object_del(entry->after, "history_bytes");
+    namespace_match_duration(entry, "ttl");
+    namespace_match_duration(entry, "history");
+    return namespace_check(apply, entry);
+}
+
+/* A PUT keeps the two settings of the history unless it names them. */
+int cli_apply_namespace_run(const struct apply *apply, const struct apply_entry *entry)
+{
+    char path[CLI_URL_MAX];
+    json_t *body = json_copy(entry->after);
+    struct cli_reply reply = {0};
+    int code = cli_space_path(entry->name, path);
+
+    if (json_object_get(entry->before, "history") && !json_object_get(body, "history"))
+        (void)json_object_set_new(body, "history", json_string("off"));
+    else if (json_object_get(entry->before, "history_bytes") &&
+             !json_object_get(body, "history_bytes"))
+        (void)json_object_set_new(body, "history_bytes", json_integer(0));
+    code = code == CLI_DONE ? cli_apply_put(apply, path, body, &reply) : code;
+    if (code == CLI_DONE && reply.status >= 300)
+        code = cli_problem(apply->cli, &reply);
+    if (reply.status == 409 && memmem(reply.body.data, reply.body.size, "force=true", 10))
+        fprintf(stderr, "note: make this change with `gossamer namespaces set %s replicas=%lld`\n",
+                entry->name, json_integer_value(json_object_get(body, "replicas")));
+    cli_reply_close(&reply);
+    json_decref(body);
+    return code;
+}
