@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "catalog.h"
 #include "files/cli_file.h"
 
 #define APPLY_FILE_MAX (4u << 20) /* bytes; several times the size of 1,024 usual routes */
@@ -18,6 +19,19 @@ static int apply_plan_entry(const struct apply *apply, struct apply_entry *entry
         return cli_apply_site_plan(apply, entry);
     }
     return CLI_FAILURE;
+}
+
+static int apply_check_limit(const struct apply *apply)
+{
+    size_t count = json_object_size(apply->routes);
+
+    for (size_t i = 0; i < apply->count; i++)
+        count = count + !apply->entries[i].before - !apply->entries[i].after;
+    return count <= CATALOG_ROUTES_MAX
+               ? CLI_DONE
+               : cli_fail(CLI_CONFLICT, NULL,
+                          "the cluster would have %zu routes and sites; the limit is %u", count,
+                          (unsigned)CATALOG_ROUTES_MAX);
 }
 
 /* Reports every invalid entry, but stops at an error of any other kind. */
@@ -36,6 +50,17 @@ static int apply_plan(struct apply *apply)
     for (size_t i = 0; i < count && code == CLI_DONE; i++)
         if (apply->entries[i].kind != APPLY_NAMESPACE)
             code = cli_apply_route_check(apply, &apply->entries[i]);
+    return code == CLI_DONE ? apply_check_limit(apply) : code;
+}
+
+/* If the cluster has no capacity for a new route, one that would be pruned later is removed now. */
+static int apply_make_space(const struct apply *apply)
+{
+    int code = CLI_DONE;
+
+    for (size_t i = 0; i < apply->count && code == CLI_DONE; i++)
+        if (!apply->entries[i].after && json_object_size(apply->routes) >= CATALOG_ROUTES_MAX)
+            code = cli_apply_route_remove(apply, apply->entries[i].id);
     return code;
 }
 
@@ -49,6 +74,8 @@ static int apply_run_route(const struct apply *apply, const struct apply_entry *
                    : CLI_DONE;
 
     json_decref(known);
+    if (code == CLI_DONE && !json_object_get(apply->routes, entry->id))
+        code = apply_make_space(apply);
     if (code == CLI_DONE)
         code = entry->kind == APPLY_SITE ? cli_apply_site_run(apply, entry)
                                          : cli_apply_route_put(apply, entry);

@@ -129,6 +129,18 @@ static int read_value(struct reading *in, struct fy_node *node, json_t **json, u
     return code;
 }
 
+/* Reads a size such as 64MB, or a whole number that a JSON library has written as 20.0. */
+static bool read_quantity(const char *text, unsigned long *number)
+{
+    size_t size = strlen(text);
+    char digits[20];
+
+    if (size < 3 || size - 2 >= sizeof(digits) || strcmp(text + size - 2, ".0") != 0)
+        return cli_size(text, number);
+    (void)snprintf(digits, sizeof(digits), "%.*s", (int)size - 2, text);
+    return cli_number(digits, LONG_MAX, number);
+}
+
 /* Gives a scalar field the type of a boolean or a number, either first or as its fallback. */
 static void read_type(struct apply_entry *entry, const char *name, struct fy_node *node)
 {
@@ -142,7 +154,7 @@ static void read_type(struct apply_entry *entry, const char *name, struct fy_nod
         is_first &= strcmp(text, "true") == 0 || strcmp(text, "false") == 0;
     } else if (cli_number(text, LONG_MAX, &number)) {
         typed = json_integer((json_int_t)number);
-    } else if (cli_size(text, &number)) {
+    } else if (read_quantity(text, &number)) {
         typed = json_integer((json_int_t)number);
         is_first = false; /* "10m" is also a duration */
     } else {

@@ -6,7 +6,6 @@
  *        --> an instance, and what it says is taken in while it passes
  */
 #include "host_proxy.h"
-#include "host_proxy_revalidate.h"
 
 #define LINES_MAX 256u       /* bytes */
 #define SLOW_US INSTANT_S(1) /* so long others wait for the rest of an answer that has begun */

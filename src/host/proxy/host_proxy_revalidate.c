@@ -2,13 +2,12 @@
  * an internal client on a socketpair, so it gets the same route options, load balancing, retries
  * and timeouts as any other. The response fills the cache on its way, and is then discarded here.
  */
-#include "host_proxy_revalidate.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "host_proxy.h"
 #include "os/host_sys.h"
 
 #define REVALIDATIONS_MAX 256u /* at once on one peer; each takes three file descriptors */
