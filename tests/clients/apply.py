@@ -1,4 +1,5 @@
 """Runs `gossamer apply` against a real peer."""
+import base64
 import contextlib
 import json
 import os
@@ -124,6 +125,29 @@ def test_a_site_is_deployed_only_if_its_files_differ(p):
     assert fetch(p.port, "docs.example", "/")[2] == b"two"
 
 
+def test_options_and_passwords(p):
+    def status(password):
+        login = base64.b64encode(f"ann:{password}".encode()).decode()
+        return fetch(p.port, "team.example", "/", Authorization=f"Basic {login}")[0]
+
+    text = """
+        sites:
+          - host: team.example
+            folder: public
+            basic_auth: {ann: %s}
+            allow: [127.0.0.0/8]
+            response_headers: {X-Version: 1.10, Server: ""}"""
+    shown = p.run(text % "007", "--dry-run").stdout
+    assert "basic_auth: + ann\n" in shown and "argon2" not in shown, shown
+    p.apply(text % "007")
+    assert (status("007"), status("7")) == (200, 401)
+    assert p.apply(text % "other") == {"team.example"}
+    assert (status("007"), status("other")) == (401, 200)
+    route = p.routes()["site-team.example"]
+    assert route["response_headers"]["X-Version"] == "1.10"
+    assert p.apply(text % json.dumps(route["basic_auth"]["ann"])) == set()
+
+
 def test_only_prune_removes_and_it_keeps_data(p):
     p.apply(EXAMPLE)
     assert p.api("/v1/kv/sessions/key", "PUT", "value")[0] < 300
@@ -153,7 +177,10 @@ def test_an_error_names_its_line_and_nothing_changes(p):
     assert p.api("/v1/kv/used/key", "PUT", "value")[0] < 300
     before, good = p.state(), "routes:\n  - host: new.example\n    service: new\n"
     for rest, line, cause in (
-            ("    polcy: random\n", 4, "polcy"),
+            ("    polcy: 1\n", 4, 'unknown key "polcy"'),
+            ("    basic_auth: {ann: $2y$05$abc}\n", 4, "Argon2id"),
+            ("    basic_auth: {ann: }\n", 4, "password"),
+            ("    basic_auth: [ann]\n", 4, "basic_auth"),
             ("    policy: best\n", 4, "round_robin"),
             ("    max_requests: 0\n", 4, "65535"),
             ("    rate:\n", 4, "has no value"),

@@ -43,9 +43,9 @@ class Application(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def check(port):
+def check(port, prefix):
     def get(path, method="GET", **headers):
-        return fetch(port, "a.example", path, method, **headers)[::2]
+        return fetch(port, "a.example", prefix + path, method, **headers)[::2]
 
     for _ in range(3):
         assert get("/private", If_None_Match='"1"') == (304, b"")
@@ -74,9 +74,10 @@ def main():
         wait_until("the peer is ready", lambda: fetch(peer.http, "localhost", "/readyz")[0] == 200)
         for path, body in (
                 ("/v1/services/app/app", {"address": "127.0.0.1", "port": server.server_port}),
-                ("/v1/routes/app", {"service": "app", "cache_bytes": 1 << 24})):
+                ("/v1/routes/app", {"service": "app", "cache_bytes": 1 << 24, "path": "/app",
+                                    "strip_prefix": True})):
             assert fetch(peer.http, "localhost", path, "PUT", json.dumps(body))[0] == 201
-        check(port)
+        check(port, "/app")  # background requests must get the options of the route too
         peer.process.terminate()  # a clean exit shows that nothing has leaked
         assert peer.process.wait() == 0, (folder / "peer.log").read_text()[-4000:]
     print("1 passed, 0 failed")

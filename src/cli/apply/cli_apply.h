@@ -6,6 +6,8 @@
 
 #include "cli_room.h"
 
+#define APPLY_USERS "basic_auth" /* the field of a route that holds passwords */
+
 enum apply_kind { APPLY_NAMESPACE, APPLY_ROUTE, APPLY_SITE };
 
 /* A namespace, route or site, and what must happen to it. It owns all of its JSON values. */
@@ -78,6 +80,11 @@ int cli_apply_route_check(const struct apply *apply, const struct apply_entry *e
 /* cli_apply_route_put stores the entry's fields, and cli_apply_route_remove deletes a route. */
 int cli_apply_route_put(const struct apply *apply, const struct apply_entry *entry);
 int cli_apply_route_remove(const struct apply *apply, const char *id);
+
+/* --- cli_apply_password.c */
+
+/* cli_apply_passwords replaces the passwords of an entry that has its `before` by hashes. */
+int cli_apply_passwords(const struct apply *apply, struct apply_entry *entry);
 
 /* --- cli_apply_site.c */
 

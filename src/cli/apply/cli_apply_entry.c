@@ -104,6 +104,9 @@ static int validate_rejected(const struct apply *apply, struct apply_entry *entr
     if (!field && strstr(detail, "dry_run"))
         return cli_fail(CLI_FAILURE, "upgrade it, or use --addr with a newer peer",
                         "this peer is too old for `gossamer apply`");
+    if (field && strstr(detail, "\" must be removed;"))
+        return cli_apply_fail(apply, cli_apply_line(entry, field), "unknown key \"%s\" in a %s",
+                              field, cli_apply_kind(entry));
     if (!fallback)
         return cli_apply_fail(apply, cli_apply_line(entry, field), "%s%s%s", detail,
                               hint ? "; " : "", hint ? hint : "");

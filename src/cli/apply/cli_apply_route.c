@@ -124,7 +124,8 @@ int cli_apply_route_compare(const struct apply *apply, struct apply_entry *entry
 
     route_url(entry->id, url);
     entry->before = json_incref(json_object_get(apply->routes, entry->id));
-    code = cli_apply_validate(apply, entry, url, &entry->after);
+    code = cli_apply_passwords(apply, entry);
+    code = code == CLI_DONE ? cli_apply_validate(apply, entry, url, &entry->after) : code;
     if (code == CLI_DONE && !json_is_object(entry->after))
         return cli_fail(CLI_FAILURE, NULL, "the response of the peer is not a route");
     return code;

@@ -26,10 +26,32 @@ static void show_value(FILE *out, const json_t *value)
     free(json);
 }
 
+/* Shows only the names, because the output often ends up in the log of a build. */
+static void show_users(FILE *out, json_t *before, json_t *after)
+{
+    const char *user, *separator = "";
+    json_t *all = json_object(), *hash;
+
+    (void)json_object_update(all, before);
+    (void)json_object_update(all, after);
+    json_object_foreach(all, user, hash)
+    {
+        const json_t *old = json_object_get(before, user);
+
+        if (json_equal(old, json_object_get(after, user)))
+            continue;
+        fprintf(out, "%s%s ", separator, !old ? "+" : json_object_get(after, user) ? "~" : "-");
+        cli_plain(out, slice_text(user), false);
+        separator = ", ";
+    }
+    fputc('\n', out);
+    json_decref(all);
+}
+
 static void show_field(FILE *out, const struct apply_entry *entry, const char *name)
 {
-    const json_t *before = json_object_get(entry->before, name);
-    const json_t *after = json_object_get(entry->after, name);
+    json_t *before = json_object_get(entry->before, name);
+    json_t *after = json_object_get(entry->after, name);
 
     if (json_equal(before, after) || strcmp(name, "id") == 0 ||
         (!entry->before && !json_object_get(entry->lines, name)))
@@ -37,6 +59,10 @@ static void show_field(FILE *out, const struct apply_entry *entry, const char *n
     fputs("    ", out);
     cli_plain(out, slice_text(name), false);
     fputs(": ", out);
+    if (strcmp(name, APPLY_USERS) == 0) {
+        show_users(out, before, after);
+        return;
+    }
     if (entry->before) {
         show_value(out, before);
         fputs(" -> ", out);
