@@ -113,9 +113,11 @@ static int setup_proxy_tls(struct host *host)
         if (!is_open)
             return HOST_EXIT_CONFIG;
     }
+    if (!host->certs)
+        host->certs = host_tls_new();
     if (host->certs)
         return HOST_EXIT_OK;
-    host_log(&host->log, LEVEL_ERROR, "proxy.tls_listen needs proxy.certificates");
+    host_log(&host->log, LEVEL_ERROR, "proxy.tls_listen: cannot set up TLS: out of memory");
     return HOST_EXIT_CONFIG;
 }
 
@@ -523,6 +525,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .admin_token = token,
         .tokens = node_tokens(host->node),
         .catalog = node_catalog(host->node),
+        .certs = host->certificates,
         .id8 = id_prefix(&host->directory.identity.id),
         .distance = host_distance_to,
         .ordered = host_is_ordered,
