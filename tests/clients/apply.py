@@ -43,7 +43,7 @@ class Peer:
         self.folder, self.port = folder, free_port()
         self.daemon = stack.enter_context(
             daemon(folder, "peer", f"proxy.listen=127.0.0.1:{self.port}"))
-        self.tool = [BUILD / "gossamer", "--addr", f"127.0.0.1:{self.daemon.http}"]
+        self.tool = [str(BUILD / "gossamer"), "--addr", f"127.0.0.1:{self.daemon.http}"]
         wait_until("the peer is ready", lambda: self.api("/readyz")[0] == 200)
         (folder / "public").mkdir()
         (folder / "public/index.html").write_text("one")
@@ -60,7 +60,7 @@ class Peer:
 
     def run(self, text, *flags, **streams):
         (self.folder / "cluster.yaml").write_bytes(text.encode() if isinstance(text, str) else text)
-        return subprocess.run([*self.tool, "apply", self.folder / "cluster.yaml", *flags],
+        return subprocess.run([*self.tool, "apply", f"{self.folder}/cluster.yaml", *flags],
                               check=False, text=True, **(streams or {
                                   "stdin": subprocess.DEVNULL, "capture_output": True}))
 

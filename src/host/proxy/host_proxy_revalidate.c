@@ -58,7 +58,7 @@ void host_proxy_revalidate(struct host_proxy_client *client, const struct proxy_
         return;
     }
     background->who.is_tls = client->who.is_tls;
-    background->is_counted = true; /* rate limits do not apply */
+    background->is_counted = true;                     /* rate limits do not apply */
     background->is_known = background->is_lane = true; /* it is not a client's connection */
     metric_set(&proxy->host->metrics, METRIC_PROXY_CLIENTS, --proxy->count);
     proxy->revalidations++;
