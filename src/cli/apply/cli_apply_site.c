@@ -18,7 +18,7 @@ static int site_begin(const struct apply *apply, const char *host, struct site *
     struct file_name bucket;
 
     *site = (struct site){0};
-    (void)snprintf(site->host, sizeof(site->host), "%s", host);
+    (void)snprintf(site->host, sizeof(site->host), "%.*s", (int)SITE_HOST_MAX, host);
     return cli_file_begin(&site->client, apply->cli, SITE_BUCKET, &bucket);
 }
 
