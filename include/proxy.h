@@ -202,6 +202,8 @@ struct proxy_way {
     struct slice cookie_path;  /* not empty: the client shall be told a new cookie; as `service` */
     bool is_bound;             /* a cookie or a private connection chose the target */
     bool is_hedged;            /* as in struct route */
+
+    const struct route_backend *backend; /* of the route; until the catalog changes */
 };
 
 #define PROXY_COOKIE_NAME "gossamer-instance"
@@ -283,6 +285,8 @@ struct proxy_visit {
     bool is_known;          /* the client has what `copy` says */
     bool is_told;           /* the client gets `copy` */
     struct proxy_part part; /* of it */
+    bool wants_background;  /* `copy` is stale, and the driver should revalidate it */
+    bool is_background;     /* this request does that, and has no client */
 };
 
 enum proxy_cached {
@@ -329,6 +333,14 @@ unsigned proxy_cache_write(const struct proxy_visit *visit, const struct proxy_t
                            struct writer *out);
 /* proxy_cache_leave ends a visit; `is_whole`: the answer has come to its end. */
 void proxy_cache_leave(struct proxy_visit *visit, bool is_whole, struct list *woken);
+/* proxy_cache_background_write writes the request that revalidates the response to `head`, and
+ * returns false if it does not fit. proxy_cache_background_begin then creates its lookup from one
+ * that `wants_background`. The driver enters and leaves that lookup like any other. */
+bool proxy_cache_background_write(const struct proxy_head *head, struct writer *out);
+void proxy_cache_background_begin(const struct proxy_visit *hit, instant now,
+                                  struct proxy_visit *background);
+/* proxy_cache_is_filling returns whether the response that is arriving can still be stored. */
+bool proxy_cache_is_filling(const struct proxy_visit *visit);
 /* proxy_cached_bytes counts what all caches take. */
 uint64_t proxy_cached_bytes(const struct proxy *proxy);
 

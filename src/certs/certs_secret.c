@@ -12,7 +12,7 @@
 
 json_t *certs_base64(struct slice bytes)
 {
-    size_t size = sodium_base64_encoded_len(bytes.size, BASE64);
+    size_t size = sodium_base64_ENCODED_LEN(bytes.size, BASE64);
     char *text = malloc(size);
     json_t *string = NULL;
 
@@ -30,9 +30,10 @@ bool certs_unbase64(const char *text, struct buffer *out)
 
     buffer_init(out, size + 1);
     into = buffer_reserve(out, size + 1);
-    return into && sodium_base642bin(into, size + 1, text, size, "=", &out->size, NULL,
-                                     strpbrk(text, "+/") ? sodium_base64_VARIANT_ORIGINAL_NO_PADDING
-                                                         : BASE64) == 0;
+    return into &&
+           sodium_base642bin(into, size + 1, text, size, "=", &out->size, NULL,
+                             text[strcspn(text, "+/")] ? sodium_base64_VARIANT_ORIGINAL_NO_PADDING
+                                                       : BASE64) == 0;
 }
 
 void certs_wipe(struct buffer *plain)

@@ -384,6 +384,9 @@ static int parse_option(struct cli *cli, const char *text, const char *next, boo
             return cli_fail(CLI_USAGE, NULL, "--%s requires a value: %s", row->name, value);
         *took_next = value && !equals;
         cli->options[i] = !value ? "" : equals ? equals + 1 : next;
+        if (cli->given_count == CLI_GIVEN_MAX)
+            return cli_fail(CLI_USAGE, NULL, "too many options (at most %u)", CLI_GIVEN_MAX);
+        cli->given[cli->given_count++] = (struct cli_given){i, cli->options[i]};
         return CLI_DONE;
     }
     snprintf(word, sizeof(word), "%.*s", (int)(size < WORD_MAX ? size : WORD_MAX), name);

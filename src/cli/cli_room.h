@@ -117,6 +117,7 @@ enum cli_option {
     OPTION_RECURSIVE,
     OPTION_DOWNLOAD,
     OPTION_DELETE,
+    OPTION_PRUNE,
     OPTION_BUCKET,
     OPTION_READ_ONLY,
     OPTION_LIST,
@@ -348,6 +349,8 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
 /* cli_route_options sets the fields of `route` for the options on the command line. It returns an
  * exit code, and has printed the error unless that is CLI_DONE. */
 int cli_route_options(const struct cli *cli, const char *host, json_t *route);
+/* cli_route_user_add adds USER:PASSWORD to the object `users`, with the password as a hash. */
+int cli_route_user_add(json_t *users, struct slice entry);
 /* cli_route_option_field returns the names of those fields by index, and NULL after the last. */
 const char *cli_route_option_field(unsigned index);
 
@@ -594,6 +597,9 @@ int cli_invite(struct cli *cli);
 int cli_tokens_list(struct cli *cli);
 int cli_tokens_add(struct cli *cli);
 int cli_tokens_revoke(struct cli *cli);
+int cli_cert_list(struct cli *cli);
+int cli_cert_add(struct cli *cli);
+int cli_cert_remove(struct cli *cli);
 int cli_audit(struct cli *cli);
 int cli_weight(struct cli *cli);
 int cli_ring_preview(struct cli *cli);
@@ -619,6 +625,7 @@ int cli_service_scale(struct cli *cli);
 int cli_routes(struct cli *cli);
 int cli_route_add(struct cli *cli);
 int cli_route_remove(struct cli *cli);
+int cli_apply(struct cli *cli);
 int cli_sql(struct cli *cli);
 int cli_export(struct cli *cli);
 int cli_index_add(struct cli *cli);

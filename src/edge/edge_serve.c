@@ -185,6 +185,10 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;
     }
+    if (slot->is_dry_run) {
+        serve_local(conn, conn->number);
+        return STEP_AGAIN;
+    }
     if (slot->is_stream &&
         http_conn(conn)->is_ended) { /* a stream would never notice that the client left */
         conn->ring.tail--;

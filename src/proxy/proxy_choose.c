@@ -312,6 +312,7 @@ enum proxy_verdict proxy_choose(struct proxy *proxy, const struct proxy_ask *ask
     service = &proxy->services[found->service];
     way->service = service->name;
     way->tally = service->tally;
+    way->backend = &found->route.backend;
     way->is_hedged = found->route.is_hedged;
     way->target = bound_target(service, &found->route, ask);
     way->is_bound = way->target != NULL;

@@ -158,6 +158,9 @@ uint64_t proxy_copy_age(const struct proxy_copy *copy, instant now);
 void proxy_visit_wake(struct proxy_visit *visit, struct list *woken);
 /* Nobody asks for a page any more: those who wait for it go on. */
 void proxy_page_wake(struct proxy_page *page, struct list *woken);
+/* Records that the URL has a cacheable response, which only a request without conditions gets. */
+void proxy_page_mark_cacheable(struct proxy_page *page, const struct proxy_terms *terms,
+                               instant now);
 /* Nobody has to wait for the next answers of a page. */
 void proxy_page_mark(struct proxy_page *page, instant now);
 
@@ -206,6 +209,9 @@ struct proxy_copy {
     uint32_t changes; /* of the page when it was asked for */
     instant since;    /* it was asked for, also whether it still holds */
     uint64_t counted; /* bytes of `used` */
+
+    bool is_revalidating; /* a background request is in flight */
+    instant retry_at;     /* no other one starts before this time */
 };
 
 /* proxy_cache_of finds or makes the cache of a route; NULL: no memory. */

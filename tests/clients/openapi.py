@@ -8,6 +8,7 @@ import contextlib
 import http.client
 import json
 import re
+import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -215,6 +216,7 @@ def strong(call: Checker) -> None:
     call("PUT /v1/namespaces/brief", {"quota_bytes": 1 << 30})
     for target in ("", "?sizes=true", "/brief"):
         call("GET /v1/namespaces" + target)
+    call("PUT /v1/namespaces/brief?dry_run=true", {"ttl": "2h"})
     call("DELETE /v1/namespaces/brief")
     call("PUT /v1/namespaces/kept", {"history": "1h", "history_bytes": 1 << 30})
     call("PUT /v1/kv/kept/k?ttl=1h", "v", Content_Type="text/plain")
@@ -266,6 +268,19 @@ def queries(call: Checker) -> None:
     call("DELETE /v1/indexes/documents/n")
 
 
+def certificates(call: Checker) -> str:
+    """Adds and deletes a certificate, and returns it."""
+    pem = subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+         "-nodes", "-subj", "/CN=own", "-addext", "subjectAltName=DNS:own.example", "-keyout", "-"],
+        check=True, capture_output=True, text=True).stdout
+    key, chain = pem[:(at := pem.index("-----BEGIN CERTIFICATE"))], pem[at:]
+    call("POST /v1/certificates", {"chain": chain, "key": key})
+    call("GET /v1/certificates")
+    call("DELETE /v1/certificates/own.example")
+    return chain
+
+
 def services(call: Checker) -> None:
     instance = "/v1/services/shop/one"
     for _ in range(2):
@@ -277,6 +292,16 @@ def services(call: Checker) -> None:
             "cache_bytes": 1 << 20, "hedge": True})
     call("PUT /v1/routes/tcp", {"service": "shop", "tcp": call.peer.http, "proxy_protocol": 2})
     call("PUT /v1/routes/site", {"host": "site.example", "deployment": "0123456789abcdef"})
+    call("PUT /v1/routes/options", {
+        "service": "shop", "host": "secure.example", "path": "/api", "https": True,
+        "https_port": 8443, "strip_prefix": True, "compress": True, "max_body_bytes": 1000,
+        "request_headers": {"A": "b"}, "response_headers": {"C": "d"}, "allow": ["10.0.0.0/8"],
+        "deny": ["10.1.0.0/16"], "response_timeout_ms": 5000, "connect_timeout_ms": 500,
+        "basic_auth": {"ann": f"$argon2id$v=19$m=19456,t=2,p=1${'A' * 22}${'A' * 43}"},
+        "backend_tls": True, "backend_http2": True, "backend_name": "shop.internal",
+        "backend_ca": certificates(call)})
+    call("PUT /v1/routes/moved", {"host": "old.example", "redirect": "https://new.example",
+                                  "redirect_status": 301})
     call(f"PUT {instance}/health?state=passing")
     call(f"PUT {instance}/load", {"load": 75})
     for method in ("POST", "DELETE"):

@@ -41,6 +41,23 @@ LIMIT_sites := 300
 sites: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## static sites, with three peers
 	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/sites.py
 
+CHECK_STEPS += backends
+LIMIT_backends := 300
+
+.PHONY: backends
+backends: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## the proxy with HTTPS and HTTP/2 instances
+	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/backends.py
+
+CHECK_STEPS += apply proxy-cache
+LIMIT_apply := 120
+LIMIT_proxy-cache := 120
+
+.PHONY: apply proxy-cache
+apply: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## `gossamer apply`, with one peer
+	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/apply.py
+proxy-cache: $(BUILD)/$(FLAVOR)/gossamerd ## revalidation in the proxy's cache, with one peer
+	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/proxy_cache.py
+
 CHECK_STEPS += backups
 LIMIT_backups := 300
 

@@ -9,6 +9,8 @@ import http.client
 import http.server
 import json
 import os
+import re
+import shlex
 import socket
 import ssl
 import subprocess
@@ -75,7 +77,8 @@ class Cluster:
                  f"127.0.0.1:{self.dns_admin}")
         self.run("pebble", "-strict", "-config", config, "-dnsserver", dns, PEBBLE_VA_NOSLEEP="1",
                  PEBBLE_WFE_NONCEREJECT="30", PEBBLE_AUTHZREUSE="0")
-        wait_until("Pebble listens", lambda: all(map(accepts, (self.pebble, admin, self.dns_admin))))
+        ports = self.pebble, admin, self.dns_admin
+        wait_until("Pebble listens", lambda: all(map(accepts, ports)))
         self.to_pebble = ssl.create_default_context(cafile=self.ca)
         self.trust = ssl.create_default_context(cadata=urllib.request.urlopen(
             f"https://127.0.0.1:{admin}/roots/0", context=self.to_pebble).read().decode())
@@ -132,7 +135,8 @@ class Cluster:
 
     def sender(self, port):
         """Returns the index of the peer that has a connection from this port."""
-        sockets = {f"socket:[{row.split()[9]}]" for row in Path("/proc/net/tcp").open()
+        sockets = {f"socket:[{row.split()[9]}]"
+                   for row in Path("/proc/net/tcp").read_text().splitlines()
                    if row.split()[1].endswith(f":{port:04X}")}
         for i, peer in enumerate(self.peers):
             for fd in Path(f"/proc/{peer.process.pid}/fd").glob("*"):
@@ -156,7 +160,7 @@ class Cluster:
 
     def tool(self, *words):
         subprocess.run([BUILD / "gossamer", "--addr", f"127.0.0.1:{self.peers[0].http}", *words],
-                       check=True, capture_output=True)
+                       check=True, capture_output=True, cwd=self.folder)
 
     def add(self, name):
         self.tool("route", "add", name, "shop", "--https")
@@ -193,7 +197,7 @@ def test_one_order_serves_all_peers_also_without_a_quorum(start):
     assert seconds < 5
     assert [len(c.times(path)) for path in ("/sign-me-up", "/order-plz", "/finalize")] == [1, 1, 1]
     assert (c.row("shop.example")["state"], c.row("plain.example")) == ("valid", {})
-    assert c.api("/v1/kv/_certs/key")[0] == 400
+    assert c.api("/v1/kv/_certs/key")[0] == 403
     assert "_certs" not in json.dumps(c.api("/v1/namespaces?sizes=true")[1])
     for i in range(3):
         c.kill(i)
@@ -216,39 +220,39 @@ def test_a_renewal_under_load_fails_no_handshake(start):
     print(f"{sum(map(len, seen))} handshakes during two renewals")
 
 
+def kill_the_holder_after(c, step):
+    name, orders = f"{step.strip('/').lower()}.example", len(c.times("/order-plz"))
+    killed: list[int] = []
+
+    def before(path, port, is_answered):
+        if not killed and not is_answered:
+            c.point_dns_at((c.sender(port) + 1) % 3)
+        if not killed and is_answered and path.startswith(step):
+            killed.append(c.sender(port))
+            c.kill(killed[0])
+
+    c.before = before
+    c.add(name)
+    wait_until(f"a peer is killed at {step}", lambda: killed)
+    c.await_certificate(name, [i for i in range(3) if i != killed[0]])
+    assert len(c.times("/order-plz")) - orders == (2 if step == "/order-plz" else 1), step
+    c.start(killed[0])
+    c.await_certificate(name)
+
+
 def test_another_peer_finishes_the_order_after_each_step(start):
     c = start()
-    for step in ("/dir", "/nonce-plz", "/sign-me-up", "/order-plz", "/authZ/", "/chalZ/",
+    for step in ("/sign-me-up", "/dir", "/nonce-plz", "/order-plz", "/authZ/", "/chalZ/",
                  "/my-order/", "/finalize-order/", "/certZ/"):
-        name, killed, orders = f"{step.strip('/').lower()}.example", [], len(c.times("/order-plz"))
-
-        def before(path, port, is_answered, step=step, killed=killed):
-            if not killed and not is_answered:
-                c.point_dns_at((c.sender(port) + 1) % 3)
-            if not killed and is_answered and path.startswith(step):
-                killed.append(c.sender(port))
-                c.kill(killed[0])
-
-        if step == "/sign-me-up":  # only another directory makes the cluster register again
-            c.settings[0] += "?again"
-            for i in range(3):
-                c.kill(i)
-                c.start(i)
-        c.before = before
-        wait_until("the route is added", lambda name=name: c.api(
-            f"/v1/routes/{name}", "PUT", {"host": name, "service": "shop", "https": True})[0] < 300)
-        wait_until(f"a peer is killed at {step}", lambda killed=killed: killed)
-        c.await_certificate(name, [i for i in range(3) if i != killed[0]])
-        assert len(c.times("/order-plz")) - orders == (2 if step == "/order-plz" else 1), step
-        c.start(killed[0])
-        c.await_certificate(name)
+        kill_the_holder_after(c, step)
 
 
 def test_tls_alpn_with_external_account_binding(start):
     with tempfile.NamedTemporaryFile("w") as key:
         key.write(EAB_KEY + "\n")
         key.flush()
-        c = start(["acme.challenge=tls-alpn-01", "acme.eab_id=kid", f"acme.eab_key_file={key.name}"],
+        c = start(["acme.challenge=tls-alpn-01", "acme.eab_id=kid",
+                   f"acme.eab_key_file={key.name}"],
                   externalAccountBindingRequired=True, externalAccountMACKeys={"kid": EAB_KEY},
                   httpPort=free_port())
     names = [f"shop{i}.example" for i in range(6)]
@@ -267,7 +271,7 @@ def test_an_authority_that_is_down_or_busy_is_left_alone(start):
     c.before = lambda path, *_: path == "/order-plz" and not c.times(path) and (
         429, [("Retry-After", "25")],
         b'{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many orders"}')
-    wait_until("the limit is reported", lambda: "too many" in (c.row("shop.example")["error"] or ""))
+    wait_until("the limit is reported", lambda: "too many" in str(c.row("shop.example")))
     c.await_certificate("shop.example")
     attempts, orders = c.times("/dir"), c.times("/order-plz")
     assert len(attempts) == 4 and attempts[2] - attempts[1] > 5.9 and orders[1] - orders[0] > 24.9
@@ -301,6 +305,60 @@ def test_own_certificates_need_no_order_and_survive_a_rotation_of_the_cluster_ke
     assert not c.requests
     assert [c.api("/v1/certificates/*.own.example", "DELETE")[0] for _ in range(2)] == [204, 404]
     c.await_certificate("www.own.example")
+
+
+class Application(http.server.BaseHTTPRequestHandler):
+    """Responds with the path. After an upgrade, it echoes one WebSocket frame without its mask."""
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self):
+        if self.headers["Upgrade"]:
+            self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"
+                             b"Connection: Upgrade\r\n\r\n")
+            self.wfile.write(b"\x81\x02" + self.rfile.read(8)[6:])
+            self.close_connection = True
+        else:
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s"
+                             % (len(self.path), self.path.encode()))
+
+
+def test_the_site_of_the_manual(start):
+    c = start()
+    application = c.stack.enter_context(
+        http.server.ThreadingHTTPServer(("127.0.0.1", 0), Application))
+    threading.Thread(target=application.serve_forever, args=(0.05,)).start()
+    c.stack.callback(application.shutdown)
+    (c.folder / "public").mkdir()
+    (c.folder / "public/index.html").write_text("<h1>Shop</h1>")
+    page = (Path(__file__).parents[2] / "docs/how-to/https.md").read_text()
+    for line in re.findall(r"^gossamer (.*)", page, re.MULTILINE):
+        c.tool(*shlex.split(line.replace("8080", str(application.server_port))))
+    for name in ("shop.example", "www.shop.example"):
+        c.await_certificate(name)
+
+    @contextlib.contextmanager
+    def get(peer, host, path, headers="", is_tls=True):
+        address = f"127.0.0.{peer + 1}", c.tls if is_tls else c.plain
+        with socket.create_connection(address) as raw, \
+                c.trust.wrap_socket(raw, server_hostname=host) if is_tls else raw as link:
+            link.sendall(f"GET {path} HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n".encode())
+            response = http.client.HTTPResponse(link)
+            response.begin()
+            yield link, response
+
+    for peer in range(3):
+        with get(peer, "shop.example", "/") as (_, response):
+            assert response.read() == b"<h1>Shop</h1>"
+        with get(peer, "shop.example", "/api/users?a") as (_, response):
+            assert response.read() == b"/users?a"
+        with get(peer, "www.shop.example", "/a?b") as (_, response):
+            assert response.headers["Location"] == "https://shop.example/a?b"
+        with get(peer, "shop.example", "/api/a", is_tls=False) as (_, response):
+            assert response.headers["Location"] == f"https://shop.example:{c.tls}/api/a"
+        with get(peer, "shop.example", "/api/chat",
+                 "Connection: Upgrade\r\nUpgrade: websocket\r\n") as (link, response):
+            link.sendall(b"\x81\x82\0\0\0\0hi")
+            assert (response.status, link.recv(4)) == (101, b"\x81\x02hi")
 
 
 def main():

@@ -26,7 +26,8 @@ FUNCTION_LINES_MAX = 70
 PARAMETERS_MAX = 5
 # Libraries say what these take.
 CALLED_BY_LIBRARIES = {"tls_choose_protocol", "h2_on_header", "h2_on_data", "h2_on_wanted",
-                       "host_rocks_map", "table_connect", "words_connect", "engine_authorize"}
+                       "host_rocks_map", "table_connect", "words_connect", "engine_authorize",
+                       "ticket_on_key"}
 COLUMNS_MAX = 100
 OUTER_ROOMS = {"host", "cli", "ui", "client"}  # every other room is core
 HERE = os.path.dirname(os.path.abspath(__file__))

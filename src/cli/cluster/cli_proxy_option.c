@@ -107,7 +107,7 @@ static bool flag_is_other_hash(struct slice password)
 }
 
 /* Messages never quote the entry, because it may be a password. */
-static int flag_add_user(json_t *users, struct slice entry)
+int cli_route_user_add(json_t *users, struct slice entry)
 {
     const uint8_t *colon = entry.size > 0 ? memchr(entry.data, ':', entry.size) : NULL;
     struct slice name = slice_of(entry.data, colon ? (size_t)(colon - entry.data) : 0), password;
@@ -146,7 +146,7 @@ static int flag_add_users(json_t *users, const char *text)
     int code;
 
     if (text[0] != '@')
-        return flag_add_user(users, slice_text(text));
+        return cli_route_user_add(users, slice_text(text));
     buffer_init(&file, FILE_MAX);
     code = cli_read_file(text + 1, &file) ? CLI_DONE : CLI_FAILURE;
     lines = slice_of(file.data, file.size);
@@ -154,7 +154,7 @@ static int flag_add_users(json_t *users, const char *text)
         lines = slice_of(lines.data + 3, lines.size - 3);
     while (code == CLI_DONE && route_line_next(&lines, &line))
         if (line.size > 0 && line.data[0] != '#')
-            code = flag_add_user(users, line);
+            code = cli_route_user_add(users, line);
     buffer_close(&file);
     return code == CLI_DONE && json_object_size(users) == before
                ? cli_fail(CLI_USAGE, NULL, "%s has no line of the form USER:PASSWORD", text + 1)

@@ -121,18 +121,19 @@ static int deploy_run(struct site *site, int root, const json_t *paths, struct s
     return site_report(site, marker);
 }
 
-int cli_site_deploy(struct cli *cli)
+int cli_site_publish(const struct cli *cli, const char *folder, const char *host, json_t *fields)
 {
-    int root = open(cli->arguments[0], O_RDONLY | O_DIRECTORY | O_CLOEXEC), code;
+    int root = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), code;
     struct site_marker marker = {0};
     struct site site;
     json_t *paths;
 
     if (root < 0)
         return cli_fail(CLI_FAILURE, cli->command->example, "cannot open the directory %s: %s",
-                        cli->arguments[0], strerror(errno));
+                        folder, strerror(errno));
     paths = json_array();
-    code = site_open(&site, cli, cli->arguments[1], true);
+    code = site_open(&site, cli, host, true);
+    site.fields = fields;
     site.options = json_object();
     if (code == CLI_DONE)
         code = cli_route_options(cli, site.host, site.options);
@@ -146,6 +147,11 @@ int cli_site_deploy(struct cli *cli)
     json_decref(site.route);
     close(root);
     return code;
+}
+
+int cli_site_deploy(struct cli *cli)
+{
+    return cli_site_publish(cli, cli->arguments[0], cli->arguments[1], NULL);
 }
 
 /* --- rollback */

@@ -22,6 +22,7 @@ struct site {
     char host[SITE_HOST_MAX + 1];
     json_t *route;    /* owned; as of the last cli_site_route_read, and NULL if there was none */
     json_t *options;  /* owned: the fields that `site deploy` sets in the route; NULL: none */
+    json_t *fields;   /* replace all fields of the route at the next switch; may be NULL */
     bool is_id_taken; /* at that time, some route had the id site-HOST */
 };
 
@@ -30,6 +31,9 @@ struct site_marker {
     char etag[48]; /* of the stored version; empty if there is none */
     json_t *json;  /* owned: "state", "created", "files", "bytes", "previous" */
 };
+
+/* cli_site_publish deploys a folder. `fields` is as in struct site. */
+int cli_site_publish(const struct cli *cli, const char *folder, const char *host, json_t *fields);
 
 /* --- cli_site_route.c */
 

@@ -154,7 +154,8 @@ static bool route_apply_options(const struct site *site, json_t *route)
 
 static int route_write_deployment(struct site *site, const char *deployment)
 {
-    json_t *route = site->route ? json_copy(site->route) : json_pack("{s:s}", "host", site->host);
+    json_t *fields = site->fields ? site->fields : site->route;
+    json_t *route = fields ? json_copy(fields) : json_pack("{s:s}", "host", site->host);
     char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX], *body;
     int code;
 

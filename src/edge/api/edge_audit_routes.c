@@ -94,6 +94,8 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
     const struct op *op = &http_conn(conn)->op;
     const char *action;
 
+    if (slot->is_dry_run)
+        return;
     if (slot->kind == OP_ROLLBACK && !op->rollback.is_dry_run) {
         audit_rollback(conn, op);
     } else if (slot->kind == OP_ERASE) { /* also Consul's ?recurse */

@@ -3,7 +3,6 @@
 #include "edge_api_impl.h"
 
 #include "catalog.h"
-#include "text/edge_proxy_option.h"
 
 #define ROUTE_TEXT_MAX 255  /* bytes of a host, a path and the name of a field */
 #define CACHE_MIN (1 << 20) /* bytes; less keeps no usual page */
@@ -37,7 +36,10 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
 
 enum edge_verdict edge_proxy_put(struct edge_call *call)
 {
-    return proxy_change(call, true);
+    int dry_run = edge_query_choice(call, "dry_run", "false true");
+
+    call->slot->is_dry_run = dry_run == 1;
+    return dry_run == -2 ? VERDICT_FAULT : proxy_change(call, true);
 }
 
 enum edge_verdict edge_proxy_remove(struct edge_call *call)
@@ -280,7 +282,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
                                wrong);
     if (clash)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
-    if (other)
+    if (other && !call->slot->is_dry_run)
         return edge_call_fault(call, PROBLEM_CONFLICT, "the route \"",
                                edge_text_copy(id, sizeof id, other->id),
                                "\" has this host and path: change or remove that route");
@@ -337,6 +339,16 @@ static json_t *proxy_json(const struct catalog_instance *instance)
     return object;
 }
 
+/* Shows the record that the request would have stored. */
+static void proxy_dry_run_reply(struct edge_answer *answer)
+{
+    const struct buffer *record = &answer->slot->base.body;
+    struct catalog_instance instance = {.id = answer->slot->key};
+    bool is_valid = service_read(slice_of(record->data, record->size), &instance.service);
+
+    edge_json_reply(answer, 200, NULL, is_valid ? proxy_json(&instance) : NULL);
+}
+
 void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
@@ -346,7 +358,9 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
 
     if (instance && instance->flags & SERVICE_GONE)
         instance = NULL;
-    if (result && result->status != STATUS_OK && result->status != STATUS_MISSING) {
+    if (answer->slot->is_dry_run) {
+        proxy_dry_run_reply(answer);
+    } else if (result && result->status != STATUS_OK && result->status != STATUS_MISSING) {
         edge_fault_of_result(&fault, result);
         if (result->status == STATUS_FULL)
             edge_fault_set(&fault, PROBLEM_CONFLICT,

@@ -2,8 +2,8 @@
  * it on the same row that runs, so a permission cannot be checked on one path and used on another.
  */
 #include <strings.h>
-#include "certs/edge_certs.h"
 #include "edge_api_impl.h"
+#include "http/edge_certs.h"
 
 #define KV_READ "consistency timeout siblings sibling wait at version timing"
 #define TXN_BODY_MAX (1u << 20)
@@ -258,7 +258,7 @@ static const struct edge_route EDGE_ROUTES[] = {
      "200 /v1/namespaces?sizes=true"},
     {"/v1/namespaces/{ns}", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_space_get, NULL,
      edge_space_reply, "Show the settings of a namespace", "200 /v1/namespaces/brief"},
-    {"/v1/namespaces/{ns}", EDGE_PUT, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "force", "",
+    {"/v1/namespaces/{ns}", EDGE_PUT, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "force dry_run", "",
      edge_space_put, edge_space_body, edge_space_reply, "Change the settings of a namespace",
      "201,200 /v1/namespaces/brief {\"ttl\":\"1h\"}"},
     {"/v1/namespaces/{ns}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_space_delete, NULL,
@@ -300,8 +300,8 @@ static const struct edge_route EDGE_ROUTES[] = {
      "204 /v1/services/shop/shop-1"},
     {"/v1/routes", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_proxy_list, NULL,
      edge_proxy_list_reply, "List the proxy routes", "200 /v1/routes"},
-    {"/v1/routes/{id}", EDGE_PUT, SCOPE_WRITE, false, EDGE_JSON_SIZE_MAX, "", "", edge_proxy_put,
-     edge_proxy_body, edge_proxy_reply, "Create or replace a proxy route",
+    {"/v1/routes/{id}", EDGE_PUT, SCOPE_WRITE, false, EDGE_JSON_SIZE_MAX, "dry_run", "",
+     edge_proxy_put, edge_proxy_body, edge_proxy_reply, "Create or replace a proxy route",
      "201,200 /v1/routes/shop {\"host\":\"shop.example\",\"service\":\"shop\"}"},
     {"/v1/routes/{id}", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_proxy_list, NULL,
      edge_proxy_reply, "Show one proxy route", "200 /v1/routes/shop"},

@@ -44,7 +44,11 @@ enum edge_verdict edge_space_get(struct edge_call *call)
 enum edge_verdict edge_space_put(struct edge_call *call)
 {
     int force = edge_query_choice(call, "force", "false true");
+    int dry_run = edge_query_choice(call, "dry_run", "false true");
 
+    if (dry_run == -2)
+        return VERDICT_FAULT;
+    call->slot->is_dry_run = dry_run == 1;
     call->op->space.is_forced = force == 1;
     return force != -2 && space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
 }
@@ -401,6 +405,10 @@ void edge_space_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body;
 
+    if (answer->slot->is_dry_run) {
+        edge_answer_no_content(answer, NULL);
+        return;
+    }
     if (space_refuse_history(answer, result))
         return;
     if (result->status != STATUS_OK || result->spaces.count == 0) {

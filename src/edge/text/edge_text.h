@@ -8,6 +8,7 @@
 #include "edge_json.h"
 #include "edge_out.h"
 #include "edge_problem.h"
+#include "edge_proxy_option.h"
 #include "field.h"
 
 /* --- edge_path.c */

@@ -447,6 +447,7 @@ void host_proxy_close(struct host_proxy *proxy)
     host_proxy_login_close(proxy);
     host_proxy_log_close(proxy);
     host_proxy_names_close(proxy);
+    host_tls_client_delete(proxy->backends.tls);
     host_proxy_rooms_close(&proxy->rooms);
     proxy_delete(proxy->table);
     free(proxy);

@@ -9,6 +9,7 @@
 #define GOSSAMER_HOST_PROXY_H
 
 #include "core/host_room.h"
+#include "host_backend.h"
 #include "net/host_bind.h"
 #include "net/host_h2.h"
 #include "proxy.h"
@@ -145,6 +146,7 @@ struct host_proxy_client {
     const char *why;                    /* the last of them failed */
     char cookie_path[256];              /* "": no cookie is told */
     struct proxy_visit visit;           /* at the cache */
+    ev_io sink;                         /* of a background request: the other end of its socket */
     struct list in_page;                /* while it waits for what another one asks for */
     struct proxy_options options;       /* of its route */
     bool is_counted;                    /* the request has been charged to the rate limit */
@@ -164,6 +166,7 @@ struct host_proxy_server {
     struct host_proxy_timed timed;
     struct host_proxy *proxy;
     struct proxy_target *target;
+    struct host_backend backend;
     struct host_proxy_client *client; /* NULL: it waits */
     struct host_proxy_client *owner;  /* the only client that may use it; NULL: any may */
     struct list in_idle;              /* or in the list of those that wait for a name */
@@ -203,7 +206,9 @@ struct host_proxy {
     uint32_t count, count_max;   /* of clients */
     struct host_origins origins; /* their connections by address */
     struct host_h2 *h2;
+    struct host_backends backends;
     uint32_t server_count;
+    uint32_t revalidations;               /* background requests in flight */
     uint16_t ports[2 * HOST_CLIENTS_MAX]; /* our own */
     unsigned port_count;
     int files_max;
@@ -314,6 +319,14 @@ bool host_proxy_cache_answer(struct host_proxy_client *client, const struct prox
 /* host_proxy_cache_leave ends what a request has to do with the cache; `is_whole`: its answer has
  * come to the end. */
 void host_proxy_cache_leave(struct host_proxy_client *client, bool is_whole);
+
+/* --- host_proxy_revalidate.c */
+
+/* host_proxy_revalidate starts the background request for the stale response that `client` is about
+ * to receive. If resources are short it does nothing, and a later request tries again. */
+void host_proxy_revalidate(struct host_proxy_client *client, const struct proxy_head *head);
+/* host_proxy_revalidate_end disconnects a background client. It ignores other clients. */
+void host_proxy_revalidate_end(struct host_proxy_client *client);
 
 /* --- host_proxy_log.c */
 

@@ -302,6 +302,7 @@ static void client_move_up(struct host_proxy_client *client)
     } else if (client->is_tunnel && client->up.body.is_done && !client->is_shut &&
                host_proxy_left(&client->up) == 0) {
         client->is_shut = true;
+        host_tls_socket_end(server->end.ssl);
         (void)shutdown(server->end.fd, SHUT_WR);
     }
 }

@@ -173,7 +173,7 @@ void host_proxy_log_begin(struct host_proxy_client *client, struct proxy_head *h
     SCRATCH uint8_t room[LOG_LINE_MAX];
     struct writer line = writer_over(room, sizeof room);
 
-    if (!proxy->log)
+    if (!proxy->log || client->visit.is_background)
         return;
     proxy_log_begin(&ask, client->is_lane, proxy->host->wall_ms, &line);
     client->logged.line = blob_copy(writer_done(&line));

@@ -1,4 +1,4 @@
-/* node_time.c: chooses the times of versions, and keeps the floor (node_history.h,
+/* node_time.c: chooses the times of versions (node_history.h,
  * docs/internals/history.md#clocks). */
 #include "node_core_impl.h"
 
@@ -61,54 +61,4 @@ enum status node_history_date(const struct node *node, struct slice ns, struct c
         time = floor;
     time += 1 + crdt_etag(node->actor, stamp) % 1024;
     return time < stamp ? crdt_object_note_time(object, time) : STATUS_OK;
-}
-
-/* --- the floor */
-
-/* A floor that wrong clocks have left far ahead would date all later versions. It can go while no
- * history depends on it. */
-static bool time_is_void(const struct node *node, uint64_t floor)
-{
-    return node->history.on_count == 0 && node->clocks.is_known && node_history_is_far(node, floor);
-}
-
-void node_history_save_floor(struct node *node)
-{
-    struct node_history *history = &node->history;
-    struct store_row *row;
-    struct node_write *write;
-    uint8_t body[8];
-
-    if (node->phase == NODE_OPEN && time_is_void(node, history->floor))
-        history->floor = 0;
-    if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
-        node->is_read_only || node->phase != NODE_OPEN)
-        return;
-    row = effects_alloc(node->fx, sizeof(*row));
-    bytes_store_u64(body, history->floor);
-    node_persist_row(node, row, slice_text(NODE_SYS_FLOOR), slice_of(body, sizeof(body)));
-    write = node_write_start(node, row, 1);
-    history->floor_ticket = write ? write->ticket : 0;
-    history->floor_written = history->floor;
-}
-
-void node_history_raise(struct node *node, uint64_t time)
-{
-    if (time <= node->history.floor || time > CRDT_STAMP_MAX / 2 ||
-        (node->phase == NODE_OPEN && time_is_void(node, time)))
-        return;
-    node->history.floor = time;
-    crdt_clock_observe(&node->clock, node->wall_ms, time);
-    node_history_save_floor(node);
-}
-
-/* Commits are ordered, so a durable floor also means that all earlier changes are visible. */
-enum status node_history_admits(struct node *node, struct slice ns, uint64_t time)
-{
-    if (time <= HISTORY_ANY_TIME)
-        return STATUS_OK;
-    if (!node_history_covers(node, ns, time))
-        return STATUS_LAYOUT;
-    node_history_raise(node, time);
-    return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
 }

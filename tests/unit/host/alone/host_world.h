@@ -98,6 +98,14 @@ const struct catalog *node_catalog(const struct node *node)
     return world_catalog;
 }
 
+const struct seal_keyring *node_keyring(const struct node *node)
+{
+    static const struct seal_keyring keyring = {.count = 1};
+
+    (void)node;
+    return &keyring;
+}
+
 static bool world_is_ordered;
 
 bool node_takes_batches(struct node *node, struct slice ns)

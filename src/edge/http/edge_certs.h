@@ -2,7 +2,7 @@
 #ifndef GOSSAMER_EDGE_CERTS_H
 #define GOSSAMER_EDGE_CERTS_H
 
-#include "http/edge_http.h"
+#include "edge_http.h"
 
 enum edge_verdict edge_certs_list(struct edge_call *call);
 void edge_certs_list_reply(struct edge_answer *answer, const struct result *result);

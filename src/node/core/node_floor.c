@@ -1,0 +1,50 @@
+/* node_floor.c: raises the floor for a read of the past, and stores it (node_history.h). */
+#include "node_core_impl.h"
+
+/* A floor that wrong clocks have left far ahead would date all later versions. It can go while no
+ * history depends on it. */
+static bool floor_is_void(const struct node *node, uint64_t floor)
+{
+    return node->history.on_count == 0 && node->clocks.is_known && node_history_is_far(node, floor);
+}
+
+void node_history_save_floor(struct node *node)
+{
+    struct node_history *history = &node->history;
+    struct store_row *row;
+    struct node_write *write;
+    uint8_t body[8];
+
+    if (node->phase == NODE_OPEN && floor_is_void(node, history->floor))
+        history->floor = 0;
+    if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
+        node->is_read_only || node->phase != NODE_OPEN)
+        return;
+    row = effects_alloc(node->fx, sizeof(*row));
+    bytes_store_u64(body, history->floor);
+    node_persist_row(node, row, slice_text(NODE_SYS_FLOOR), slice_of(body, sizeof(body)));
+    write = node_write_start(node, row, 1);
+    history->floor_ticket = write ? write->ticket : 0;
+    history->floor_written = history->floor;
+}
+
+void node_history_raise(struct node *node, uint64_t time)
+{
+    if (time <= node->history.floor || time > CRDT_STAMP_MAX / 2 ||
+        (node->phase == NODE_OPEN && floor_is_void(node, time)))
+        return;
+    node->history.floor = time;
+    crdt_clock_observe(&node->clock, node->wall_ms, time);
+    node_history_save_floor(node);
+}
+
+/* Commits are ordered, so a durable floor also means that all earlier changes are visible. */
+enum status node_history_admits(struct node *node, struct slice ns, uint64_t time)
+{
+    if (time <= HISTORY_ANY_TIME)
+        return STATUS_OK;
+    if (!node_history_covers(node, ns, time))
+        return STATUS_LAYOUT;
+    node_history_raise(node, time);
+    return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
+}
