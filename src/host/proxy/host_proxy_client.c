@@ -199,6 +199,8 @@ static bool answer_write(struct host_proxy_client *client, const struct proxy_he
     }
     writer = writer_over(out->bytes + out->size, HOST_PROXY_BYTES - out->size);
     proxy_answer_write(head, &told, &writer);
+    if (client->down.filter && writer.size >= PROXY_HEAD_MAX) /* the filter could not parse it */
+        return false;
     host_proxy_log_head(client, head->status, writer.size);
     out->size += (uint32_t)writer.size;
     out->ready = out->size;

@@ -1,6 +1,24 @@
 /* host_proxy_server_test.c: instances that fail, and connections that are used again. */
 #include "host_proxy_world.h"
 
+/* Expects a 502 whose cause is in the log, but not in the response. */
+static void expect_bad_gateway(int client, const char *cause)
+{
+    static char logged[1024];
+    const struct host_log before = world.log;
+    FILE *out = fmemopen(logged, sizeof logged, "w");
+    const char *response;
+
+    logged[0] = 0;
+    host_log_init(&world.log, out, LEVEL_WARN, HOST_LOG_LOGFMT);
+    response = proxy_read(client, "valid response\n");
+    world.log = before;
+    fclose(out);
+    assert_non_null(strstr(response, "HTTP/1.1 502 "));
+    assert_null(strstr(response, cause));
+    assert_non_null(strstr(logged, cause));
+}
+
 /* One request and its answer; the connection to the instance stays open. */
 static int serve(int client, int instance, int server)
 {
@@ -59,7 +77,7 @@ TEST(test_only_what_may_be_repeated_is)
     server = proxy_accept(instances[1]);
     (void)proxy_read(server, "abc");
     close(server);
-    assert_non_null(strstr(proxy_read(client, "without responding"), "HTTP/1.1 502 "));
+    expect_bad_gateway(client, "without responding");
     close(client);
 }
 
@@ -122,7 +140,7 @@ TEST(test_the_cause_is_named)
     proxy_register("one", &far, SERVICE_DRAINING);
     proxy_register("two", &proxy_at, 0);
     proxy_send(client, GET);
-    assert_non_null(strstr(proxy_read(client, "itself"), "HTTP/1.1 502 "));
+    expect_bad_gateway(client, "itself");
     proxy_register("two", &far, SERVICE_DRAINING);
     proxy_send(client, GET);
     assert_non_null(strstr(proxy_read(client, "no healthy instance"), "HTTP/1.1 503 "));
@@ -155,7 +173,7 @@ TEST(test_a_truncated_response_header_is_neither_retried_nor_kept)
     (void)proxy_read(server, "\r\n\r\n");
     proxy_send(server, "HTTP/1.1 410 Gone\r\nX-Cut: ");
     close(server);
-    assert_non_null(strstr(proxy_read(client, "without responding"), "HTTP/1.1 502 "));
+    expect_bad_gateway(client, "without responding");
     proxy_send(client, GET);
     server = proxy_accept(instances[1]);
     (void)proxy_read(server, "\r\n\r\n");
