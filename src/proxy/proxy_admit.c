@@ -92,7 +92,7 @@ static enum proxy_decision admit_rate(struct proxy *proxy, const struct proxy_as
     struct writer lines;
     uint32_t seconds = 0;
 
-    if (proxy_rate_admits(proxy, ask, &seconds))
+    if (!proxy->buckets || proxy_rate_admits(proxy, ask, &seconds))
         return PROXY_FORWARD;
     lines = writer_over(admission->buffer, sizeof(admission->buffer));
     proxy_put_text(&lines, "Retry-After: ");
