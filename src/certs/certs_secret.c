@@ -31,7 +31,7 @@ bool certs_unbase64(const char *text, struct buffer *out)
     buffer_init(out, size + 1);
     into = buffer_reserve(out, size + 1);
     return into &&
-           sodium_base642bin(into, size + 1, text, size, "=", &out->size, NULL,
+           sodium_base642bin(into, size + 1, text, size, "= \r\n", &out->size, NULL,
                              text[strcspn(text, "+/")] ? sodium_base64_VARIANT_ORIGINAL_NO_PADDING
                                                        : BASE64) == 0;
 }
