@@ -17,6 +17,7 @@ connections. TLS is 1.3 with X25519, AES-128-GCM and an ECDSA P-256 certificate,
 issues session tickets. Prints a table for each part: medians of the rounds, and of the ratios
 within each round. "per CPU-s" is what a second of the proxy's processor time does.
 """
+import functools
 import json
 import os
 import shutil
@@ -36,14 +37,14 @@ CONNECTIONS = os.environ.get("CONNECTIONS", "64")
 ROW = {"gossamer": "proxy", "haproxy": "haproxy-proxy", "nginx": "nginx-proxy"}
 CADDY, BASE = os.environ.get("CADDY", "caddy"), os.environ.get("BASE")
 HOSTS = 1000
-MANY = f"gossamer, {HOSTS} hosts"
+MANY = [f"{HOSTS} certificates", f"{HOSTS} certificates and routes"]  # further peers
 # The title of each part, and the proxies that it compares with gossamer.
 PARTS = {
     "http": ("HTTP, keep-alive", ["base", "nginx", "haproxy"]),
     "keep": ("HTTPS, keep-alive", ["base", "nginx", "haproxy", "caddy"]),
     "full": ("HTTPS, a full handshake per request", ["nginx"]),
     "resume": ("HTTPS, a resumed handshake per request", ["nginx"]),
-    "hosts": (f"HTTPS, a full handshake per request, one host against {HOSTS}", [MANY]),
+    "hosts": (f"HTTPS, a full handshake per request, one host against {HOSTS}", MANY),
 }
 WANTED = os.environ.get("PARTS", ",".join(PARTS)).split(",")
 
@@ -118,6 +119,7 @@ def send(port, method, path, body):
         reply.read()
 
 
+@functools.cache
 def certificate(work, number):
     """Writes hNUMBER.crt and hNUMBER.key, and returns the body of POST /v1/certificates."""
     name = f"h{number}.bench.example"
@@ -143,7 +145,7 @@ def command_of(name, work, ports, instance):
         Path(config).write_text(
             text.format(work=work, port=port, tls_port=tls_port, instance=instance), "utf-8")
         return command
-    files = [] if name == MANY else ["--set", f"proxy.certificates={work}/h0.crt"]
+    files = [] if name in MANY else ["--set", f"proxy.certificates={work}/h0.crt"]
     return [f"{BASE if name == 'base' else BUILD}/gossamerd", "--name", "peer-1",
             "--data", f"{work}/peer-{api}", "--store", "memory", "--http", f"127.0.0.1:{api}",
             "--mesh", f"127.0.0.1:{mesh}", "--set", f"proxy.listen=127.0.0.1:{port}",
@@ -165,16 +167,16 @@ def retry(what, action):
 def prepare(name, server, work, instance):
     """Waits until a proxy listens, and gives a peer its service, routes and certificates."""
     retry(name, lambda: socket.create_connection(("127.0.0.1", int(server.tls_port))).close())
-    if name not in ("gossamer", "base", MANY):
+    if name not in ("gossamer", "base", *MANY):
         return
     retry(name, lambda: send(server.api, "PUT", "/v1/services/one/one",
                              {"port": int(instance), "address": "127.0.0.1"}))
-    if name != MANY:
+    for i in range(HOSTS if name in MANY else 0):
+        send(server.api, "POST", "/v1/certificates", certificate(work, i))
+    if name != MANY[1]:
         send(server.api, "PUT", "/v1/routes/all", {"service": "one"})
         return
-    os.mkdir(f"{work}/hosts")
     for i in range(HOSTS):
-        send(server.api, "POST", "/v1/certificates", certificate(f"{work}/hosts", i))
         send(server.api, "PUT", f"/v1/routes/h{i}",
              {"service": "one", "host": f"h{i}.bench.example"})
 
@@ -186,7 +188,7 @@ def measure(part, name, server):
                    CONNECTIONS, "--warm-ms", "300", "--seconds", SECONDS]
     else:
         command = [f"{BUILD}/bench/tls_load", server.tls_port, pid, CONNECTIONS, SECONDS,
-                   "full" if part == "hosts" else part, str(HOSTS if name == MANY else 1)]
+                   "full" if part == "hosts" else part, str(HOSTS if name in MANY else 1)]
     row = json.loads(subprocess.run(pinned(1, *command), check=True, stdout=subprocess.PIPE).stdout)
     if row["failed"] or not row["ops"]:
         sys.exit(f"{name}: {row['failed']} of {row['ops']} requests failed: {row['statuses']}")
