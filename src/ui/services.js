@@ -128,16 +128,17 @@ function row(instance, update) {
 
 function routeTable(routes, services) {
   const byName = new Map(services.map((service) => [service.name.toLowerCase(), service]));
-  const rows = routes.map(({ id, tcp, host, path, service, policy, deployment }) => {
-    const { healthy = 0, instances = [] } = byName.get(service.toLowerCase()) ?? {};
+  const rows = routes.map(({ id, tcp, host, path, service, policy, deployment, redirect }) => {
+    const { healthy = 0, instances = [] } = byName.get(service?.toLowerCase()) ?? {};
+    const target = redirect ? `redirect to ${redirect}` : deployment && `static site (${deployment})`;
     return el(
       "tr",
       {},
       el("th", { scope: "row" }, id),
       el("td", {}, tcp ? `TCP port ${tcp}` : `${host || "*"}${path ?? ""}`),
-      el("td", {}, deployment ? `static site (${deployment})` : service),
-      el("td", {}, deployment ? "–" : policy),
-      deployment
+      el("td", {}, target || service),
+      el("td", {}, target ? "–" : policy),
+      target
         ? el("td", {}, "–")
         : el("td", { class: healthy ? null : "bad" }, `${healthy} of ${instances.length}`),
     );
