@@ -38,7 +38,8 @@ static void certs_on_serve(void *context, const char *name, struct slice chain, 
     if (host->certs && chain.size == 0)
         host_tls_drop(host->certs, slice_text(name), false);
     else if (host->certs &&
-             host_tls_put(host->certs, slice_text(name), chain, key, false, detail) != STATUS_OK)
+             host_tls_put(host->certs, slice_text(name), (struct host_tls_pem){chain, key}, false,
+                          detail) != STATUS_OK)
         host_log(&host->log, LEVEL_ERROR, "cannot serve the certificate of %s: %s", name, detail);
 }
 
@@ -50,10 +51,11 @@ static void certs_on_challenge(void *context, const char *name, const uint8_t *d
 
     if (host->certs && !digest)
         host_tls_drop(host->certs, slice_text(name), true);
-    else if (host->certs &&
-             (!host_x509_challenge(name, digest, &chain, &key) ||
-              host_tls_put(host->certs, slice_text(name), slice_of(chain.data, chain.size),
-                           slice_of(key.data, key.size), true, detail) != STATUS_OK))
+    else if (host->certs && (!host_x509_challenge(name, digest, &chain, &key) ||
+                             host_tls_put(host->certs, slice_text(name),
+                                          (struct host_tls_pem){slice_of(chain.data, chain.size),
+                                                                slice_of(key.data, key.size)},
+                                          true, detail) != STATUS_OK))
         host_log(&host->log, LEVEL_ERROR, "cannot answer the challenge for %s: %s", name, detail);
     buffer_close(&chain);
     buffer_close(&key);

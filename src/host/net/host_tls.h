@@ -31,6 +31,11 @@ struct host_tls_paths {
     const char *cert, *key, *client_ca; /* PEM */
 };
 
+/* A certificate chain and its private key, as PEM text. */
+struct host_tls_pem {
+    struct slice chain, key;
+};
+
 struct ssl_st;        /* of OpenSSL */
 struct host_tls;      /* the certificate new connections are shown, and what it was read from */
 struct host_tls_conn; /* one connection */
@@ -73,8 +78,8 @@ bool host_tls_has_changed(struct host_tls *tls);
  * kept separately and shown only to clients that offer the protocol acme-tls/1; their connections
  * carry no data. The arguments are copied. After an error, which `detail` (HOST_DETAIL_SIZE bytes)
  * explains, the old certificate stays. OK; BAD; FULL beyond HOST_TLS_NAMES_MAX; MEMORY. */
-enum status host_tls_put(struct host_tls *tls, struct slice name, struct slice chain_pem,
-                         struct slice key_pem, bool is_challenge, char *detail) MUST_USE;
+enum status host_tls_put(struct host_tls *tls, struct slice name, struct host_tls_pem pem,
+                         bool is_challenge, char *detail) MUST_USE;
 /* host_tls_drop removes the certificate of `name`, if there is one. */
 void host_tls_drop(struct host_tls *tls, struct slice name, bool is_challenge);
 

@@ -115,8 +115,8 @@ static bool set_is_name(struct slice name)
     return name.size > first && name.size <= SERVER_NAME_MAX;
 }
 
-enum status host_tls_put(struct host_tls *tls, struct slice name, struct slice chain_pem,
-                         struct slice key_pem, bool is_challenge, char *detail)
+enum status host_tls_put(struct host_tls *tls, struct slice name, struct host_tls_pem pem,
+                         bool is_challenge, char *detail)
 {
     struct map *map = is_challenge ? &tls->set->challenges : &tls->set->names;
     struct host_tls_pair *pair, *old;
@@ -130,7 +130,7 @@ enum status host_tls_put(struct host_tls *tls, struct slice name, struct slice c
     old = map_get(map, name);
     pair = calloc(1, sizeof *pair);
     ERR_clear_error();
-    why = pair ? pair_read(pair, tls->set, chain_pem, key_pem) : NULL;
+    why = pair ? pair_read(pair, tls->set, pem.chain, pem.key) : NULL;
     ERR_clear_error();
     status = !pair ? STATUS_MEMORY : why ? STATUS_BAD : map_put(map, name, pair);
     if (status == STATUS_OK)

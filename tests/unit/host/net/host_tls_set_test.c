@@ -63,9 +63,11 @@ static void put(const char *name, const char *label, bool is_challenge)
     char chain[PEM_SIZE] = "", key[PEM_SIZE] = "";
 
     cert_make(scratch, label);
-    assert_int_equal(host_tls_put(certs, slice_text(name), append(chain, label, "crt"),
-                                  append(key, label, "key"), is_challenge, detail),
-                     STATUS_OK);
+    assert_int_equal(
+        host_tls_put(certs, slice_text(name),
+                     (struct host_tls_pem){append(chain, label, "crt"), append(key, label, "key")},
+                     is_challenge, detail),
+        STATUS_OK);
 }
 
 static void add_file(const char *name)
@@ -181,7 +183,9 @@ TEST_ANEW(test_a_handshake_in_progress_keeps_its_certificate)
 
 static void refused(const char *name, struct slice chain, struct slice key, const char *why)
 {
-    assert_int_equal(host_tls_put(certs, slice_text(name), chain, key, false, detail), STATUS_BAD);
+    assert_int_equal(
+        host_tls_put(certs, slice_text(name), (struct host_tls_pem){chain, key}, false, detail),
+        STATUS_BAD);
     assert_non_null(strstr(detail, why));
     assert_string_equal(shown("a.example", NULL), "old");
 }
@@ -217,7 +221,8 @@ TEST_ANEW(test_the_whole_chain_is_sent)
         cert_make(scratch, "leaf");
         (void)append(chain, "leaf", "crt");
         assert_int_equal(host_tls_put(certs, slice_text("a.example"),
-                                      append(chain, "issuer", "crt"), append(key, "leaf", "key"),
+                                      (struct host_tls_pem){append(chain, "issuer", "crt"),
+                                                            append(key, "leaf", "key")},
                                       false, detail),
                          STATUS_OK);
         assert_string_equal(link_connect(&link), "leaf");
