@@ -296,7 +296,10 @@ def test_own_certificates_need_no_order_and_survive_a_rotation_of_the_cluster_ke
         200, {"names": ["*.own.example", "own.example"]})
     c.add("www.own.example")
     c.await_certificate("www.own.example", context=own)
-    c.tool("keys", "rotate")
+    old, = (row["id"] for row in c.api("/v1/cluster/keys")[1]["keys"])
+    new, = {row["id"] for row in c.api("/v1/cluster/keys", "POST")[1]["keys"]} - {old}
+    for method, path in (("PUT", f"{new}/use"), ("DELETE", old)):
+        wait_until(path, lambda m=method, p=path: c.api(f"/v1/cluster/keys/{p}", m)[0] < 300)
     c.kill(2)
     for path in (c.folder / "peer-2/certificates").iterdir():
         path.unlink()
