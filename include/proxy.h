@@ -124,7 +124,8 @@ struct proxy_body {
     bool is_cut;   /* endless: whoever gets it gets chunks, and so knows the end from a break */
     bool is_done;
     bool is_limited;   /* the chunks may hold at most `allowed` more bytes */
-    bool is_too_large; /* proxy_body_pass has failed because of that limit */
+    bool is_too_large; /* proxy_body_pass has failed because of that limit, or of the trailers' size
+                        */
     uint64_t left;     /* bytes of the body, or of the chunk */
     uint64_t allowed;
 };

@@ -76,6 +76,8 @@ static bool order_stored(struct flow *flow, const struct result *result)
     struct acme *acme = (struct acme *)flow;
 
     acme->base.is_done = certs_take(&acme->base, result);
+    if (result->status == STATUS_NO_SPACE)
+        acme->base.error = "the disks are full";
     if (flow->op.kind == OP_PUT && strcmp(acme->base.key, acme->key) == 0)
         acme->etag = result->etag;
     return false;
@@ -99,6 +101,7 @@ static struct acme_action order_write(struct acme *acme, const char *key, const 
 /* Writes the record, and renews the lease. */
 static struct acme_action order_save(struct acme *acme, acme_step *then)
 {
+    cert_set(acme->record, "written", order_time(acme, 0));
     cert_set(order_of(acme), "until", order_time(acme, LEASE_MS));
     return order_write(acme, acme->key, acme->record, acme->etag, then);
 }
@@ -107,6 +110,7 @@ static struct acme_action order_save(struct acme *acme, acme_step *then)
 static struct acme_action order_release(struct acme *acme, uint64_t pause_ms)
 {
     json_object_del(order_of(acme), "until");
+    cert_set(acme->record, "written", order_time(acme, 0));
     cert_set(acme->record, "next_attempt", order_time(acme, pause_ms));
     return order_write(acme, acme->key, acme->record, acme->etag, order_next);
 }
@@ -124,7 +128,8 @@ struct acme_action acme_continue(struct certs *certs)
 
     if (acme->base.error && acme->base.error != certs->obstacle)
         certs_log(certs, true, "cannot order certificates: %s", acme->base.error);
-    certs->obstacle = acme->base.error;
+    if (acme->base.error)
+        certs->obstacle = acme->base.error;
     return acme->base.is_done ? acme->then(acme) : order_end(acme);
 }
 
@@ -455,6 +460,7 @@ static struct acme_action order_directory_read(struct acme *acme)
 
 static struct acme_action order_claimed(struct acme *acme)
 {
+    acme->base.certs->obstacle = NULL;
     return acme_get(acme, acme->base.certs->config.directory, order_directory_read);
 }
 
@@ -468,17 +474,26 @@ static struct acme_action order_claim(struct acme *acme)
 }
 
 /* The lease of a dead peer counts as ended. If it is only cut off, its next write fails. */
+bool acme_must_wait(const struct certs *certs, const json_t *record)
+{
+    const json_t *order = json_object_get(record, "order");
+    uint64_t holder = cert_number(order, "holder");
+    const struct catalog_peer *peer;
+
+    if (cert_number(record, "written") > certs->wall_ms + CERT_SKEW_MS)
+        return false;
+    if (cert_number(record, "next_attempt") > certs->wall_ms)
+        return true;
+    if (cert_number(order, "until") <= certs->wall_ms || holder == certs->config.self)
+        return false;
+    peer = catalog_peer(certs->config.catalog, holder);
+    return !peer || peer->is_alive;
+}
+
 static bool order_is_due(struct certs *certs, const struct cert_entry *entry)
 {
-    const json_t *order = json_object_get(entry->record, "order");
-    uint64_t holder = cert_number(order, "holder");
-    const struct catalog_peer *peer = catalog_peer(certs->config.catalog, holder);
-
     return certs_name(entry) && list_is_empty(&entry->in_stale) &&
-           certs_needs_order(certs, entry) &&
-           cert_number(entry->record, "next_attempt") <= certs->wall_ms &&
-           (cert_number(order, "until") <= certs->wall_ms || holder == certs->config.self ||
-            (peer && !peer->is_alive));
+           certs_needs_order(certs, entry) && !acme_must_wait(certs, entry->record);
 }
 
 /* Chooses at random, so that the peers work on different names. */
@@ -505,9 +520,11 @@ struct acme_action acme_start(struct certs *certs)
 
     ensure(!acme->record);
     certs_follow_routes(certs);
-    if (!certs->config.directory[0] || certs->wall_ms < acme->paused_until ||
-        !(entry = order_pick(certs)) ||
-        !(acme->record = entry->record ? json_deep_copy(entry->record) : json_object()))
+    if (!certs->config.directory[0] || certs->wall_ms < acme->paused_until)
+        return order_end(acme);
+    if (!(entry = order_pick(certs)))
+        certs->obstacle = NULL;
+    if (!entry || !(acme->record = entry->record ? json_deep_copy(entry->record) : json_object()))
         return order_end(acme);
     (void)snprintf(acme->key, sizeof acme->key, "%s", entry->key);
     (void)snprintf(acme->name, sizeof acme->name, "%s", certs_name(entry));

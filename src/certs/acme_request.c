@@ -222,7 +222,11 @@ struct acme_action acme_respond(struct certs *certs, const struct acme_response 
         return acme_wait(acme); /* a former holder has just finalized it */
     if (status == 503)
         acme->paused_until = certs->wall_ms + acme->retry_after_ms;
+    if (!acme->directory && status / 100 != 5 && status != 429)
+        return acme_fail(acme, ACME_TRANSIENT, "check acme.directory: %s responds with %u",
+                         certs->config.directory, status);
     return acme_fail(acme, status >= 500 || status == 429 ? ACME_TRANSIENT : ACME_REFUSED,
-                     "the authority responds with %u: %s", status,
+                     "the authority responds with %u%s%s", status,
+                     cert_text(acme->reply, "detail")[0] ? ": " : "",
                      cert_text(acme->reply, "detail"));
 }

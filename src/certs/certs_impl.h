@@ -20,6 +20,7 @@
 
 #define KEY_ACCOUNT "account"
 #define KEY_DATA "key"
+#define CERT_SKEW_MS 60000u /* a time that is further in the future comes from a wrong clock */
 #define KEY_NAME "name/"
 
 /* A key of the namespace, as the mirror knows it. */
@@ -176,6 +177,9 @@ struct acme_action acme_hold(struct acme *acme, acme_step *then);
 struct acme_action acme_wait(struct acme *acme);
 /* Registers the account again, because the authority does not know it. */
 struct acme_action acme_register(struct acme *acme);
+/* acme_must_wait returns whether a record has a pause or another peer's lease. Neither counts if a
+ * clock that was ahead has set it. */
+bool acme_must_wait(const struct certs *certs, const json_t *record);
 void acme_close(struct acme *acme);
 
 #endif

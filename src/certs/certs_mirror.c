@@ -59,6 +59,8 @@ void certs_delete(struct certs *certs)
 
 void certs_set_wall(struct certs *certs, uint64_t wall_ms)
 {
+    if (wall_ms + CERT_SKEW_MS < certs->wall_ms)
+        certs->acme.paused_until = 0;
     certs->wall_ms = wall_ms;
 }
 
@@ -315,7 +317,7 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
         view.error = "this peer cannot decrypt the private key";
     else if (!record && !certs->config.directory[0])
         view.error = "ACME is off at this peer; set acme.directory, or add a certificate";
-    else if (!record)
+    else if (certs->obstacle && certs_needs_order(certs, entry))
         view.error = certs->obstacle;
     return view;
 }

@@ -25,7 +25,7 @@ struct host_certs {
     struct host_https *request; /* in flight; or NULL */
     bool is_syncing, is_ordering;
     instant synced_at;
-    char folder[HOST_PATH_SIZE], eab_key[512];
+    char folder[HOST_PATH_SIZE], eab_key[HOST_EAB_KEY_SIZE];
 };
 
 /* --- what the module calls */
@@ -235,31 +235,11 @@ static unsigned certs_challenges(const struct host *host, const struct host_sock
     return challenges;
 }
 
-/* Returns NULL, or what is wrong with the settings. */
-static const char *certs_check(struct host_certs *driver, const struct certs_config *config,
-                               char detail[HOST_DETAIL_SIZE])
-{
-    const struct host_config *settings = driver->host->config;
-    const char *key_file = host_config_text(settings, SETTING_ACME_EAB_KEY_FILE);
-    const char *ca_file = host_config_text(settings, SETTING_ACME_CA_FILE);
-
-    if (config->directory[0] && strncmp(config->directory, "https://", 8) != 0)
-        return "acme.directory must be an https URL";
-    if (!config->eab_id[0] != !key_file[0])
-        return "acme.eab_id and acme.eab_key_file must be set together";
-    if (ca_file[0] && access(ca_file, R_OK) != 0)
-        return "acme.ca_file cannot be read";
-    if (key_file[0] &&
-        host_secret_text(key_file, driver->eab_key, sizeof driver->eab_key, detail) != STATUS_OK)
-        return detail;
-    return NULL;
-}
-
 int host_certs_open(struct host *host, const struct host_sockets *sockets)
 {
     struct host_certs *driver = host->certs_driver = calloc(1, sizeof *driver);
     char detail[HOST_DETAIL_SIZE];
-    const char *error;
+    const char *key_file = host_config_text(host->config, SETTING_ACME_EAB_KEY_FILE);
     struct certs_config config = {.crypto = HOST_X509,
                                   .catalog = node_catalog(host->node),
                                   .keyring = node_keyring(host->node),
@@ -280,8 +260,9 @@ int host_certs_open(struct host *host, const struct host_sockets *sockets)
     if (!driver)
         return HOST_EXIT_FAILURE;
     driver->host = host;
-    if ((error = certs_check(driver, &config, detail))) {
-        host_log(&host->log, LEVEL_ERROR, "%s", error);
+    if (key_file[0] &&
+        host_secret_text(key_file, driver->eab_key, sizeof driver->eab_key, detail) != STATUS_OK) {
+        host_log(&host->log, LEVEL_ERROR, "acme.eab_key_file: %s", detail);
         return HOST_EXIT_CONFIG;
     }
     if (sockets->proxy_count == 0)

@@ -97,7 +97,7 @@ static bool trailer_passes(const uint8_t *line, size_t size)
     return true;
 }
 
-/* A field, or the empty line that ends the message. */
+/* A field, or the empty line that ends the message. body->left counts the bytes of the fields. */
 static bool chunk_trailer(struct proxy_body *body, struct piece *piece, size_t size)
 {
     const uint8_t *line = piece->bytes + piece->at, *colon = memchr(line, ':', size);
@@ -105,6 +105,10 @@ static bool chunk_trailer(struct proxy_body *body, struct piece *piece, size_t s
     if (size < 2 || line[size - 2] != '\r')
         return false;
     body->is_done = size == 2;
+    body->left = body->is_done ? 0 : body->left + size;
+    body->is_too_large = body->left > PROXY_HEAD_MAX;
+    if (body->is_too_large)
+        return false;
     if (!body->is_done && (!colon || colon == line))
         return false;
     for (size_t i = 0; i < size - 2; i++)

@@ -150,6 +150,16 @@ static bool filter_compress(struct proxy_filter *filter, uint8_t *bytes, size_t 
 
 /* --- headers */
 
+static void filter_remove(struct proxy_head *head, struct slice name)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < head->count; i++)
+        if (service_name_compare(head->fields[i].name, name) != 0)
+            head->fields[kept++] = head->fields[i];
+    head->count = kept;
+}
+
 /* Applies the route's headers to the parsed fields. An error keeps its own caching headers, so that
  * a long lifetime that is meant for the content does not apply to it. */
 static bool filter_set_headers(struct proxy_head *head, struct slice headers)
@@ -157,15 +167,10 @@ static bool filter_set_headers(struct proxy_head *head, struct slice headers)
     struct slice name, value;
 
     while (route_pair_next(&headers, &name, &value)) {
-        unsigned kept = 0;
-
         if (head->status >= 400 &&
             (proxy_is_word(name, "cache-control") || proxy_is_word(name, "expires")))
             continue;
-        for (unsigned i = 0; i < head->count; i++)
-            if (service_name_compare(head->fields[i].name, name) != 0)
-                head->fields[kept++] = head->fields[i];
-        head->count = kept;
+        filter_remove(head, name);
         if (value.size > 0 && head->count == PROXY_FIELDS_MAX)
             return false;
         if (value.size > 0)
@@ -202,8 +207,14 @@ static bool filter_write_head(struct proxy_filter *filter, struct proxy_head *he
     const struct proxy_options *options = filter->options;
     struct slice headers = blob_slice(options->response_headers);
     bool may_transform = !proxy_list_has(head, "cache-control", "no-transform");
+    bool is_private =
+        options->is_private && !proxy_headers_have(headers, slice_text("cache-control"));
     bool is_compressible, is_coded;
 
+    if (is_private) { /* a CDN prefers these to Cache-Control */
+        filter_remove(head, slice_text("cdn-cache-control"));
+        filter_remove(head, slice_text("surrogate-control"));
+    }
     if (!filter_set_headers(head, headers))
         return false;
     is_compressible = options->compresses && may_transform && proxy_is_compressible(head);
@@ -212,8 +223,7 @@ static bool filter_write_head(struct proxy_filter *filter, struct proxy_head *he
     is_coded = is_compressible && options->coding != PROXY_IDENTITY &&
                filter->body.framing != PROXY_ENDLESS;
     filter_write_fields(filter, head, is_coded, out);
-    if (options->is_private && !proxy_headers_have(headers, slice_text("cache-control")) &&
-        !proxy_list_has(head, "cache-control", "private") &&
+    if (is_private && !proxy_list_has(head, "cache-control", "private") &&
         !proxy_list_has(head, "cache-control", "no-store"))
         proxy_put_text(out, "Cache-Control: private\r\n");
     if ((is_compressible ||

@@ -280,6 +280,8 @@ TEST(test_a_site_keeps_its_options)
         "echo two >site/index.html && tool site deploy site w.test");
     expect("status w.test /; get w.test / -u ann:x", "<401>two");
     run("tool site rollback w.test");
+    run("id=$(tool site ls w.test | awk '$2 == \"live\" {print $1}') && "
+        "tool route rm site-w.test && tool site rollback w.test $id");
     expect("status w.test /; get w.test / -u ann:x", "<401>one");
     expect("headers w.test / -u ann:x", "x-a: 1\r");
     run("tool site deploy site w.test --reset-options");

@@ -292,8 +292,11 @@ def test_own_certificates_need_no_order_and_survive_a_rotation_of_the_cluster_ke
     own = ssl.create_default_context(cafile=chain)
     body = {"chain": chain.read_text(), "key": key.read_text()}
     assert c.api("/v1/certificates", "POST", body | {"chain": c.ca.read_text()})[0] == 400
+    unrelated = body["chain"] + self_signed(c.folder, "other", "DNS:other.example")[0].read_text()
+    assert c.api("/v1/certificates", "POST", body | {"chain": unrelated})[0] == 400
     assert c.api("/v1/certificates", "POST", body) == (
         200, {"names": ["*.own.example", "own.example"]})
+    assert "*.own.example, own.example" in str(c.api("/v1/audit")[1])
     c.add("www.own.example")
     c.await_certificate("www.own.example", context=own)
     old, = (row["id"] for row in c.api("/v1/cluster/keys")[1]["keys"])

@@ -228,8 +228,8 @@ int cli_route_options(const struct cli *cli, const char *host, json_t *route)
     if (cli->options[OPTION_HTTPS] && !route_is_dns_name(slice_text(host)))
         return cli_fail(CLI_USAGE,
                         "with a certificate of your own, use --https-redirect instead of --https",
-                        "--https needs an exact DNS name such as shop.example, not a wildcard or "
-                        "an IP address");
+                        "--https needs an exact DNS name such as shop.example: letters, digits "
+                        "and hyphens, with no scheme, port, path, wildcard or final dot");
     if (cli->options[OPTION_HTTPS_REDIRECT] && cli->options[OPTION_NO_HTTPS_REDIRECT])
         return cli_fail(CLI_USAGE, NULL, "--https-redirect conflicts with --no-https-redirect");
     for (size_t i = 0; i < ROUTE_FLAGS; i++) {

@@ -288,6 +288,7 @@ static int list_describe(struct site *site, json_t *row)
         (void)json_object_set_new(row, "state", json_string(state));
     (void)json_object_del(row, "etag");
     (void)json_object_del(row, "nonce");
+    (void)json_object_del(row, "route");
     return code;
 }
 

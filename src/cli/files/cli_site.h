@@ -29,7 +29,7 @@ struct site {
 struct site_marker {
     char id[SITE_ID_SIZE + 1];
     char etag[48]; /* of the stored version; empty if there is none */
-    json_t *json;  /* owned: "state", "created", "files", "bytes", "previous" */
+    json_t *json;  /* owned: "state", "created", "files", "bytes", "previous", "route" */
 };
 
 /* cli_site_publish deploys a folder. `fields` is as in struct site. */

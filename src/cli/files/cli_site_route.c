@@ -152,22 +152,62 @@ static bool route_apply_options(const struct site *site, json_t *route)
     return !site->options || json_object_update(route, site->options) == 0;
 }
 
-static int route_write_deployment(struct site *site, const char *deployment)
+/* Reads the route that the marker of the latest switch records, or else the newest marker. *route
+ * is NULL if none does. */
+static int route_read_recorded(struct site *site, json_t **route)
 {
-    json_t *fields = site->fields ? site->fields : site->route;
-    json_t *route = fields ? json_copy(fields) : json_pack("{s:s}", "host", site->host);
-    char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX], *body;
+    char latest[SITE_ID_SIZE + 1];
+    json_t *rows = json_array(), *row, *found = NULL;
+    int code = route_read_latest(site, latest);
+    size_t at;
+
+    if (code == CLI_DONE)
+        code = cli_site_deployments(site, rows, NULL);
+    json_array_foreach(rows, at, row)
+    {
+        if (!found || strcmp(cli_file_text(row, "id"), latest) == 0)
+            found = json_object_get(row, "route");
+    }
+    *route = json_incref(found);
+    json_decref(rows);
+    return code;
+}
+
+/* Makes the route to a deployment. If the site's route is missing, it starts from the recorded one,
+ * so that a protected site never returns without its access rules. */
+static int route_make(struct site *site, const char *deployment, json_t **route)
+{
+    json_t *fields = json_incref(site->fields ? site->fields : site->route);
+    int code = fields ? CLI_DONE : route_read_recorded(site, &fields);
+
+    *route = fields ? json_copy(fields) : json_pack("{s:s}", "host", site->host);
+    json_decref(fields);
+    (void)json_object_del(*route, "id");
+    if (code == CLI_DONE && (!route_apply_options(site, *route) ||
+                             json_object_set_new(*route, "deployment", json_string(deployment))))
+        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return code;
+}
+
+static int route_put(struct site *site, const json_t *route)
+{
+    char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX], *body = json_dumps(route, JSON_COMPACT);
     int code;
 
     snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
-    (void)json_object_del(route, "id");
-    body = route_apply_options(site, route) &&
-                   json_object_set_new(route, "deployment", json_string(deployment)) == 0
-               ? json_dumps(route, JSON_COMPACT)
-               : NULL;
     code = body ? route_send(site, "PUT", site->route ? cli_file_text(site->route, "id") : id, body)
                 : cli_fail(CLI_FAILURE, NULL, "out of memory");
     free(body);
+    return code;
+}
+
+static int route_write_deployment(struct site *site, const char *deployment)
+{
+    json_t *route;
+    int code = route_make(site, deployment, &route);
+
+    if (code == CLI_DONE)
+        code = route_put(site, route);
     json_decref(route);
     return code;
 }
@@ -221,6 +261,7 @@ int cli_site_switch(struct site *site, struct site_marker *marker)
 {
     struct file_name name = cli_site_name(site, marker->id, "");
     size_t missing;
+    json_t *route;
     int code = cli_site_inventory_check(site, marker->id, &missing);
 
     if (code != CLI_DONE)
@@ -229,12 +270,16 @@ int cli_site_switch(struct site *site, struct site_marker *marker)
         return cli_fail(CLI_CONFLICT, "deploy again, or finish the restore of a complete backup",
                         "the deployment %s is incomplete (%zu missing), so the site is unchanged",
                         marker->id, missing);
+    code = route_make(site, marker->id, &route);
+    (void)json_object_set_new(marker->json, "route", route);
+    if (code != CLI_DONE)
+        return code;
     code = cli_site_marker_write(site, marker, SITE_SWITCHING);
     if (code == CLI_CONFLICT)
         return cli_fail(code, "run the command again",
                         "another command has changed or deleted the deployment %s", marker->id);
     if (code == CLI_DONE)
-        code = route_write_deployment(site, marker->id);
+        code = route_put(site, json_object_get(marker->json, "route"));
     if (code != CLI_DONE)
         return code;
     code = route_write_latest(site, marker->id);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "edge_api_impl.h"
+#include "http/edge_certs.h"
 #include "txn.h"
 
 /* --- Recording. Entries take only a new token's name and history settings from a request's body.
@@ -111,6 +112,8 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
             edge_audit_target(conn, op->tokens.name);
         if (op->kind == OP_SPACE_PUT)
             audit_history(conn, &op->space);
+        if (slot->route->finish == edge_certs_add_body)
+            edge_certs_add_audit(conn, slot);
     }
 }
 

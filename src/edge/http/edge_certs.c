@@ -125,6 +125,16 @@ enum edge_verdict edge_certs_add_body(struct edge_call *call, struct slice body)
     return edge_call_flow(call, &add->base.flow);
 }
 
+void edge_certs_add_audit(struct edge_conn *conn, const struct http_slot *slot)
+{
+    const struct certs_add *add = slot->route_data;
+
+    for (unsigned i = 0; i < add->facts.name_count; i++) {
+        edge_audit_target(conn, slice_text(i > 0 ? ", " : ""));
+        edge_audit_target(conn, slice_text(add->facts.names[i]));
+    }
+}
+
 void edge_certs_add_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct certs_add *add = answer->slot->route_data;

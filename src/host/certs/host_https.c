@@ -282,3 +282,13 @@ struct host_https *host_https_start(const struct host_https_config *config, cons
     host_https_cancel(request);
     return NULL;
 }
+
+bool host_https_has_roots(const char *ca_file)
+{
+    X509_STORE *store = X509_STORE_new();
+    bool has_roots = store && X509_STORE_load_file(store, ca_file) == 1;
+
+    X509_STORE_free(store);
+    ERR_clear_error();
+    return has_roots;
+}

@@ -6,6 +6,8 @@
 
 #include "certs.h"
 
+#define HOST_EAB_KEY_SIZE 512u /* of the key for external account binding, as text */
+
 struct host_https;
 
 /* Is called on the event loop. The response and the request are freed afterwards. */
@@ -18,6 +20,8 @@ struct host_https_config {
     void *context;
 };
 
+/* host_https_has_roots returns whether a file holds CA certificates. */
+bool host_https_has_roots(const char *ca_file);
 /* host_https_start sends a POST with `body`, or a GET if that is empty. The response arrives within
  * about ACME_TIMEOUT_MS. NULL: there is no memory or no thread. */
 struct host_https *host_https_start(const struct host_https_config *config, const char *url,

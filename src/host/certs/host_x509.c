@@ -222,31 +222,56 @@ static const char *x509_describe(const X509 *leaf, struct cert_facts *facts)
                                           : "the certificate has no DNS name in subjectAltName";
 }
 
-/* Returns whether the rest of a chain is well-formed. */
-static bool x509_read_rest(BIO *in)
+/* Reads the certificates that follow the first. Returns NULL, or what is wrong with the chain. */
+static const char *x509_check_chain(BIO *in, X509 *leaf)
 {
+    bool is_alone = true, has_issuer = false;
     X509 *next;
 
-    ERR_clear_error();
-    while ((next = PEM_read_bio_X509(in, NULL, NULL, (char[]){""})))
+    for (; leaf && (next = PEM_read_bio_X509(in, NULL, NULL, (char[]){""})); is_alone = false) {
+        has_issuer |= X509_NAME_cmp(X509_get_issuer_name(leaf), X509_get_subject_name(next)) == 0;
         X509_free(next);
-    return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+    }
+    if (!leaf || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+        return "the chain is not a list of certificates in PEM";
+    return is_alone || has_issuer ? NULL
+                                  : "no other certificate of the chain has issued the first one";
+}
+
+/* Returns whether TLS 1.3 has a signature scheme for the key. */
+static bool x509_is_for_tls(const EVP_PKEY *key)
+{
+    char curve[32];
+
+    if (!EVP_PKEY_is_a(key, "EC"))
+        return !EVP_PKEY_is_a(key, "DSA") && !EVP_PKEY_is_a(key, "SM2");
+    return EVP_PKEY_get_group_name(key, curve, sizeof curve, NULL) &&
+           (strcmp(curve, "prime256v1") == 0 || strcmp(curve, "secp384r1") == 0 ||
+            strcmp(curve, "secp521r1") == 0);
+}
+
+static const char *x509_check_key(const X509 *leaf, const EVP_PKEY *key)
+{
+    if (!key)
+        return "the key is not a private key in PEM, or it is protected by a password";
+    if (X509_check_private_key(leaf, key) != 1)
+        return "the key does not belong to the first certificate of the chain";
+    if (!x509_is_for_tls(key))
+        return "TLS cannot use this key; use RSA, or ECDSA with P-256, P-384 or P-521";
+    return EVP_PKEY_get_security_bits(key) < 112 ? "the key is too weak; RSA needs 2,048 bits"
+                                                 : NULL;
 }
 
 static const char *x509_inspect(struct slice chain, struct slice pem, struct cert_facts *facts)
 {
     BIO *in = x509_reader(chain);
-    X509 *leaf = in ? PEM_read_bio_X509(in, NULL, NULL, (char[]){""}) : NULL;
-    bool is_chain = leaf && x509_read_rest(in);
     EVP_PKEY *key = x509_read_key(pem);
-    const char *error =
-        !is_chain ? "the chain is not a list of certificates in PEM"
-        : !key    ? "the key is not a private key in PEM, or it is protected by a password"
-        : X509_check_private_key(leaf, key) != 1
-            ? "the key does not belong to the first certificate of the chain"
-        : EVP_PKEY_get_security_bits(key) < 112 ? "the key is too weak; RSA needs 2,048 bits"
-                                                : x509_describe(leaf, facts);
+    X509 *leaf = in ? PEM_read_bio_X509(in, NULL, NULL, (char[]){""}) : NULL;
+    const char *chain_error = x509_check_chain(in, leaf);
+    const char *error = leaf ? x509_check_key(leaf, key) : NULL;
 
+    if (!error)
+        error = chain_error ? chain_error : x509_describe(leaf, facts);
     EVP_PKEY_free(key);
     X509_free(leaf);
     BIO_free(in);

@@ -424,7 +424,7 @@ bool host_value_parse(const struct host_setting *setting, const char *text, uint
         snprintf(why, HOST_WHY_SIZE, "expected a port or a range, such as 5432 or 20000-20099");
         return host_ports_parse(text, &first, &last);
     case KIND_URL:
-        snprintf(why, HOST_WHY_SIZE, "expected a URL such as http://127.0.0.1:9000/scale");
+        snprintf(why, HOST_WHY_SIZE, "expected a URL such as https://host.example/path");
         return host_is_url(text);
     case KIND_PATH:
         return host_parse_path(text, why);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "certs/host_https.h"
 #include "checks/host_services.h"
 #include "host_peers.h"
 #include "host_setup.h"
@@ -137,6 +138,30 @@ static void host_check_memory(const struct host_config *config, struct host_log 
         host_log(log, LEVEL_WARN, "storage.cache is larger than storage.memory, and overrides it");
 }
 
+static int host_check_acme(const struct host_config *config, struct host_log *log)
+{
+    const char *directory = host_config_text(config, SETTING_ACME_DIRECTORY);
+    const char *key_file = host_config_text(config, SETTING_ACME_EAB_KEY_FILE);
+    const char *ca_file = host_config_text(config, SETTING_ACME_CA_FILE);
+    char key[HOST_EAB_KEY_SIZE], detail[HOST_DETAIL_SIZE];
+    int exit = HOST_EXIT_CONFIG;
+
+    if (directory[0] && strncmp(directory, "https://", 8) != 0)
+        host_log(log, LEVEL_ERROR, "acme.directory must be an https URL");
+    else if (!host_config_text(config, SETTING_ACME_EAB_ID)[0] != !key_file[0])
+        host_log(log, LEVEL_ERROR, "acme.eab_id and acme.eab_key_file must be set together");
+    else if (ca_file[0] && access(ca_file, R_OK) != 0)
+        host_log(log, LEVEL_ERROR, "acme.ca_file: cannot read %s: %s", ca_file, strerror(errno));
+    else if (ca_file[0] && !host_https_has_roots(ca_file))
+        host_log(log, LEVEL_ERROR, "acme.ca_file: %s holds no certificate in PEM", ca_file);
+    else if (key_file[0] && host_secret_text(key_file, key, sizeof key, detail) != STATUS_OK)
+        host_log(log, LEVEL_ERROR, "acme.eab_key_file: %s", detail);
+    else
+        exit = HOST_EXIT_OK;
+    host_wipe(key, sizeof key);
+    return exit;
+}
+
 int host_setup_check(struct host_config *config, struct host_log *log, bool is_start)
 {
     struct host *trial = calloc(1, sizeof *trial);
@@ -158,6 +183,7 @@ int host_setup_check(struct host_config *config, struct host_log *log, bool is_s
                          : host_check_twice(config, &trial->log);
     exits[count++] = host_check_clients(trial);
     exits[count++] = host_setup_tls(trial);
+    exits[count++] = host_check_acme(config, &trial->log);
     exits[count++] = host_setup_log(config, &trial->log);
     for (enum host_setting_id id = 0; id < SETTING_COUNT; id++)
         exits[count++] = host_check_addresses(config, id, &trial->log);

@@ -92,3 +92,16 @@ TEST(test_what_ends_a_body)
     head = (struct proxy_head){.is_chunked = true};
     assert_int_equal(proxy_body_of_request(&head).framing, PROXY_CHUNKED);
 }
+
+TEST(test_trailers_are_limited_like_headers)
+{
+    struct proxy_body body = chunked;
+    uint8_t last[] = "0\r\n", line[] = "X-A: 123456789\r\n";
+    size_t taken, kept, size = 0;
+
+    assert_true(proxy_body_pass(&body, last, sizeof last - 1, &taken, &kept));
+    while (size <= PROXY_HEAD_MAX && proxy_body_pass(&body, line, sizeof line - 1, &taken, &kept))
+        size += taken;
+    assert_int_equal(size, PROXY_HEAD_MAX);
+    assert_true(body.is_too_large);
+}

@@ -156,7 +156,7 @@ TEST_ANEW(test_headers_are_replaced_but_errors_keep_their_lifetime)
 TEST_ANEW(test_a_response_after_a_login_is_private)
 {
     filter = proxy_filter_new(&(struct proxy_options){.is_private = true}, false);
-    assert_string_equal(pass(OK "Cache-Control: max-age=9\r\n\r\n"),
+    assert_string_equal(pass(OK "Cache-Control: max-age=9\r\nCDN-Cache-Control: public\r\n\r\n"),
                         OK "Cache-Control: max-age=9\r\nCache-Control: private\r\n\r\n");
     filter_close();
 }

@@ -66,6 +66,10 @@ TEST(test_what_a_start_refuses)
     expect(HOST_EXIT_OK, "", "http.admin_token_file", token);
     expect(HOST_EXIT_CONFIG, "without TLS", "http.admin_token_file", token, "http.listen",
            "0.0.0.0:1");
+    expect(HOST_EXIT_CONFIG, "https URL", "acme.directory", "http://ca.example/");
+    expect(HOST_EXIT_CONFIG, "set together", "acme.eab_id", "x");
+    expect(HOST_EXIT_CONFIG, "cannot read /none: No such file", "acme.ca_file", "/none");
+    expect(HOST_EXIT_CONFIG, "holds no certificate", "acme.ca_file", token);
     expect(HOST_EXIT_CONFIG, "cert_file and key_file", "http.tls.cert_file", token);
     expect(HOST_EXIT_CONFIG, "/none does not exist", "mesh.secret_file", "/none");
     expect(HOST_EXIT_CONFIG, "proxy.log: cannot write /none/a: No such file", "proxy.log",

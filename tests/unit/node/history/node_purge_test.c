@@ -2,13 +2,12 @@
 #include "gc_net.h"
 #include "history_net.h"
 
-/* Copies the head of the key "k" at the first peer. */
-static struct blob *head_of(struct net *net, const char *ns)
+/* Copies a row of the first peer. */
+static struct blob *row_of(struct net *net, const char *ns, struct slice name)
 {
     const struct store ports = store_memory_ports(net->peers[0].memory);
     uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row,
-        key = node_row_key(net->peers[0].node, slice_text(ns), slice_text("k"), buffer);
+    struct slice row, key = node_row_key(net->peers[0].node, slice_text(ns), name, buffer);
     struct store_pin pin = {0};
     struct blob *head;
 
@@ -18,6 +17,11 @@ static struct blob *head_of(struct net *net, const char *ns)
     head = blob_copy(row);
     ports.release(ports.context, &pin);
     return head;
+}
+
+static struct blob *head_of(struct net *net, const char *ns)
+{
+    return row_of(net, ns, slice_text("k"));
 }
 
 TEST(test_a_purge_removes_the_past_of_one_key)
@@ -66,6 +70,33 @@ TEST(test_a_key_remembers_its_purge_through_later_writes)
         assert_true(crdt_object_last_purge(&object) > secret);
         blob_drop(&head);
     }
+    net_delete(net);
+}
+
+TEST(test_a_purged_version_from_a_former_replica_is_recognized)
+{
+    struct net *net = history_net();
+    struct node *node = net->peers[0].node;
+    static struct node_task merge;
+    uint8_t name[VERSION_NAME_MAX];
+    struct version version;
+    struct blob *head;
+
+    history_put(net, "eventual", "k", "secret");
+    head = head_of(net, "eventual");
+    history_put(net, "eventual", "k", "later");
+    assert_true(node_version_of(node, blob_slice(head), &version));
+    merge.op.key = node_version_name(slice_text("k"), &version, name);
+    merge.object = row_of(net, "eventual", merge.op.key);
+    for (unsigned is_purged = 0; is_purged < 2; is_purged++) {
+        blob_drop(&head);
+        head = head_of(net, "eventual");
+        node_retain_check(node, &merge, STATUS_OK, blob_slice(head));
+        assert_int_equal(merge.old.returning, is_purged ? RETURNING_PURGED : RETURNING_KEPT);
+        assert_int_equal(history_do(net, OP_PURGE, "eventual", "k", 0)->status, STATUS_OK);
+    }
+    blob_drop(&merge.object);
+    blob_drop(&head);
     net_delete(net);
 }
 
