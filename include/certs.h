@@ -67,8 +67,9 @@ struct certs_config {
     void (*challenge)(void *context, const char *name, const uint8_t *digest);
     /* Answers HTTP-01 with this thumbprint of the account's key. */
     void (*account)(void *context, struct slice thumbprint);
-    /* Replaces a local file for certs_load, or deletes it if `bytes` is empty. */
-    void (*save)(void *context, const char *file, struct slice bytes);
+    /* Replaces a local file for certs_load, or deletes it if `bytes` is empty. After a failure it
+     * is called again at each pass. */
+    bool (*save)(void *context, const char *file, struct slice bytes);
     void (*log)(void *context, bool is_warning, const char *text);
 };
 

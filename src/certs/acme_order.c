@@ -136,6 +136,8 @@ struct acme_action acme_continue(struct certs *certs)
 struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const char *format, ...)
 {
     uint64_t failures = cert_number(acme->record, "failures") + 1;
+    uint64_t refusals = cert_number(acme->record, "refusals") + (fault == ACME_REFUSED);
+    uint64_t alike = fault == ACME_REFUSED ? refusals : failures - refusals;
     uint64_t pause = fault == ACME_TRANSIENT ? TRANSIENT_FIRST_MS : REFUSED_FIRST_MS;
     uint64_t most = fault == ACME_TRANSIENT ? TRANSIENT_MAX_MS : REFUSED_MAX_MS;
     char text[CERT_ERROR_MAX];
@@ -146,12 +148,13 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     va_end(arguments);
     for (char *c = text; *c; c++)
         *c = *c >= ' ' && *c <= '~' ? *c : '?';
-    for (uint64_t i = 1; i < failures && pause < most; i++)
+    for (uint64_t i = 1; i < alike && pause < most; i++)
         pause = 3 * pause < most ? 3 * pause : most;
     pause = pause > acme->retry_after_ms ? pause : acme->retry_after_ms;
     certs_log(acme->base.certs, true, "the order for %s has failed, next attempt in %llu s: %s",
               acme->name, (unsigned long long)pause / 1000, text);
     cert_set(acme->record, "failures", json_integer((json_int_t)failures));
+    cert_set(acme->record, "refusals", json_integer((json_int_t)refusals));
     cert_set(acme->record, "error", json_string(text));
     if (fault == ACME_REFUSED) {
         (void)json_object_set(acme->record, "failed_challenge",
@@ -174,6 +177,7 @@ struct acme_action acme_wait(struct acme *acme)
     ms = ms > acme->retry_after_ms ? ms : acme->retry_after_ms;
     if (acme->polls > POLLS_MAX)
         return acme_fail(acme, ACME_REFUSED, "the authority does not finish the order");
+    cert_set(order_of(acme), "polls", json_integer(acme->polls));
     return ms > SLEEP_MAX_MS ? order_release(acme, ms)
                              : order_sleep(acme, (uint32_t)ms, order_poll);
 }
@@ -423,19 +427,23 @@ static struct acme_action order_create_account(struct acme *acme)
                         "thumbprint", acme_digest(jwk), "jwk", jwk, "created", order_time(acme, 0))
             : NULL;
     certs_wipe(&key);
-    return order_write(acme, KEY_ACCOUNT, acme->account, 0, order_read_account);
+    return order_write(acme, KEY_ACCOUNT, acme->account, acme->account_etag, order_read_account);
 }
 
+/* An account whose data key has been lost is replaced. */
 static struct acme_action order_account_read(struct acme *acme)
 {
     const struct cert_entry *entry = certs_entry(acme->base.certs, KEY_ACCOUNT, false);
+    struct buffer key = {0};
+    bool is_usable = entry && certs_open(acme->base.certs, cert_text(entry->record, "key"), &key);
 
+    certs_wipe(&key);
     json_decref(acme->account);
     acme->account = NULL;
-    if (!entry || !entry->record)
+    acme->account_etag = entry ? entry->etag : 0;
+    if (!is_usable)
         return order_create_account(acme);
     acme->account = json_deep_copy(entry->record);
-    acme->account_etag = entry->etag;
     return strcmp(cert_text(acme->account, "directory"), acme->base.certs->config.directory) == 0
                ? order_use_account(acme)
                : acme_register(acme);
@@ -470,6 +478,7 @@ static struct acme_action order_claim(struct acme *acme)
         cert_set(acme->record, "order", json_object());
     cert_set(order_of(acme), "holder", json_integer((json_int_t)acme->base.certs->config.self));
     json_object_del(acme->record, "next_attempt");
+    acme->polls = (unsigned)cert_number(order_of(acme), "polls");
     return order_save(acme, order_claimed);
 }
 

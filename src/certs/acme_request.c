@@ -8,6 +8,7 @@
 
 #define NONCE_RETRIES 30u /* rejecting a nonce is cheap, and a test authority may do it often */
 #define RETRY_AFTER_MAX_MS (UINT64_C(8) * 86400000) /* rate limits last up to a week */
+#define PAUSE_MS 2000u /* between two names, while the authority fails for all of them */
 #define ERROR_PREFIX "urn:ietf:params:acme:error:"
 
 static acme_step request_send;
@@ -198,6 +199,13 @@ static void request_keep(struct acme *acme, const struct acme_response *response
     acme->retry_after_ms = request_retry_after(response->retry_after, acme->base.certs->wall_ms);
 }
 
+/* Returns whether the request was for the directory, a nonce or the account. */
+static bool request_is_for_all_names(const struct acme *acme)
+{
+    return !acme->url || acme->then == request_got_nonce ||
+           json_equal(acme->url, json_object_get(acme->directory, "newAccount"));
+}
+
 struct acme_action acme_respond(struct certs *certs, const struct acme_response *response)
 {
     struct acme *acme = &certs->acme;
@@ -208,6 +216,9 @@ struct acme_action acme_respond(struct certs *certs, const struct acme_response 
     type = cert_text(acme->reply, "type");
     if (status / 100 == 2)
         return acme->then(acme);
+    if (status == 0 || status == 503 || (status == 429 && request_is_for_all_names(acme)))
+        acme->paused_until =
+            certs->wall_ms + (acme->retry_after_ms > PAUSE_MS ? acme->retry_after_ms : PAUSE_MS);
     if (status == 0)
         return acme_fail(acme, ACME_TRANSIENT, "cannot reach the authority: %.*s",
                          (int)response->body.size, response->body.data);
@@ -220,8 +231,6 @@ struct acme_action acme_respond(struct certs *certs, const struct acme_response 
         return acme_register(acme);
     if (strcmp(type, ERROR_PREFIX "orderNotReady") == 0)
         return acme_wait(acme); /* a former holder has just finalized it */
-    if (status == 503)
-        acme->paused_until = certs->wall_ms + acme->retry_after_ms;
     if (!acme->directory && status / 100 != 5 && status != 429)
         return acme_fail(acme, ACME_TRANSIENT, "check acme.directory: %s responds with %u",
                          certs->config.directory, status);

@@ -3,8 +3,8 @@
  *   account     key, thumbprint, created; and after registration: directory, url
  *   key         id, cluster_key, key: the data key, a hash of it, and the id of what encrypts it
  *   name/NAME   source, chain, key, issuer, not_before, not_after: the certificate, if there is one
- *               failures, error, next_attempt: since the last successful order
- *               order: holder, until; url, key; challenge, digest
+ *               failures, refusals, error, next_attempt, written: since the last successful order
+ *               order: holder, until; url, key, polls; challenge, digest
  *
  * A `key` is encrypted and in base64url. Times are milliseconds since 1970. */
 #ifndef GOSSAMER_CERTS_IMPL_H
@@ -33,6 +33,7 @@ struct cert_entry {
     uint64_t challenged;     /* the same of the digest for TLS-ALPN-01 */
     uint64_t wanted_ms;      /* when a route last needed it, or the entry was created */
     bool is_wanted;
+    bool is_unsaved; /* its local file is out of date */
     char key[];
 };
 
@@ -64,7 +65,7 @@ struct certs {
     struct map entries; /* by key; owned */
     struct list stale;
     uint64_t wall_ms, serial, catalog_seen;
-    bool has_data_key;
+    bool has_data_key, is_key_unsaved;
     uint8_t data_key[crypto_secretbox_KEYBYTES];
     struct acme acme;
     const char *obstacle; /* why this peer cannot start orders; or NULL */
@@ -109,9 +110,12 @@ void certs_wipe(struct buffer *plain);
 json_t *certs_wrap_key(struct certs *certs);
 /* Adopts the data key of a record. False: no cluster key opens it, and this peer has another. */
 bool certs_unwrap_key(struct certs *certs, const json_t *record);
-/* Returns whether this peer can and must write that record again. */
+/* Returns whether this peer's data key is that of a record. */
+bool certs_has_key(const struct certs *certs, const json_t *record);
+/* Returns whether this peer can and must write that record again. It is NULL if it was lost. */
 bool certs_must_rewrap(const struct certs *certs, const json_t *record);
-/* Takes the contents of the local file of the data key. */
+/* Writes the local file of the data key, and takes its contents. */
+void certs_save_key(struct certs *certs);
 bool certs_load_key(struct certs *certs, const json_t *file);
 
 /* --- certs_mirror.c */
@@ -124,6 +128,8 @@ const char *certs_name(const struct cert_entry *entry);
 void certs_apply(struct certs *certs, const char *key, json_t *record, const struct result *result);
 /* Serves the certificates that the data key now opens. */
 void certs_serve_all(struct certs *certs);
+/* Writes the local files that could not be written before. */
+void certs_save_again(struct certs *certs);
 /* Updates `is_wanted` from the routes, and frees the entries that are of no use. */
 void certs_follow_routes(struct certs *certs);
 /* Returns whether two thirds of a certificate's lifetime have passed, or there is none. */

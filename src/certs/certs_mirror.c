@@ -99,14 +99,15 @@ static uint64_t mirror_hash(const char *text)
 }
 
 /* A name may be too long for a file name. */
-static void mirror_save(const struct certs *certs, const struct cert_entry *entry)
+static void mirror_save(const struct certs *certs, struct cert_entry *entry)
 {
     json_t *file = json_pack("{s:s, s:O?}", "name", certs_name(entry), "record", entry->record);
     char *text = entry->served ? json_dumps(file, JSON_COMPACT) : NULL, name[80];
 
     (void)snprintf(name, sizeof name, "%.40s-%016llx.json", certs_name(entry),
                    (unsigned long long)mirror_hash(entry->key));
-    certs->config.save(certs->config.context, name, text ? slice_text(text) : SLICE_NONE);
+    entry->is_unsaved =
+        !certs->config.save(certs->config.context, name, text ? slice_text(text) : SLICE_NONE);
     free(text);
     json_decref(file);
 }
@@ -121,6 +122,8 @@ static void mirror_serve(struct certs *certs, struct cert_entry *entry)
         certs->config.serve(certs->config.context, certs_name(entry), slice_text(chain),
                             cert_bytes(&key));
         entry->served = mirror_hash(chain);
+        if (!entry->served)
+            certs_log(certs, false, "the certificate of %s has been removed", certs_name(entry));
         if (entry->etag != 0 || !entry->record)
             mirror_save(certs, entry);
     }
@@ -148,6 +151,17 @@ void certs_serve_all(struct certs *certs)
     for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &entry));)
         if (certs_name(entry))
             mirror_serve(certs, entry);
+}
+
+void certs_save_again(struct certs *certs)
+{
+    void *entry;
+
+    if (certs->is_key_unsaved)
+        certs_save_key(certs);
+    for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &entry));)
+        if (((struct cert_entry *)entry)->is_unsaved)
+            mirror_save(certs, entry);
 }
 
 /* Two flows may read the same key, and the older value may arrive last. */
@@ -250,12 +264,25 @@ static const json_t *mirror_wildcard(struct certs *certs, const struct cert_entr
     return wildcard ? wildcard->record : NULL;
 }
 
+/* Returns whether the data key of a certificate has been lost, and the cluster has another. */
+static bool mirror_is_unusable(struct certs *certs, const struct cert_entry *entry)
+{
+    const struct cert_entry *key;
+
+    if (entry->served == mirror_hash(cert_text(entry->record, "chain")))
+        return false;
+    key = certs_entry(certs, KEY_DATA, false);
+    return key && certs_has_key(certs, key->record);
+}
+
 /* A certificate of the operator's is replaced only when it is about to expire. */
 bool certs_needs_order(struct certs *certs, const struct cert_entry *entry)
 {
     const json_t *record = entry->is_wanted ? mirror_wildcard(certs, entry) : NULL;
 
     record = record ? record : entry->record;
+    if (entry->is_wanted && mirror_is_unusable(certs, entry))
+        return true;
     return entry->is_wanted && (mirror_is_manual(record) ? mirror_state(certs, record) != CERT_VALID
                                                          : certs_is_old(certs, record));
 }

@@ -100,7 +100,7 @@ static json_t *secret_id(const uint8_t *data_key)
     return certs_base64(slice_of(hash, sizeof hash));
 }
 
-static bool secret_is_ours(const struct certs *certs, const json_t *record)
+bool certs_has_key(const struct certs *certs, const json_t *record)
 {
     json_t *id = secret_id(certs->data_key);
     bool is_ours = certs->has_data_key && json_equal(id, json_object_get(record, "id"));
@@ -109,18 +109,24 @@ static bool secret_is_ours(const struct certs *certs, const json_t *record)
     return is_ours;
 }
 
-static void secret_adopt(struct certs *certs, const uint8_t *data_key)
+void certs_save_key(struct certs *certs)
 {
-    json_t *file =
-        json_pack("{s:o}", "data_key", certs_base64(slice_of(data_key, sizeof certs->data_key)));
+    json_t *file = json_pack("{s:o}", "data_key",
+                             certs_base64(slice_of(certs->data_key, sizeof certs->data_key)));
     char text[128];
 
+    certs->is_key_unsaved =
+        !file ||
+        !certs->config.save(certs->config.context, KEY_DATA,
+                            slice_of(text, json_dumpb(file, text, sizeof text, JSON_COMPACT)));
+    json_decref(file);
+}
+
+static void secret_adopt(struct certs *certs, const uint8_t *data_key)
+{
     memcpy(certs->data_key, data_key, sizeof certs->data_key);
     certs->has_data_key = true;
-    if (file)
-        certs->config.save(certs->config.context, KEY_DATA,
-                           slice_of(text, json_dumpb(file, text, sizeof text, JSON_COMPACT)));
-    json_decref(file);
+    certs_save_key(certs);
     certs_serve_all(certs);
 }
 
@@ -157,7 +163,7 @@ json_t *certs_wrap_key(struct certs *certs)
 
 bool certs_unwrap_key(struct certs *certs, const json_t *record)
 {
-    for (unsigned i = 0; i < certs->config.keyring->count && !secret_is_ours(certs, record); i++) {
+    for (unsigned i = 0; i < certs->config.keyring->count && !certs_has_key(certs, record); i++) {
         uint8_t key[crypto_secretbox_KEYBYTES];
         struct buffer plain;
 
@@ -167,11 +173,13 @@ bool certs_unwrap_key(struct certs *certs, const json_t *record)
         sodium_memzero(key, sizeof key);
         certs_wipe(&plain);
     }
-    return secret_is_ours(certs, record);
+    return certs_has_key(certs, record);
 }
 
 bool certs_must_rewrap(const struct certs *certs, const json_t *record)
 {
-    return secret_is_ours(certs, record) &&
+    if (!record)
+        return certs->has_data_key;
+    return certs_has_key(certs, record) &&
            cert_number(record, "cluster_key") != certs->config.keyring->keys[0].id;
 }

@@ -66,16 +66,19 @@ static bool sync_maintain(struct certs_flow *flow)
 {
     struct certs *certs = flow->certs;
     const struct cert_entry *key = certs_entry(certs, KEY_DATA, false);
+    const json_t *stored = key ? key->record : NULL;
     void *value;
 
-    if (key && key->record && certs_unwrap_key(certs, key->record) &&
-        certs_must_rewrap(certs, key->record)) {
+    certs_save_again(certs);
+    if (stored)
+        (void)certs_unwrap_key(certs, stored);
+    if (certs_must_rewrap(certs, stored)) {
         json_t *record = certs_wrap_key(certs);
         size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
 
         json_decref(record);
-        return size > 0 &&
-               certs_swap(flow, sync_maintained, KEY_DATA, slice_of(flow->text, size), key->etag);
+        return size > 0 && certs_swap(flow, sync_maintained, KEY_DATA, slice_of(flow->text, size),
+                                      key ? key->etag : 0);
     }
     for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &value));) {
         const struct cert_entry *entry = value;

@@ -23,7 +23,7 @@ struct host_certs {
     struct host *host;
     ev_timer tick, sleep;
     struct host_https *request; /* in flight; or NULL */
-    bool is_syncing, is_ordering;
+    bool is_syncing, is_ordering, is_save_failing;
     instant synced_at;
     char folder[HOST_PATH_SIZE], eab_key[HOST_EAB_KEY_SIZE];
 };
@@ -69,7 +69,7 @@ static void certs_on_account(void *context, struct slice thumbprint)
         proxy_acme_account(host->proxy->table, thumbprint);
 }
 
-static void certs_on_save(void *context, const char *file, struct slice bytes)
+static bool certs_on_save(void *context, const char *file, struct slice bytes)
 {
     struct host_certs *driver = context;
     char path[HOST_PATH_SIZE];
@@ -83,10 +83,12 @@ static void certs_on_save(void *context, const char *file, struct slice bytes)
         if (status == STATUS_OK)
             status = host_file_replace(driver->folder, file, bytes);
     }
-    if (status != STATUS_OK)
+    if (status != STATUS_OK && !driver->is_save_failing)
         host_log(&driver->host->log, LEVEL_WARN,
                  "cannot write %s/%s, so this peer will need a quorum for it after a restart: %s",
                  driver->folder, file, host_file_status_text(status));
+    driver->is_save_failing = status != STATUS_OK;
+    return status == STATUS_OK;
 }
 
 static void certs_on_log(void *context, bool is_warning, const char *text)

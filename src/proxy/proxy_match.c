@@ -123,12 +123,15 @@ static bool aliases_visit(const struct proxy *proxy, struct proxy_head *head,
     }
     for (uint32_t i = 0; i < proxy->route_count; i++) {
         const struct proxy_route *other = &proxy->routes[i];
+        struct slice prefix = blob_slice(other->path);
 
+        if (search->is_for_restrictions && prefix.size > 1 && prefix.data[prefix.size - 1] == '/')
+            prefix.size--; /* many frameworks serve "/admin" and "/admin/" alike */
         if (other != own &&
             (search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) &&
             other->service == own->service && (is_ambiguous || proxy_route_rank(other, own) < 0) &&
             host_matches(other->route.host, host) &&
-            segments_match(blob_slice(other->path), writer_done(&path), is_ambiguous) &&
+            segments_match(prefix, writer_done(&path), is_ambiguous) &&
             !search->visit(other, search->context))
             return false;
     }

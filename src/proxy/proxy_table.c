@@ -166,7 +166,8 @@ int proxy_route_rank(const struct proxy_route *a, const struct proxy_route *b)
     return 0;
 }
 
-/* Two routes can have the same normalized path; every peer must then prefer the same one. */
+/* Two routes can have the same normalized path; every peer must then prefer the same one, and
+ * one with access rules wins. */
 static int route_compare(const void *a, const void *b)
 {
     const struct proxy_route *one = a, *other = b;
@@ -174,6 +175,8 @@ static int route_compare(const void *a, const void *b)
 
     if (rank != 0)
         return rank;
+    if (one->is_restricted != other->is_restricted)
+        return one->is_restricted ? -1 : 1;
     if (one->route.path.size != other->route.path.size)
         return one->route.path.size < other->route.path.size ? -1 : 1;
     return (one->name > other->name) - (one->name < other->name);

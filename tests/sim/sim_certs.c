@@ -72,13 +72,14 @@ static void certs_on_account(void *context, struct slice thumbprint)
                    thumbprint.data);
 }
 
-static void certs_on_save(void *context, const char *name, struct slice bytes)
+static bool certs_on_save(void *context, const char *name, struct slice bytes)
 {
     struct certs_file *file = &((struct certs_peer *)context)
                                    ->files[name[0] == 'k' ? ACME_NAMES : (unsigned)(name[0] - '0')];
 
     file->bytes[0] = 0;
     front_add(file->bytes, "%.*s", (int)bytes.size, bytes.data);
+    return true;
 }
 
 static void certs_on_log(void *context, bool is_warning, const char *text)

@@ -105,7 +105,9 @@ static int validate_rejected(const struct apply *apply, struct apply_entry *entr
         return cli_fail(CLI_FAILURE, "upgrade it, or use --addr with a newer peer",
                         "this peer is too old for `gossamer apply`");
     if (field && strstr(detail, "\" must be removed;"))
-        return cli_apply_fail(apply, cli_apply_line(entry, field), "unknown key \"%s\" in a %s",
+        return cli_apply_fail(apply, cli_apply_line(entry, field),
+                              "unknown key \"%s\" in a %s; the keys are the fields of the API, "
+                              "such as max_body_bytes, not the flags",
                               field, cli_apply_kind(entry));
     if (!fallback)
         return cli_apply_fail(apply, cli_apply_line(entry, field), "%s%s%s", detail,

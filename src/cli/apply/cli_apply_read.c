@@ -129,16 +129,25 @@ static int read_value(struct reading *in, struct fy_node *node, json_t **json, u
     return code;
 }
 
-/* Reads a size such as 64MB, or a whole number that a JSON library has written as 20.0. */
-static bool read_quantity(const char *text, unsigned long *number)
+/* Reads a duration or a size, as the name of the field says, or a whole number that a JSON library
+ * has written as 20.0. */
+static bool read_quantity(const char *name, const char *text, unsigned long *number)
 {
+    const char *unit = strrchr(name, '_');
     size_t size = strlen(text);
     char digits[20];
+    long ms;
 
-    if (size < 3 || size - 2 >= sizeof(digits) || strcmp(text + size - 2, ".0") != 0)
-        return cli_size(text, number);
-    (void)snprintf(digits, sizeof(digits), "%.*s", (int)size - 2, text);
-    return cli_number(digits, LONG_MAX, number);
+    if (size >= 3 && size - 2 < sizeof(digits) && strcmp(text + size - 2, ".0") == 0) {
+        (void)snprintf(digits, sizeof(digits), "%.*s", (int)size - 2, text);
+        return cli_number(digits, LONG_MAX, number);
+    }
+    if (!unit || strcmp(unit, "_ms") != 0)
+        return (strstr(name, "bytes") || strstr(name, "quota")) && cli_size(text, number);
+    if (!cli_duration_ms(text, &ms))
+        return false;
+    *number = (unsigned long)ms;
+    return true;
 }
 
 /* Gives a scalar field the type of a boolean or a number, either first or as its fallback. */
@@ -154,9 +163,9 @@ static void read_type(struct apply_entry *entry, const char *name, struct fy_nod
         is_first &= strcmp(text, "true") == 0 || strcmp(text, "false") == 0;
     } else if (cli_number(text, LONG_MAX, &number)) {
         typed = json_integer((json_int_t)number);
-    } else if (read_quantity(text, &number)) {
+    } else if (read_quantity(name, text, &number)) {
         typed = json_integer((json_int_t)number);
-        is_first = false; /* "10m" is also a duration */
+        is_first = false; /* some fields take the text */
     } else {
         return;
     }

@@ -29,7 +29,7 @@ static const char *route_match(const json_t *route, char text[MATCH_MAX])
         (void)snprintf(text, MATCH_MAX, "tcp-%s", cli_text(route, "tcp", number));
         return text;
     }
-    for (host = host[0] ? host : "*"; *host; host++)
+    for (host = host[0] ? host : "*"; *host && strcmp(host, ".") != 0; host++)
         write_u8(&out, (uint8_t)tolower((unsigned char)*host));
     (void)route_path_normalize(slice_text(path[0] ? path : "/"), false, &out);
     text[out.size] = 0;
@@ -173,8 +173,9 @@ int cli_apply_routes_prune(struct apply *apply)
 
 int cli_apply_route_check(const struct apply *apply, const struct apply_entry *entry)
 {
-    const json_t *known = cli_apply_route_find(apply, entry->after);
     char match[MATCH_MAX];
+    const char *id;
+    json_t *known;
 
     for (const struct apply_entry *other = apply->entries; other < entry; other++) {
         if (other->kind == APPLY_NAMESPACE)
@@ -187,10 +188,14 @@ int cli_apply_route_check(const struct apply *apply, const struct apply_entry *e
             return cli_apply_fail(apply, entry->line, "the %s on line %u already has the id %s",
                                   cli_apply_kind(other), other->line, entry->id);
     }
-    if (known && !route_owner(apply, cli_file_text(known, "id")))
-        return cli_apply_fail(apply, entry->line,
-                              "the cluster's route %s already serves %s; remove it, or use --prune",
-                              cli_file_text(known, "id"), route_match(known, match));
+    json_object_foreach(apply->routes, id, known)
+    {
+        if (route_is_same_match(known, entry->after) && !route_owner(apply, id))
+            return cli_apply_fail(
+                apply, entry->line,
+                "the cluster's route %s already serves %s; remove it, or use --prune", id,
+                route_match(known, match));
+    }
     return CLI_DONE;
 }
 

@@ -229,6 +229,11 @@ static bool proxy_is_same_path(struct slice a, struct slice b)
     return slice_equal(slice_of(one.data, one.size), slice_of(other.data, other.size));
 }
 
+static struct slice proxy_without_dot(struct slice host)
+{
+    return slice_of(host.data, host.size - (host.size > 1 && host.data[host.size - 1] == '.'));
+}
+
 /* Another route of the same requests; NULL: there is none. */
 static const struct catalog_instance *proxy_other(const struct edge_call *call,
                                                   const struct route *route)
@@ -240,7 +245,8 @@ static const struct catalog_instance *proxy_other(const struct edge_call *call,
         struct route known = route_read(&instance->service);
 
         if (!slice_equal(instance->id, call->op->service.id) &&
-            slice_equal(known.host, route->host) && proxy_is_same_path(known.path, route->path))
+            slice_equal(proxy_without_dot(known.host), proxy_without_dot(route->host)) &&
+            proxy_is_same_path(known.path, route->path))
             return instance;
     }
     return NULL;

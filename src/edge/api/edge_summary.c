@@ -92,11 +92,11 @@ static void edge_warn_clock(json_t *warnings, const struct result_cluster *c)
 
 static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
 {
-    char text[NAME_SIZE_MAX + 96];
+    char text[NAME_SIZE_MAX + 128];
 
     (void)snprintf(text, sizeof(text),
-                   "%.*s is refused: its version is too old for a cluster that uses history or has "
-                   "changed `replicas`",
+                   "%.*s is refused: its version is too old for a cluster that uses history or "
+                   "certificates, or has changed `replicas`",
                    (int)c->too_old.size, c->too_old.text);
     edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text, "upgrade that peer");
 }

@@ -162,7 +162,7 @@ static const char *option_read_headers(const json_t *object, bool is_request, st
     json_object_foreach((json_t *)(uintptr_t)object, name, value)
     {
         const char *reason =
-            !json_is_string(value) ? "its value is not a string"
+            !json_is_string(value) ? "its value must be a string; \"\" removes the header"
             : option_has_header(slice_of(out->data, out->size), slice_text(name))
                 ? "it appears twice"
                 : route_header_check(slice_text(name), option_string(value), is_request);

@@ -194,7 +194,7 @@ static bool x509_copy_name(const ASN1_IA5STRING *text, char name[CERT_NAME_MAX +
         name[i] = (char)tolower(data[i]);
         name[i + 1] = 0;
     }
-    return size > 0 && size <= CERT_NAME_MAX;
+    return size > 0 && size <= CERT_NAME_MAX && data[0] != '.' && data[size - 1] != '.';
 }
 
 static const char *x509_describe(const X509 *leaf, struct cert_facts *facts)

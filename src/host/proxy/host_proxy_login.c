@@ -82,16 +82,19 @@ static bool login_is_full(const struct host_proxy *proxy)
     unsigned count = 0;
 
     list_for_each (&proxy->waits[PROXY_WAIT_LOGIN], link)
-        count++;
-    return count >= LOGIN_WAITERS_MAX;
+        if (++count == LOGIN_WAITERS_MAX)
+            return true;
+    return false;
 }
 
 bool host_proxy_login_wait(struct host_proxy_client *client, const struct proxy_login *login)
 {
     struct host_proxy *proxy = client->proxy;
     bool is_waiting = client->timed.wait == PROXY_WAIT_LOGIN;
+    bool is_running = /* this very check, which ends the wait of all who share it */
+        proxy->verifier && memcmp(proxy->verifier->login.key, login->key, sizeof login->key) == 0;
 
-    if (client->is_login_late || (!is_waiting && login_is_full(proxy)) ||
+    if (client->is_login_late || (!is_waiting && !is_running && login_is_full(proxy)) ||
         (!proxy->verifier && !login_start(proxy, login)))
         return false;
     if (!is_waiting)

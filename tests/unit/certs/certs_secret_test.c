@@ -5,6 +5,7 @@
 
 static struct seal_keyring keyring;
 static char saved[200];
+static bool is_disk_full;
 
 static void count_up(void *into, size_t size)
 {
@@ -13,11 +14,12 @@ static void count_up(void *into, size_t size)
     memset(into, ++next, size);
 }
 
-static void save(void *context, const char *file, struct slice bytes)
+static bool save(void *context, const char *file, struct slice bytes)
 {
     (void)context;
     (void)file;
-    (void)snprintf(saved, sizeof saved, "%.*s", (int)bytes.size, bytes.data);
+    (void)snprintf(saved, sizeof saved, "%.*s", is_disk_full ? 0 : (int)bytes.size, bytes.data);
+    return !is_disk_full;
 }
 
 static struct certs *peer_new(void)
@@ -60,4 +62,19 @@ TEST(test_a_restarted_peer_repairs_a_data_key_whose_cluster_key_is_gone)
     certs_delete(first);
     certs_delete(restarted);
     certs_delete(joiner);
+}
+
+TEST(test_a_lost_record_and_an_unwritten_file_are_written_again)
+{
+    struct certs *peer = peer_new();
+
+    use_cluster_key(1);
+    assert_false(certs_must_rewrap(peer, NULL));
+    is_disk_full = true;
+    json_decref(certs_wrap_key(peer));
+    assert_true(certs_must_rewrap(peer, NULL));
+    is_disk_full = false;
+    certs_save_again(peer);
+    assert_non_null(strstr(saved, "data_key"));
+    certs_delete(peer);
 }

@@ -158,6 +158,18 @@ TEST_ANEW(test_the_rate_limits_guesses_and_counts_a_request_once)
     assert_starts(admit("a", "/", ANN), "429 Retry-After: ");
 }
 
+TEST_ANEW(test_rules_hold_without_the_final_slash_and_against_a_duplicate_route)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/")});
+    lead("b", (struct route){.path = slice_text("/admin/"), .users = slice_text("ann:" HASH "\n")});
+    assert_starts(admit("a", "/admin?x", ""), "401");
+    assert_starts(admit("a", "/admins", ""), "GET");
+    lead("c", (struct route){.path = slice_text("/"), .users = slice_text("ann:" HASH "\n")});
+    lead("d", (struct route){.path = slice_text("/")});
+    assert_starts(admit("a", "/", ""), "401");
+}
+
 TEST_ANEW(test_another_spelling_of_a_path_is_restricted_too)
 {
     static const char *const paths[] = {"/admin",      "/ADMIN/x",    "//admin",

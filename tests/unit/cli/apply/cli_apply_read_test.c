@@ -14,15 +14,17 @@ static void assert_json(const json_t *json, const char *expected)
 
 TEST(test_a_field_has_a_type_and_a_fallback)
 {
-    static const char text[] = "routes:\n"
-                               "- {a: 007, b: '80', c: true, d: no, e: 2k, f: 20.0, g: 1.10}\n";
+    static const char text[] =
+        "routes:\n"
+        "- {a: 007, b: '80', c: true, d: no, e_bytes: 2k, f: 20.0, g: 1.10, h_ms: 5m}\n";
     struct apply apply = {.path = "test"};
 
     assert_int_equal(cli_apply_read(&apply, slice_text(text)), CLI_DONE);
-    assert_json(apply.entries[0].fields, "{\"a\":7,\"b\":\"80\",\"c\":true,\"d\":\"no\","
-                                         "\"e\":\"2k\",\"f\":\"20.0\",\"g\":\"1.10\"}");
-    assert_json(apply.entries[0].fallbacks,
-                "{\"a\":\"007\",\"b\":80,\"c\":\"true\",\"d\":false,\"e\":2048,\"f\":20}");
+    assert_json(apply.entries[0].fields,
+                "{\"a\":7,\"b\":\"80\",\"c\":true,\"d\":\"no\","
+                "\"e_bytes\":\"2k\",\"f\":\"20.0\",\"g\":\"1.10\",\"h_ms\":\"5m\"}");
+    assert_json(apply.entries[0].fallbacks, "{\"a\":\"007\",\"b\":80,\"c\":\"true\",\"d\":false,"
+                                            "\"e_bytes\":2048,\"f\":20,\"h_ms\":300000}");
     cli_apply_close(&apply);
 }
 
