@@ -129,6 +129,8 @@ static bool sync_listed(struct flow *base, const struct result *result)
 {
     struct certs_flow *flow = (struct certs_flow *)base;
     struct certs *certs = flow->certs;
+    const struct cert_entry *key;
+    bool has_key;
     void *value;
 
     if (result->status != STATUS_OK)
@@ -146,10 +148,13 @@ static bool sync_listed(struct flow *base, const struct result *result)
     }
     if (result->list.is_truncated)
         return sync_list(flow);
+    /* A listing without the data key may be that of a namespace that does not exist. */
+    key = certs_entry(certs, KEY_DATA, false);
+    has_key = key && key->seen > flow->serial;
     for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &value));) {
         struct cert_entry *entry = value;
 
-        if (entry->record && entry->seen <= flow->serial)
+        if (entry->record && entry->seen <= flow->serial && (has_key || !certs_name(entry)))
             sync_mark(certs, entry);
     }
     return sync_read(base, NULL);
