@@ -301,8 +301,8 @@ def test_own_certificates_need_no_order_and_survive_a_rotation_of_the_cluster_ke
     c.await_certificate("www.own.example", context=own)
     old, = (row["id"] for row in c.api("/v1/cluster/keys")[1]["keys"])
     new, = {row["id"] for row in c.api("/v1/cluster/keys", "POST")[1]["keys"]} - {old}
-    for method, path in (("PUT", f"{new}/use"), ("DELETE", old)):
-        wait_until(path, lambda m=method, p=path: c.api(f"/v1/cluster/keys/{p}", m)[0] < 300)
+    wait_until("the key is used", lambda: c.api(f"/v1/cluster/keys/{new}/use", "PUT")[0] < 300)
+    wait_until("the old is gone", lambda: c.api(f"/v1/cluster/keys/{old}", "DELETE")[0] < 300)
     c.kill(2)
     for path in (c.folder / "peer-2/certificates").iterdir():
         path.unlink()

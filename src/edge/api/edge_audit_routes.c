@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "edge_api_impl.h"
-#include "http/edge_certs.h"
 #include "txn.h"
 
 /* --- Recording. Entries take only a new token's name and history settings from a request's body.

@@ -3,7 +3,6 @@
  */
 #include <strings.h>
 #include "edge_api_impl.h"
-#include "http/edge_certs.h"
 
 #define KV_READ "consistency timeout siblings sibling wait at version timing"
 #define TXN_BODY_MAX (1u << 20)

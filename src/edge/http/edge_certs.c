@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "certs.h"
-#include "edge_certs.h"
+#include "edge_http.h"
 
 /* Returns the route's state, which begins with a flow. NULL: call->fault is set. */
 static struct certs_flow *cert_flow(struct edge_call *call, size_t size)

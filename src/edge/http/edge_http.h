@@ -236,4 +236,16 @@ unsigned edge_range_select(struct slice range, uint64_t *first, uint64_t *end);
 /* edge_range_is_whole tells whether a Content-Range is of all bytes there are. */
 bool edge_range_is_whole(struct slice text);
 
+/* --- edge_certs.c: the handlers of the routes under /v1/certificates */
+
+enum edge_verdict edge_certs_list(struct edge_call *call);
+void edge_certs_list_reply(struct edge_answer *answer, const struct result *result);
+enum edge_verdict edge_certs_add(struct edge_call *call);
+enum edge_verdict edge_certs_add_body(struct edge_call *call, struct slice body);
+/* edge_certs_add_audit appends the certificate's names to the target of the audit entry. */
+void edge_certs_add_audit(struct edge_conn *conn, const struct http_slot *slot);
+void edge_certs_add_reply(struct edge_answer *answer, const struct result *result);
+enum edge_verdict edge_certs_remove(struct edge_call *call);
+void edge_certs_remove_reply(struct edge_answer *answer, const struct result *result);
+
 #endif
