@@ -89,6 +89,7 @@ static bool add_prepared(struct certs_flow *flow)
 const char *certs_add(struct certs_add *add, struct slice chain, struct slice key)
 {
     const struct certs *certs = add->base.certs;
+    size_t count = certs->entries.count;
     const char *error;
 
     if (chain.size > CERT_CHAIN_MAX || key.size > CERT_KEY_MAX)
@@ -101,7 +102,13 @@ const char *certs_add(struct certs_add *add, struct slice chain, struct slice ke
         return "the certificate has expired";
     if (add->facts.not_before_ms > certs->wall_ms + 60000)
         return "the certificate is not valid yet";
-    if (certs->entries.count + add->facts.name_count > CERTS_MAX)
+    for (unsigned i = 0; i < add->facts.name_count; i++) {
+        char name[CERT_NAME_MAX + 8];
+
+        (void)snprintf(name, sizeof name, KEY_NAME "%s", add->facts.names[i]);
+        count += !certs_entry(add->base.certs, name, false);
+    }
+    if (count > CERTS_MAX + 2) /* with the account and the data key */
         return "a cluster holds certificates for at most 10,000 names";
     memcpy(add->chain, chain.data, chain.size);
     memcpy(add->key, key.data, key.size);

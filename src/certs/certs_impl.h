@@ -65,6 +65,7 @@ struct certs {
     struct map entries; /* by key; owned */
     struct list stale;
     uint64_t wall_ms, serial, catalog_seen;
+    bool is_filled; /* by a complete pass, or from local files */
     bool has_data_key, is_key_unsaved;
     uint8_t data_key[crypto_secretbox_KEYBYTES];
     struct acme acme;
@@ -134,6 +135,8 @@ void certs_save_again(struct certs *certs);
 void certs_follow_routes(struct certs *certs);
 /* Returns whether two thirds of a certificate's lifetime have passed, or there is none. */
 bool certs_is_old(const struct certs *certs, const json_t *record);
+/* Returns whether a valid wildcard of the operator's replaces an entry that is due for an order. */
+bool certs_is_covered(struct certs *certs, const struct cert_entry *entry);
 /* Returns whether the name of an entry needs an order. */
 bool certs_needs_order(struct certs *certs, const struct cert_entry *entry);
 /* Returns the fields of a record that describe a certificate. */

@@ -64,6 +64,12 @@ void certs_set_wall(struct certs *certs, uint64_t wall_ms)
     certs->wall_ms = wall_ms;
 }
 
+bool certs_is_ready(const struct certs *certs)
+{
+    return !certs || certs->is_filled || !certs->config.is_needed ||
+           !certs->config.is_needed(certs->config.context);
+}
+
 /* A pass lists all records, so its cost per second stays bounded. */
 uint32_t certs_interval_ms(const struct certs *certs)
 {
@@ -208,6 +214,7 @@ bool certs_load(struct certs *certs, struct slice bytes)
         mirror_serve(certs, entry);
     }
     is_valid = entry || certs_load_key(certs, file);
+    certs->is_filled |= is_valid;
     json_decref(file);
     return is_valid;
 }
@@ -250,18 +257,15 @@ static bool mirror_is_manual(const json_t *record)
     return strcmp(cert_text(record, "source"), "manual") == 0;
 }
 
-/* Returns the record of the wildcard that serves a name without a certificate, or NULL. */
-static const json_t *mirror_wildcard(struct certs *certs, const struct cert_entry *entry)
+bool certs_is_covered(struct certs *certs, const struct cert_entry *entry)
 {
     const char *parent = strchr(certs_name(entry), '.');
     const struct cert_entry *wildcard;
     char key[CERT_NAME_MAX + 8];
 
-    if (!parent || cert_text(entry->record, "chain")[0])
-        return NULL;
-    (void)snprintf(key, sizeof key, KEY_NAME "*%s", parent);
+    (void)snprintf(key, sizeof key, KEY_NAME "*%s", parent ? parent : "");
     wildcard = certs_entry(certs, key, false);
-    return wildcard ? wildcard->record : NULL;
+    return wildcard && mirror_state(certs, wildcard->record) == CERT_VALID;
 }
 
 /* Returns whether the data key of a certificate has been lost, and the cluster has another. */
@@ -278,13 +282,15 @@ static bool mirror_is_unusable(struct certs *certs, const struct cert_entry *ent
 /* A certificate of the operator's is replaced only when it is about to expire. */
 bool certs_needs_order(struct certs *certs, const struct cert_entry *entry)
 {
-    const json_t *record = entry->is_wanted ? mirror_wildcard(certs, entry) : NULL;
+    const json_t *record = entry->record;
 
-    record = record ? record : entry->record;
-    if (entry->is_wanted && mirror_is_unusable(certs, entry))
+    if (!entry->is_wanted)
+        return false;
+    if (mirror_is_unusable(certs, entry))
         return true;
-    return entry->is_wanted && (mirror_is_manual(record) ? mirror_state(certs, record) != CERT_VALID
-                                                         : certs_is_old(certs, record));
+    return mirror_is_manual(record)
+               ? mirror_state(certs, record) != CERT_VALID
+               : certs_is_old(certs, record) && !certs_is_covered(certs, entry);
 }
 
 static void mirror_want(struct certs *certs)
@@ -342,8 +348,10 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
 
     if (view.state != CERT_PENDING && entry->served != mirror_hash(cert_text(record, "chain")))
         view.error = "this peer cannot decrypt the private key";
-    else if (!record && !certs->config.directory[0])
-        view.error = "ACME is off at this peer; set acme.directory, or add a certificate";
+    else if (!view.error && view.state != CERT_VALID && entry->is_wanted &&
+             !certs->config.directory[0])
+        view.error = "ACME is off at this peer; set acme.directory and a proxy listener, or add a "
+                     "certificate";
     else if (certs->obstacle && certs_needs_order(certs, entry))
         view.error = certs->obstacle;
     return view;

@@ -83,9 +83,10 @@ static bool sync_maintain(struct certs_flow *flow)
     for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &value));) {
         const struct cert_entry *entry = value;
 
-        if (certs_name(entry) && entry->etag && certs->wall_ms > entry->wanted_ms + UNWANTED_MS &&
+        if (certs_name(entry) && entry->etag &&
             strcmp(cert_text(entry->record, "source"), "manual") != 0 &&
-            certs_is_old(certs, entry->record))
+            certs_is_old(certs, entry->record) &&
+            (certs->wall_ms > entry->wanted_ms + UNWANTED_MS || certs_is_covered(certs, entry)))
             return certs_swap(flow, sync_maintained, entry->key, SLICE_NONE, entry->etag);
     }
     return false;
@@ -103,7 +104,7 @@ static bool sync_read(struct flow *base, const struct result *result)
     if (!list_is_empty(&certs->stale))
         return certs_op(flow, sync_read, OP_GET,
                         list_entry(certs->stale.next, struct cert_entry, in_stale)->key);
-    flow->is_done = true;
+    flow->is_done = certs->is_filled = true;
     certs_follow_routes(certs);
     return flow->maintains && sync_maintain(flow);
 }

@@ -97,6 +97,13 @@ static void certs_on_log(void *context, bool is_warning, const char *text)
              text);
 }
 
+static bool certs_is_needed(void *context)
+{
+    const struct host *host = ((struct host_certs *)context)->host;
+
+    return host->certs && node_is_ordered(host->node, slice_text(CERTS_NAMESPACE));
+}
+
 /* --- orders */
 
 static void certs_perform(struct host_certs *driver, struct acme_action action);
@@ -257,7 +264,8 @@ int host_certs_open(struct host *host, const struct host_sockets *sockets)
                                   .challenge = certs_on_challenge,
                                   .account = certs_on_account,
                                   .save = certs_on_save,
-                                  .log = certs_on_log};
+                                  .log = certs_on_log,
+                                  .is_needed = certs_is_needed};
 
     if (!driver)
         return HOST_EXIT_FAILURE;

@@ -313,6 +313,31 @@ def test_own_certificates_need_no_order_and_survive_a_rotation_of_the_cluster_ke
     c.await_certificate("www.own.example")
 
 
+def test_a_host_moves_to_a_wildcard_instead_of_being_renewed(start):
+    c = start(certificateValidityPeriod=18)
+    c.add("www.own.example")
+    c.await_certificate("www.own.example")
+    chain, key = self_signed(c.folder, "own", "DNS:*.own.example")
+    c.tool("cert", "add", chain, key)
+    c.await_certificate("www.own.example", context=ssl.create_default_context(cafile=chain))
+    assert not c.row("www.own.example")
+
+
+def test_a_peer_without_local_certificates_is_ready_only_when_it_serves_them(start):
+    c = start()
+    names = [f"{i}.own.example" for i in range(100)]
+    chain, key = self_signed(c.folder, "own", *(f"DNS:{name}" for name in names))
+    own = ssl.create_default_context(cafile=chain)
+    c.tool("cert", "add", chain, key)
+    c.await_certificate(max(names), context=own)
+    c.kill(2)
+    for path in (c.folder / "peer-2/certificates").iterdir():
+        path.unlink()
+    c.start(2)
+    c.tool("--addr", f"127.0.0.1:{c.peers[2].http}", "health", "--wait", "30s")
+    assert all(c.serial(name, 2, own) for name in reversed(sorted(names)))
+
+
 class Application(http.server.BaseHTTPRequestHandler):
     """Responds with the path. After an upgrade, it echoes one WebSocket frame without its mask."""
     protocol_version = "HTTP/1.1"

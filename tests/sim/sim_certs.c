@@ -104,7 +104,7 @@ static struct certs *certs_of(struct sim *sim, const struct sim_node *peer)
             ACME_CRYPTO, node_catalog(peer->node), node_keyring(peer->node),
             id_prefix(&peer->identity.id), "https://ca/directory", "", "", "",
             1 + (unsigned)(sim->seed % 3), own, certs_on_serve, certs_on_challenge,
-            certs_on_account, certs_on_save, certs_on_log});
+            certs_on_account, certs_on_save, certs_on_log, NULL});
         ensure(own->sync.certs);
         world->authority.answers[peer->index] = &own->answers;
         for (unsigned i = 0; i < FILES_MAX; i++)

@@ -255,6 +255,28 @@ static void route_warn_port(const struct cli *cli)
     json_decref(json);
 }
 
+static bool route_setting_is_empty(const json_t *config, const char *name)
+{
+    const json_t *setting = json_object_get(json_object_get(config, "settings"), name);
+    const json_t *value = json_object_get(setting, "value");
+
+    return setting && json_array_size(value) + json_string_length(value) == 0;
+}
+
+void cli_route_warn_https(const struct cli *cli)
+{
+    json_t *config;
+
+    if (!cli->options[OPTION_HTTPS] || route_look(cli, "/v1/config", &config) != CLI_DONE)
+        return;
+    if (route_setting_is_empty(config, "proxy.tls_listen"))
+        fputs("warning: this peer serves no HTTPS, because proxy.tls_listen is not set\n", stderr);
+    if (route_setting_is_empty(config, "acme.directory"))
+        fputs("warning: this peer orders no certificate, because acme.directory is not set\n",
+              stderr);
+    json_decref(config);
+}
+
 /* Says what is taken and yet does nothing. */
 static void route_warn(const struct cli *cli)
 {
@@ -263,6 +285,7 @@ static void route_warn(const struct cli *cli)
     char url[CLI_URL_MAX];
     json_t *json, *instances;
 
+    cli_route_warn_https(cli);
     if (path && strchr(path, '*'))
         fprintf(stderr,
                 "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");

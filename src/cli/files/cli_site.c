@@ -75,7 +75,7 @@ static int deploy_check_ttl(struct site *site, const char *id)
     struct cli_reply reply;
     int code;
 
-    snprintf(url, sizeof(url), "/v1/kv/" SITE_BUCKET "/%s/%s", site->host, id);
+    snprintf(url, sizeof(url), "/v1/kv/" SITE_BUCKET "/%s/%s?consistency=quorum", site->host, id);
     code = cli_file_ask(&site->client, &(struct cli_request){.method = "HEAD", .path = url}, &reply,
                         0);
     if (code == CLI_DONE && reply.expires[0])
@@ -141,6 +141,8 @@ int cli_site_publish(const struct cli *cli, const char *folder, const char *host
         code = cli_site_scan(&site, root, paths);
     if (code == CLI_DONE)
         code = deploy_run(&site, root, paths, &marker);
+    if (code == CLI_DONE)
+        cli_route_warn_https(cli);
     json_decref(paths);
     json_decref(site.options);
     json_decref(marker.json);

@@ -1,5 +1,6 @@
 /* edge_summary.c: the cluster in one answer: a sentence, the numbers, and warnings that name the
  * next step. /readyz tells the same as yes or no. */
+#include "certs.h"
 #include "edge_api_impl.h"
 
 /* Peers that are to hold data. */
@@ -476,9 +477,10 @@ struct ready_check {
     bool is_good;
     const char *good, *bad;
 };
-#define READY_CHECKS 6
+#define READY_CHECKS 7
 
-static void edge_ready_look(const struct result_cluster *c, struct ready_check checks[READY_CHECKS])
+static void edge_ready_look(const struct result_cluster *c, bool has_certificates,
+                            struct ready_check checks[READY_CHECKS])
 {
     const struct ready_check all[READY_CHECKS] = {
         {"founding", true, c->is_founded && c->is_ready, "cluster formed",
@@ -492,6 +494,7 @@ static void edge_ready_look(const struct result_cluster *c, struct ready_check c
          c->is_founded ? "quorum ok" : "quorum not checked yet",
          "quorum missing for some partitions"},
         {"seeds", false, !c->seeds_silent, "seeds ok", "degraded: seeds do not answer"},
+        {"certificates", true, has_certificates, NULL, "still reading the proxy's certificates"},
     };
 
     memcpy(checks, all, sizeof all);
@@ -528,11 +531,12 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
     const struct ready_check *failed;
     struct buffer text;
     struct edge_out out;
-    bool is_ready;
+    bool is_ready, has_certificates = certs_is_ready(answer->edge->config.certs);
 
-    edge_ready_look(result->view.cluster, checks);
+    edge_ready_look(result->view.cluster, has_certificates, checks);
     failed = edge_ready_fails(answer->slot, checks);
-    is_ready = result->status == STATUS_OK || (answer->slot->filter.size > 0 && !failed);
+    is_ready = (result->status == STATUS_OK && has_certificates) ||
+               (answer->slot->filter.size > 0 && !failed);
     if (!is_ready && !answer->slot->is_verbose) {
         edge_ready_refuse(answer, result, failed);
         return;
@@ -540,7 +544,8 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
     buffer_init(&text, 4096);
     edge_out_begin(&out, &text, 512);
     for (unsigned i = 0; i < READY_CHECKS && answer->slot->is_verbose; i++) {
-        if (slice_equal(answer->slot->filter, slice_text(checks[i].name)))
+        if (slice_equal(answer->slot->filter, slice_text(checks[i].name)) ||
+            (checks[i].is_good && !checks[i].good))
             continue;
         edge_put_text(&out, checks[i].is_good ? "[+]" : "[-]");
         edge_put_text(&out, checks[i].is_good ? checks[i].good : checks[i].bad);
