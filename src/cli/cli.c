@@ -251,6 +251,7 @@ static const struct {
     {OPTION_DRY_RUN, "forget", NULL, "show what would be lost without changing anything"},
     {OPTION_YES, "kv del", NULL, "do not prompt; required in scripts for `del --prefix`"},
     {OPTION_DRY_RUN, "file sync", NULL, "show what would be copied or deleted, and change nothing"},
+    {OPTION_TIMEOUT, "redis copy", "TIME", "how long a server may be silent (default 60s)"},
     {OPTION_TIMEOUT, "file put", "TIME", IDLE_HELP},
     {OPTION_TIMEOUT, "file get", "TIME", IDLE_HELP},
     {OPTION_TIMEOUT, "file sync", "TIME", IDLE_HELP},

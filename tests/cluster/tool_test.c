@@ -1,5 +1,6 @@
 /* tool_test.c: gossamer as people use it: typed at a shell, completed by one, at a terminal or in a
  * pipe, against three real peers. */
+#include <netinet/in.h>
 #include <unistd.h>
 
 #include "test.h"
@@ -442,6 +443,24 @@ TEST_WITH(test_redis_copy_names_other_databases, find_servers, NULL)
     write_all(old, COMMANDS("SELECT 5", "SET k v", "SELECT 0"));
     cluster_await(is_counted, NULL, 30, "the key of database 5 is counted");
     expect_copy("", 0, "database 5 also has keys");
+}
+
+TEST_WITH(test_redis_copy_gives_up_on_a_silent_server, find_servers, NULL)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int silent = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    socklen_t size = sizeof address;
+    char line[200];
+
+    assert_int_equal(bind(silent, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(silent, (struct sockaddr *)&address, &size), 0);
+    snprintf(line, sizeof line,
+             "gossamer redis copy --timeout 300ms redis://127.0.0.1:%u redis://127.0.0.1:%u",
+             ntohs(address.sin_port), copy_ports[1]);
+    expect(line, 5, "Connection refused");
+    assert_int_equal(listen(silent, 1), 0);
+    expect(line, 5, "does not respond within the timeout");
+    close(silent);
 }
 
 TEST_WITH(test_redis_copy_tells_no_password, find_servers, NULL)

@@ -67,14 +67,17 @@ static int server_connect(const struct cli *cli, struct copy_server *server, boo
 {
     CURLcode outcome = cli_redis_connect(cli, &server->link, server->shown, is_tls);
     char why[COPY_WHY_SIZE] = "";
+    long error = 0;
 
+    if (outcome == CURLE_COULDNT_CONNECT)
+        (void)curl_easy_getinfo(server->link.curl, CURLINFO_OS_ERRNO, &error);
     if (outcome != CURLE_OK)
         return cli_fail(
             CLI_UNREACHABLE,
             is_tls && (outcome == CURLE_SSL_CONNECT_ERROR || outcome == CURLE_OPERATION_TIMEDOUT)
                 ? "if this port does not use TLS, write redis:// instead of rediss://"
                 : cli_trust_hint(outcome),
-            "%s: %s", server->shown, curl_easy_strerror(outcome));
+            "%s: %s", server->shown, error ? strerror((int)error) : curl_easy_strerror(outcome));
     freeReplyObject(cli_redis_ask(&server->link, why, "PING"));
     if (why[0])
         freeReplyObject(cli_redis_ask(&server->link, (char[COPY_WHY_SIZE]){""}, "PING"));

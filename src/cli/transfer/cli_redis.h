@@ -14,8 +14,10 @@
 struct copy_link {
     CURL *curl;
     redisReader *reader;
-    struct buffer output; /* queued commands, which are sent when a reply is needed */
-    const char *error;    /* why the connection is no longer usable, or NULL */
+    struct buffer output;  /* queued commands, which are sent when a reply is needed */
+    const char *error;     /* why the connection is no longer usable, or NULL */
+    long idle_ms;          /* how long the server may be silent */
+    double silent_since_s; /* 0: the last send or receive has made progress */
 };
 
 /* Two servers, and what has become of the keys of one. */

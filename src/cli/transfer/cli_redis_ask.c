@@ -7,6 +7,7 @@
 
 #define TRIES 7u        /* after the first: five seconds */
 #define READ_SIZE 16384 /* bytes: one TLS record */
+#define IDLE_MS 60000   /* without --timeout */
 #define POLL_MS 1000    /* limits the wait if TLS needs the socket in the other direction */
 
 CURLcode cli_redis_connect(const struct cli *cli, struct copy_link *server, const char *host_port,
@@ -15,6 +16,7 @@ CURLcode cli_redis_connect(const struct cli *cli, struct copy_link *server, cons
     char url[COPY_ADDRESS_SIZE + sizeof "https://"];
 
     buffer_init(&server->output, SIZE_MAX / 2);
+    server->idle_ms = cli->options[OPTION_TIMEOUT] ? cli->timeout_ms : IDLE_MS;
     server->reader = redisReaderCreate();
     server->curl = curl_easy_init();
     if (!server->reader || !server->curl)
@@ -70,9 +72,16 @@ static void link_check(struct copy_link *server, CURLcode outcome, short events)
 {
     struct pollfd wait = {.events = events};
 
+    if (outcome != CURLE_AGAIN)
+        server->silent_since_s = 0;
+    else if (server->silent_since_s == 0)
+        server->silent_since_s = cli_now_s();
     if (outcome == CURLE_AGAIN &&
-        curl_easy_getinfo(server->curl, CURLINFO_ACTIVESOCKET, &wait.fd) == CURLE_OK)
-        (void)poll(&wait, 1, POLL_MS);
+        (cli_now_s() - server->silent_since_s) * 1000 >= (double)server->idle_ms)
+        server->error = "the server does not respond within the timeout";
+    else if (outcome == CURLE_AGAIN &&
+             curl_easy_getinfo(server->curl, CURLINFO_ACTIVESOCKET, &wait.fd) == CURLE_OK)
+        (void)poll(&wait, 1, server->idle_ms < POLL_MS ? (int)server->idle_ms : POLL_MS);
     else if (outcome != CURLE_OK)
         server->error = curl_easy_strerror(outcome);
 }
