@@ -18,6 +18,7 @@
 #define POLL_MS 250u /* it grows with each poll */
 #define POLLS_MAX 30u
 #define SLEEP_MAX_MS 8000u /* to wait longer, the holder releases its lease */
+#define YIELD_MAX_MS 60000u
 #define NEW_ACCOUNT_MS 30000u
 /* The pause after a failure triples each time. Authorities allow few failed validations an hour. */
 #define TRANSIENT_FIRST_MS 2000u
@@ -140,6 +141,7 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     uint64_t alike = fault == ACME_REFUSED ? refusals : failures - refusals;
     uint64_t pause = fault == ACME_TRANSIENT ? TRANSIENT_FIRST_MS : REFUSED_FIRST_MS;
     uint64_t most = fault == ACME_TRANSIENT ? TRANSIENT_MAX_MS : REFUSED_MAX_MS;
+    bool is_paused = acme->paused_until > acme->base.certs->wall_ms && acme->retry_after_ms == 0;
     char text[CERT_ERROR_MAX];
     va_list arguments;
 
@@ -151,6 +153,8 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     for (uint64_t i = 1; i < alike && pause < most; i++)
         pause = 3 * pause < most ? 3 * pause : most;
     pause = pause > acme->retry_after_ms ? pause : acme->retry_after_ms;
+    if (is_paused) /* The cause may be this peer's own, so the others try first. */
+        acme->paused_until += pause < YIELD_MAX_MS ? pause : YIELD_MAX_MS;
     certs_log(acme->base.certs, true, "the order for %s has failed, next attempt in %llu s: %s",
               acme->name, (unsigned long long)pause / 1000, text);
     cert_set(acme->record, "failures", json_integer((json_int_t)failures));

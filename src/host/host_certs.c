@@ -16,7 +16,7 @@
 #include "os/host_secret.h"
 #include "proxy/host_proxy.h"
 
-#define IDLE_US INSTANT_S(30) /* between the passes of a peer without a proxy */
+#define IDLE_US INSTANT_S(5) /* between the passes of a peer without a proxy */
 
 struct host_certs {
     struct certs_flow sync;
@@ -171,6 +171,7 @@ static void certs_on_synced(struct flow *flow, const struct result *result)
         certs_perform(driver, acme_start(certs_now(driver)));
 }
 
+/* A peer that is still joining already proxies, so it synchronizes too. */
 static void certs_on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     struct host_certs *driver = watcher->data;
@@ -180,10 +181,10 @@ static void certs_on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)events;
     watcher->repeat = certs_interval_ms(certs) / 1000.;
     ev_timer_again(loop, watcher);
-    if (driver->is_syncing || host->is_stopping || !node_is_ready(host->node))
+    if (driver->is_syncing || host->is_stopping)
         return;
     if (!node_is_ordered(host->node, slice_text(CERTS_NAMESPACE))) {
-        if (!driver->is_ordering)
+        if (!driver->is_ordering && node_is_ready(host->node))
             certs_perform(driver, acme_start(certs));
     } else if (host->proxy || driver->synced_at == 0 || host->now >= driver->synced_at + IDLE_US) {
         driver->is_syncing = true;

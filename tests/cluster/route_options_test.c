@@ -204,6 +204,7 @@ TEST(test_requests_are_redirected)
     expect("status s.test / -H 'X-Forwarded-Proto: https' --interface 127.0.0.2", "<200>");
     expect("get old.test '/a?b' -w '%{http_code} %{redirect_url}'", "301 https://new.test/a?b");
     expect("tool route add t.test web --https", "acme.directory is not set");
+    expect("tool route add t.test web --path /a", "also serves plain HTTP");
     expect("tool route add s.test. web", "s.test");
     run("! tool routes | grep -F s.test.");
     expect("tool route add '*.test' web --https", "needs an exact DNS name");

@@ -179,14 +179,14 @@ static void certs_tick(struct sim *sim, struct sim_node *peer)
 {
     struct certs_peer *own = &certs_world(sim)->peers[peer->index];
 
-    if (own->syncing.flow || !node_is_ready(peer->node))
+    if (own->syncing.flow)
         return;
     (void)certs_of(sim, peer);
     if (node_is_ordered(peer->node, slice_text(CERTS_NAMESPACE))) {
         certs_sync(&own->sync, true);
         own->syncing.flow = &own->sync.flow;
         certs_send(sim, peer, &own->syncing);
-    } else if (own->action.kind == ACME_IDLE) {
+    } else if (own->action.kind == ACME_IDLE && node_is_ready(peer->node)) {
         certs_perform(sim, peer->index, acme_start(own->sync.certs));
     }
 }

@@ -277,6 +277,30 @@ void cli_route_warn_https(const struct cli *cli)
     json_decref(config);
 }
 
+/* The redirect to HTTPS is an option of each route, not of the host. */
+static void route_warn_plain(const struct cli *cli, const json_t *routes, const char *id)
+{
+    const char *const *flags = cli->options;
+    const json_t *route;
+    size_t at;
+
+    if (flags[OPTION_TCP] || flags[OPTION_HTTPS] || flags[OPTION_HTTPS_REDIRECT] ||
+        flags[OPTION_NO_HTTPS_REDIRECT])
+        return;
+    json_array_foreach(routes, at, route)
+    {
+        const char *host = json_string_value(json_object_get(route, "host"));
+
+        if (json_is_true(json_object_get(route, "https_redirect")) && host &&
+            strcasecmp(host, cli->arguments[0]) == 0 && route != route_named(routes, id)) {
+            fputs("warning: unlike another route of this host, this one also serves plain HTTP; "
+                  "add --https\n",
+                  stderr);
+            return;
+        }
+    }
+}
+
 /* Says what is taken and yet does nothing. */
 static void route_warn(const struct cli *cli)
 {
@@ -361,6 +385,7 @@ int cli_route_add(struct cli *cli)
     }
     if (code == CLI_DONE) {
         route_warn_lost(route_named(routes, (const char *)id.data), body);
+        route_warn_plain(cli, routes, (const char *)id.data);
         route_warn(cli);
         route_warn_port(cli);
     }

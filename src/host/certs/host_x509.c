@@ -238,13 +238,13 @@ static const char *x509_check_chain(BIO *in, X509 *leaf)
                                   : "no other certificate of the chain has issued the first one";
 }
 
-/* Returns whether TLS 1.3 has a signature scheme for the key. */
+/* Returns whether the proxy can sign a handshake with the key. */
 static bool x509_is_for_tls(const EVP_PKEY *key)
 {
     char curve[32];
 
     if (!EVP_PKEY_is_a(key, "EC"))
-        return !EVP_PKEY_is_a(key, "DSA") && !EVP_PKEY_is_a(key, "SM2");
+        return EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_is_a(key, "ED25519");
     return EVP_PKEY_get_group_name(key, curve, sizeof curve, NULL) &&
            (strcmp(curve, "prime256v1") == 0 || strcmp(curve, "secp384r1") == 0 ||
             strcmp(curve, "secp521r1") == 0);
