@@ -85,8 +85,8 @@ void certs_set_wall(struct certs *certs, uint64_t wall_ms);
 /* certs_load takes a file that `save` has written, so that a peer serves without a quorum after a
  * restart. The files may come in any order. False: it is damaged. */
 bool certs_load(struct certs *certs, struct slice bytes);
-/* certs_is_ready returns false while a peer needs certificates, and has neither read all of them
- * nor found local files. It accepts NULL. */
+/* certs_is_ready returns false while a peer needs certificates, and has never read all of them.
+ * It accepts NULL. */
 bool certs_is_ready(const struct certs *certs);
 /* certs_interval_ms returns how often a peer that serves certificates must run certs_sync. */
 uint32_t certs_interval_ms(const struct certs *certs);

@@ -141,6 +141,7 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     uint64_t alike = fault == ACME_REFUSED ? refusals : failures - refusals;
     uint64_t pause = fault == ACME_TRANSIENT ? TRANSIENT_FIRST_MS : REFUSED_FIRST_MS;
     uint64_t most = fault == ACME_TRANSIENT ? TRANSIENT_MAX_MS : REFUSED_MAX_MS;
+    struct cert_entry *entry = certs_entry(acme->base.certs, acme->key, false);
     bool is_paused = acme->paused_until > acme->base.certs->wall_ms && acme->retry_after_ms == 0;
     char text[CERT_ERROR_MAX];
     va_list arguments;
@@ -153,6 +154,10 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     for (uint64_t i = 1; i < alike && pause < most; i++)
         pause = 3 * pause < most ? 3 * pause : most;
     pause = pause > acme->retry_after_ms ? pause : acme->retry_after_ms;
+    if (entry) {
+        entry->failed_ms = acme->base.certs->wall_ms;
+        entry->retry_ms = entry->failed_ms + pause;
+    }
     if (is_paused) /* The cause may be this peer's own, so the others try first. */
         acme->paused_until += pause < YIELD_MAX_MS ? pause : YIELD_MAX_MS;
     certs_log(acme->base.certs, true, "the order for %s has failed, next attempt in %llu s: %s",
@@ -503,9 +508,14 @@ bool acme_must_wait(const struct certs *certs, const json_t *record)
     return !peer || peer->is_alive;
 }
 
+/* Peers whose clocks disagree ignore each other's pauses, so each also keeps its own. */
 static bool order_is_due(struct certs *certs, const struct cert_entry *entry)
 {
-    return certs_name(entry) && list_is_empty(&entry->in_stale) &&
+    bool is_paused = cert_number(entry->record, "failures") > 0 &&
+                     entry->failed_ms <= certs->wall_ms + CERT_SKEW_MS &&
+                     certs->wall_ms < entry->retry_ms;
+
+    return !is_paused && certs_name(entry) && list_is_empty(&entry->in_stale) &&
            certs_needs_order(certs, entry) && !acme_must_wait(certs, entry->record);
 }
 

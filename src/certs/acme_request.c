@@ -9,6 +9,7 @@
 #define NONCE_RETRIES 30u /* rejecting a nonce is cheap, and a test authority may do it often */
 #define RETRY_AFTER_MAX_MS (UINT64_C(8) * 86400000) /* rate limits last up to a week */
 #define PAUSE_MS 2000u /* between two names, while the authority fails for all of them */
+#define PAUSE_MAX_MS 3600000u
 #define ERROR_PREFIX "urn:ietf:params:acme:error:"
 
 static acme_step request_send;
@@ -218,7 +219,9 @@ struct acme_action acme_respond(struct certs *certs, const struct acme_response 
         return acme->then(acme);
     if (status == 0 || status == 503 || (status == 429 && request_is_for_all_names(acme)))
         acme->paused_until =
-            certs->wall_ms + (acme->retry_after_ms > PAUSE_MS ? acme->retry_after_ms : PAUSE_MS);
+            certs->wall_ms + (acme->retry_after_ms < PAUSE_MS       ? PAUSE_MS
+                              : acme->retry_after_ms < PAUSE_MAX_MS ? acme->retry_after_ms
+                                                                    : PAUSE_MAX_MS);
     if (status == 0)
         return acme_fail(acme, ACME_TRANSIENT, "cannot reach the authority: %.*s",
                          (int)response->body.size, response->body.data);

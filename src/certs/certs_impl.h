@@ -25,13 +25,14 @@
 
 /* A key of the namespace, as the mirror knows it. */
 struct cert_entry {
-    json_t *record;          /* owned; NULL: there is none */
-    uint64_t etag, revision; /* of the record; 0: it comes from a local file */
-    uint64_t seen;           /* the serial at which it was last known to exist */
-    struct list in_stale;    /* while the mirror lacks its latest value */
-    uint64_t served;         /* a hash of the chain that is served; 0: none */
-    uint64_t challenged;     /* the same of the digest for TLS-ALPN-01 */
-    uint64_t wanted_ms;      /* when a route last needed it, or the entry was created */
+    json_t *record;               /* owned; NULL: there is none */
+    uint64_t etag, revision;      /* of the record; 0: it comes from a local file */
+    uint64_t seen;                /* the serial at which it was last known to exist */
+    struct list in_stale;         /* while the mirror lacks its latest value */
+    uint64_t served;              /* a hash of the chain that is served; 0: none */
+    uint64_t challenged;          /* the same of the digest for TLS-ALPN-01 */
+    uint64_t wanted_ms;           /* when a route last needed it, or the entry was created */
+    uint64_t failed_ms, retry_ms; /* of this peer's last failed order, by its own clock */
     bool is_wanted;
     bool is_unsaved; /* its local file is out of date */
     char key[];
@@ -65,7 +66,7 @@ struct certs {
     struct map entries; /* by key; owned */
     struct list stale;
     uint64_t wall_ms, serial, catalog_seen;
-    bool is_filled; /* by a complete pass, or from local files */
+    bool is_filled; /* by a complete pass, also one before the restart */
     bool has_data_key, is_key_unsaved;
     uint8_t data_key[crypto_secretbox_KEYBYTES];
     struct acme acme;

@@ -214,7 +214,6 @@ bool certs_load(struct certs *certs, struct slice bytes)
         mirror_serve(certs, entry);
     }
     is_valid = entry || certs_load_key(certs, file);
-    certs->is_filled |= is_valid;
     json_decref(file);
     return is_valid;
 }
@@ -354,6 +353,13 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
                      "certificate";
     else if (certs->obstacle && certs_needs_order(certs, entry))
         view.error = certs->obstacle;
+    if (certs->acme.paused_until > certs->wall_ms &&
+        certs->acme.paused_until > view.next_attempt_ms && certs_needs_order(certs, entry)) {
+        view.next_attempt_ms = certs->acme.paused_until;
+        view.error = view.error
+                         ? view.error
+                         : "the authority is unavailable, so this peer has paused all orders";
+    }
     return view;
 }
 

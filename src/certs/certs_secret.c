@@ -111,7 +111,7 @@ bool certs_has_key(const struct certs *certs, const json_t *record)
 
 void certs_save_key(struct certs *certs)
 {
-    json_t *file = json_pack("{s:o}", "data_key",
+    json_t *file = json_pack("{s:b, s:o}", "is_filled", certs->is_filled, "data_key",
                              certs_base64(slice_of(certs->data_key, sizeof certs->data_key)));
     char text[128];
 
@@ -138,6 +138,7 @@ bool certs_load_key(struct certs *certs, const json_t *file)
 
     if (is_valid) {
         memcpy(certs->data_key, key.data, key.size);
+        certs->is_filled = json_is_true(json_object_get(file, "is_filled"));
         certs->has_data_key = true;
         certs_serve_all(certs);
     }

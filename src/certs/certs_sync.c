@@ -104,6 +104,7 @@ static bool sync_read(struct flow *base, const struct result *result)
     if (!list_is_empty(&certs->stale))
         return certs_op(flow, sync_read, OP_GET,
                         list_entry(certs->stale.next, struct cert_entry, in_stale)->key);
+    certs->is_key_unsaved |= certs->has_data_key && !certs->is_filled;
     flow->is_done = certs->is_filled = true;
     certs_follow_routes(certs);
     return flow->maintains && sync_maintain(flow);

@@ -177,6 +177,7 @@ int cli_apply_site_plan(const struct apply *apply, struct apply_entry *entry)
 
 int cli_apply_site_run(const struct apply *apply, const struct apply_entry *entry)
 {
+    struct site_marker marker = {0};
     bool is_current = false;
     struct site site;
     int code;
@@ -188,8 +189,13 @@ int cli_apply_site_run(const struct apply *apply, const struct apply_entry *entr
     if (code == CLI_DONE &&
         strcmp(cli_site_live(&site), cli_file_text(entry->fields, "deployment")) != 0)
         code = cli_fail(CLI_CONFLICT, NULL, "another command has just switched %s", entry->name);
+    site.fields = entry->fields;
+    code = code == CLI_DONE ? cli_site_marker_read(&site, cli_site_live(&site), &marker) : code;
+    if (code == CLI_DONE) /* a switch records the options for a later rollback */
+        code = marker.json ? cli_site_switch(&site, &marker) : cli_apply_route_put(apply, entry);
+    json_decref(marker.json);
     json_decref(site.route);
-    return code == CLI_DONE ? cli_apply_route_put(apply, entry) : code;
+    return code;
 }
 
 /* The next deployment would otherwise wait for the route that this record names. */

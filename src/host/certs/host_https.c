@@ -128,7 +128,8 @@ static bool https_receive(struct host_https *request, SSL *ssl)
         status = proxy_answer_read(head, slice_of(in->data, in->size));
     if (status != STATUS_OK)
         return https_fail(request, "no valid response",
-                          status == STATUS_BAD ? head->fault : "none");
+                          status == STATUS_BAD ? head->fault
+                                               : "it has timed out or closed the connection");
     body = proxy_body_of_answer(head, false);
     body.is_plain = true;
     end = head->size;

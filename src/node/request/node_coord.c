@@ -12,8 +12,8 @@ static const struct node_outcome OUTCOME_CONTESTED = {
     .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
 
 /* A wrong clock would make the value expire at once or give its version a wrong time, and the write
- * may be applied even if it fails. A write that needs no other peer goes ahead, unless the clock
- * was wrong before the restart. */
+ * may be applied even if it fails. A write without history that needs no other peer goes ahead,
+ * unless the clock was wrong before the restart. */
 static bool coord_may_misdate(const struct node *node, const struct node_task *task)
 {
     bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
@@ -22,7 +22,7 @@ static bool coord_may_misdate(const struct node *node, const struct node_task *t
     return !task->coord.is_written &&
            (is_dated ? node_clock_is_disputed(node)
                      : task->op.kv.ttl_ms > 0 && node_clock_is_unconfirmed(node)) &&
-           (node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
+           (is_dated || node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 
 /* Returns whether an update replaces the values that it finds. This replica may lack the latest. */
