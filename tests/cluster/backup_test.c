@@ -186,8 +186,8 @@ static void back_up(void)
         char path[64];
 
         snprintf(path, sizeof path, "/v1/kv/during/%u", written);
-        assert_int_equal(
-            client_put(&cluster.peers[written % 5].client, path, "x", NULL).status / 100, 2);
+        assert_in_range(client_put(&cluster.peers[written % 5].client, path, "x", NULL).status, 200,
+                        299);
         written++;
     }
     assert_int_equal(proc_wait(tool, 60000), 0);

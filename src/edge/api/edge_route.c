@@ -309,11 +309,9 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/certificates", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_certs_list, NULL,
      edge_certs_list_reply, "List the certificates of the proxy", "200 /v1/certificates"},
     {"/v1/certificates", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "", edge_certs_add,
-     edge_certs_add_body, edge_certs_add_reply, "Add a certificate for the proxy",
-     "200 /v1/certificates {\"chain\":\"PEM\",\"key\":\"PEM\"}"},
+     edge_certs_add_body, edge_certs_add_reply, "Add a certificate for the proxy", NULL},
     {"/v1/certificates/{name}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_certs_remove, NULL,
-     edge_certs_remove_reply, "Delete the certificate of a name",
-     "204 /v1/certificates/shop.example"},
+     edge_certs_remove_reply, "Delete the certificate of a name", NULL},
 /* Names with a meaning that is not built yet: nothing else may use them. */
 #define RESERVED(pattern)                                                                          \
     {                                                                                              \

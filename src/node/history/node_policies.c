@@ -440,6 +440,8 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
         status = node_policy_set(node, name, 0, 0);
     else if (policy ? policy->keep_ms == 0 : snapshot->step == SNAPSHOT_RENEW)
         status = STATUS_NO_HISTORY;
+    else if (snapshot->step == SNAPSHOT_OPEN && node_clock_is_disputed(node))
+        status = STATUS_FUTURE; /* its clock may be ahead, and the replicas would follow it */
     else if (snapshot->step == SNAPSHOT_OPEN &&
              crdt_stamp_ms(policy && node_policy_is_complete(policy)
                                ? policy->horizon
