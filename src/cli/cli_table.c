@@ -23,7 +23,7 @@
 struct table_plan {
     size_t widths[COLUMNS_MAX];
     unsigned shown;   /* the first so many */
-    unsigned wrapped; /* the one whose texts go on below; COLUMNS_MAX: none */
+    unsigned wrapped; /* the column that wraps; the number of columns: none */
     char today[12];   /* the date that times go without; "": all times are whole */
 };
 
@@ -181,7 +181,7 @@ static int table_print(const json_t *rows, const struct cli_column *columns, uns
 {
     struct libscols_table *table = scols_new_table();
     bool is_fitted = isatty(STDOUT_FILENO) && !table_is_whole && count <= COLUMNS_MAX;
-    struct table_plan plan = {.shown = count, .wrapped = COLUMNS_MAX};
+    struct table_plan plan = {.shown = count, .wrapped = count};
 
     if (!table)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
