@@ -284,7 +284,7 @@ PROVIDES :=
 LIMIT_tidy := 120
 LIMIT_unit := 600
 LIMIT_laws := 400
-LIMIT_build := 900
+LIMIT_build := 1200
 
 include $(wildcard src/client/rules.mk) $(wildcard tests/*/rules.mk configs/rules.mk)
 
