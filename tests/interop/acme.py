@@ -335,7 +335,7 @@ def test_a_peer_without_local_certificates_is_ready_only_when_it_serves_them(sta
         path.unlink()
     c.start(2)
     c.tool("--addr", f"127.0.0.1:{c.peers[2].http}", "health", "--wait", "30s")
-    assert all(c.serial(name, 2, own) for name in reversed(sorted(names)))
+    assert all(c.serial(name, 2, own) for name in sorted(names, reverse=True))
 
 
 class Application(http.server.BaseHTTPRequestHandler):
