@@ -420,6 +420,13 @@ def test_dead(browser: Browser, cluster: Cluster) -> None:
     browser.quiet()
 
 
+def quiet_after_outage(browser: Browser) -> None:
+    """Dead peers do not answer, and the list of certificates needs a quorum."""
+    browser.errors = [error for error in browser.errors if "net::ERR_" not in error and
+                      not ("status of 503" in error and error.endswith("/v1/certificates"))]
+    browser.quiet()
+
+
 def test_cut(browser: Browser, cluster: Cluster) -> None:
     """The page sees both sides of a cut, which no peer can."""
     cluster.part([0, 1], list(range(2, len(cluster.peers))))
@@ -430,9 +437,7 @@ def test_cut(browser: Browser, cluster: Cluster) -> None:
     cluster.heal()
     browser.wait("!document.body.innerText.includes('The network is partitioned.')", 40)
     wait("all peers are reconnected", lambda: all(map(cluster.is_connected, cluster.peers)))
-    # A peer that died earlier is asked too, and does not answer.
-    browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
-    browser.quiet()
+    quiet_after_outage(browser)
 
 
 def test_moves_on(browser: Browser, cluster: Cluster) -> None:
@@ -453,8 +458,7 @@ def test_moves_on(browser: Browser, cluster: Cluster) -> None:
     browser.ask("Network.setBlockedURLs", urls=[])
     browser.wait("!document.body.innerText.includes('peer-1 is not responding.')")
     browser.see("connected to peer-1")
-    browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
-    browser.quiet()
+    quiet_after_outage(browser)
 
 
 def test_silence(browser: Browser) -> None:
