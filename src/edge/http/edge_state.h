@@ -175,6 +175,7 @@ struct http_slot {
     uint64_t modified;              /* If-Modified-Since: in seconds, and 1; 0: not asked */
     uint64_t unmodified;            /* If-Unmodified-Since: same */
     void *route_data;               /* owned; what the route needs until its response */
+    void (*close)(void *);          /* frees what `route_data` owns; may be NULL */
     struct flow *flow;              /* in `route_data`; NULL: the request is a single op */
     struct edge_transfer *transfer; /* in `route_data`, if the flow is one (edge_transfer.h) */
     struct hash16 trace;            /* if it has one */

@@ -29,7 +29,10 @@ void edge_transfer_release(struct http_slot *slot)
         metric_add(slot->transfer->metrics, METRIC_FILE_REQUESTS, UINT64_MAX);
         slot->transfer->close(slot->transfer);
     }
+    if (slot->close)
+        slot->close(slot->route_data);
     free(slot->route_data);
+    slot->close = NULL;
     slot->route_data = slot->transfer = NULL;
     slot->flow = NULL;
 }

@@ -1,5 +1,5 @@
-/* node_created.c: carries META_CREATED (op.h) from one value of a key to the next. It is part of
- * the client's metadata, so older peers, listings and backups pass it on unchanged. */
+/* node_created.c: carries META_CREATED and META_LOCK (op.h) from one value of a key to the next.
+ * They are part of the client's metadata, so older peers, listings and backups pass them on. */
 #include "node_request_impl.h"
 
 #define CREATED_FIELD_SIZE (3u + 8u)
@@ -20,9 +20,23 @@ static bool created_take(struct slice *meta, uint64_t *created)
     return false;
 }
 
+/* Returns the META_LOCK field with its tag and length, or an empty slice. */
+static struct slice created_lock(struct slice meta)
+{
+    for (struct reader in = reader_over(meta); reader_left(&in) > 0 && !in.is_bad;) {
+        size_t start = in.at;
+        uint8_t tag = read_u8(&in);
+        struct slice field = read_slice(&in, read_u16(&in));
+
+        if (tag == META_LOCK && field.size > 0)
+            return slice_of(meta.data + start, in.at - start);
+    }
+    return SLICE_NONE;
+}
+
 void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new)
 {
-    struct slice before = old->meta, meta = new->meta;
+    struct slice before = old->meta, meta = new->meta, lock;
     uint64_t first = 0, unused;
     struct writer out;
     bool is_wanted;
@@ -36,8 +50,14 @@ void node_created_keep(struct node *node, const struct crdt_value *old, struct c
         first = old->stamp;
     else if (first == 0)
         first = crdt_stamp_ms(old->stamp) << 16 | (uint16_t)crdt_etag(old->actor, old->stamp);
-    out = effects_writer(node->fx, meta.size + CREATED_FIELD_SIZE);
+    lock = created_lock(meta).size == 0 ? created_lock(before) : SLICE_NONE;
+    out = effects_writer(node->fx, meta.size + lock.size + CREATED_FIELD_SIZE);
     write_slice(&out, meta);
+    write_slice(&out, lock);
+    /* Other APIs do not check whether the session has already ended, so its end must not delete
+     * the value that they write. */
+    if (lock.size > 0 && !is_wanted)
+        out.data[meta.size + 3] = false;
     write_u8(&out, META_CREATED);
     write_u16(&out, sizeof(first));
     write_u64(&out, first);
