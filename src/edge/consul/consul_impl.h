@@ -5,51 +5,22 @@
 #define GOSSAMER_CONSUL_IMPL_H
 
 #include "catalog.h"
+#include "consul_keys.h"
 #include "http/edge_http.h"
 
-/* The index that this peer last returned for a listing of Consul's keys (consul_list.c). An array
- * of them is the state of the listener. */
-#define EDGE_LISTINGS_MAX 1024u
-struct edge_listing {
-    uint64_t name, content; /* hashes of the prefix, and of the keys with their entity tags */
-    uint64_t index;
-    uint64_t used_ms; /* wall clock time of the last request; 0: the entry is free */
-};
-
 #define CONSUL_TAGS_MAX 8u /* ?tag= of one request */
-/* The low bits of a key's index, below the time: jq and JavaScript keep 53 bits of a number. */
-#define CONSUL_INDEX_BITS 12u
-#define CONSUL_INDEX_MASK ((1u << CONSUL_INDEX_BITS) - 1)
-
-/* Keys are read, and if they are as the client knows them, waited for and read again. */
-enum consul_turn { TURN_READ, TURN_WAIT, TURN_LAST };
-
-/* How far a request for keys is (consul_kv.c, consul_list.c). */
-struct consul_keys {
-    struct flow flow;
-    enum consul_turn turn;
-    struct edge *edge;          /* borrowed; remembers the indexes of listings */
-    struct op read;             /* asked first, and again behind a wait */
-    struct watch_cursor cursor; /* from before the first page of a listing */
-    uint64_t newest, print;     /* of what was listed: the last change; a sum over all of it */
-    uint64_t previous;          /* `print` of the previous pass over the keys */
-    uint32_t listed, counted;   /* the keys of this pass, and those of a snapshot before it */
-    unsigned repeats;           /* passes before this one */
-    bool is_full;               /* it has no place in one answer */
-    size_t last_size;
-    uint8_t last[KEY_SIZE_MAX + 1]; /* the last key that was listed */
-};
 
 /* What a request says in its path and query; slices are in the slot's text. */
 struct consul_ask {
     struct slice name; /* of a service, node, state or key: the path ends with it */
     struct slice near, filter, separator, reason, note, format, datacenter, node_meta;
+    struct slice flags, acquire, release;
     struct slice tags[CONSUL_TAGS_MAX];
     unsigned tag_count;
     bool is_passing, is_enabled, is_recursive, is_raw, is_keys, is_stale, replaces_checks;
     bool is_consistent;
-    bool has_enable, has_cas, has_lock; /* given at all */
-    uint64_t index, cas, flags;
+    bool has_enable, has_cas, has_acquire, has_release; /* given at all */
+    uint64_t index, cas;
     uint32_t wait_ms;
     struct consul_keys keys;
 };
@@ -179,32 +150,10 @@ enum edge_verdict consul_maintenance(struct edge_call *call);
 enum edge_verdict consul_beat(struct edge_call *call);
 enum edge_verdict consul_beat_body(struct edge_call *call, struct slice body);
 
-/* --- consul_kv.c, consul_list.c */
-enum edge_verdict consul_kv_get(struct edge_call *call);
-enum edge_verdict consul_kv_put(struct edge_call *call);
-enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body);
-enum edge_verdict consul_kv_delete(struct edge_call *call);
-void consul_kv_read(struct edge_answer *answer, const struct result *result);
-void consul_kv_written(struct edge_answer *answer, const struct result *result);
-/* consul_kv_index tells the ModifyIndex of a value: it rises with the time of the write. */
-uint64_t consul_kv_index(const struct result_value *value);
-/* consul_kv_row makes a key with its value. */
-json_t *consul_kv_row(struct slice key, const struct result_value *value);
-/* consul_kv_missing answers that there is no such key. */
-void consul_kv_missing(struct edge_answer *answer, uint64_t index);
-/* consul_lock returns the op that locks all keys with a prefix, or releases the lock `held`. */
-static inline struct op consul_lock(struct slice ns, struct slice prefix, uint64_t held)
+/* consul_keys_of returns the state of the request that runs a flow. */
+static inline struct consul_keys *consul_keys_of(const struct flow *flow)
 {
-    return (struct op){.kind = OP_NSLOCK, .lock = held, .ns = ns, .nslock = {ns, prefix}};
+    return &consul_ask_of(flow->context)->keys;
 }
-/* consul_lock_has_failed returns false also if such a lock does not exist in this cluster. */
-static inline bool consul_lock_has_failed(const struct result *result)
-{
-    return result->status != STATUS_OK && result->status != STATUS_UNSUPPORTED &&
-           result->status != STATUS_NO_ORDER;
-}
-/* consul_list begins a listing of all keys with a prefix. */
-enum edge_verdict consul_list(struct edge_call *call, struct slice prefix);
-void consul_list_reply(struct edge_answer *answer, const struct result *result);
 
 #endif

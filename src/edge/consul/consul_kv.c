@@ -8,87 +8,100 @@
  *                       '--> it is not: false
  *   DELETE ?recurse lock the prefix --> delete its keys --> release the lock
  *
+ * If a read finds the key held by a session, that session is checked first (consul_holder.c). In a
+ * strong namespace, every write therefore begins with a read. `acquire` and `release` are
+ * transactions of one operation (consul_txn.c).
+ *
  * Outside a strong namespace, CONDITION_EXCLUSIVE makes the condition of the write atomic. */
 #include "consul_impl.h"
 
-#define REVISION_LOW_BITS 16u /* of a revision, below the millisecond of its ballot */
-#define INDEX_MISSING 1u      /* of a key that does not exist */
-
-static uint64_t kv_index_of(uint64_t ms, uint64_t low)
+static uint64_t kv_index(const struct consul_ask *ask, const struct result *result)
 {
-    return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
+    const struct result_value *value = consul_value_of(result);
+    bool has_tombstone = result->value_count > 0 && result->values[0].is_tombstone;
+
+    if (value)
+        return consul_kv_index(value);
+    if (!edge_is_strong(ask->keys.edge, ask->keys.read.ns))
+        return CONSUL_INDEX_MISSING;
+    return consul_missing_index(ask->index, has_tombstone ? result->values[0].revision : 0);
 }
 
-uint64_t consul_kv_index(const struct result_value *value)
+/* Reads the key again after its holder was checked, and continues with `keys->resume`. */
+static bool kv_settled(struct flow *flow, const struct result *result)
 {
-    return value->revision ? kv_index_of(value->revision >> REVISION_LOW_BITS, value->revision)
-                           : kv_index_of(value->modified_ms, value->etag);
+    struct consul_keys *keys = consul_keys_of(flow);
+
+    (void)result;
+    keys->is_settled = true;
+    return consul_next(flow, &keys->read, keys->resume);
 }
 
-/* Returns the CreateIndex. A restore may give a key a lower ModifyIndex than it first had. */
-static uint64_t kv_create_index(const struct result_value *value)
+/* Notes the holder of the key that was read. Returns true if it has yet to be checked. */
+static bool kv_is_unsettled(struct consul_keys *keys, const struct result *result)
 {
-    uint64_t index = consul_kv_index(value);
-    struct slice meta = value->meta, field;
-    unsigned tag;
+    const struct result_value *value = consul_value_of(result);
+    bool is_settled = keys->is_settled;
 
-    while (edge_meta_next(&meta, &tag, &field)) {
-        if (tag == META_CREATED && field.size == sizeof(uint64_t)) {
-            uint64_t first = bytes_load_u64(field.data);
-
-            first = kv_index_of(first >> REVISION_LOW_BITS, first);
-            return first != 0 && first < index ? first : index;
-        }
-    }
-    return index;
-}
-
-/* The value a client is shown; NULL: there is none, or the key holds something else. */
-static const struct result_value *kv_value(const struct result *result)
-{
-    bool is_there = result->status == STATUS_OK && result->value_count > 0 &&
-                    !result->values[0].is_tombstone && !(result->types & ~(1u << TYPE_VALUE));
-
-    return is_there ? &result->values[0] : NULL;
-}
-
-static uint64_t kv_index(const struct result *result)
-{
-    const struct result_value *value = kv_value(result);
-
-    return value ? consul_kv_index(value) : INDEX_MISSING;
+    keys->is_settled = false;
+    keys->holders.keys.size = 0;
+    return value && consul_holder_note(keys, keys->read.key, value) && !is_settled;
 }
 
 /* --- reading */
 
-static bool kv_read_again(struct flow *flow, const struct result *result)
-{
-    struct http_slot *slot = flow->context;
-    struct consul_ask *ask = consul_ask_of(slot);
-    struct op wait = ask->keys.read;
-    const struct result_value *value = kv_value(result);
-    bool is_read = result->status == STATUS_OK || result->status == STATUS_MISSING;
+static flow_step kv_found, kv_waited;
 
-    if (ask->keys.turn == TURN_WAIT && (is_read || result->status == STATUS_NOT_MODIFIED)) {
-        ask->keys.turn = TURN_LAST;
-        return flow_continue(flow, &ask->keys.read);
-    }
-    if (ask->keys.turn != TURN_READ || !is_read || ask->index != kv_index(result))
-        return false;
-    ask->keys.turn = TURN_WAIT;
-    wait.wait_ms = ask->wait_ms;
-    if (value) {
+static bool kv_wait(struct flow *flow)
+{
+    struct consul_ask *ask = consul_ask_of(flow->context);
+    struct op wait = ask->keys.read;
+
+    wait.wait_ms = consul_wait_ms(flow, ask->keys.holders.keys.size > 0);
+    if (ask->keys.etag != 0) {
         wait.condition = CONDITION_NONE_MATCH;
-        wait.etags[wait.etag_count++] = value->etag;
+        wait.etags[wait.etag_count++] = ask->keys.etag;
     }
-    return flow_continue(flow, &wait);
+    return consul_next(flow, &wait, kv_waited);
+}
+
+static bool kv_polled(struct flow *flow, const struct result *result)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+
+    (void)result;
+    return keys->holders.has_ended ? consul_next(flow, &keys->read, kv_found) : kv_wait(flow);
+}
+
+static bool kv_waited(struct flow *flow, const struct result *result)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+
+    if (result->status == STATUS_NOT_MODIFIED && keys->turn != TURN_LAST)
+        return consul_holders_check(flow, kv_polled);
+    return (consul_is_read(result) || result->status == STATUS_NOT_MODIFIED) &&
+           consul_next(flow, &keys->read, kv_found);
+}
+
+static bool kv_found(struct flow *flow, const struct result *result)
+{
+    struct consul_ask *ask = consul_ask_of(flow->context);
+    const struct result_value *value = consul_value_of(result);
+
+    if (kv_is_unsettled(&ask->keys, result))
+        return consul_holders_check(flow, kv_settled);
+    if (ask->keys.turn == TURN_LAST || !consul_is_read(result) ||
+        ask->index != kv_index(ask, result))
+        return false;
+    ask->keys.etag = value ? value->etag : 0;
+    return kv_wait(flow);
 }
 
 /* Reads query and key, which may be empty. NULL: call->fault. */
 static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
 {
-    struct consul_ask *ask = consul_ask_read(call);
-    struct slice key = SLICE_NONE, ns = edge_consul_ns(call->edge);
+    struct consul_ask *ask = consul_keys_begin(call);
+    struct slice key = SLICE_NONE;
 
     if (!ask || (call->parts[0].size > 0 && !edge_path_key(call, call->parts[0], &key)))
         return NULL;
@@ -97,15 +110,10 @@ static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing key name");
         return NULL;
     }
-    if (ns.size == 0) {
-        (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
-        return NULL;
-    }
     if (kind == OP_PUT && !edge_key_check(call->fault, key))
         return NULL; /* listings could not show its name */
-    /* The core ends a wait up to 1/16 early, but Consul never does. */
-    ask->wait_ms += (ask->wait_ms + 14) / 15;
-    ask->keys.read = (struct op){.kind = kind, .ns = ns, .key = key};
+    ask->keys.read.key = key;
+    ask->keys.write = (struct op){.kind = kind, .ns = ask->keys.read.ns, .key = key};
     call->slot->kind = kind;
     return ask;
 }
@@ -117,35 +125,14 @@ enum edge_verdict consul_kv_get(struct edge_call *call)
     if (!ask)
         return VERDICT_FAULT;
     call->slot->is_stream = ask->index > 0; /* nothing is read behind it meanwhile */
+    ask->keys.holders.is_optional = ask->is_stale && !ask->is_consistent;
     if (ask->is_keys || ask->is_recursive)
         return consul_list(call, ask->keys.read.key);
-    ask->keys.read.kv.is_fresh = true;
     ask->keys.read.consistency =
         ask->is_stale && !ask->is_consistent ? CONSISTENCY_ONE : CONSISTENCY_DEFAULT;
+    ask->keys.resume = kv_found;
     *call->op = ask->keys.read;
-    return ask->index > 0 ? edge_call_steps(call, &ask->keys.flow, kv_read_again) : VERDICT_OP;
-}
-
-json_t *consul_kv_row(struct slice key, const struct result_value *value)
-{
-    json_t *row = json_object();
-    struct buffer code;
-    struct edge_out out;
-
-    buffer_init(&code, EDGE_REPLY_MAX);
-    edge_out_begin(&out, &code, value->body.size / 3 * 4 + 4);
-    edge_put_base64_padded(&out, value->body);
-    edge_json_put(row, "LockIndex", json_integer(0));
-    edge_json_put(row, "Key", edge_json_name(key));
-    edge_json_put(row, "Flags", json_integer(0));
-    edge_json_put(row, "Value",
-                  edge_out_end(&out, 0) && code.size > 0
-                      ? edge_json_text(slice_of(code.data, code.size))
-                      : json_null());
-    edge_json_put(row, "CreateIndex", edge_json_number(kv_create_index(value)));
-    edge_json_put(row, "ModifyIndex", edge_json_number(consul_kv_index(value)));
-    buffer_close(&code);
-    return row;
+    return edge_call_steps(call, &ask->keys.flow, kv_found);
 }
 
 /* Clients tell a missing key by the status, and wait for it by the index. */
@@ -166,12 +153,32 @@ static void kv_mismatch(struct edge_answer *answer, const struct result *result)
     edge_answer_fault(answer, &fault, result);
 }
 
+static void kv_show(struct edge_answer *answer, struct slice key, const struct result_value *value)
+{
+    struct consul_entry entry = consul_entry_of(value);
+    struct buffer text;
+    struct edge_out out;
+
+    buffer_init(&text, EDGE_REPLY_MAX);
+    edge_out_begin(&out, &text, value->body.size / 3 * 4 + 256);
+    EDGE_PUT(&out, "[");
+    consul_entry_put(&out, key, &entry, value->body);
+    EDGE_PUT(&out, "]\n");
+    if (edge_out_end(&out, 0))
+        consul_reply_text(answer, entry.modified, slice_of(text.data, text.size));
+    else
+        answer->out.is_full = true; /* without memory the connection is closed */
+    buffer_close(&text);
+}
+
 void consul_kv_read(struct edge_answer *answer, const struct result *result)
 {
     const struct consul_ask *ask = consul_ask_of(answer->slot);
-    const struct result_value *value = kv_value(result);
-    json_t *body;
+    const struct result_value *value;
 
+    if (consul_keys_refuse(answer, result))
+        return;
+    value = consul_value_of(result);
     if (ask->is_keys || ask->is_recursive) {
         consul_list_reply(answer, result);
     } else if (value && ask->is_raw) {
@@ -179,12 +186,10 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
         EDGE_PUT(&answer->out, "Content-Type: text/plain; charset=utf-8\r\n");
         edge_answer_document(answer, value->body);
     } else if (value) {
-        body = json_array();
-        (void)json_array_append_new(body, consul_kv_row(ask->keys.read.key, value));
-        consul_reply(answer, consul_kv_index(value), body);
+        kv_show(answer, ask->keys.read.key, value);
     } else if (result->status == STATUS_MISSING ||
                (result->value_count > 0 && result->values[0].is_tombstone)) {
-        consul_kv_missing(answer, INDEX_MISSING);
+        consul_kv_missing(answer, kv_index(ask, result));
     } else if (result->status == STATUS_OK || result->status == STATUS_TYPE) {
         kv_mismatch(answer, result);
     } else {
@@ -194,61 +199,78 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
 
 /* --- writing */
 
-/* The key was read: it is written now, if it is as the client thinks. */
-static bool kv_write_again(struct flow *flow, const struct result *result)
+/* The key was read. It is written now, unless it has another index than the client expects. */
+static bool kv_write_after(struct flow *flow, const struct result *result)
 {
     struct http_slot *slot = flow->context;
     struct consul_ask *ask = consul_ask_of(slot);
-    const struct result_value *value = kv_value(result);
-    struct op op = ask->keys.read;
+    const struct result_value *value = consul_value_of(result);
+    struct op op = ask->keys.write;
 
-    flow->step = NULL;
-    if (!value || consul_kv_index(value) != ask->cas)
+    if (kv_is_unsettled(&ask->keys, result))
+        return consul_holders_check(flow, kv_settled);
+    if (!consul_is_read(result) && result->status != STATUS_TYPE)
         return false;
-    op.condition |= CONDITION_MATCH;
-    op.etags[op.etag_count++] = value->etag;
+    if (ask->cas != 0) {
+        if (!value || consul_kv_index(value) != ask->cas)
+            return false;
+        op.condition |= CONDITION_MATCH;
+        op.etags[op.etag_count++] = value->etag;
+    }
     op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
-    return flow_continue(flow, &op);
+    return consul_next(flow, &op, NULL);
 }
 
-/* The op that writes; with a condition on what is there, a question goes before it. */
 static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask)
 {
-    if (ask->has_cas && !edge_is_strong(call->edge, ask->keys.read.ns))
-        ask->keys.read.condition = CONDITION_EXCLUSIVE;
-    *call->op = ask->keys.read;
-    if (ask->has_cas && ask->cas == 0) {
-        call->op->condition |= CONDITION_ABSENT;
-    } else if (ask->has_cas) {
-        call->op->kind = OP_GET;
-        call->op->condition = 0;
-        call->op->kv.meta = SLICE_NONE;
-        call->op->kv.is_fresh = true;
-        return edge_call_steps(call, &ask->keys.flow, kv_write_again);
-    } else if (call->op->kind == OP_DELETE) {
-        edge_protect_locks(call->op);
+    struct op *write = &ask->keys.write;
+    bool is_strong = edge_is_strong(call->edge, write->ns);
+
+    if (ask->has_cas && !is_strong)
+        write->condition = CONDITION_EXCLUSIVE;
+    if (ask->has_cas && ask->cas == 0)
+        write->condition |= CONDITION_ABSENT;
+    if (!ask->has_cas && write->kind == OP_DELETE)
+        edge_protect_locks(write);
+    if (!is_strong && ask->cas == 0) {
+        *call->op = *write;
+        return VERDICT_OP;
     }
-    return VERDICT_OP;
+    ask->keys.resume = kv_write_after;
+    *call->op = ask->keys.read;
+    return edge_call_steps(call, &ask->keys.flow, kv_write_after);
 }
 
 enum edge_verdict consul_kv_put(struct edge_call *call)
 {
-    static const uint8_t created[3 + 8] = {META_CREATED, 0, 8};
     struct consul_ask *ask = kv_begin(call, OP_PUT);
 
     if (!ask)
         return VERDICT_FAULT;
-    if (ask->has_lock || ask->flags > 0)
-        return edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                               "sessions, locks and key flags are not supported");
-    ask->keys.read.kv.meta = slice_of(created, sizeof created);
+    if (ask->flags.size > 0 && !consul_unsigned(ask->flags, &ask->keys.flags))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the parameter flags must be a number from 0 to 2^64 - 1");
+    if (ask->has_cas + ask->has_acquire + ask->has_release > 1)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "Conflicting flags: use only one of cas, acquire and release");
+    if (ask->has_acquire || ask->has_release) {
+        *call->op = ask->keys.write; /* for the check of the token; the body starts the flow */
+        return consul_needs_strong(call) ? VERDICT_OP : VERDICT_FAULT;
+    }
+    ask->keys.write.kv.meta =
+        consul_entry_meta(&(struct consul_entry){.flags = ask->keys.flags}, false, ask->keys.meta);
     return kv_write(call, ask);
 }
 
 enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
 {
-    call->op->kv.body = body;
-    if (call->slot->flow && !buffer_append(&call->slot->base.body, body.data, body.size))
+    const struct consul_ask *ask = consul_ask_of(call->slot);
+
+    if (ask->has_acquire || ask->has_release)
+        return consul_txn_lock(call, body);
+    if (!call->slot->flow)
+        call->op->kv.body = body;
+    else if (!buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return VERDICT_OP;
 }
@@ -293,10 +315,14 @@ void consul_kv_written(struct edge_answer *answer, const struct result *result)
                      (result->status == STATUS_OK || result->status == STATUS_MISSING));
     bool is_absent = result->status == STATUS_MISSING ||
                      (result->value_count > 0 && result->values[0].is_tombstone);
-    const struct op *write = &consul_ask_of(answer->slot)->keys.read;
-    bool is_deleted = is_absent && write->kind == OP_DELETE;
+    const struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
+    bool is_deleted = is_absent && keys->write.kind == OP_DELETE;
 
-    if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
+    if (consul_keys_refuse(answer, result))
+        return;
+    if (keys->txn)
+        consul_txn_lock_reply(answer, result);
+    else if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
         edge_answer_text(answer, 200, "application/json",
                          slice_text(is_other && !is_deleted ? "false\n" : "true\n"));
     else if (result->status == STATUS_TYPE)

@@ -7,14 +7,15 @@
  *   list the keys --> count them at one instant (node_snapshot.c) --> list them again
  *
  * If both passes agree, their keys had these values at that instant, and the count shows that there
- * were no others. If the keys keep changing, they are listed under a lock on their prefix. */
-#include <stdlib.h>
-
+ * were no others. If the keys keep changing, they are listed under a lock on their prefix.
+ *
+ * After the first pass, the sessions that hold any of the keys are checked (consul_holder.c). */
 #include "consul_impl.h"
 
 #include "hash.h"
 
-#define REPEATS_MAX 3u       /* passes before the lock is taken */
+#define REPEATS_MAX 3u  /* passes before the lock is taken */
+#define AFTER_LARGE 32u /* keys of the page after a large value, which is likely to be cut too */
 #define UNCOUNTED UINT32_MAX /* a cluster with cells or older peers cannot count at one instant */
 
 /* The op of the next page; the first if nothing was listed yet. */
@@ -34,6 +35,7 @@ static void list_anew(struct http_slot *slot, struct consul_ask *ask)
     ask->keys.last_size = 0;
     ask->keys.newest = ask->keys.print = 0;
     ask->keys.listed = 0;
+    ask->keys.holders.keys.size = 0;
     ask->keys.is_full = false;
 }
 
@@ -58,7 +60,7 @@ static struct edge_listing *list_entry_of(struct edge *edge, const struct op *re
  * leaves no trace in them. So the peer remembers each listing, and issues a higher index when the
  * content differs or the client has seen a higher one at another peer. The low bits keep apart
  * different contents that two peers index in the same millisecond. */
-static uint64_t list_index(const struct consul_ask *ask)
+uint64_t consul_list_index(const struct consul_ask *ask)
 {
     struct edge *edge = ask->keys.edge;
     struct edge_listing *known = list_entry_of(edge, &ask->keys.read);
@@ -86,54 +88,63 @@ static struct slice list_fold(const struct consul_ask *ask, struct slice key)
     return hit ? slice_of(key.data, (size_t)(hit - key.data) + size) : key;
 }
 
-static bool list_append(struct http_slot *slot, json_t *row)
+static bool list_append(struct http_slot *slot, struct slice name, const struct result_value *value)
 {
-    char *text = row ? json_dumps(row, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
-    bool is_good = text &&
-                   buffer_append(&slot->base.body, slot->base.body.size > 0 ? "," : "[", 1) &&
-                   buffer_append(&slot->base.body, text, strlen(text));
+    struct buffer *text = &slot->base.body;
+    struct consul_entry entry = consul_entry_of(value);
+    size_t start = text->size;
+    struct edge_out out;
 
-    free(text);
-    json_decref(row);
-    return is_good;
+    edge_out_begin(&out, text, 0);
+    edge_put_char(&out, start > 0 ? ',' : '[');
+    if (consul_ask_of(slot)->is_keys)
+        consul_name_put(&out, name);
+    else
+        consul_entry_put(&out, name, &entry, value->body);
+    return edge_out_end(&out, start);
 }
 
-static void list_take(struct http_slot *slot, struct consul_ask *ask,
-                      const struct result_item *item)
+static void list_take(struct http_slot *slot, struct consul_ask *ask, struct slice key,
+                      const struct result_value *value)
 {
-    uint64_t index = consul_kv_index(&item->value);
-    struct slice name = ask->is_keys ? list_fold(ask, item->key) : item->key;
-    bool is_told = name.size < item->key.size && ask->keys.last_size >= name.size &&
+    uint64_t index = consul_kv_index(value);
+    struct slice name = ask->is_keys ? list_fold(ask, key) : key;
+    bool is_told = name.size < key.size && ask->keys.last_size >= name.size &&
                    memcmp(ask->keys.last, name.data, name.size) == 0;
 
     if (index > ask->keys.newest)
         ask->keys.newest = index;
-    ask->keys.print += hash_xxh64(item->value.etag, item->key.data, item->key.size);
-    if (!ask->is_keys && item->value.body.size != item->value.size)
-        ask->keys.is_full = true;
-    else if (!is_told && !list_append(slot, ask->is_keys ? edge_json_name(name)
-                                                         : consul_kv_row(item->key, &item->value)))
+    ask->keys.print += hash_xxh64(value->etag, key.data, key.size);
+    ask->keys.listed++;
+    (void)consul_holder_note(&ask->keys, key, value);
+    if (!is_told && !list_append(slot, name, value))
         ask->keys.is_full = true;
 }
 
-/* Takes in a page. */
-static void list_gather(struct http_slot *slot, struct consul_ask *ask, const struct result *result)
+/* Takes in a page. Returns true if it has stopped at the key `last`, whose value is too large to be
+ * part of a page. */
+static bool list_gather(struct http_slot *slot, struct consul_ask *ask, const struct result *result)
 {
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
-        /* A key that was deleted before its value was read has a size, but no body. */
-        bool is_gone = !ask->is_keys && item->value.body.size != item->value.size &&
-                       item->value.size <= WATCH_VALUE_MAX;
-
-        if (item->value.type == TYPE_VALUE && !is_gone)
-            list_take(slot, ask, item);
-        ask->keys.listed += item->value.type != TYPE_VALUE || !is_gone;
-        ask->keys.last_size = item->key.size <= KEY_SIZE_MAX ? item->key.size : 0;
-        memcpy(ask->keys.last, item->key.data, ask->keys.last_size);
-    }
     if (ask->keys.cursor.stamp == 0)
         ask->keys.cursor = result->list.cursor;
+    for (uint32_t i = 0; i < result->list.item_count && !ask->keys.is_full; i++) {
+        const struct result_item *item = &result->list.items[i];
+        /* A small value has no body if its key was deleted before the value was read. */
+        bool lacks_body = !ask->is_keys && item->value.body.size != item->value.size;
+
+        if (item->value.type != TYPE_VALUE)
+            ask->keys.listed++;
+        else if (!lacks_body)
+            list_take(slot, ask, item->key, &item->value);
+        ask->keys.last_size = item->key.size <= KEY_SIZE_MAX ? item->key.size : 0;
+        memcpy(ask->keys.last, item->key.data, ask->keys.last_size);
+        if (item->value.type == TYPE_VALUE && lacks_body && item->value.size > WATCH_VALUE_MAX)
+            return true;
+    }
+    return false;
 }
+
+static flow_step list_again, list_waited;
 
 /* Continues after a complete pass, unless that pass is the answer. */
 static bool list_confirm(struct flow *flow, struct consul_ask *ask)
@@ -148,14 +159,14 @@ static bool list_confirm(struct flow *flow, struct consul_ask *ask)
                         (keys->counted == keys->listed || keys->counted == UNCOUNTED);
 
     if (lock.lock != 0)
-        return flow_continue(flow, &lock);
+        return consul_next(flow, &lock, list_again);
     if (is_confirmed || keys->is_full || keys->repeats == REPEATS_MAX ||
         !edge_is_strong(keys->edge, keys->read.ns))
         return false;
     keys->turn = TURN_LAST;
     keys->previous = keys->print;
     list_anew(flow->context, ask);
-    return flow_continue(flow, ++keys->repeats == REPEATS_MAX ? &lock : &count);
+    return consul_next(flow, ++keys->repeats == REPEATS_MAX ? &lock : &count, list_again);
 }
 
 /* Continues after the keys were counted. */
@@ -179,37 +190,100 @@ static bool list_locked(struct flow *flow, struct op *read, const struct result 
     return flow_continue(flow, read);
 }
 
+static bool list_restart(struct flow *flow)
+{
+    list_anew(flow->context, consul_ask_of(flow->context));
+    return consul_next(flow, &consul_keys_of(flow)->read, list_again);
+}
+
+static bool list_wait(struct flow *flow)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+    struct op op = {.kind = OP_WATCH,
+                    .wait_ms = consul_wait_ms(flow, keys->holders.keys.size > 0),
+                    .watch.cursor = keys->cursor,
+                    .ns = keys->read.ns,
+                    .watch.prefix = keys->read.list.prefix};
+
+    return consul_next(flow, &op, list_waited);
+}
+
+static bool list_polled(struct flow *flow, const struct result *result)
+{
+    (void)result;
+    return consul_keys_of(flow)->holders.has_ended ? list_restart(flow) : list_wait(flow);
+}
+
+static bool list_waited(struct flow *flow, const struct result *result)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+
+    if (result->status != STATUS_OK)
+        return false;
+    if (keys->turn != TURN_LAST && result->watch.event == WATCH_BEAT) {
+        keys->cursor = result->watch.cursor.stamp != 0 ? result->watch.cursor : keys->cursor;
+        return consul_holders_check(flow, list_polled);
+    }
+    keys->turn = TURN_LAST;
+    keys->is_settled = false;
+    return list_restart(flow);
+}
+
+/* Continues after a pass, and after the check of its holders. */
+static bool list_passed(struct flow *flow)
+{
+    struct consul_ask *ask = consul_ask_of(flow->context);
+
+    if (ask->keys.turn == TURN_LAST || ask->keys.is_full || ask->index != consul_list_index(ask))
+        return list_confirm(flow, ask);
+    return list_wait(flow);
+}
+
+static bool list_settled(struct flow *flow, const struct result *result)
+{
+    (void)result;
+    return consul_keys_of(flow)->holders.has_ended ? list_restart(flow) : list_passed(flow);
+}
+
+static bool list_large(struct flow *flow, const struct result *result)
+{
+    struct consul_ask *ask = consul_ask_of(flow->context);
+    const struct result_value *value = consul_value_of(result);
+    struct op op;
+
+    if (!consul_is_read(result))
+        return false;
+    if (value)
+        list_take(flow->context, ask, flow->op.key, value);
+    list_page(ask, &op);
+    op.list.limit = AFTER_LARGE;
+    return consul_next(flow, &op, list_again);
+}
+
 static bool list_again(struct flow *flow, const struct result *result)
 {
-    struct http_slot *slot = flow->context;
-    struct consul_ask *ask = consul_ask_of(slot);
+    struct consul_ask *ask = consul_ask_of(flow->context);
+    struct consul_keys *keys = &ask->keys;
     struct op op;
 
     if (flow->op.kind == OP_NSLOCK)
-        return list_locked(flow, &ask->keys.read, result);
-    if (flow->op.kind == OP_LIST && flow->op.list.is_count)
-        return list_counted(flow, &ask->keys, result);
+        return list_locked(flow, &keys->read, result);
+    if (flow->op.list.is_count)
+        return list_counted(flow, keys, result);
     if (result->status != STATUS_OK)
         return false;
-    if (ask->keys.turn == TURN_WAIT) {
-        ask->keys.turn = TURN_LAST;
-        list_anew(slot, ask);
-        return flow_continue(flow, &ask->keys.read);
+    if (list_gather(flow->context, ask, result)) {
+        op = consul_get_op(keys, keys->read.ns, slice_of(keys->last, keys->last_size));
+        return consul_next(flow, &op, list_large);
     }
-    list_gather(slot, ask, result);
-    if (result->list.is_truncated && result->list.item_count > 0 && !ask->keys.is_full) {
+    if (result->list.is_truncated && result->list.item_count > 0 && !keys->is_full) {
         list_page(ask, &op);
         return flow_continue(flow, &op);
     }
-    if (ask->keys.turn == TURN_LAST || ask->keys.is_full || ask->index != list_index(ask))
-        return list_confirm(flow, ask);
-    ask->keys.turn = TURN_WAIT;
-    op = (struct op){.kind = OP_WATCH,
-                     .wait_ms = ask->wait_ms,
-                     .watch.cursor = ask->keys.cursor,
-                     .ns = ask->keys.read.ns,
-                     .watch.prefix = ask->keys.read.list.prefix};
-    return flow_continue(flow, &op);
+    if (keys->is_settled || keys->is_full)
+        return list_passed(flow);
+    keys->is_settled = true;
+    return consul_holders_check(flow, list_settled);
 }
 
 enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
@@ -221,7 +295,6 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
                                  .list.with_values = !ask->is_keys,
                                  .ns = ask->keys.read.ns,
                                  .list.prefix = prefix};
-    ask->keys.edge = call->edge;
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;
     return edge_call_steps(call, &ask->keys.flow, list_again);
@@ -236,16 +309,15 @@ void consul_list_reply(struct edge_answer *answer, const struct result *result)
     if (consul_has_failed(answer, result))
         return;
     if (ask->keys.is_full || (text->size > 0 && !buffer_append(text, "]\n", 2))) {
-        edge_fault_set(&fault, PROBLEM_TOO_LARGE,
-                       "a listing is limited to 8 MiB, and each value in it to 64 KiB", NULL);
-        edge_fault_hint(&fault, "use a longer prefix, or read large keys one by one", NULL);
+        edge_fault_set(&fault, PROBLEM_TOO_LARGE, "a listing is limited to 8 MiB of JSON", NULL);
+        edge_fault_hint(&fault, "use a longer prefix, or list with ?keys and read each key", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }
     if (text->size == 0 && ask->is_keys && ask->keys.read.list.prefix.size == 0)
-        consul_reply_text(answer, list_index(ask), slice_text("[]\n"));
+        consul_reply_text(answer, consul_list_index(ask), slice_text("[]\n"));
     else if (text->size == 0)
-        consul_kv_missing(answer, list_index(ask));
+        consul_kv_missing(answer, consul_list_index(ask));
     else
-        consul_reply_text(answer, list_index(ask), slice_of(text->data, text->size));
+        consul_reply_text(answer, consul_list_index(ask), slice_of(text->data, text->size));
 }

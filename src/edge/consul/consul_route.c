@@ -13,6 +13,9 @@
 #define ASK(pattern, build, reply) ROUTE(pattern, READ, SCOPE_READ, 0, build, NULL, reply)
 #define CHANGE(pattern, build, finish)                                                             \
     ROUTE(pattern, WRITE, SCOPE_WRITE, EDGE_JSON_SIZE_MAX, build, finish, consul_reply_done)
+#define SESSION(path, methods, scope, finish)                                                      \
+    ROUTE("/v1/session/" path, methods, scope, EDGE_JSON_SIZE_MAX, consul_session, finish,         \
+          consul_session_reply)
 
 static const struct edge_route routes[] = {
     ASK("/v1/agent/self", consul_local, consul_self_reply),
@@ -41,6 +44,13 @@ static const struct edge_route routes[] = {
           consul_kv_written),
     ROUTE("/v1/kv/{key...}", EDGE_DELETE, SCOPE_WRITE, 0, consul_kv_delete, NULL,
           consul_kv_written),
+    ROUTE("/v1/txn", WRITE, SCOPE_READ, 0, consul_txn, consul_txn_body, consul_txn_reply),
+    SESSION("create", WRITE, SCOPE_WRITE, consul_session_create),
+    SESSION("destroy/{id...}", WRITE, SCOPE_WRITE, consul_session_destroy),
+    SESSION("renew/{id...}", WRITE, SCOPE_WRITE, consul_session_renew),
+    SESSION("info/{id...}", READ, SCOPE_READ, consul_session_info),
+    SESSION("node/{name}", READ, SCOPE_READ, consul_session_list),
+    SESSION("list", READ, SCOPE_READ, consul_session_list),
 };
 
 const struct edge_routes consul_routes = {.routes = routes,

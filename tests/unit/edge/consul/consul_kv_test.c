@@ -1,6 +1,6 @@
 /* consul_kv_test.c: keys with indexes of Consul: read, waited for, written on a condition. */
 #include "consul_client.h"
-#include "http/edge_state.h"
+#include "consul/consul_keys.h"
 
 static struct consul consul;
 
@@ -167,6 +167,29 @@ TEST_ANEW(test_corner_cases_of_consul)
     consul_counts(&consul, "/v1/kv/?keys", 0);
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse=false", ""));
     assert_int_equal(consul.client.op.kind, OP_LIST);
+}
+
+TEST_ANEW(test_sessions_and_transactions_need_a_strong_namespace)
+{
+    assert_false(consul_send(&consul, "PUT /v1/session/create", ""));
+    assert_has(client_take(&consul.client), "HTTP/1.1 501 ");
+    assert_false(consul_send(&consul, "PUT /v1/txn", "[]"));
+    assert_has(client_take(&consul.client), "need a strong namespace");
+}
+
+/* The tombstone of revision 5 is collected, and the key is created again a second later. */
+TEST(test_the_index_of_a_deleted_key_rises)
+{
+    uint64_t revision = CLIENT_WALL_MS << 16 | 5, value = consul_revision_index(revision - 1);
+    uint64_t deleted = consul_missing_index(value, revision);
+    uint64_t collected = consul_missing_index(deleted, 0);
+
+    assert_true(value < deleted && deleted < collected);
+    assert_int_equal(consul_missing_index(deleted, revision), deleted);
+    assert_int_equal(consul_missing_index(value, 0), collected);
+    assert_int_equal(consul_missing_index(collected, 0), collected);
+    assert_true(collected < consul_revision_index(revision + (1000 << 16)));
+    assert_int_equal(consul_missing_index(0, 0), 1);
 }
 
 static bool is_joined, is_strong;

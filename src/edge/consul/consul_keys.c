@@ -1,0 +1,147 @@
+/* consul_keys.c: the state and the steps that all requests for keys and sessions have in common. */
+#include "consul_impl.h"
+
+#define POLL_MS 1000u /* between two checks of the sessions on which a blocking query depends */
+
+static void keys_close(void *route_data)
+{
+    struct consul_keys *keys = &((struct consul_ask *)route_data)->keys;
+
+    buffer_close(&keys->request);
+    buffer_close(&keys->holders.keys);
+    json_decref(keys->session.record);
+    json_decref(keys->reply);
+    consul_txn_free(keys->txn);
+}
+
+struct consul_ask *consul_keys_begin(struct edge_call *call)
+{
+    struct consul_ask *ask = consul_ask_read(call);
+    struct slice ns = edge_consul_ns(call->edge);
+
+    if (!ask)
+        return NULL;
+    if (ns.size == 0) {
+        (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
+        return NULL;
+    }
+    /* The core ends a wait up to 1/16 early, but Consul never does. */
+    ask->wait_ms += (ask->wait_ms + 14) / 15;
+    ask->keys.flow.context = call->slot;
+    ask->keys.edge = call->edge;
+    ask->keys.read = consul_get_op(&ask->keys, ns, SLICE_NONE);
+    buffer_init(&ask->keys.request, VALUE_SIZE_MAX);
+    buffer_init(&ask->keys.holders.keys, VALUE_SIZE_MAX);
+    call->slot->close = keys_close;
+    return ask;
+}
+
+void consul_keys_scope(struct edge_call *call)
+{
+    struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
+    const struct token *token = call->token;
+    size_t start = keys->read.ns.size + 1;
+
+    if (token && token->prefix_size > start)
+        keys->session.scope =
+            edge_call_copy(call, slice_of(token->prefix + start, token->prefix_size - start));
+    *call->op = consul_get_op(keys, keys->read.ns, keys->session.scope);
+}
+
+bool consul_needs_strong(struct edge_call *call)
+{
+    const struct edge_config *config = &call->edge->config;
+
+    if (edge_is_strong(call->edge, consul_ask_of(call->slot)->keys.read.ns))
+        return true;
+    if (config->joined && !config->joined(config->context)) {
+        (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
+        return false;
+    }
+    (void)edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
+                          "sessions, locks and transactions need a strong namespace, but Consul's "
+                          "keys are in an eventually consistent one");
+    edge_fault_hint(call->fault, "`gossamer doctor` shows how to convert it", NULL);
+    return false;
+}
+
+bool consul_next(struct flow *flow, const struct op *op, flow_step *step)
+{
+    flow->step = step;
+    return consul_keys_of(flow)->problem == PROBLEM_NONE && flow_continue(flow, op);
+}
+
+bool consul_fail(struct flow *flow, enum edge_problem problem, const char *detail)
+{
+    consul_keys_of(flow)->problem = problem;
+    consul_keys_of(flow)->detail = detail;
+    return false;
+}
+
+bool consul_keys_refuse(struct edge_answer *answer, const struct result *result)
+{
+    const struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
+    struct edge_fault fault;
+
+    if (keys->problem != PROBLEM_NONE)
+        edge_fault_set(&fault, keys->problem, keys->detail, NULL);
+    else if (result && result->status == STATUS_FOREIGN)
+        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
+                       "sessions and transactions are available once all peers are upgraded", NULL);
+    else
+        return false;
+    edge_answer_fault(answer, &fault, NULL);
+    return true;
+}
+
+uint32_t consul_wait_ms(struct flow *flow, bool polls)
+{
+    struct consul_ask *ask = consul_ask_of(flow->context);
+    uint64_t elapsed_ms = flow->elapsed / INSTANT_MS(1);
+    uint32_t left_ms = elapsed_ms < ask->wait_ms ? ask->wait_ms - (uint32_t)elapsed_ms : 1;
+
+    if (polls && left_ms > POLL_MS)
+        return POLL_MS;
+    ask->keys.turn = TURN_LAST;
+    return left_ms;
+}
+
+struct op consul_get_op(const struct consul_keys *keys, struct slice ns, struct slice key)
+{
+    return (struct op){
+        .kind = OP_GET, .ns = ns, .key = key, .lock = keys->read.lock, .kv.is_fresh = true};
+}
+
+void consul_part_add(struct consul_keys *keys, const struct txn_part *part)
+{
+    struct writer out = buffer_writer(&keys->request, txn_part_size(part));
+
+    txn_part_put(&out, part);
+    keys->request.size += out.size;
+    if (out.is_full)
+        (void)consul_fail(&keys->flow, PROBLEM_TOO_LARGE, "the transaction is too large");
+}
+
+/* The op names SESSIONS_NAMESPACE, so that the core refuses it while a peer is older. The parts
+ * have namespaces of their own. */
+bool consul_commit(struct flow *flow, flow_step *step)
+{
+    const struct consul_keys *keys = consul_keys_of(flow);
+    struct op op = {.kind = OP_UPDATE,
+                    .ns = slice_text(SESSIONS_NAMESPACE),
+                    .lock = keys->read.lock,
+                    .kv = {.update = UPDATE_TXN,
+                           .is_multi_row = true,
+                           .returns_value = true,
+                           .body = slice_of(keys->request.data, keys->request.size)}};
+
+    return consul_next(flow, &op, step);
+}
+
+bool consul_is_committed(const struct result *result)
+{
+    struct txn_reply reply;
+
+    return result->status == STATUS_OK && result->value_count > 0 &&
+           txn_reply_open(result->values[0].body, &reply) && reply.is_then;
+}

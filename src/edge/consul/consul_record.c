@@ -1,0 +1,257 @@
+/* consul_record.c: the record of a session, and its health checks. The record is a JSON object:
+ *
+ *   session      what session/info shows, without the indexes
+ *   peer         the id of the session's node
+ *   created_ms   the wall clock time of its creation
+ *   ttl_ms       0 if it has no TTL
+ *   scope        the key prefix to which its creator's token was limited */
+#include "consul_impl.h"
+
+#define TTL_MS_MIN 1000u
+#define TTL_MS_MAX 86400000u
+#define DELAY_DEFAULT_MS 15000u
+#define NS_PER_MS 1000000
+#define SESSION_NAME_MAX 512u /* bytes */
+#define SESSION_CHECKS_MAX 32u
+#define NODE_CHECK "serfHealth"
+/* The catalog spreads by gossip. Another peer than the session's node trusts its copy only if the
+ * session is this old, and the peer has been running for this long. */
+#define SPREAD_MS 3000u
+#define STARTED_MS 10000u
+
+enum record_health { RECORD_PASSING, RECORD_CRITICAL, RECORD_MISSING };
+
+uint64_t consul_record_number(const json_t *record, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(record, name));
+}
+
+static struct slice record_text(const json_t *text)
+{
+    return slice_of(json_string_value(text), json_string_length(text));
+}
+
+struct consul_lock consul_record_lock(const json_t *record)
+{
+    const json_t *shown = json_object_get(record, "session");
+    uint64_t delay_ms = (consul_record_number(shown, "LockDelay") + NS_PER_MS - 1) / NS_PER_MS;
+    struct consul_lock lock = {
+        .delay_ms = (uint16_t)(delay_ms < CONSUL_DELAY_MAX_MS ? delay_ms : CONSUL_DELAY_MAX_MS),
+        .deletes =
+            slice_equal(record_text(json_object_get(shown, "Behavior")), slice_text("delete"))};
+
+    (void)consul_id_read(record_text(json_object_get(shown, "ID")), &lock.session);
+    return lock;
+}
+
+/* --- health */
+
+static enum record_health record_check(const struct catalog *catalog, uint64_t id8, struct slice id)
+{
+    const struct catalog_peer *peer = catalog_peer(catalog, id8);
+
+    if (slice_equal(id, slice_text(NODE_CHECK)))
+        return !peer ? RECORD_MISSING : peer->is_alive ? RECORD_PASSING : RECORD_CRITICAL;
+    for (uint32_t i = 0; i < catalog_all(catalog); i++) {
+        const struct catalog_instance *instance = catalog_any(catalog, i);
+        struct reader in = reader_over(instance->service.checks);
+        struct service_check check;
+        struct slice output;
+
+        if (instance->home != id8 || instance->flags & SERVICE_GONE)
+            continue;
+        while (service_check_next(&in, &check))
+            if (slice_equal(check.id, id))
+                return catalog_check_health(catalog, instance, &check, &output) == HEALTH_CRITICAL
+                           ? RECORD_CRITICAL
+                           : RECORD_PASSING;
+    }
+    return RECORD_MISSING;
+}
+
+/* Returns the health of the first check that is not passing, and sets `id` to it. */
+static enum record_health record_health(const struct edge *edge, const json_t *record,
+                                        struct slice *id)
+{
+    static const char *const lists[] = {"NodeChecks", "ServiceChecks"};
+    const json_t *shown = json_object_get(record, "session"), *item;
+    size_t i;
+
+    for (size_t list = 0; list < 2; list++)
+        json_array_foreach(json_object_get(shown, lists[list]), i, item)
+        {
+            enum record_health health;
+
+            *id = record_text(list == 0 ? item : json_object_get(item, "ID"));
+            health = record_check(edge->config.catalog, consul_record_number(record, "peer"), *id);
+            if (health != RECORD_PASSING)
+                return health;
+        }
+    return RECORD_PASSING;
+}
+
+/* A peer that was cut off considers the others dead for a moment after it can reach them again. */
+static bool record_sees_majority(const struct catalog *catalog)
+{
+    uint32_t alive = 0;
+
+    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
+        alive += catalog_peer_at(catalog, i)->is_alive;
+    return 2 * alive > catalog_peer_count(catalog);
+}
+
+bool consul_record_has_failed(const struct edge *edge, const json_t *record)
+{
+    struct slice id;
+
+    if (record_health(edge, record, &id) == RECORD_PASSING)
+        return false;
+    return consul_record_number(record, "peer") == edge->config.id8 ||
+           (edge->wall_ms >= consul_record_number(record, "created_ms") + SPREAD_MS &&
+            edge->wall_ms >= edge->born_ms + STARTED_MS &&
+            record_sees_majority(edge->config.catalog));
+}
+
+/* --- the body of session/create */
+
+static bool record_refuse(struct edge_call *call, const char *detail)
+{
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, detail);
+    return false;
+}
+
+/* As in Consul, a number is in nanoseconds, or in seconds if it is below 1,000. */
+static bool record_delay(struct edge_call *call, const json_t *given, json_int_t *ns)
+{
+    uint32_t ms = DELAY_DEFAULT_MS;
+
+    if (json_is_integer(given) && json_integer_value(given) >= 0) {
+        *ns = json_integer_value(given);
+        *ns *= *ns < 1000 ? 1000 * NS_PER_MS : 1;
+        return true;
+    }
+    if (slice_equal(record_text(given), slice_text("0")))
+        ms = 0;
+    else if (given && !consul_duration(record_text(given), &ms))
+        return record_refuse(call, "LockDelay must be a duration such as \"15s\"");
+    *ns = (json_int_t)ms * NS_PER_MS;
+    return true;
+}
+
+static bool record_ttl(struct edge_call *call, struct slice text, uint32_t *ms)
+{
+    *ms = 0;
+    if (text.size == 0 || slice_equal(text, slice_text("0")) ||
+        (consul_duration(text, ms) && (*ms == 0 || (*ms >= TTL_MS_MIN && *ms <= TTL_MS_MAX))))
+        return true;
+    return record_refuse(call, "Invalid Session TTL: it must be a duration from 1s to 24h");
+}
+
+/* Appends the checks of one list of the request to the session's list `name`. */
+static bool record_checks(struct edge_call *call, const json_t *given, json_t *shown,
+                          const char *name)
+{
+    bool is_service = strcmp(name, "ServiceChecks") == 0;
+    json_t *item;
+    size_t i;
+
+    if (given && (!json_is_array(given) || json_array_size(given) > SESSION_CHECKS_MAX))
+        return record_refuse(call, "the checks of a session must be lists of at most 32 items");
+    json_array_foreach(given, i, item)
+    {
+        json_t *id = is_service ? consul_field(item, "id") : item;
+
+        if (!json_is_string(id))
+            return record_refuse(call, "Checks and NodeChecks are lists of check IDs, and "
+                                       "ServiceChecks is a list of objects with an ID");
+        if (!json_is_array(json_object_get(shown, name)))
+            edge_json_put(shown, name, json_array());
+        (void)json_array_append_new(json_object_get(shown, name),
+                                    is_service ? json_pack("{s:O,s:s}", "ID", id, "Namespace", "")
+                                               : json_incref(id));
+    }
+    return true;
+}
+
+/* A session has the node check unless the request lists its node checks. */
+static bool record_all_checks(struct edge_call *call, const json_t *body, json_t *record)
+{
+    const json_t *old = consul_field(body, "checks"), *node = consul_field(body, "nodechecks");
+    json_t *shown = json_object_get(record, "session");
+    char name[SERVICE_ID_MAX + 1];
+    enum record_health health;
+    struct slice id;
+
+    if (!old && !node)
+        edge_json_put(shown, "NodeChecks", json_pack("[s]", NODE_CHECK));
+    if (!record_checks(call, old, shown, "NodeChecks") ||
+        !record_checks(call, node, shown, "NodeChecks") ||
+        !record_checks(call, consul_field(body, "servicechecks"), shown, "ServiceChecks"))
+        return false;
+    if (json_array_size(old) > 0)
+        edge_json_put(shown, "Checks", json_deep_copy(old));
+    health = record_health(call->edge, record, &id);
+    if (health == RECORD_PASSING)
+        return true;
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                          health == RECORD_MISSING ? "Missing check '" : "Check '",
+                          edge_text_copy(name, sizeof name, id),
+                          health == RECORD_MISSING ? "' registration" : "' is in critical state");
+    return false;
+}
+
+static bool record_node(struct edge_call *call, struct slice name, uint64_t *id8)
+{
+    const struct catalog_peer *peer = name.size > 0 ? consul_node_find(call->edge, name) : NULL;
+
+    *id8 = peer ? peer->id8 : call->edge->config.id8;
+    return peer || name.size == 0 ||
+           record_refuse(call, "Missing node registration: Node must be the name of a peer");
+}
+
+static json_t *record_make(struct edge_call *call, const json_t *body, const struct consul_id *id)
+{
+    struct slice name, node, behavior, ttl;
+    char text[CONSUL_UUID_TEXT];
+    json_int_t delay_ns;
+    uint32_t ttl_ms;
+    uint64_t id8;
+    json_t *record;
+
+    if (!consul_text(call, body, "Name", SESSION_NAME_MAX, &name) ||
+        !consul_text(call, body, "Node", NAME_SIZE_MAX, &node) ||
+        !consul_text(call, body, "Behavior", 16, &behavior) ||
+        !consul_text(call, body, "TTL", 32, &ttl) || !record_ttl(call, ttl, &ttl_ms) ||
+        !record_delay(call, consul_field(body, "lockdelay"), &delay_ns) ||
+        !record_node(call, node, &id8))
+        return NULL;
+    behavior = behavior.size > 0 ? behavior : slice_text("release");
+    if (!edge_words_have("release delete", behavior)) {
+        (void)record_refuse(call, "Invalid Behavior setting: it must be release or delete");
+        return NULL;
+    }
+    record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I,s:I,s:o}", "session", "ID",
+                       consul_id_text(id, text), "Name", edge_json_text(name), "Node",
+                       consul_node_name(call->edge, id8), "LockDelay", delay_ns, "Behavior",
+                       edge_json_text(behavior), "TTL", edge_json_text(ttl), "NodeChecks",
+                       "ServiceChecks", "peer", (json_int_t)id8, "created_ms",
+                       (json_int_t)call->edge->wall_ms, "ttl_ms", (json_int_t)ttl_ms, "scope",
+                       edge_json_text(consul_ask_of(call->slot)->keys.session.scope));
+    if (!record)
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+    return record;
+}
+
+json_t *consul_record_parse(struct edge_call *call, struct slice body, const struct consul_id *id)
+{
+    bool is_empty = body.size == 0 || slice_has_prefix(body, slice_text("null"));
+    json_t *json = edge_json_read(call, is_empty ? slice_text("{}") : body);
+    json_t *record = json ? record_make(call, json, id) : NULL;
+
+    if (record && !record_all_checks(call, json, record)) {
+        json_decref(record);
+        record = NULL;
+    }
+    json_decref(json);
+    return record;
+}

@@ -1,0 +1,99 @@
+/* consul_txn_reply.c: the responses to /v1/txn, and to a PUT with `acquire` or `release`. */
+#include "consul_txn.h"
+
+#define WHAT_SIZE (KEY_SIZE_MAX + 128)
+
+/* Describes why an operation has failed. Clients look for "invalid session" at the start, and for
+ * "index is stale", "lock is already held" and "doesn't exist". */
+static struct slice reply_what(const struct consul_verb *verb, char text[WHAT_SIZE])
+{
+    static const char *const reasons[] = {
+        [VERB_STALE] = ": index is stale",
+        [VERB_MISSING] = " doesn't exist",
+        [VERB_EXISTS] = " exists",
+        [VERB_HELD] = ": lock is already held",
+        [VERB_DELAYED] = " cannot be locked due to lock delay",
+        [VERB_NOT_HOLDER] = ": lock isn't held, or is held by another session",
+    };
+
+    if (verb->error == VERB_NO_SESSION && verb->session_text[0] == 0)
+        return slice_text("missing session");
+    if (verb->error == VERB_NO_SESSION)
+        (void)snprintf(text, WHAT_SIZE, "invalid session \"%s\"", verb->session_text);
+    else
+        (void)snprintf(text, WHAT_SIZE, "key \"%.*s\"%s", (int)verb->key->size,
+                       (const char *)verb->key->data, reasons[verb->error]);
+    return slice_text(text);
+}
+
+static void reply_errors(struct edge_out *out, const struct consul_txn *txn)
+{
+    char what[WHAT_SIZE], separator = '[';
+
+    EDGE_PUT(out, "{\"Results\":null,\"Errors\":");
+    for (uint32_t i = 0; i < txn->verb_count; i++) {
+        if (txn->verbs[i].error == VERB_OK)
+            continue;
+        edge_put_char(out, separator);
+        separator = ',';
+        EDGE_PUT(out, "{\"OpIndex\":");
+        edge_put_number(out, i);
+        EDGE_PUT(out, ",\"What\":");
+        edge_put_json(out, reply_what(&txn->verbs[i], what));
+        EDGE_PUT(out, "}");
+    }
+    EDGE_PUT(out, "]}\n");
+}
+
+static void reply_results(struct edge_out *out, const struct consul_txn *txn)
+{
+    struct consul_txn_row row;
+
+    EDGE_PUT(out, "{\"Results\":[");
+    for (size_t at = 0; at < txn->rows.size && !out->is_full; at += sizeof row) {
+        memcpy(&row, txn->rows.data + at, sizeof row);
+        if (row.state.is_written && row.state.exists) {
+            row.state.entry.created = row.key->now.entry.created;
+            row.state.entry.modified = row.key->now.entry.modified;
+        }
+        edge_put_text(out, at > 0 ? ",{\"KV\":" : "{\"KV\":");
+        consul_entry_put(out, blob_slice(row.key->name), &row.state.entry, row.state.value);
+        EDGE_PUT(out, "}");
+    }
+    EDGE_PUT(out, "],\"Errors\":null}\n");
+}
+
+void consul_txn_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct consul_txn *txn = consul_ask_of(answer->slot)->keys.txn;
+    struct buffer text;
+    struct edge_out out;
+
+    if (consul_keys_refuse(answer, result) || (!txn->is_done && consul_has_failed(answer, result)))
+        return;
+    buffer_init(&text, EDGE_REPLY_MAX);
+    edge_out_begin(&out, &text, 0);
+    (txn->has_errors ? reply_errors : reply_results)(&out, txn);
+    if (edge_out_end(&out, 0)) {
+        consul_reply_head(answer, txn->has_errors ? 409 : 200, 0);
+        EDGE_PUT(&answer->out, "Content-Type: application/json\r\n");
+        edge_answer_document(answer, slice_of(text.data, text.size));
+    } else {
+        answer->out.is_full = true; /* without memory the connection is closed */
+    }
+    buffer_close(&text);
+}
+
+void consul_txn_lock_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct consul_txn *txn = consul_ask_of(answer->slot)->keys.txn;
+    char what[WHAT_SIZE];
+
+    if (!txn->is_done && consul_has_failed(answer, result))
+        return;
+    if (txn->verbs->error == VERB_NO_SESSION)
+        edge_answer_text(answer, 500, "text/plain; charset=utf-8", reply_what(txn->verbs, what));
+    else
+        edge_answer_text(answer, 200, "application/json",
+                         slice_text(txn->has_errors ? "false\n" : "true\n"));
+}
