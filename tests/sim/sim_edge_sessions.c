@@ -1,0 +1,320 @@
+/* sim_edge_sessions.c: the profile `locks`. Consul clients create sessions and compete for one key,
+ * with `acquire` or in a transaction. A holder renews its session, works under the lock, and then
+ * releases the key, destroys the session, or just disappears. Other clients overwrite the key.
+ *
+ *   CL1  never two holders: no client acquires the key while another one may still rely on it
+ *   CL2  a session exists, and keeps its key, for twice the TTL from its last renewal
+ *   CL3  a transaction with check-session fails for a client that does not hold the key, and the
+ *       keys of a transaction change together
+ *   F9  the key of a client that has disappeared becomes free
+ *
+ * A holder counts from when it sent its request, and may rely on the lock until the lock delay
+ * after the end of its session is over. */
+#include "sim_edge.h"
+
+#define KEY "/v1/kv/mutex"
+#define LIFE_US INSTANT_S(2)
+#define DRIFT_PERCENT 2u /* the lock delay makes no allowance for fast clocks */
+
+enum sessions_phase { PHASE_NONE, PHASE_READY, PHASE_WAITING, PHASE_HOLDING };
+
+struct sessions_client {
+    enum sessions_phase phase;
+    char id[40];
+    uint64_t delay_us;
+    bool has_check;       /* the failure of a peer may end the session at any time */
+    bool may_hold;        /* an attempt to acquire the key had no definite result */
+    instant alive_until;  /* the session cannot end before */
+    instant relies_until; /* no other client may acquire the key before; 0: it is no holder */
+    long long index;      /* of the key, for a blocking query */
+};
+
+struct sessions_state {
+    struct sessions_client clients[FRONT_CLIENTS_MAX];
+    uint32_t serial;
+};
+
+static struct sessions_client *sessions_of(struct front_client *client)
+{
+    return &((struct sessions_state *)client->state)->clients[client->rank];
+}
+
+static instant sessions_delay_end(const struct sessions_client *own, instant end)
+{
+    return end + own->delay_us - (LIFE_US + own->delay_us) * DRIFT_PERCENT / 100;
+}
+
+static bool sessions_is_alive(struct front_client *client)
+{
+    return sessions_of(client)->alive_until > client->front->sim->now;
+}
+
+/* Leaves the session to expire. What the client could rely on remains promised. */
+static void sessions_abandon(struct sessions_client *own)
+{
+    own->phase = PHASE_NONE;
+}
+
+/* The client has learned that it holds the key, or that its session lasts longer. */
+static void sessions_rely(struct front_client *client)
+{
+    const struct sessions_state *state = client->state;
+    struct sessions_client *own = sessions_of(client);
+    struct sim *sim = client->front->sim;
+    instant until = sessions_delay_end(own, own->alive_until);
+
+    if (until <= sim->now)
+        return;
+    for (uint32_t i = 0; i < FRONT_CLIENTS_MAX; i++)
+        if (i != client->rank && state->clients[i].relies_until > sim->now)
+            sim_fail(sim, "CL1: client-%u and client-%u hold the lock at the same time", i,
+                     client->rank);
+    own->relies_until = until;
+    client->successes++;
+}
+
+static void sessions_lost(struct front_client *client, const char *what)
+{
+    if (sessions_is_alive(client))
+        sim_fail(client->front->sim, "CL2: client-%u lost its %s before the TTL was over",
+                 client->rank, what);
+    sessions_abandon(sessions_of(client));
+}
+
+/* --- replies */
+
+static void sessions_on_create(struct front_client *client, uint32_t tag,
+                               const struct front_reply *reply)
+{
+    struct sessions_client *own = sessions_of(client);
+
+    (void)tag;
+    if (reply->status != 200)
+        return;
+    (void)snprintf(own->id, sizeof own->id, "%s", front_text(json_object_get(reply->value, "ID")));
+    own->alive_until = own->has_check ? 0 : client->sent_at + LIFE_US;
+    own->may_hold = false;
+    own->phase = PHASE_READY;
+}
+
+static void sessions_on_renew(struct front_client *client, uint32_t tag,
+                              const struct front_reply *reply)
+{
+    struct sessions_client *own = sessions_of(client);
+
+    (void)tag;
+    if (reply->status == 404)
+        sessions_lost(client, "session");
+    if (reply->status != 200 || own->has_check)
+        return;
+    own->alive_until = client->sent_at + LIFE_US;
+    if (own->phase == PHASE_HOLDING)
+        sessions_rely(client);
+}
+
+static void sessions_on_acquire(struct front_client *client, uint32_t tag,
+                                const struct front_reply *reply)
+{
+    struct sessions_client *own = sessions_of(client);
+
+    (void)tag;
+    if (reply->outcome != FRONT_DONE) {
+        own->may_hold = true;
+    } else if (strstr(reply->body, "invalid session")) {
+        sessions_lost(client, "session");
+    } else if (reply->status == 200 && !json_is_false(reply->value)) {
+        own->phase = PHASE_HOLDING;
+        sessions_rely(client);
+    } else if (own->phase == PHASE_HOLDING) {
+        sessions_lost(client, "key");
+    } else {
+        own->phase = PHASE_WAITING;
+        own->index = 0;
+    }
+}
+
+static void sessions_on_read(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    struct sessions_client *own = sessions_of(client);
+    const json_t *row = json_array_get(reply->value, 0);
+    const char *holder = front_text(json_object_get(row, "Session"));
+
+    (void)tag;
+    if (reply->outcome != FRONT_DONE)
+        return;
+    own->index = front_number(json_object_get(row, "ModifyIndex"));
+    if (own->phase == PHASE_HOLDING && strcmp(holder, own->id) != 0)
+        sessions_lost(client, "key");
+    else if (own->phase == PHASE_WAITING && (!holder[0] || strcmp(holder, own->id) == 0))
+        own->phase = PHASE_READY;
+}
+
+/* A release without a result may still take effect, so the session cannot be used again. */
+static void sessions_on_release(struct front_client *client, uint32_t tag,
+                                const struct front_reply *reply)
+{
+    struct sessions_client *own = sessions_of(client);
+
+    (void)tag;
+    own->phase = reply->outcome == FRONT_DONE ? PHASE_READY : PHASE_NONE;
+    if (json_is_false(reply->value))
+        sessions_lost(client, "key");
+}
+
+static void sessions_on_work(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    const struct sessions_client *own = sessions_of(client);
+
+    (void)tag;
+    if (reply->status == 409 && own->phase == PHASE_HOLDING)
+        sessions_lost(client, "key");
+    else if (reply->status == 200 && own->phase != PHASE_HOLDING && !own->may_hold)
+        sim_fail(client->front->sim, "CL3: client-%u wrote without the lock", client->rank);
+}
+
+static void sessions_on_pair(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    const json_t *results = json_object_get(reply->value, "Results");
+    int64_t flags[2];
+
+    (void)tag;
+    for (size_t i = 0; i < 2; i++)
+        flags[i] = front_number(
+            json_object_get(json_object_get(json_array_get(results, i), "KV"), "Flags"));
+    if (flags[0] != flags[1])
+        sim_fail(client->front->sim, "CL3: client-%u read a part of a transaction: %s",
+                 client->rank, reply->body);
+}
+
+/* --- requests */
+
+/* The client takes a new session when nothing is promised to the old one any more. */
+static void sessions_create(struct front_client *client)
+{
+    static const uint32_t delays_ms[] = {0, 0, 300, 1500};
+    struct sessions_client *own = sessions_of(client);
+    struct prng *rng = &client->front->rng;
+    uint32_t delay_ms = delays_ms[prng_below(rng, FRONT_COUNT(delays_ms))];
+    char body[FRONT_TEXT_SIZE] = "";
+
+    if (own->relies_until > client->front->sim->now) {
+        client->rest_until = own->relies_until;
+        return;
+    }
+    own->delay_us = INSTANT_MS(delay_ms);
+    own->has_check = client->rank == 5;
+    front_add(body, "{\"TTL\":\"1s\",\"LockDelay\":\"%ums\",\"Behavior\":\"%s\"%s}", delay_ms,
+              prng_chance(rng, 1, 2) ? "release" : "delete",
+              own->has_check ? "" : ",\"Checks\":[]");
+    front_http(client, FRONT_ON(sessions_on_create, 0), body, "PUT /v1/session/create");
+}
+
+static void sessions_acquire(struct front_client *client)
+{
+    const char *id = sessions_of(client)->id;
+    char body[FRONT_TEXT_SIZE] = "";
+
+    front_add(body, "[{\"KV\":{\"Verb\":\"lock\",\"Key\":\"mutex\",\"Session\":\"%s\"}}]", id);
+    if (prng_chance(&client->front->rng, 1, 4))
+        front_http(client, FRONT_ON(sessions_on_acquire, 0), body, "PUT /v1/txn");
+    else
+        front_http(client, FRONT_ON(sessions_on_acquire, 0), "x", "PUT " KEY "?acquire=%s", id);
+}
+
+static void sessions_work(struct front_client *client)
+{
+    uint32_t serial = ++((struct sessions_state *)client->state)->serial;
+    char body[FRONT_TEXT_SIZE] = "";
+
+    front_add(body, "[{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"mutex\",\"Session\":\"%s\"}}",
+              sessions_of(client)->id);
+    for (unsigned i = 0; i < 2; i++)
+        front_add(body, ",{\"KV\":{\"Verb\":\"set\",\"Key\":\"pair/%u\",\"Flags\":%u}}", i, serial);
+    front_add(body, "]");
+    front_http(client, FRONT_ON(sessions_on_work, 0), body, "PUT /v1/txn");
+}
+
+static void sessions_leave(struct front_client *client, uint64_t how)
+{
+    struct sessions_client *own = sessions_of(client);
+    instant now = client->front->sim->now;
+
+    if (how < 5) {
+        own->relies_until = 0;
+        front_http(client, FRONT_ON(sessions_on_release, 0), "", "PUT " KEY "?release=%s", own->id);
+        return;
+    }
+    sessions_abandon(own);
+    if (how == 5)
+        return;
+    own->relies_until = instant_min(own->relies_until, sessions_delay_end(own, now));
+    front_http(client, FRONT_IGNORE, "", "PUT /v1/session/destroy/%s", own->id);
+}
+
+static void sessions_next(struct front_client *client)
+{
+    static const char pair[] = "[{\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"pair/0\"}},"
+                               "{\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"pair/1\"}}]";
+    struct sessions_client *own = sessions_of(client);
+    uint64_t how = prng_below(&client->front->rng, 16);
+
+    if (own->phase == PHASE_NONE)
+        sessions_create(client);
+    else if (how >= 14)
+        front_http(client, FRONT_ON(sessions_on_renew, 0), "", "PUT /v1/session/renew/%s", own->id);
+    else if (how == 13)
+        sessions_work(client);
+    else if (how == 12 && own->phase != PHASE_HOLDING)
+        front_http(client, FRONT_ON(sessions_on_pair, 0), pair, "PUT /v1/txn");
+    else if (how == 11 && own->phase != PHASE_READY)
+        front_http(client, FRONT_IGNORE, "overwritten", "PUT " KEY);
+    else if (own->phase == PHASE_HOLDING && how < 8)
+        sessions_leave(client, how);
+    else if (own->phase == PHASE_READY || how == 10)
+        sessions_acquire(client);
+    else if (own->phase == PHASE_WAITING && how < 2)
+        front_http(client, FRONT_ON(sessions_on_read, 0), "", "GET " KEY "?index=%lld&wait=1200ms",
+                   own->index);
+    else
+        front_http(client, FRONT_ON(sessions_on_read, 0), "", "GET " KEY "%s",
+                   how == 9 ? "?recurse" : "");
+    client->step = own->phase == PHASE_HOLDING || own->phase == PHASE_READY ? how % 4 != 0 : 0;
+}
+
+/* --- the profile */
+
+static const struct front_workload SESSIONS = {"sessions", FRONT_CONSUL,
+                                               sizeof(struct sessions_state), sessions_next, NULL};
+
+static void sessions_draw(uint64_t seed, struct sim_plan *plan)
+{
+    front_draw(seed, plan);
+    plan->safety_s = 12;
+}
+
+static void sessions_start(struct sim *sim)
+{
+    struct front *front = front_open(sim);
+
+    front->think_us += 20000;
+    front_add_clients(front, &SESSIONS, (uint32_t)prng_between(&front->rng, 3, 6));
+    front_make_strong(front);
+}
+
+static void sessions_peer_lost(struct sim *sim, const struct sim_node *peer)
+{
+    if (sim->state)
+        front_net_lost(sim->state, peer);
+}
+
+const struct sim_profile SIM_LOCKS = {.name = "locks",
+                                      .draw = sessions_draw,
+                                      .start = sessions_start,
+                                      .run = front_run,
+                                      .act = front_act,
+                                      .reply = front_reply,
+                                      .lost = sessions_peer_lost,
+                                      .close = front_close};
