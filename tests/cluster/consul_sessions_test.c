@@ -265,20 +265,23 @@ static void expect_first(const char *line, const char *body, unsigned status, co
 /* This is the last test, because the cluster requires tokens from now on. */
 TEST(test_tokens_limit_sessions_and_transactions)
 {
-    char reader[160], limited[160];
+    char reader[160], writer[160], limited[160];
 
     create(1, "");
     make_token("{'name':'root','scopes':['read','write','admin']}", fields);
     make_token("{'name':'reader','scopes':['read']}", reader);
     make_token("{'name':'app','scopes':['read','write'],'prefix':'consul-kv/app/'}", limited);
+    make_token("{'name':'writer','scopes':['write']}", writer);
+    memcpy(fields, writer, sizeof fields);
+    expect_first("PUT /v1/txn", "[" KV("get-or-empty", "app/a", "") "]", 403, "scope read");
     memcpy(fields, reader, sizeof fields);
-    expect_first("PUT /v1/txn", "[" KV("get-or-empty", "app/a", "") "]", 200, "");
+    expect_first("GET /v1/session/info/$1", "", 200, "$1");
     expect_first("PUT /v1/txn", "[" KV("delete-tree", "app/", "") "]", 403, "scope write");
     expect_first("PUT /v1/session/destroy/$1", "", 403, "scope write");
     memcpy(fields, limited, sizeof fields);
     expect_first("PUT /v1/txn", "[" KV("set", "app/a", "") "," KV("get", "a", "") "]", 403, "");
     expect_first("PUT /v1/txn", "[" KV("get-tree", "app", "") "]", 403, "");
-    expect_first("GET /v1/session/list", "", 200, "[]");
+    expect_first("GET /v1/session/list", "", 403, "");
     expect_first("PUT /v1/session/destroy/$1", "", 403, "");
     next = 0;
     create(2, "");

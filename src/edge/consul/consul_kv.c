@@ -90,7 +90,7 @@ static bool kv_found(struct flow *flow, const struct result *result)
 
     if (kv_is_unsettled(&ask->keys, result))
         return consul_holders_check(flow, kv_settled);
-    if (ask->keys.turn == TURN_LAST || !consul_is_read(result) ||
+    if (ask->index == 0 || ask->keys.turn == TURN_LAST || !consul_is_read(result) ||
         ask->index != kv_index(ask, result))
         return false;
     ask->keys.etag = value ? value->etag : 0;

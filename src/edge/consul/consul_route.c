@@ -44,7 +44,7 @@ static const struct edge_route routes[] = {
           consul_kv_written),
     ROUTE("/v1/kv/{key...}", EDGE_DELETE, SCOPE_WRITE, 0, consul_kv_delete, NULL,
           consul_kv_written),
-    ROUTE("/v1/txn", WRITE, SCOPE_READ, 0, consul_txn, consul_txn_body, consul_txn_reply),
+    ROUTE("/v1/txn", WRITE, SCOPE_WRITE, 0, consul_txn, consul_txn_body, consul_txn_reply),
     SESSION("create", WRITE, SCOPE_WRITE, consul_session_create),
     SESSION("destroy/{id...}", WRITE, SCOPE_WRITE, consul_session_destroy),
     SESSION("renew/{id...}", WRITE, SCOPE_WRITE, consul_session_renew),

@@ -61,7 +61,8 @@ enum edge_verdict consul_session(struct edge_call *call)
 
     if (!ask || (is_write && !consul_needs_strong(call)))
         return VERDICT_FAULT;
-    consul_keys_scope(call);
+    if (is_write) /* otherwise the op names no namespace, which no limited token covers */
+        consul_keys_scope(call);
     call->slot->kind = is_write ? OP_UPDATE : OP_GET;
     call->slot->is_stream = !is_write && ask->index > 0;
     return VERDICT_OP;

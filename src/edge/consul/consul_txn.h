@@ -81,7 +81,7 @@ struct consul_txn {
     uint32_t at;        /* the verb or key with which the flow is busy */
     size_t read_size;   /* bytes of the stored values */
     unsigned attempts;
-    bool may_write;     /* the client's token has the scope `write` */
+    bool may_read;      /* the client's token has the scope `read` */
     bool shows_results; /* false for a PUT, which answers only true or false */
     bool has_errors, is_done;
 };

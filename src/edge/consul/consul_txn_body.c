@@ -148,8 +148,8 @@ static bool body_kind(struct edge_call *call, struct slice name, struct consul_v
         if (!slice_equal(name, slice_text(VERB_NAMES[kind])))
             continue;
         verb->kind = (enum consul_verb_kind)kind;
-        return txn->may_write || verb->kind >= VERB_GET ||
-               edge_auth_permits(SCOPE_WRITE, TOKEN_READ, call->fault);
+        return txn->may_read || verb->kind < VERB_GET ||
+               edge_auth_permits(SCOPE_READ, TOKEN_WRITE, call->fault);
     }
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown KV verb \"",
                           edge_text_copy(text, sizeof text, name), "\"");
@@ -229,7 +229,7 @@ enum edge_verdict consul_txn(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_TOO_LARGE, "Request body too large; the limit is ",
                                edge_text_number(limit, call->edge->config.value_max),
                                " bytes (http.value_max)");
-    txn->may_write = !call->token || call->token->scopes & TOKEN_WRITE;
+    txn->may_read = !call->token || call->token->scopes & TOKEN_READ;
     txn->shows_results = true;
     consul_keys_scope(call);
     call->slot->kind = OP_UPDATE;

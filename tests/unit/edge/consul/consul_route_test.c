@@ -19,7 +19,7 @@ FIXTURE(teardown)
 
 TEST(test_other_routes)
 {
-    assert_false(client_ask(&consul.client, "GET /v1/session/list", ""));
+    assert_false(client_ask(&consul.client, "GET /v1/event/list", ""));
     assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
     assert_false(client_ask(&consul.client, "GET /v1/members", "")); /* Gossamer's own */
     assert_has(client_take(&consul.client), "docs/reference/consul.md");
