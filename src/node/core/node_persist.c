@@ -147,15 +147,15 @@ static uint64_t persist_promised(struct node *node, struct store_row *row)
     return limit;
 }
 
-/* Returns where the HLC begins after a restart. With history, the jumps of several restarts must
- * not add up. An HLC that is ahead of the wall clock hardly moves, so a small margin is enough. */
+/* Returns where the HLC begins after a restart. The jumps of several restarts must not add up, or
+ * no snapshot could be opened. An HLC that is ahead of the wall clock hardly moves, so a small
+ * margin is enough. */
 static uint64_t persist_hlc_limit(const struct node *node)
 {
     uint64_t last_ms = crdt_stamp_ms(node->clock.last);
-    uint64_t limit_ms = node->wall_ms + HLC_AHEAD_HISTORY_MS;
+    uint64_t limit_ms =
+        node->wall_ms + (node->history.on_count > 0 ? HLC_AHEAD_HISTORY_MS : HLC_AHEAD_MS);
 
-    if (node->history.on_count == 0)
-        return last_ms + HLC_AHEAD_MS;
     return limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
 }
 

@@ -24,6 +24,21 @@ TEST(test_a_snapshot_is_later_than_every_write_or_is_refused)
     net_delete(net);
 }
 
+TEST(test_restarts_do_not_add_up_to_a_clock_error)
+{
+    struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+    struct net *net = net_formed(3, 3);
+
+    for (unsigned i = 0; i < 12; i++) {
+        net_kill(net, i % 3);
+        net_boot(net, i % 3);
+        net_run(net, 2000);
+    }
+    assert_int_equal(net_do(net, 0, &open)->status, STATUS_OK);
+    assert_true(crdt_stamp_ms(net->reply.revision) <= net->peers[0].node->wall_ms + 11000);
+    net_delete(net);
+}
+
 TEST(test_a_backup_gets_the_head_in_place_of_an_erased_version)
 {
     struct net *net = history_net();
