@@ -64,6 +64,8 @@ struct slice txn_answer_take(struct txn_reply *reply);
 #define TXN_NAMESPACE "_txn"
 /* txn_is_record returns whether a namespace is one of these. */
 bool txn_is_record(struct slice ns);
+/* txn_is_record_row returns whether a row is a record there, as opposed to an idempotency key. */
+bool txn_is_record_row(struct slice ns, struct slice key);
 /* txn_record_namespace returns the one with 1 to 7 replicas, or `_txn` for 0. */
 struct slice txn_record_namespace(uint8_t replicas);
 /* txn_record_replicas is the inverse; it returns 0 for every other namespace. */

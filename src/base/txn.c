@@ -82,6 +82,11 @@ bool txn_is_record(struct slice ns)
     return slice_equal(ns, slice_text(TXN_NAMESPACE)) || txn_record_replicas(ns) > 0;
 }
 
+bool txn_is_record_row(struct slice ns, struct slice key)
+{
+    return txn_is_record(ns) && !slice_has_prefix(key, slice_text("once-"));
+}
+
 struct slice txn_record_namespace(uint8_t replicas)
 {
     static const char names[][sizeof(TXN_NAMESPACE) + 1] = {

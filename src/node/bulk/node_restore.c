@@ -274,20 +274,22 @@ static struct crdt_object *restore_archived(struct node *node, const struct node
     return &node->object_b;
 }
 
-static bool restore_is_lock(const struct crdt_object *object)
+/* Returns whether a row must not return as a new version: a lock, whose former holder must not get
+ * it back, or the record of a transaction, which may have been aborted since. */
+static bool restore_is_decision(const struct op *op, const struct crdt_object *object)
 {
-    return object->value_count == 1 && object->values[0].kind == CRDT_TABLE &&
-           table_is_lock(object->values[0].body);
+    return txn_is_record_row(op->ns, op->key) ||
+           (object->value_count == 1 && object->values[0].kind == CRDT_TABLE &&
+            table_is_lock(object->values[0].body));
 }
 
-/* Returns whether the archived version itself is offered to the owners, who refuse it if they know
- * a later ballot. That is so for a lock, whose former holder must not get it back, and for what an
- * unfinished transaction needs to complete. */
+/* Returns whether the archived version itself is offered to the owners, who refuse it if they may
+ * have promised a later ballot. An unfinished transaction also needs that for its locked keys. */
 static bool restore_keeps_version(struct node *node, const struct node_task *child)
 {
     const struct crdt_object *saved = restore_archived(node, child);
 
-    return txn_is_record(child->op.ns) || restore_is_lock(saved) ||
+    return restore_is_decision(&child->op, saved) ||
            (crdt_order_is_locked(saved) && !child->op.restore.replace_id);
 }
 
@@ -300,7 +302,7 @@ static void restore_propose(struct node *node, struct node_task *child)
     struct node_task *change;
     struct op op;
 
-    if (txn_is_record(child->op.ns) || restore_is_lock(saved)) {
+    if (restore_is_decision(&child->op, saved)) {
         restore_leave(node, child, true);
         return;
     }

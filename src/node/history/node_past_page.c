@@ -58,8 +58,7 @@ static void page_keep(struct past *past, struct page_row *row, const struct resu
  * idempotency keys that are stored with them, which commit with their transactions. */
 static bool page_is_left_out(const struct result_item *item)
 {
-    return !node_history_keeps_row(item->key) ||
-           (txn_is_record(item->ns) && !slice_has_prefix(item->key, slice_text("once-")));
+    return !node_history_keeps_row(item->key) || txn_is_record_row(item->ns, item->key);
 }
 
 static void page_keep_scanned(struct node *node, struct node_task *task,

@@ -287,6 +287,38 @@ TEST(test_a_strong_key_is_refused_on_full_disks)
     net_delete(net);
 }
 
+/* After a restart, a peer counts every absent row as promised to a ballot later than the archive's.
+ */
+TEST(test_an_idempotency_key_is_restored_despite_later_promises)
+{
+    struct net *source = strong_net(3), *net = strong_net(3);
+    uint8_t steps[64], body[128];
+    struct writer then = writer_over(steps, sizeof(steps)), out = writer_over(body, sizeof(body));
+    struct txn_part part = {.ns = slice_text(LOCKS), .key = slice_text("k"), .type = UPDATE_EDIT};
+    struct op op = {.kind = OP_UPDATE,
+                    .ns = part.ns,
+                    .idempotency = slice_text("order-7"),
+                    .kv = {.update = UPDATE_TXN, .is_multi_row = true, .returns_value = true}};
+
+    edit_put(&then, &(struct edit_step){.kind = EDIT_SET, .text = slice_text("x")});
+    part.then = writer_done(&then);
+    txn_part_put(&out, &part);
+    op.kv.body = writer_done(&out);
+    assert_int_equal(net_do(source, 0, &op)->status, STATUS_OK);
+    net_run(source, 1000);
+    take(source, 0, "", 0);
+    for (unsigned i = 0; i < net->count; i++) {
+        net_kill(net, i);
+        net_boot(net, i);
+    }
+    net_run(net, 5000);
+    assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
+    take(net, 0, TXN_NAMESPACE, 0);
+    assert_non_null(memmem(archive, archive_size, "once-", 5));
+    net_delete(source);
+    net_delete(net);
+}
+
 TEST(test_strong_keys_are_replaced)
 {
     struct op op = {.kind = OP_RESTORE, .restore.replace_id = 7};
