@@ -87,14 +87,16 @@ class Peer:
 @contextlib.contextmanager
 def relay(port, before):
     """Yields a port that forwards to `port`, unless `before(method, path)` returns a status and
-    the code of an S3 error."""
+    the code of an S3 error, or a JSON problem as bytes."""
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 
         def forward(self):
             body = self.rfile.read(int(self.headers["Content-Length"] or 0))
             if error := before(self.command, self.path):
-                status, reply = error[0], f"<Error><Code>{error[1]}</Code></Error>".encode()
+                status, reply = error
+                if isinstance(reply, str):
+                    reply = f"<Error><Code>{reply}</Code></Error>".encode()
                 headers = {"Content-Length": str(len(reply))}
             else:
                 status, headers, reply = fetch(port, self.command, self.path, body, self.headers)
@@ -248,6 +250,15 @@ def test_only_strong_namespaces_need_a_snapshot_and_an_older_peer_has_none(a, _)
                 "snapshot" in path and (status or 403, "Refused"))) as port:
             assert a.tool("backup", a.folder / "older", *words, port=port)["snapshot"] is None
         assert ("is not a snapshot" in a.messages) == bool(status)
+
+
+def test_a_backup_without_a_snapshot_because_of_a_clock_is_partial(a, _):
+    folder, problem = a.directory("clock"), b'{"type": "/problems/future-time"}'
+    a.tool("namespaces", "set", "redis", "conflict=strong")
+    a.tool("backup", folder)
+    with relay(a.http, lambda _, path: "snapshot" in path and (400, problem)) as port:
+        assert "not from one moment" in a.tool("backup", folder, "--keep", "1", port=port, code=8)
+    assert len(list(folder.iterdir())) == 2
 
 
 def test_verify_selects_the_series_of_a_namespace(a, _):

@@ -215,6 +215,8 @@ def back_up(bank, fault, is_early, series):
 
 def check(folder, backup, acknowledged, counts_keys):
     """Restores a backup into a new peer, and returns what is wrong with it."""
+    if not backup["snapshot"]:
+        return "it is not a snapshot"
     peer = Peer(folder, "target", "storage.engine=memory")
     with peer.stack:
         peer.start()

@@ -399,10 +399,14 @@ static int backup_report(const struct backup *backup)
                         "%u %s incomplete in the backup, because chunks are missing from the "
                         "cluster or were replaced too often",
                         backup->incomplete, backup->incomplete == 1 ? "file is" : "files are");
+    if (code == CLI_DONE && backup->snapshot.has_clock_error)
+        code =
+            cli_fail(CLI_PARTIAL, "correct the peers' clocks, wait a minute, and back up again",
+                     "the backup was written, but its strong namespaces are not from one moment");
     return code;
 }
 
-/* A backup with incomplete files deletes no older ones, because those may still have the files. */
+/* A partial backup deletes no older ones, because those may be better. */
 static int backup_run(struct backup *backup)
 {
     int code = cli_backup_key_read(backup->cli, &backup->key);

@@ -65,6 +65,7 @@ struct cli_snapshot {
     sigset_t signals, mask; /* those that the keeper waits for, and the mask before */
     unsigned sent;          /* requests of the keeper */
     bool has_keeper;
+    bool has_clock_error; /* that is why there is no snapshot */
     _Atomic bool is_done, is_refused;
 };
 /* cli_snapshot_open takes a struct of zeros, and returns an exit code. If the cluster does not

@@ -85,16 +85,18 @@ static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_r
 {
     json_t *body = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
     const char *detail = json_string_value(json_object_get(body, "detail")), *at, *time;
+    const char *type = json_string_value(json_object_get(body, "type"));
     char text[CLI_SAY_MAX];
     int code = CLI_DONE;
 
-    if (reply->status == 404 || reply->status == 501) {
+    snapshot->has_clock_error = type && strstr(type, "future-time");
+    if (reply->status == 404 || reply->status == 501 || snapshot->has_clock_error) {
         snapshot->is_refused = true;
         cli_snapshot_close(snapshot);
         fprintf(stderr,
                 "warning: this backup is not a snapshot, and may contain part of a transaction: "
                 "%s\n",
-                reply->status == 501 && detail ? cli_say(detail, text)
+                reply->status != 404 && detail ? cli_say(detail, text)
                                                : "the peer runs an older version");
     } else if (reply->status >= 400) {
         code = cli_problem(snapshot->cli, reply);

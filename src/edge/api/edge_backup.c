@@ -82,7 +82,7 @@ static void edge_snapshot_refuse(struct edge_answer *answer, const struct result
     } else if (result->status == STATUS_UNSUPPORTED) {
         edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "the cluster has split into cells", NULL);
     } else if (result->status == STATUS_FUTURE) {
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
+        edge_fault_set(&fault, PROBLEM_FUTURE_TIME,
                        "a clock was far ahead, so writes may be dated in the future", NULL);
     } else if (result->status == STATUS_FULL) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "too many backups are running", NULL);
