@@ -15,8 +15,11 @@ struct node_services {
     struct heap due;          /* of checks */
     struct map checks, asked; /* by instance and check; by the number of the try under way */
     struct heap waits;        /* until when clients wait for a change */
-    struct list waiting;
-    struct list drains; /* clients that wait until an instance gets nothing */
+    struct map waiters;       /* ticket -> the wait of a client */
+    struct map awaited;       /* service name -> list of its waits, the oldest first; owned */
+    uint64_t compared;        /* catalog_changed when the waits were last compared with it */
+    instant compare_from;     /* the earliest time for the next comparison */
+    struct list drains;       /* clients that wait until an instance gets nothing */
     uint32_t drain_count;
     uint64_t number; /* of the last try */
     uint32_t turn;

@@ -4,7 +4,9 @@
 
 #include <stdlib.h>
 
-#define WAITS_MAX 8192u /* held queries of one peer: 200 bytes each */
+/* After a change, each awaited service is looked up. The pause before the next comparison is this
+ * long for each, so that comparisons take a small, constant share of the time. */
+#define COMPARE_US 10u
 
 struct service_wait {
     struct heap_node in_waits; /* until when */
@@ -16,22 +18,66 @@ struct service_wait {
 
 static void wait_end(struct node *node, struct service_wait *wait, bool is_told)
 {
+    struct node_services *services = node->services;
     const struct node_outcome outcome = {.status = STATUS_OK};
     const struct op op = {.kind = OP_SERVICE};
+    struct list *waits = map_get(&services->awaited, blob_slice(wait->name));
 
-    heap_remove(&node->services->waits, &wait->in_waits);
+    heap_remove(&services->waits, &wait->in_waits);
     list_remove(&wait->in_list);
+    if (waits && list_is_empty(waits))
+        free(map_remove(&services->awaited, blob_slice(wait->name)));
+    (void)map_remove(&services->waiters, slice_of(&wait->asker, sizeof(wait->asker)));
+    node->wait_count--;
     if (is_told)
         (void)node_reply_client(node, &op, wait->asker, &outcome);
     blob_drop(&wait->name);
     free(wait);
 }
 
+/* Adds a wait to both indexes. Returns false if memory runs out. */
+static bool wait_index(struct node_services *services, struct service_wait *wait)
+{
+    struct list *waits = map_get(&services->awaited, blob_slice(wait->name));
+
+    if (!waits) {
+        waits = malloc(sizeof(*waits));
+        if (!waits || map_put(&services->awaited, blob_slice(wait->name), waits) != STATUS_OK) {
+            free(waits);
+            return false;
+        }
+        list_init(waits);
+    }
+    list_push_back(waits, &wait->in_list);
+    return map_put(&services->waiters, slice_of(&wait->asker, sizeof(wait->asker)), wait) ==
+           STATUS_OK;
+}
+
+/* Holds a request. Returns false at the limit, or if memory runs out. */
+static bool wait_add(struct node *node, const struct op *op, ticket asker)
+{
+    struct service_wait *wait = node->wait_count < NODE_WAITS_MAX ? calloc(1, sizeof(*wait)) : NULL;
+
+    if (!wait)
+        return false;
+    node->wait_count++;
+    wait->asker = asker;
+    wait->known = op->service.known_change;
+    wait->name = blob_keep(op->service.name);
+    list_init(&wait->in_list);
+    if (!wait_index(node->services, wait)) {
+        wait_end(node, wait, false);
+        return false;
+    }
+    heap_set(&node->services->waits, &wait->in_waits, node->now + INSTANT_MS(op->wait_ms));
+    node_services_news(node); /* the timer may have to come earlier */
+    return true;
+}
+
 void node_service_wait(struct node *node, const struct op *op, ticket asker)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
     bool is_blind = catalog_all(node->catalog) == 0 && !node_is_ready(node);
-    struct service_wait *wait;
 
     if (is_blind)
         outcome.status = STATUS_NOT_READY; /* what it does not know may exist */
@@ -40,56 +86,83 @@ void node_service_wait(struct node *node, const struct op *op, ticket asker)
         (void)node_reply_client(node, op, asker, &outcome);
         return;
     }
-    wait = node->services->waits.count < WAITS_MAX ? calloc(1, sizeof(*wait)) : NULL;
-    if (!wait) {
+    if (!wait_add(node, op, asker)) {
         outcome.status = STATUS_OVERLOAD;
         (void)node_reply_client(node, op, asker, &outcome);
-        return;
     }
-    wait->asker = asker;
-    wait->known = op->service.known_change;
-    wait->name = blob_keep(op->service.name);
-    list_push_back(&node->services->waiting, &wait->in_list);
-    heap_set(&node->services->waits, &wait->in_waits, node->now + INSTANT_MS(op->wait_ms));
-    node_services_news(node); /* the timer may have to come earlier */
 }
 
 void node_service_cancel(struct node *node, ticket asker)
 {
-    node_drain_cancel(node, asker);
-    for (struct list *at = node->services->waiting.next; at != &node->services->waiting;) {
-        struct service_wait *wait = list_entry(at, struct service_wait, in_list);
+    struct service_wait *wait = map_get(&node->services->waiters, slice_of(&asker, sizeof(asker)));
 
-        at = at->next;
-        if (wait->asker == asker)
-            wait_end(node, wait, false);
+    node_drain_cancel(node, asker);
+    if (wait)
+        wait_end(node, wait, false);
+}
+
+/* Answers the waits for one service that began before its last change. */
+static void waits_answer(struct node *node, struct list *waits, uint64_t changed)
+{
+    for (bool is_last = false; !is_last;) {
+        struct service_wait *wait = list_entry(waits->next, struct service_wait, in_list);
+
+        if (wait->known == changed)
+            return;
+        is_last = waits->next == waits->prev;
+        wait_end(node, wait, true);
+    }
+}
+
+static void waits_compare(struct node *node)
+{
+    struct node_services *services = node->services;
+    struct slice name;
+    void *value;
+    const struct map_entry *at = map_next(&services->awaited, NULL, &name, &value);
+
+    services->compared = catalog_changed(node->catalog, SLICE_NONE);
+    services->compare_from = node->now + (instant)services->awaited.count * COMPARE_US;
+    while (at) {
+        uint64_t changed = catalog_changed(node->catalog, name);
+        struct list *waits = value;
+
+        at = map_next(&services->awaited, at, &name, &value);
+        waits_answer(node, waits, changed);
     }
 }
 
 instant node_service_waits_run(struct node *node)
 {
-    for (struct list *at = node->services->waiting.next; at != &node->services->waiting;) {
-        struct service_wait *wait = list_entry(at, struct service_wait, in_list);
+    struct node_services *services = node->services;
+    struct heap_node *first;
 
-        at = at->next;
-        if (wait->in_waits.when <= node->now ||
-            catalog_changed(node->catalog, blob_slice(wait->name)) != wait->known)
-            wait_end(node, wait, true);
+    while ((first = heap_first(&services->waits)) && first->when <= node->now)
+        wait_end(node, list_entry(first, struct service_wait, in_waits), true);
+    if (services->compared != catalog_changed(node->catalog, SLICE_NONE)) {
+        if (node->now < services->compare_from)
+            return instant_min(services->compare_from, heap_deadline(&services->waits));
+        waits_compare(node);
     }
-    return heap_deadline(&node->services->waits);
+    return heap_deadline(&services->waits);
 }
 
 bool node_service_waits_new(struct node *node)
 {
-    list_init(&node->services->waiting);
+    uint8_t seed[HASH_SEED_SIZE] = "waits";
+
+    bytes_store_u64(seed + 8, node->epoch);
+    map_init(&node->services->waiters, NODE_WAITS_MAX, seed);
+    map_init(&node->services->awaited, NODE_WAITS_MAX, seed);
     list_init(&node->services->drains);
-    return heap_init(&node->services->waits, WAITS_MAX) == STATUS_OK;
+    return heap_init(&node->services->waits, NODE_WAITS_MAX) == STATUS_OK;
 }
 
 void node_service_waits_close(struct node *node)
 {
-    while (node->services->waiting.next && !list_is_empty(&node->services->waiting))
-        wait_end(node, list_entry(node->services->waiting.next, struct service_wait, in_list),
-                 false);
+    struct heap_node *first;
+
+    while ((first = heap_first(&node->services->waits)))
+        wait_end(node, list_entry(first, struct service_wait, in_waits), false);
     heap_close(&node->services->waits);
 }

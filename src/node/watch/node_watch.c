@@ -14,15 +14,12 @@
 #include "node_watch_impl.h"
 
 #define TICK_US INSTANT_S(1)
+/* A pass over all watchers is followed by a pause of this long for each, so that such passes take a
+ * small, constant share of the time. There is no pause with up to SWEEP_FREE watchers. */
+#define SWEEP_US 10u
+#define SWEEP_FREE 32u
+#define WAIT_KEYS_MAX 4u /* changed keys of a long poll, which needs only the first */
 #define BEAT_US INSTANT_S(EDGE_BEAT_S - 5) /* a quiet watcher is told where it is by now */
-
-struct node_watch *node_watch_find(const struct node *node, uint64_t id)
-{
-    for (uint32_t i = 0; i < node->watches->count; i++)
-        if (node->watches->items[i]->id == id)
-            return node->watches->items[i];
-    return NULL;
-}
 
 /* What would be the answer to a client is for ourselves. */
 static void watch_hear(struct node *node, const struct node_watch *watch,
@@ -75,21 +72,76 @@ struct result *node_watch_say(struct node *node, struct node_watch *watch, enum 
     return result;
 }
 
-/* --- their lives */
+/* --- passes over all watchers */
 
-static void watch_wake(struct node *node)
+/* Returns the earliest time for the next pass. */
+static instant watch_sweep_from(const struct node_watches *watches)
 {
-    instant due = node->now + TICK_US;
-
-    for (uint32_t i = 0; i < node->watches->count; i++)
-        if (node->watches->items[i]->until && !node->watches->items[i]->is_over)
-            due = instant_min(due, node->watches->items[i]->until);
-    heap_set(&node->timers, &node->watches->timer.in_timers,
-             node->watches->count ? due : INSTANT_NEVER);
+    return watches->count <= SWEEP_FREE ? 0 : watches->swept_at + watches->count * SWEEP_US;
 }
 
-/* Makes room for so many keys that wait: one for a GET, none where a peer of another cell watches.
- */
+/* Sets the timer. */
+void node_watch_wake(struct node *node)
+{
+    struct node_watches *watches = node->watches;
+    instant due =
+        watches->sweep_at ? instant_min(watches->sweep_at, watches->second_at) : watches->second_at;
+
+    if (due < watch_sweep_from(watches))
+        due = watch_sweep_from(watches);
+    if (watches->read_at)
+        due = instant_min(due, watches->read_at);
+    heap_set(&node->timers, &watches->timer.in_timers, watches->count ? due : INSTANT_NEVER);
+}
+
+static void watch_sweep_by(struct node_watches *watches, instant due)
+{
+    if (!watches->sweep_at || due < watches->sweep_at)
+        watches->sweep_at = due;
+}
+
+/* Prepares the last answer of a long poll whose time is up. */
+static void watch_expire(struct node *node, struct node_watch *watch)
+{
+    if (watch->until == 0 || watch->is_over)
+        return;
+    if (node->now < watch->until) {
+        watch_sweep_by(node->watches, watch->until);
+        return;
+    }
+    watch->is_over = true;
+    if (watch->op.kind == OP_GET)
+        node_watch_note(node, watch, watch->op.key, &(struct node_watch_key){.is_part = true});
+    node_watch_queue(node, watch);
+}
+
+/* Checks whether each watcher is live and has time left, either now or after the pause. With
+ * `must_ask`, the pass first sends the list of watched keys to the other peers. */
+void node_watch_sweep(struct node *node, bool must_ask)
+{
+    struct node_watches *watches = node->watches;
+
+    watches->must_ask |= must_ask;
+    if (node->now < watch_sweep_from(watches)) {
+        watch_sweep_by(watches, node->now);
+    } else {
+        watches->swept_at = node->now;
+        watches->sweep_at = 0;
+        if (watches->must_ask)
+            node_watch_ask(node);
+        watches->must_ask = false;
+        node_watch_judge(node);
+        for (uint32_t i = 0; i < watches->count; i++)
+            watch_expire(node, watches->items[i]);
+    }
+    node_watch_read_all(node);
+    node_watch_wake(node);
+}
+
+/* --- their lives */
+
+/* Allocates a watcher with capacity for `keys` changed keys: one for a GET, and none for a peer of
+ * another cell. */
 static struct node_watch *watch_new(const struct op *op, uint32_t keys)
 {
     struct node_watch *watch = calloc(1, sizeof(*watch) + keys * sizeof(watch->keys[0]));
@@ -98,8 +150,11 @@ static struct node_watch *watch_new(const struct op *op, uint32_t keys)
         return NULL;
     if (op->kind == OP_WATCH)
         watch->start = op->watch.cursor;
+    list_init(&watch->in_group);
+    list_init(&watch->in_queue);
     watch->key_max = keys;
-    watch->told = keys <= 1 ? NULL : calloc(NODE_WATCH_TOLD, sizeof(*watch->told));
+    watch->told_max = op->wait_ms ? 1 : NODE_WATCH_TOLD;
+    watch->told = keys <= 1 ? NULL : calloc(watch->told_max, sizeof(*watch->told));
     if ((keys > 1 && !watch->told) || !node_op_keep(&watch->op, &watch->memory, op)) {
         free(watch->told);
         free(watch);
@@ -108,38 +163,45 @@ static struct node_watch *watch_new(const struct op *op, uint32_t keys)
     return watch;
 }
 
-/* One more watcher; NULL: there is no room. */
+/* Adds a watcher. Returns NULL at a limit. Only streams need much memory, so they have their own.
+ */
 struct node_watch *node_watch_add(struct node *node, const struct op *op, uint32_t keys)
 {
     struct node_watches *watches = node->watches;
-    struct node_watch *watch = watches->count < NODE_WATCHERS_MAX ? watch_new(op, keys) : NULL;
+    bool is_wait = keys <= WAIT_KEYS_MAX;
+    bool is_full =
+        is_wait ? node->wait_count == NODE_WAITS_MAX : watches->stream_count == NODE_WATCHERS_MAX;
+    struct node_watch *watch = is_full ? NULL : watch_new(op, keys);
 
     if (!watch)
         return NULL;
     node_watch_log_open(node);
+    if (watches->count == 0)
+        watches->second_at = node->now + TICK_US;
+    watch->is_wait = is_wait;
+    node->wait_count += is_wait;
+    watches->stream_count += !is_wait;
+    watch->index = watches->count;
     watches->items[watches->count++] = watch;
     watch->id = ++watches->serial;
     watch->number = ++watches->number;
-    return watch;
-}
-
-/* And it is on its way. */
-void node_watch_go(struct node *node)
-{
-    node_watch_ask(node);
-    node_watch_judge(node);
-    watch_wake(node);
+    if (node_watch_index_add(node, watch))
+        return watch;
+    node_watch_end(node, watch);
+    return NULL;
 }
 
 void node_watch_end(struct node *node, struct node_watch *watch)
 {
     struct node_watches *watches = node->watches;
-    uint32_t at = 0;
 
-    while (watches->items[at] != watch)
-        at++;
-    ensure(at < watches->count);
-    watches->items[at] = watches->items[--watches->count];
+    ensure(watches->items[watch->index] == watch);
+    watches->items[watch->index] = watches->items[--watches->count];
+    watches->items[watch->index]->index = watch->index;
+    node->wait_count -= watch->is_wait;
+    watches->stream_count -= !watch->is_wait;
+    node_watch_index_remove(node, watch);
+    list_remove(&watch->in_queue);
     for (uint32_t i = 0; i < watch->key_count; i++)
         blob_drop(&watch->keys[i].key);
     blob_drop(&watch->memory);
@@ -151,7 +213,7 @@ void node_watch_end(struct node *node, struct node_watch *watch)
 }
 
 /* Notes what this very peer committed behind a cursor. */
-static void watch_catch_up(struct node *node, const struct node_watch *watch)
+static void watch_catch_up(struct node *node, struct node_watch *watch)
 {
     uint64_t since = watch->start.stamp, prefix;
     const struct node_watch_row *row;
@@ -159,8 +221,9 @@ static void watch_catch_up(struct node *node, const struct node_watch *watch)
 
     while (since && (row = node_watch_log_next(node, since))) {
         since = row->stamp;
-        if (store_key_split(blob_slice(row->row_key), &prefix, &ns, &name) == STATUS_OK)
-            node_watch_note_row(node, ns, name, row);
+        if (store_key_split(blob_slice(row->row_key), &prefix, &ns, &name) == STATUS_OK &&
+            slice_equal(ns, watch->op.ns))
+            node_watch_note_one(node, watch, name, row);
     }
 }
 
@@ -171,7 +234,7 @@ uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys)
     if (!watch)
         return 0;
     watch->is_ours = true;
-    node_watch_go(node);
+    node_watch_sweep(node, true);
     return watch->id;
 }
 
@@ -186,13 +249,15 @@ void node_watch_stop(struct node *node, uint64_t id)
 void node_watch_begin(struct node *node, const struct op *op, ticket asker)
 {
     static const struct node_outcome busy = {.status = STATUS_OVERLOAD};
-    struct node_watch *watch = node_watch_add(node, op, op->kind == OP_GET ? 1 : WATCH_KEYS_MAX);
+    uint32_t keys = op->kind == OP_GET ? 1 : op->wait_ms ? WAIT_KEYS_MAX : WATCH_KEYS_MAX;
+    struct node_watch *watch = node_watch_add(node, op, keys);
 
-    if (!watch) {
+    if (watch)
+        watch->ticket = asker;
+    if (!watch || !node_watch_index_client(node, watch)) {
         (void)node_reply_client(node, op, asker, &busy);
         return;
     }
-    watch->ticket = asker;
     if (op->wait_ms)
         watch->until = node->now + INSTANT_MS(op->wait_ms) -
                        prng_next(&node->prng) % (INSTANT_MS(op->wait_ms) / 16u + 1u);
@@ -202,31 +267,28 @@ void node_watch_begin(struct node *node, const struct op *op, ticket asker)
         (void)node_watch_say(node, watch, WATCH_OPEN);
     }
     watch_catch_up(node, watch);
-    node_watch_go(node);
+    node_watch_sweep(node, true);
 }
 
 void node_watch_cancel(struct node *node, ticket asker)
 {
-    for (uint32_t i = 0; i < node->watches->count; i++)
-        if (node->watches->items[i]->ticket == asker) {
-            node_watch_end(node, node->watches->items[i]);
-            return;
-        }
+    struct node_watch *watch = node_watch_of_ticket(node, asker);
+
+    if (watch)
+        node_watch_end(node, watch);
 }
 
 void node_watch_taken(struct node *node, ticket asker)
 {
-    for (uint32_t i = 0; i < node->watches->count; i++) {
-        struct node_watch *watch = node->watches->items[i];
+    struct node_watch *watch = node_watch_of_ticket(node, asker);
 
-        if (watch->ticket != asker)
-            continue;
-        watch->ahead = 0;
-        for (uint32_t k = 0; k < watch->key_count; k++)
-            watch->ahead += watch->keys[k].read != 0;
-        node_watch_read(node, watch->id);
+    if (!watch)
         return;
-    }
+    watch->ahead = 0;
+    for (uint32_t k = 0; k < watch->key_count; k++)
+        watch->ahead += watch->keys[k].read != 0;
+    node_watch_queue(node, watch);
+    node_watch_read_all(node);
 }
 
 /* Each second. */
@@ -236,35 +298,42 @@ static void watch_tick(struct node *node, struct node_watch *watch)
         watch->keys[k].is_stuck = false;
         watch->keys[k].is_late = true;
     }
+    watch->is_far_asked = false;
+    node_watch_queue(node, watch);
     if (watch->turn && !watch->until && !watch->origin && node->now - watch->said >= BEAT_US)
         (void)node_watch_say(node, watch, WATCH_BEAT);
-    if (watch->until == 0 || watch->is_over || node->now < watch->until)
-        return;
-    if (watch->op.kind == OP_WATCH) {
-        (void)node_watch_say(node, watch, WATCH_BEAT);
-    } else {
-        watch->is_over = true;
-        node_watch_note(node, watch, watch->op.key, &(struct node_watch_key){.is_part = true});
-    }
 }
 
 void node_watch_tick(struct node *node)
 {
-    for (uint32_t i = node->watches->count;
-         i-- > 0;) { /* the last takes the place of one that ends */
-        struct node_watch *watch = node->watches->items[i];
+    struct node_watches *watches = node->watches;
+    bool is_second = node->now >= watches->second_at;
 
-        if (node_far_is_over(node, watch))
-            node_watch_end(node, watch);
+    /* Backwards, because the last watcher moves to the index of one that ends. */
+    for (uint32_t i = is_second ? watches->count : 0; i-- > 0;) {
+        if (node_far_is_over(node, watches->items[i]))
+            node_watch_end(node, watches->items[i]);
         else
-            watch_tick(node, watch);
+            watch_tick(node, watches->items[i]);
     }
-    if (node->watches->count) {
+    if (is_second)
+        watches->second_at = node->now + TICK_US;
+    if (watches->count)
         node_watch_log_open(node);
-        node_watch_ask(node);
-    }
-    node_watch_judge(node);
-    watch_wake(node);
+    if (is_second || (watches->sweep_at && node->now >= watches->sweep_at))
+        node_watch_sweep(node, is_second && watches->count > 0);
+    else
+        node_watch_read_all(node);
+    node_watch_wake(node);
+}
+
+void node_watches_init(struct node *node)
+{
+    list_init(&node->watches->others);
+    list_init(&node->watches->queue);
+    list_init(&node->watches->paced);
+    node->watches->timer.kind = TIMER_WATCH;
+    node_watch_index_init(node);
 }
 
 void node_watches_delete(struct node *node)

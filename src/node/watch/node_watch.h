@@ -21,6 +21,8 @@ void node_watch_cancel(struct node *node, ticket asker);
 void node_watch_taken(struct node *node, ticket asker);
 /* Asks the other owners anew, answers those whose time is up. */
 void node_watch_tick(struct node *node);
+/* Prepares the indexes and queues. */
+void node_watches_init(struct node *node);
 /* Ends all watchers, and frees what they need. */
 void node_watches_delete(struct node *node);
 

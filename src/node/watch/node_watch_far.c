@@ -50,10 +50,12 @@ void node_far_ask(struct node *node)
 
     for (uint32_t i = 0; i < node->watches->count && depth > 0; i++) {
         struct node_watch *watch = node->watches->items[i];
-        struct message message = {
-            .kind = MESSAGE_WATCH,
-            .watch = {.number = (uint32_t)watch->id, .wanted = far_wanted(node, &watch->op)}};
+        struct message message = {.kind = MESSAGE_WATCH, .watch.number = (uint32_t)watch->id};
 
+        if (watch->is_far_asked)
+            continue;
+        watch->is_far_asked = true;
+        message.watch.wanted = far_wanted(node, &watch->op);
         for (unsigned bucket = 0; bucket < depth; bucket++) {
             struct node_watch_far *far = &watch->far[bucket];
 
@@ -115,7 +117,7 @@ static void far_heard(struct node *node, uint64_t peer, const struct message_cha
         node_watch_note_one(node, watch, changed->name, &row);
     node_watch_read_all(node);
     if (!is_next)
-        node_watch_judge(node);
+        node_watch_sweep(node, false);
 }
 
 /* --- who watches for another */
@@ -156,20 +158,9 @@ bool node_far_is_over(const struct node *node, const struct node_watch *watch)
     return watch->origin && node->now - watch->asked > LEASE_US;
 }
 
-static struct node_watch *far_find(const struct node *node, uint64_t peer, uint32_t number)
-{
-    for (uint32_t i = 0; i < node->watches->count; i++) {
-        struct node_watch *watch = node->watches->items[i];
-
-        if (watch->origin == peer && watch->origin_number == number)
-            return watch;
-    }
-    return NULL;
-}
-
 static void far_asked(struct node *node, uint64_t peer, const struct message_watch *wish)
 {
-    struct node_watch *watch = far_find(node, peer, wish->number);
+    struct node_watch *watch = node_watch_of_origin(node, peer, wish->number);
     struct reader in = reader_over(wish->wanted);
     struct op op = {.kind = OP_WATCH};
 
@@ -187,7 +178,8 @@ static void far_asked(struct node *node, uint64_t peer, const struct message_wat
         watch->origin_number = wish->number;
         watch->span = (uint8_t)(wish->span - 1);
         watch->asked = node->now;
-        node_watch_go(node);
+        if (node_watch_index_client(node, watch))
+            node_watch_sweep(node, true);
         return;
     }
     watch->asked = node->now;

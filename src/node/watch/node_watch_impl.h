@@ -5,12 +5,15 @@
 
 #include "node_watch.h"
 
+/* Marks the number of a read that serves one long poll. The other bits are the watcher's id. */
+#define WATCH_READ_OWN (UINT64_C(1) << 63)
+
 /* node_watch.c */
-struct node_watch *node_watch_find(const struct node *node, uint64_t id);
 void node_watch_said(struct node *node, struct node_watch *watch, struct result *result);
 struct result *node_watch_say(struct node *node, struct node_watch *watch, enum watch_event event);
 struct node_watch *node_watch_add(struct node *node, const struct op *op, uint32_t keys);
-void node_watch_go(struct node *node);
+void node_watch_sweep(struct node *node, bool must_ask);
+void node_watch_wake(struct node *node);
 void node_watch_end(struct node *node, struct node_watch *watch);
 
 /* node_watch_far.c */
@@ -23,6 +26,19 @@ void node_far_begin(struct node *node, struct node_watch *watch);
 bool node_far_is_over(const struct node *node, const struct node_watch *watch);
 void node_far_message(struct node *node, uint64_t peer, const struct message *message);
 
+/* node_watch_index.c */
+typedef void node_watch_visit(struct node *node, struct node_watch *watch, const void *context);
+void node_watch_index_init(struct node *node);
+bool node_watch_index_add(struct node *node, struct node_watch *watch);
+bool node_watch_index_client(struct node *node, struct node_watch *watch);
+void node_watch_index_remove(struct node *node, struct node_watch *watch);
+struct node_watch *node_watch_find(const struct node *node, uint64_t id);
+struct node_watch *node_watch_of_ticket(const struct node *node, ticket asker);
+struct node_watch *node_watch_of_origin(const struct node *node, uint64_t peer, uint32_t number);
+void node_watch_each(struct node *node, struct slice ns, struct slice key, node_watch_visit *visit,
+                     const void *context);
+struct slice node_watch_wanted(struct node *node);
+
 /* node_watch_judge.c */
 void node_watch_judge(struct node *node);
 
@@ -32,7 +48,7 @@ struct node_watch_key *node_watch_key(struct node_watch *watch, uint64_t hash, s
 void node_watch_drop(struct node_watch *watch, struct node_watch_key *key);
 void node_watch_note(struct node *node, struct node_watch *watch, struct slice name,
                      const struct node_watch_key *news);
-void node_watch_read(struct node *node, uint64_t id);
+void node_watch_queue(struct node *node, struct node_watch *watch);
 void node_watch_read_all(struct node *node);
 
 /* node_watch_log.c */

@@ -207,6 +207,7 @@ static void watch_judge(struct node *node, struct node_watch *watch)
         return;
     watch->unsure = 0;
     watch_go_live(node, watch, &count, spare);
+    node_watch_queue(node, watch);
 }
 
 /* Something about those we hear has changed. */
@@ -214,5 +215,4 @@ void node_watch_judge(struct node *node)
 {
     for (uint32_t i = 0; i < node->watches->count; i++)
         watch_judge(node, node->watches->items[i]);
-    node_watch_read_all(node);
 }

@@ -10,6 +10,13 @@
  */
 #include "node_watch_impl.h"
 
+#define STEP_WATCHERS 256u /* served in one step, so that the event loop stays responsive */
+#define STEP_PAUSE_US INSTANT_MS(1)
+/* A client lists its prefix again when its long poll ends, and those listings bypass admission
+ * control. So such polls end in batches, with a pause that grows with the tasks in flight. */
+#define BATCH_WATCHERS 32u
+#define BATCH_TASK_US 500u
+
 /* Stands for a key of a watcher's namespace, wherever that is kept. */
 uint64_t node_watch_hash(const struct node *node, struct slice name)
 {
@@ -49,12 +56,11 @@ static size_t watch_bytes_max(const struct node_watch *watch)
     return (size_t)WATCH_BYTES_MAX * ((watch->key_max + WATCH_KEYS_MAX - 1) / WATCH_KEYS_MAX);
 }
 
-/* A key that a watcher wants has changed; `news` says how that is known. */
-void node_watch_note(struct node *node, struct node_watch *watch, struct slice name,
-                     const struct node_watch_key *news)
+static void watch_note(struct node *node, struct node_watch *watch, struct slice name,
+                       const struct node_watch_key *news)
 {
     uint64_t hash = node_watch_hash(node, name);
-    const struct node_watch_told *told = watch->told ? &watch->told[hash % NODE_WATCH_TOLD] : NULL;
+    const struct node_watch_told *told = watch->told ? &watch->told[hash % watch->told_max] : NULL;
     struct node_watch_key *key;
 
     if (watch->is_lost || (told && !news->is_part && told->hash == hash &&
@@ -91,7 +97,29 @@ void node_watch_note(struct node *node, struct node_watch *watch, struct slice n
     watch->key_count++;
 }
 
+/* A key that a watcher wants has changed; `news` says how that is known. */
+void node_watch_note(struct node *node, struct node_watch *watch, struct slice name,
+                     const struct node_watch_key *news)
+{
+    watch_note(node, watch, name, news);
+    node_watch_queue(node, watch);
+}
+
 /* --- reading */
+
+static bool watch_is_paced(const struct node_watch *watch)
+{
+    return watch->op.kind != OP_GET && watch->until != 0;
+}
+
+/* Queues a watcher for node_watch_read_all, if it has something to read or to report. */
+void node_watch_queue(struct node *node, struct node_watch *watch)
+{
+    if (list_is_empty(&watch->in_queue) &&
+        (watch->key_count > 0 || watch->is_lost || watch->is_over))
+        list_push_back(watch_is_paced(watch) ? &node->watches->paced : &node->watches->queue,
+                       &watch->in_queue);
+}
 
 static bool watch_has_room(const struct node_watch *watch)
 {
@@ -109,18 +137,17 @@ static void watch_reads(struct node_watch *watch, struct node_watch_key *key, ui
     watch->ahead++;
 }
 
-/* Whoever else waits for a key that is about to be read hears of it as well. */
-static void watch_share(struct node *node, const struct node_watch_key *shared, const struct op *op)
+/* Lets another stream that waits for a key use the read that is about to start. */
+static void watch_share(struct node *node, struct node_watch *watch, const void *context)
 {
-    for (uint32_t i = 0; i < node->watches->count; i++) {
-        struct node_watch *watch = node->watches->items[i];
-        struct node_watch_key *key = NULL;
+    const struct node_watch_key *shared = context;
+    struct node_watch_key *key = NULL;
 
-        if (watch->op.kind != OP_GET && slice_equal(watch->op.ns, op->ns) && watch_has_room(watch))
-            key = node_watch_key(watch, shared->hash, op->key);
-        if (key && !key->read)
-            watch_reads(watch, key, shared->read);
-    }
+    (void)node;
+    if (!watch->is_wait && watch_has_room(watch))
+        key = node_watch_key(watch, shared->hash, blob_slice(shared->key));
+    if (key && !key->read)
+        watch_reads(watch, key, shared->read);
 }
 
 /* Reads the first key that waits. False: there is none, or no room. It may be told, and the watcher
@@ -145,10 +172,13 @@ static bool watch_read_one(struct node *node, struct node_watch *watch)
         key->is_stuck = true;
         return false;
     }
-    node_task_child(task, node_watch_heard, ++node->watches->reads, 0);
+    node->watches->reads++;
+    node->watches->open_reads++;
+    node_task_child(task, node_watch_heard,
+                    watch->is_wait ? watch->id | WATCH_READ_OWN : node->watches->reads, 0);
     watch_reads(watch, key, task->parent);
-    if (watch->op.kind != OP_GET)
-        watch_share(node, key, &op);
+    if (!watch->is_wait)
+        node_watch_each(node, op.ns, op.key, watch_share, key);
     node_task_timed(node, task, op.timeout_ms);
     node_task_hash(node, task);
     node_task_begin(node, task);
@@ -156,30 +186,58 @@ static bool watch_read_one(struct node *node, struct node_watch *watch)
 }
 
 /* Reads as much as the client can take. */
-void node_watch_read(struct node *node, uint64_t id)
+static void watch_read(struct node *node, struct node_watch *watch)
 {
-    struct node_watch *watch = node_watch_find(node, id);
+    uint64_t id = watch->id;
 
-    if (node->watches->is_reading)
-        return; /* a read was answered at once: whoever began it goes on */
-    node->watches->is_reading = true;
-    if (watch && watch->is_lost && watch_has_room(watch)) {
+    if (watch->is_lost && watch_has_room(watch)) {
         watch->is_lost = false;
         node_watch_say(node, watch, WATCH_RESET)->watch.reason = REASON_OVERFLOW;
         watch = node_watch_find(node, id);
     }
+    if (watch && watch->is_over && watch_is_paced(watch)) {
+        (void)node_watch_say(node, watch, WATCH_BEAT);
+        return;
+    }
     while (watch && watch_read_one(node, watch))
         watch = node_watch_find(node, id);
-    node->watches->is_reading = false;
 }
 
+/* Takes the next watcher from the queues. Returns NULL if none may be served now. */
+static struct node_watch *watch_next(struct node *node)
+{
+    struct node_watches *watches = node->watches;
+    struct list *link = NULL;
+
+    if (watches->open_reads > node->config.operations_max / 4)
+        return NULL;
+    if (watches->batch_size == BATCH_WATCHERS &&
+        node->now > watches->batch_at + (instant)pool_used(&node->tasks) * BATCH_TASK_US)
+        watches->batch_size = 0;
+    if (watches->batch_size < BATCH_WATCHERS && (link = list_pop_front(&watches->paced))) {
+        watches->batch_size++;
+        watches->batch_at = node->now;
+    }
+    link = link ? link : list_pop_front(&watches->queue);
+    return link ? list_entry(link, struct node_watch, in_queue) : NULL;
+}
+
+/* Serves the queued watchers. The timer continues with those that have to wait. */
 void node_watch_read_all(struct node *node)
 {
-    uint64_t ids[NODE_WATCHERS_MAX];
-    uint32_t count = node->watches->count;
+    struct node_watches *watches = node->watches;
+    struct node_watch *watch;
 
-    for (uint32_t i = 0; i < count; i++)
-        ids[i] = node->watches->items[i]->id;
-    for (uint32_t i = 0; i < count; i++)
-        node_watch_read(node, ids[i]);
+    if (watches->is_reading)
+        return; /* a read was answered at once, and the loop below continues */
+    watches->is_reading = true;
+    for (uint32_t i = 0; i < STEP_WATCHERS && (watch = watch_next(node)); i++)
+        watch_read(node, watch);
+    watches->is_reading = false;
+    if (list_is_empty(&watches->queue) && list_is_empty(&watches->paced)) {
+        watches->read_at = 0;
+    } else if (watches->read_at <= node->now) {
+        watches->read_at = node->now + STEP_PAUSE_US;
+        node_watch_wake(node);
+    }
 }

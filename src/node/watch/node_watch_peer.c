@@ -13,28 +13,6 @@
  * still remembers it (`floor`); if not, its stream begins anew. */
 #include "node_watch_impl.h"
 
-/* What all our watchers want, spelled as in WATCH; too much of it is told by namespaces alone. */
-static struct slice watch_wanted(struct node *node)
-{
-    const struct node_watches *watches = node->watches;
-    struct writer out = effects_writer(node->fx, WATCH_WANTED_MAX);
-
-    for (unsigned round = 0; round == 0 || out.is_full; round++) {
-        ensure(round < 2);
-        out = writer_over(out.data, WATCH_WANTED_MAX);
-        for (uint32_t i = 0; i < watches->count; i++) {
-            const struct op *op = &watches->items[i]->op;
-            struct slice prefix = round ? SLICE_NONE : op_key_prefix(op);
-
-            write_u8(&out, (uint8_t)op->ns.size);
-            write_slice(&out, op->ns);
-            write_u16(&out, (uint16_t)prefix.size);
-            write_slice(&out, prefix);
-        }
-    }
-    return writer_done(&out);
-}
-
 /* The earliest moment a new watcher wants to go on from; 0: none does. */
 static uint64_t watch_since(const struct node *node)
 {
@@ -55,7 +33,7 @@ void node_watch_ask(struct node *node)
     struct message watch = {.kind = MESSAGE_WATCH, .watch = {.number = node->watches->number}};
     uint64_t since = watch_since(node);
 
-    watch.watch.wanted = watch_wanted(node);
+    watch.watch.wanted = node_watch_wanted(node);
     for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
@@ -95,12 +73,24 @@ void node_watch_note_one(struct node *node, struct node_watch *watch, struct sli
         node_watch_note(node, watch, key, &news);
 }
 
+/* A committed row, and its name in the namespace. */
+struct watch_notice {
+    struct slice name;
+    const struct node_watch_row *row;
+};
+
+static void watch_notify(struct node *node, struct node_watch *watch, const void *context)
+{
+    const struct watch_notice *notice = context;
+
+    node_watch_note_one(node, watch, notice->name, notice->row);
+}
+
 void node_watch_note_row(struct node *node, struct slice ns, struct slice name,
                          const struct node_watch_row *row)
 {
-    for (uint32_t i = 0; i < node->watches->count; i++)
-        if (slice_equal(ns, node->watches->items[i]->op.ns))
-            node_watch_note_one(node, node->watches->items[i], name, row);
+    node_watch_each(node, ns, store_name_key(name), watch_notify,
+                    &(struct watch_notice){name, row});
     node_watch_read_all(node);
 }
 
@@ -153,7 +143,7 @@ static void watch_heard(struct node *node, uint64_t id8, const struct message_ch
         node_watch_note_row(node, changed->ns, changed->name, &row);
     if (was.turn != watch->turn || was.since != watch->since || was.number != watch->number ||
         node->now - was.heard > INSTANT_S(2))
-        node_watch_judge(node);
+        node_watch_sweep(node, false);
 }
 
 void node_watch_message(struct node *node, uint64_t peer, const struct message *message)

@@ -28,7 +28,7 @@ static uint64_t watch_fingerprint(const struct node *node, const struct op *op, 
 static bool watch_is_early(const struct node_watch *watch, const struct node_watch_key *key,
                            const struct node_watch_told *now)
 {
-    const struct node_watch_told *told = &watch->told[now->hash % NODE_WATCH_TOLD];
+    const struct node_watch_told *told = &watch->told[now->hash % watch->told_max];
 
     ensure(watch->told);
     return !key->is_late &&
@@ -40,7 +40,7 @@ static bool watch_is_early(const struct node_watch *watch, const struct node_wat
 static bool watch_is_news(struct node_watch *watch, const struct node_watch_key *key,
                           const struct node_watch_told *now)
 {
-    struct node_watch_told *told = &watch->told[now->hash % NODE_WATCH_TOLD];
+    struct node_watch_told *told = &watch->told[now->hash % watch->told_max];
     /* Each GC round reports the expiry again, and the row may be collected before it is read. */
     bool is_repeated = key->is_expired && key->newest == 0 && told->hash == now->hash &&
                        !told->is_live && !now->is_live;
@@ -98,6 +98,7 @@ static void watch_found(struct node *node, struct node_watch *watch, struct node
     ensure(key->read != 0);
     key->read = 0;
     watch->ahead -= watch->ahead > 0;
+    node_watch_queue(node, watch);
     if (watch->op.kind != OP_GET &&
         (answer->outcome->status != STATUS_OK || watch_is_early(watch, &was, now))) {
         key->is_stuck = !was.is_again;
@@ -137,23 +138,44 @@ static void watch_look(struct node *node, uint64_t prefix, const struct watch_an
         crdt_object_winner(object, &index) && object->values[index].kind != CRDT_TOMBSTONE;
 }
 
+/* The streams that may have shared a read. */
+struct watch_readers {
+    uint64_t *ids;
+    uint32_t *count;
+};
+
+static void watch_collect(struct node *node, struct node_watch *watch, const void *context)
+{
+    const struct watch_readers *readers = context;
+
+    (void)node;
+    if (!watch->is_wait)
+        readers->ids[(*readers->count)++] = watch->id;
+}
+
 void node_watch_heard(struct node *node, struct node_task *task, const struct node_outcome *outcome)
 {
     struct watch_answer answer = {.op = task->op, .outcome = outcome};
     struct node_watch_told now = {.hash = node_watch_hash(node, task->op.key)};
     uint64_t prefix = task->hash_prefix, read = task->parent;
+    uint64_t ids[NODE_WATCHERS_MAX];
+    uint32_t count = 0;
 
-    ensure(read != 0);
+    ensure(read != 0 && node->watches->open_reads > 0);
+    node->watches->open_reads--;
     answer.op.ns = effects_copy(node->fx, task->op.ns);
     answer.op.key = effects_copy(node->fx, task->op.key);
     answer.op.session = effects_copy(node->fx, task->op.session);
     node_task_end(node, task);
     watch_look(node, prefix, &answer, &now);
-    for (uint32_t i = node->watches->count; i-- > 0;) { /* who waits may be gone then */
-        struct node_watch *watch = node->watches->items[i];
-        struct node_watch_key *key = slice_equal(watch->op.ns, answer.op.ns)
-                                         ? node_watch_key(watch, now.hash, answer.op.key)
-                                         : NULL;
+    if (read & WATCH_READ_OWN)
+        ids[count++] = read & ~WATCH_READ_OWN;
+    else
+        node_watch_each(node, answer.op.ns, answer.op.key, watch_collect,
+                        &(struct watch_readers){ids, &count});
+    while (count-- > 0) {
+        struct node_watch *watch = node_watch_find(node, ids[count]);
+        struct node_watch_key *key = watch ? node_watch_key(watch, now.hash, answer.op.key) : NULL;
 
         if (key && key->read == read)
             watch_found(node, watch, key, &now, &answer);

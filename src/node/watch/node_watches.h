@@ -3,6 +3,7 @@
 #define GOSSAMER_NODE_WATCHES_H
 
 #include "list.h"
+#include "map.h"
 #include "op.h"
 #include "core/node_core.h"
 
@@ -40,25 +41,38 @@ struct node_watch_far {
     instant heard;
 };
 
+/* The watchers of one key or prefix, or the number of such groups in a namespace. */
+struct node_watch_group {
+    struct list watchers;           /* empty for a namespace */
+    struct node_watch_group *space; /* the namespace of a key or prefix; otherwise NULL */
+    uint32_t count;                 /* groups in this namespace */
+};
+
 /* One watcher: a stream of changes, or a client that waits for one key. */
 struct node_watch {
     uint64_t id; /* never used again */
     ticket ticket;
-    struct op op; /* OP_WATCH, or the OP_GET that waits */
+    uint32_t index; /* in node_watches.items */
+    struct node_watch_group *group;
+    struct list in_group;
+    struct list in_queue; /* it may have keys to read */
+    struct op op;         /* OP_WATCH, or the OP_GET that waits */
     struct blob *memory;
     struct watch_cursor start; /* the cursor of an OP_WATCH; otherwise zero */
-    instant until;   /* when it is answered in any case; 0: it does not wait, but goes on */
-    uint32_t number; /* the first list that names its keys */
-    uint32_t turn;   /* 0: not live. Streams that began after it are not whole */
-    uint64_t scope;  /* of its cursors */
-    uint64_t stamp;  /* all was noted that whole streams told up to it, each by its own clock */
-    instant said;    /* when it last was told anything */
-    instant unsure;  /* since when it waits to go live; 0: it is */
-    uint8_t missing; /* peers whose streams are not */
-    bool is_over;    /* OP_GET: the next answer is the last */
-    bool is_ours;    /* no client's: this peer itself wants to hear */
-    bool is_lost;    /* changes were dropped: too many waited */
-    uint32_t ahead;  /* events the client has not taken, and reads that will make some */
+    instant until;     /* when it is answered in any case; 0: it does not wait, but goes on */
+    uint32_t number;   /* the first list that names its keys */
+    uint32_t turn;     /* 0: not live. Streams that began after it are not whole */
+    uint64_t scope;    /* of its cursors */
+    uint64_t stamp;    /* all was noted that whole streams told up to it, each by its own clock */
+    instant said;      /* when it last was told anything */
+    instant unsure;    /* since when it waits to go live; 0: it is */
+    uint8_t missing;   /* peers whose streams are not */
+    bool is_over;      /* its time is up, so the next answer is the last */
+    bool is_wait;      /* it counts towards NODE_WAITS_MAX instead of NODE_WATCHERS_MAX */
+    bool is_far_asked; /* other cells were asked for it in this second */
+    bool is_ours;      /* no client's: this peer itself wants to hear */
+    bool is_lost;      /* changes were dropped: too many waited */
+    uint32_t ahead;    /* events the client has not taken, and reads that will make some */
     /* for a peer of another cell (node_watch_far.c): who asks, 0: a client does; as what; when */
     uint64_t origin;
     uint32_t origin_number;
@@ -67,7 +81,7 @@ struct node_watch {
     uint8_t span;              /* first bits that all the cells share; 0: all there are */
     struct node_watch_far far[CELL_DEPTH_MAX]; /* by the bits their ids share with ours */
     size_t bytes;                              /* of keys */
-    uint32_t key_count, key_max;
+    uint32_t key_count, key_max, told_max;
     struct node_watch_told *told; /* owned; NULL for an OP_GET */
     struct node_watch_key keys[]; /* in the order they changed */
 };
@@ -90,10 +104,27 @@ struct node_watch_log {
 };
 
 #define WATCH_SETS_MAX 16u
+#define WATCHES_MAX (NODE_WATCHERS_MAX + NODE_WAITS_MAX)
 
 struct node_watches {
-    struct node_watch *items[NODE_WATCHERS_MAX]; /* owned */
-    uint32_t count;
+    struct node_watch *items[WATCHES_MAX]; /* owned */
+    uint32_t count, stream_count;
+    /* node_watch_index.c */
+    struct map names;                    /* id, ticket or remote number -> watcher */
+    struct map groups, spaces;           /* -> struct node_watch_group, owned */
+    uint16_t prefixes[KEY_SIZE_MAX + 1]; /* the number of watched prefixes of each length */
+    /* node_watch_key.c */
+    struct list queue;   /* watchers that may have keys to read */
+    struct list paced;   /* the same, for long polls of a prefix */
+    uint32_t open_reads; /* in flight */
+    uint32_t batch_size; /* long polls that were taken from `paced` since batch_at */
+    instant batch_at;
+    instant read_at; /* when to continue with the queues; 0: the timer is not needed for them */
+    /* node_watch.c */
+    instant swept_at;                /* of the last pass over all watchers */
+    instant sweep_at;                /* when the next one is needed; 0: none is */
+    instant second_at;               /* when the work of each second is due */
+    bool must_ask;                   /* the next pass sends WATCH to the other peers */
     uint64_t serial;                 /* of the last id */
     uint64_t reads;                  /* begun so far */
     uint32_t number;                 /* of the list of what they want */
