@@ -15,6 +15,7 @@
 /* What all etcd connections of a peer share. */
 struct etcd_peer {
     uint64_t born; /* when the table of etcd's clients was created; 0: it may be gone */
+    uint64_t base; /* is subtracted from the table's revisions for clients (etcd_revision.c) */
 };
 
 static inline struct etcd_peer *etcd_peer(const struct edge *edge)
@@ -65,17 +66,20 @@ struct etcd_ask {
     struct flow flow;
     struct edge *edge;
     enum etcd_turn turn;
-    bool is_strong;  /* the namespace was made so by this very request */
-    bool is_marked;  /* so was a table that somebody had deleted */
-    bool is_taken;   /* the lease that is to be granted is there */
-    struct op op;    /* for TURN_ASK */
-    flow_step *next; /* what follows it; NULL: the answer */
+    bool is_strong;       /* the namespace was made so by this very request */
+    bool is_marked;       /* so was a table that somebody had deleted */
+    bool keeps_revisions; /* a new mark must leave the revisions as they are */
+    uint8_t mark_count;   /* attempts to put or read the mark */
+    bool is_taken;        /* the lease that is to be granted is there */
+    struct op op;         /* for TURN_ASK */
+    flow_step *next;      /* what follows it; NULL: the answer */
     struct table_range range;
     struct etcd_view view;
     struct etcd_watch watch;
     uint64_t lease, ttl_s, revision;
     bool wants_keys;
-    uint16_t then_count, else_count;
+    uint32_t compared[TABLE_OPS_MAX]; /* the offsets of revisions in the conditions of `op` */
+    uint16_t compared_count, then_count, else_count;
     struct etcd_act acts[]; /* then those of `else` */
 };
 
@@ -126,6 +130,15 @@ bool etcd_ask_keep(struct edge_call *call, const struct table_range *range);
 /* etcd_table reads the table of a result; false: it holds none. */
 bool etcd_table(const struct result *result, struct table *table);
 
+/* --- etcd_revision.c */
+/* etcd_mark_take remembers what the table's mark says about this keyspace. */
+void etcd_mark_take(struct edge *edge, const struct table_entry *mark);
+/* etcd_revision sets a field to one of the table's revisions, as clients see it, unless it is 0. */
+void etcd_revision(const struct edge *edge, json_t *object, const char *name, uint64_t revision);
+/* etcd_revisions_resolve replaces the revisions in a request with those of the table. Calling it
+ * again has no effect. */
+void etcd_revisions_resolve(struct http_slot *slot);
+
 /* --- etcd_reply.c */
 enum etcd_error {
     ETCD_COMPACTED,
@@ -159,7 +172,7 @@ json_t *etcd_base64(struct slice bytes);
 /* etcd_document begins a reply: an object with the header; revision 0: none. */
 json_t *etcd_document(const struct edge *edge, uint64_t revision);
 /* etcd_entry makes a key with its value. */
-json_t *etcd_entry(const struct table_entry *entry, bool has_value);
+json_t *etcd_entry(const struct edge *edge, const struct table_entry *entry, bool has_value);
 /* etcd_send answers 200 with a document, and takes it over. */
 void etcd_send(struct edge_answer *answer, json_t *body);
 /* etcd_has_failed answers a request that could not be done; false: it could. */
@@ -174,8 +187,8 @@ void etcd_range_reply(struct edge_answer *answer, const struct result *result);
 /* etcd_view_read reads how a range is to be shown. */
 bool etcd_view_read(struct etcd_in *in, const json_t *object, struct etcd_view *view);
 /* etcd_view_show adds entries, which it sorts, to a document. */
-void etcd_view_show(const struct etcd_view *view, struct table_entry *entries, uint32_t count,
-                    json_t *into);
+void etcd_view_show(const struct edge *edge, const struct etcd_view *view,
+                    struct table_entry *entries, uint32_t count, json_t *into);
 /* etcd_view_is_known tells whether the table is now as it was at a revision. */
 bool etcd_view_is_known(const struct table *table, uint64_t revision);
 
@@ -189,7 +202,8 @@ void etcd_compact_reply(struct edge_answer *answer, const struct result *result)
 bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_op *act);
 bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_op *act);
 /* etcd_act_show adds the next result of a reply to a document. */
-void etcd_act_show(const struct etcd_act *act, struct table_reply *reply, json_t *into);
+void etcd_act_show(const struct edge *edge, const struct etcd_act *act, struct table_reply *reply,
+                   json_t *into);
 /* etcd_reply_open reads what a change came to; false: the client was told that it came to nothing.
  */
 bool etcd_reply_open(struct edge_answer *answer, const struct result *result,

@@ -113,8 +113,9 @@ enum edge_verdict etcd_delete(struct edge_call *call, struct slice body)
 /* --- answers */
 
 /* The entries of a result of GET, shown as a range. */
-static void act_show_range(const struct etcd_view *view, struct table_reply *reply,
-                           const struct table_result *result, json_t *into)
+static void act_show_range(const struct edge *edge, const struct etcd_view *view,
+                           struct table_reply *reply, const struct table_result *result,
+                           json_t *into)
 {
     SCRATCH struct table_entry entries[TABLE_ENTRIES_MAX];
     uint32_t count = 0;
@@ -122,10 +123,11 @@ static void act_show_range(const struct etcd_view *view, struct table_reply *rep
     while (count < result->count && count < TABLE_ENTRIES_MAX &&
            table_reply_entry(reply, &entries[count]))
         count++;
-    etcd_view_show(view, entries, count, into);
+    etcd_view_show(edge, view, entries, count, into);
 }
 
-void etcd_act_show(const struct etcd_act *act, struct table_reply *reply, json_t *into)
+void etcd_act_show(const struct edge *edge, const struct etcd_act *act, struct table_reply *reply,
+                   json_t *into)
 {
     struct table_result result;
     struct table_entry entry;
@@ -134,15 +136,15 @@ void etcd_act_show(const struct etcd_act *act, struct table_reply *reply, json_t
     if (!table_reply_result(reply, &result))
         return;
     if (result.kind == TABLE_GET) {
-        act_show_range(&act->view, reply, &result, into);
+        act_show_range(edge, &act->view, reply, &result, into);
     } else if (result.kind == TABLE_PUT) {
         if (result.count > 0 && table_reply_entry(reply, &entry))
-            edge_json_put(into, "prev_kv", etcd_entry(&entry, true));
+            edge_json_put(into, "prev_kv", etcd_entry(edge, &entry, true));
     } else if (result.kind == TABLE_DELETE) {
         etcd_number(into, "deleted", result.total);
         old = json_array();
         while (result.count-- > 0 && table_reply_entry(reply, &entry))
-            (void)json_array_append_new(old, etcd_entry(&entry, true));
+            (void)json_array_append_new(old, etcd_entry(edge, &entry, true));
         if (json_array_size(old) > 0)
             edge_json_put(into, "prev_kvs", json_incref(old));
         json_decref(old);
@@ -181,7 +183,7 @@ void etcd_change_reply(struct edge_answer *answer, const struct result *result)
     } else {
         body = etcd_document(answer->edge, result->revision);
         if (reply.count > 0)
-            etcd_act_show(&ask->acts[0], &reply, body);
+            etcd_act_show(answer->edge, &ask->acts[0], &reply, body);
         etcd_send(answer, body);
     }
 }

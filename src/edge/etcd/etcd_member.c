@@ -110,8 +110,8 @@ void etcd_self_reply(struct edge_answer *answer, const struct result *result)
     etcd_number(body, "dbSize", result->values[0].body.size);
     etcd_number(body, "dbSizeInUse", result->values[0].body.size);
     etcd_member_id(body, "leader", answer->edge->config.id8); /* whoever is asked does it all */
-    etcd_number(body, "raftIndex", result->revision);
-    etcd_number(body, "raftAppliedIndex", result->revision);
+    etcd_revision(answer->edge, body, "raftIndex", result->revision);
+    etcd_revision(answer->edge, body, "raftAppliedIndex", result->revision);
     etcd_number(body, "raftTerm", 1);
     etcd_send(answer, body);
 }

@@ -83,8 +83,8 @@ static void view_sort(const struct etcd_view *view, struct table_entry *entries,
     }
 }
 
-void etcd_view_show(const struct etcd_view *view, struct table_entry *entries, uint32_t count,
-                    json_t *into)
+void etcd_view_show(const struct edge *edge, const struct etcd_view *view,
+                    struct table_entry *entries, uint32_t count, json_t *into)
 {
     uint32_t shown = 0;
     json_t *kvs;
@@ -102,7 +102,7 @@ void etcd_view_show(const struct etcd_view *view, struct table_entry *entries, u
     if (shown > 0 && !view->is_count_only) {
         kvs = json_array();
         for (uint32_t i = 0; i < shown; i++)
-            (void)json_array_append_new(kvs, etcd_entry(&entries[i], !view->is_keys_only));
+            (void)json_array_append_new(kvs, etcd_entry(edge, &entries[i], !view->is_keys_only));
         edge_json_put(into, "kvs", kvs);
     }
     etcd_number(into, "count", count);
@@ -153,7 +153,7 @@ void etcd_range_reply(struct edge_answer *answer, const struct result *result)
         while (end < table.entry_count && table_range_has(&ask->range, table.entries[end].name))
             end++;
         body = etcd_document(answer->edge, result->revision);
-        etcd_view_show(&ask->view, table.entries + first, end - first, body);
+        etcd_view_show(answer->edge, &ask->view, table.entries + first, end - first, body);
         etcd_send(answer, body);
     }
 }

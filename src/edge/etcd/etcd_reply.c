@@ -142,19 +142,19 @@ json_t *etcd_document(const struct edge *edge, uint64_t revision)
 
     etcd_number(header, "cluster_id", etcd_peer(edge)->born);
     etcd_member_id(header, "member_id", edge->config.id8);
-    etcd_number(header, "revision", revision);
+    etcd_revision(edge, header, "revision", revision);
     etcd_number(header, "raft_term", 1);
     edge_json_put(document, "header", header);
     return document;
 }
 
-json_t *etcd_entry(const struct table_entry *entry, bool has_value)
+json_t *etcd_entry(const struct edge *edge, const struct table_entry *entry, bool has_value)
 {
     json_t *kv = json_object();
 
     edge_json_put(kv, "key", etcd_base64(entry->name));
-    etcd_number(kv, "create_revision", entry->created);
-    etcd_number(kv, "mod_revision", entry->changed);
+    etcd_revision(edge, kv, "create_revision", entry->created);
+    etcd_revision(edge, kv, "mod_revision", entry->changed);
     etcd_number(kv, "version", entry->version);
     if (has_value && entry->value.size > 0)
         edge_json_put(kv, "value", etcd_base64(entry->value));

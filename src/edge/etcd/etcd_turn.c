@@ -12,6 +12,8 @@
 
 #include "etcd_impl.h"
 
+#define MARK_TRIES_MAX 5u
+
 static const uint8_t MARK[1];
 
 static struct op turn_op(const struct edge *edge, enum op_kind kind)
@@ -55,21 +57,24 @@ struct etcd_ask *etcd_ask_new(struct edge_call *call, unsigned act_count)
 
 /* --- the mark */
 
-/* Puts the mark where it is not there, and shows it where it is: 100 bytes of request. */
-static struct op turn_mark(const struct edge *edge, uint8_t *room, size_t size)
+/* Puts the mark where it is not there, and shows it where it is: 100 bytes of request. Only a
+ * table without any entries gets the mark with a value, which makes its revisions small. */
+static struct op turn_mark(const struct etcd_ask *asked, uint8_t *room, size_t size)
 {
-    struct op op = turn_op(edge, OP_UPDATE);
+    struct op op = turn_op(asked->edge, OP_UPDATE);
     struct table_condition test = {.range = {slice_of(MARK, 1), SLICE_NONE},
                                    .field = TABLE_CREATED};
     struct table_op act = {.kind = TABLE_PUT, .range = test.range};
     struct table_builder ask;
 
+    if (!asked->keeps_revisions)
+        test.range.to = act.value = slice_of(MARK, 1);
     table_build_begin(&ask, room, size);
     table_build_if(&ask, &test);
     table_build_then(&ask);
     table_build_op(&ask, &act);
     table_build_else(&ask);
-    act.kind = TABLE_GET;
+    act = (struct table_op){.kind = TABLE_GET, .range = act.range};
     table_build_op(&ask, &act);
     op.kv.update = UPDATE_TABLE;
     op.kv.body = table_build_end(&ask);
@@ -77,20 +82,40 @@ static struct op turn_mark(const struct edge *edge, uint8_t *room, size_t size)
     return op;
 }
 
-/* When the mark was put, as the answer to that says; 0: nobody knows. */
-static uint64_t turn_born(const struct result *result)
+/* Reads the mark from the reply to turn_mark. OK; MISSING: the table has other entries but no mark;
+ * INCOMPLETE: the reply to a retry does not contain it; FULL. */
+static enum status turn_mark_read(const struct etcd_ask *ask, const struct result *result,
+                                  struct table_entry *mark)
 {
     struct table_reply reply;
     struct table_result got;
-    struct table_entry mark;
 
     if (result->value_count == 0 || !table_reply_open(result->values[0].body, &reply) ||
         reply.outcome == TABLE_LEASE_GONE || reply.outcome == TABLE_FULL)
-        return 0;
-    if (reply.outcome == TABLE_ELSE && table_reply_result(&reply, &got) && got.count == 1 &&
-        table_reply_entry(&reply, &mark))
-        return mark.created;
-    return reply.revision;
+        return STATUS_FULL;
+    if (reply.is_then) {
+        *mark = (struct table_entry){.created = reply.revision,
+                                     .value = slice_of(MARK, !ask->keeps_revisions)};
+        return STATUS_OK;
+    }
+    if (reply.outcome == TABLE_REPEATED)
+        return STATUS_INCOMPLETE;
+    return table_reply_result(&reply, &got) && got.count == 1 && table_reply_entry(&reply, mark)
+               ? STATUS_OK
+               : STATUS_MISSING;
+}
+
+/* Takes the mark from a table that was read, which may have been restored or created again. */
+static void turn_mark_refresh(struct edge *edge, const struct result *result)
+{
+    SCRATCH struct table table;
+
+    if (!etcd_table(result, &table))
+        return;
+    if (table.entry_count > 0 && slice_equal(table.entries[0].name, slice_of(MARK, 1)))
+        etcd_mark_take(edge, &table.entries[0]);
+    else
+        etcd_peer(edge)->base = 0;
 }
 
 /* --- one op after the other */
@@ -98,8 +123,12 @@ static uint64_t turn_born(const struct result *result)
 static bool turn_mark_again(struct http_slot *slot, struct etcd_ask *ask)
 {
     uint8_t room[128];
-    struct op op = turn_mark(ask->edge, room, sizeof room);
+    const struct edge_config *config = &ask->edge->config;
+    struct op op;
 
+    /* An older peer would show other revisions than this one. */
+    ask->keeps_revisions |= config->upgraded && !config->upgraded(config->context);
+    op = turn_mark(ask, room, sizeof room);
     /* The body has to live until the op is given out: behind what the client wants. */
     ask->turn = TURN_MARK;
     if (!buffer_append(&slot->base.body, op.kv.body.data, op.kv.body.size))
@@ -122,6 +151,24 @@ static bool turn_strong(struct etcd_ask *ask, const struct result *result)
     return flow_continue(&ask->flow, &op);
 }
 
+/* Continues after the mark was put or read. */
+static bool turn_marked(struct http_slot *slot, struct etcd_ask *ask, const struct result *result)
+{
+    struct table_entry mark;
+    enum status status = turn_mark_read(ask, result, &mark);
+
+    if (status != STATUS_OK) {
+        ask->keeps_revisions |= status == STATUS_MISSING;
+        return status != STATUS_FULL && ++ask->mark_count < MARK_TRIES_MAX &&
+               turn_mark_again(slot, ask);
+    }
+    etcd_mark_take(ask->edge, &mark);
+    if (ask->op.kind != OP_GET)
+        etcd_revisions_resolve(slot);
+    ask->turn = TURN_ASK;
+    return flow_continue(&ask->flow, &ask->op);
+}
+
 static bool turn_again(struct flow *flow, const struct result *result)
 {
     struct http_slot *slot = flow->context;
@@ -130,10 +177,8 @@ static bool turn_again(struct flow *flow, const struct result *result)
 
     switch (ask->turn) {
     case TURN_MARK:
-        if (result->status == STATUS_OK && (etcd_peer(ask->edge)->born = turn_born(result)) != 0) {
-            ask->turn = TURN_ASK;
-            return flow_continue(&ask->flow, &ask->op);
-        }
+        if (result->status == STATUS_OK)
+            return turn_marked(slot, ask, result);
         if (result->status != STATUS_NO_ORDER || ask->is_strong)
             return false;
         ask->turn = TURN_SPACE;
@@ -149,6 +194,10 @@ static bool turn_again(struct flow *flow, const struct result *result)
             ask->is_marked = true;
             return turn_mark_again(slot, ask);
         }
+        if (result->kind == OP_GET) {
+            turn_mark_refresh(ask->edge, result);
+            etcd_revisions_resolve(slot);
+        }
         return ask->next && ask->next(flow, result);
     }
     return false;
@@ -161,6 +210,8 @@ static enum edge_verdict turn_begin(struct edge_call *call)
 
     ask->flow = (struct flow){.step = turn_again, .op = ask->op};
     ask->turn = TURN_ASK;
+    if (etcd_peer(call->edge)->born != 0 && ask->op.kind != OP_GET)
+        etcd_revisions_resolve(call->slot);
     if (etcd_peer(call->edge)->born == 0 && !turn_mark_again(call->slot, ask))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return edge_call_flow(call, &ask->flow);

@@ -32,6 +32,9 @@ static bool txn_test(struct txn *txn, const json_t *compare)
             ? !etcd_field_bytes(&txn->in, compare, fields[target], &test.value)
             : !etcd_field_number(&txn->in, compare, fields[target], &test.number))
         return false;
+    /* The number follows the field and the relation, which take one byte each. */
+    if (test.field == TABLE_CREATED || test.field == TABLE_CHANGED)
+        txn->asked->compared[txn->asked->compared_count++] = (uint32_t)txn->ask.out.size + 2;
     table_build_if(&txn->ask, &test);
     return true;
 }
@@ -158,15 +161,15 @@ enum edge_verdict etcd_txn(struct edge_call *call, struct slice body)
 /* --- the answer */
 
 /* A result is in an object of its own, with the revision. */
-static json_t *txn_response(const struct etcd_act *act, struct table_reply *reply,
-                            uint64_t revision)
+static json_t *txn_response(const struct edge *edge, const struct etcd_act *act,
+                            struct table_reply *reply, uint64_t revision)
 {
     json_t *body = json_object(), *header = json_object(), *response = json_object();
 
-    etcd_number(header, "revision", revision);
+    etcd_revision(edge, header, "revision", revision);
     edge_json_put(body, "header", header);
     if (reply->outcome != TABLE_REPEATED)
-        etcd_act_show(act, reply, body);
+        etcd_act_show(edge, act, reply, body);
     edge_json_put(response,
                   act->verb == TABLE_GET   ? "response_range"
                   : act->verb == TABLE_PUT ? "response_put"
@@ -205,7 +208,8 @@ void etcd_txn_reply(struct edge_answer *answer, const struct result *result)
         edge_json_put(body, "succeeded", json_true());
     responses = json_array();
     for (unsigned i = 0; i < count; i++)
-        (void)json_array_append_new(responses, txn_response(&acts[i], &reply, result->revision));
+        (void)json_array_append_new(responses,
+                                    txn_response(answer->edge, &acts[i], &reply, result->revision));
     if (count > 0)
         edge_json_put(body, "responses", json_incref(responses));
     json_decref(responses);

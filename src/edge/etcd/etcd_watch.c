@@ -69,16 +69,17 @@ static const struct table_entry *watch_before(const struct table *table,
                : NULL;
 }
 
-static json_t *watch_event(const struct table_event *event, const struct table_entry *before)
+static json_t *watch_event(const struct edge *edge, const struct table_event *event,
+                           const struct table_entry *before)
 {
     const struct table_entry gone = {.name = event->entry.name, .changed = event->revision};
     json_t *told = json_object();
 
     if (event->is_delete)
         edge_json_put(told, "type", json_string("DELETE"));
-    edge_json_put(told, "kv", etcd_entry(event->is_delete ? &gone : &event->entry, true));
+    edge_json_put(told, "kv", etcd_entry(edge, event->is_delete ? &gone : &event->entry, true));
     if (before)
-        edge_json_put(told, "prev_kv", etcd_entry(before, true));
+        edge_json_put(told, "prev_kv", etcd_entry(edge, before, true));
     return told;
 }
 
@@ -101,7 +102,7 @@ static bool watch_tell(struct edge_answer *answer, const struct table *table,
             before = watch_before(table, snapshot, event);
             is_complete &= before || event->entry.version == 1;
         }
-        (void)json_array_append_new(events, watch_event(event, before));
+        (void)json_array_append_new(events, watch_event(answer->edge, event, before));
     }
     if (is_complete && json_array_size(events) > 0) {
         document = watch_document(answer, table->latest);
@@ -329,7 +330,7 @@ void etcd_watch_reply(struct edge_answer *answer, const struct result *result)
     } else {
         content = watch_document(answer, 0);
         edge_json_put(content, "canceled", json_true());
-        etcd_number(content, "compact_revision", ask->revision);
+        etcd_revision(answer->edge, content, "compact_revision", ask->revision);
         watch_message(answer, "result", content);
     }
     if (!answer->slot->is_http10)
