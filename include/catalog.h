@@ -24,6 +24,9 @@ enum check_kind { CHECK_TTL = 1, CHECK_TCP = 2, CHECK_HTTP = 3, CHECK_GRPC = 4 }
 /* As the first of a check's headers, this line makes it follow redirects. It is never sent, even by
  * older peers, because its name begins with "Sec-". */
 #define CHECK_FOLLOW_HEADER "Sec-Gossamer-Redirects: follow\r\n"
+/* As a line of a check's headers, this turns off the verification of certificates. It is never sent
+ * either. An older peer that runs the check still verifies them. */
+#define CHECK_INSECURE_HEADER "Sec-Gossamer-Verify: no\r\n"
 
 /* How good an instance is. Of several checks the least counts. */
 enum health { HEALTH_CRITICAL = 0, HEALTH_WARNING = 1, HEALTH_PASSING = 2 };
@@ -33,9 +36,9 @@ const char *health_text(enum health health);
 struct service_check {
     enum check_kind kind;
     struct slice id, name; /* the id is unique in its instance */
-    struct slice
-        target; /* TCP: host:port; HTTP: URL; GRPC: same, its path the service; TTL: empty */
-    struct slice method;  /* HTTP: GET unless it says more */
+    struct slice target; /* TCP: host:port; HTTP: URL; GRPC: same, its path the service; TTL: empty,
+                            or at an external node the check's output */
+    struct slice method; /* HTTP: GET unless it says more */
     struct slice headers; /* HTTP: lines "name: value\r\n" */
     uint32_t interval_ms; /* TTL: how long a heartbeat counts */
     uint32_t timeout_ms;
@@ -310,6 +313,27 @@ uint32_t catalog_first(const struct catalog *catalog, struct slice name);
 /* catalog_routes and catalog_route walk the routes by service, then by id. */
 uint32_t catalog_routes(const struct catalog *catalog);
 const struct catalog_instance *catalog_route(const struct catalog *catalog, uint32_t index);
+
+/* A node record is a registration that describes a home instead of a service. Its checks count
+ * towards the health of all instances of that home. It is not among the instances, except at older
+ * peers. If it has an address, the home is an external node: a machine without a peer, whose checks
+ * are never run and have the state with which they were registered. */
+#define CATALOG_NODE_ID " node"
+#define CATALOG_NODE_SERVICE "_node"
+/* catalog_nodes and catalog_node_at iterate over the node records. */
+uint32_t catalog_nodes(const struct catalog *catalog);
+const struct catalog_instance *catalog_node_at(const struct catalog *catalog, uint32_t index);
+/* catalog_node returns the node record of a home, and catalog_external only that of an external
+ * node. Both return NULL if there is none. */
+const struct catalog_instance *catalog_node(const struct catalog *catalog, uint64_t home);
+const struct catalog_instance *catalog_external(const struct catalog *catalog, uint64_t home);
+/* catalog_external_home returns the home of the external node with this name, in any case. Its
+ * results are stored. */
+uint64_t catalog_external_home(struct slice name);
+/* catalog_host returns the address of an instance as it was registered, or else that of its
+ * external node. It is empty if the instance has the address of its peer. */
+struct slice catalog_host(const struct catalog *catalog, const struct catalog_instance *instance);
+
 /* catalog_find returns an instance, also one that is gone; NULL: nobody told of it. */
 const struct catalog_instance *catalog_find(const struct catalog *catalog, uint64_t home,
                                             struct slice id);

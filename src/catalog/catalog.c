@@ -74,6 +74,7 @@ void catalog_delete(struct catalog *catalog)
     free(catalog->all.at);
     free(catalog->live.at);
     free(catalog->routes.at);
+    free(catalog->nodes.at);
     free(catalog->peers);
     free(catalog);
 }
@@ -87,9 +88,11 @@ static struct catalog_entry *entry_find(const struct catalog *catalog, uint64_t 
 }
 
 /* Where an entry stands that is not gone. */
-static struct catalog_rows *entry_rows(struct catalog *catalog, uint64_t home)
+static struct catalog_rows *entry_rows(struct catalog *catalog, const struct catalog_entry *entry)
 {
-    return home == ROUTE_HOME ? &catalog->routes : &catalog->live;
+    return entry->shown.home == ROUTE_HOME                             ? &catalog->routes
+           : slice_equal(entry->shown.id, slice_text(CATALOG_NODE_ID)) ? &catalog->nodes
+                                                                       : &catalog->live;
 }
 
 /* Takes an entry out of all lists, and what it adds to the digest. */
@@ -100,7 +103,7 @@ static void entry_unlink(struct catalog *catalog, struct catalog_entry *entry)
     catalog->digest -= catalog_print(&entry->shown);
     catalog_rows_remove(&catalog->all, entry);
     if (!(entry->shown.flags & SERVICE_GONE))
-        catalog_rows_remove(entry_rows(catalog, entry->shown.home), entry);
+        catalog_rows_remove(entry_rows(catalog, entry), entry);
     (void)map_remove(&catalog->by_key, catalog_key(entry->shown.home, entry->shown.id, room));
 }
 
@@ -116,7 +119,7 @@ static bool entry_link(struct catalog *catalog, struct catalog_entry *entry)
         (void)map_remove(&catalog->by_key, catalog_key(entry->shown.home, entry->shown.id, room));
         return false;
     }
-    if (is_live && !catalog_rows_add(entry_rows(catalog, entry->shown.home), entry)) {
+    if (is_live && !catalog_rows_add(entry_rows(catalog, entry), entry)) {
         entry->shown.flags |= SERVICE_GONE; /* it is in no list of the living */
         entry_unlink(catalog, entry);
         return false;
@@ -128,6 +131,11 @@ static bool entry_link(struct catalog *catalog, struct catalog_entry *entry)
 void catalog_touch(struct catalog *catalog, struct catalog_entry *entry)
 {
     entry->shown.changed = ++catalog->changed;
+    if (entry_rows(catalog, entry) != &catalog->nodes)
+        return;
+    for (uint32_t i = 0; i < catalog->live.count; i++)
+        if (catalog->live.at[i]->shown.home == entry->shown.home)
+            catalog->live.at[i]->shown.changed = catalog->changed;
 }
 
 /* A copy of what is told, as an entry of its own. */
@@ -216,7 +224,9 @@ static enum status entry_replace(struct catalog *catalog, struct catalog_entry *
 enum status catalog_take(struct catalog *catalog, const struct message_service *told)
 {
     struct catalog_entry *known = entry_find(catalog, told->home, told->id), *entry;
-    uint32_t max = told->home == ROUTE_HOME ? CATALOG_ROUTES_MAX : CATALOG_INSTANCES_MAX;
+    bool is_full = told->home == ROUTE_HOME
+                       ? catalog->routes.count >= CATALOG_ROUTES_MAX
+                       : catalog->live.count + catalog->nodes.count >= CATALOG_INSTANCES_MAX;
     struct message_service merged = known ? told_merge(&known->shown, told) : *told;
     bool is_gone = merged.flags & SERVICE_GONE;
     struct service service;
@@ -227,8 +237,7 @@ enum status catalog_take(struct catalog *catalog, const struct message_service *
     if (known ? told->stamp <= known->shown.stamp && told->marked <= known->shown.marked
               : is_gone && told->stamp <= catalog->forgotten)
         return STATUS_STALE;
-    if (!is_gone && (!known || known->shown.flags & SERVICE_GONE) &&
-        entry_rows(catalog, told->home)->count >= max)
+    if (!is_gone && (!known || known->shown.flags & SERVICE_GONE) && is_full)
         return STATUS_FULL;
     entry = entry_make(&merged);
     return entry ? entry_replace(catalog, known, entry) : STATUS_MEMORY;
@@ -301,7 +310,9 @@ static int stamp_compare(const void *a, const void *b)
 
 uint64_t catalog_crowd(const struct catalog *catalog, uint64_t old)
 {
-    uint32_t gone = catalog->all.count - catalog->live.count - catalog->routes.count, count = 0;
+    uint32_t gone =
+        catalog->all.count - catalog->live.count - catalog->routes.count - catalog->nodes.count;
+    uint32_t count = 0;
     uint32_t due = gone > CATALOG_GONE_MAX ? gone - CATALOG_GONE_MAX / 8 * 7 : 0;
     uint64_t *stamps = due > 0 || old > 0 ? calloc(gone + 1, sizeof(*stamps)) : NULL, mark;
 

@@ -51,10 +51,11 @@ struct address catalog_address(const struct catalog *catalog,
                                const struct catalog_instance *instance)
 {
     const struct catalog_peer *home = catalog_peer(catalog, instance->home);
+    struct slice host = catalog_host(catalog, instance);
     struct address address = {0};
 
-    if (instance->service.address.size > 0)
-        (void)address_parse_host(instance->service.address, &address);
+    if (host.size > 0)
+        (void)address_parse_host(host, &address);
     else if (home)
         address = home->address;
     address.port = instance->service.port;
@@ -112,6 +113,8 @@ unsigned catalog_checkers(const struct catalog *catalog, const struct catalog_in
         checkers[0] = instance->home;
         return 1;
     }
+    if (catalog_external(catalog, instance->home))
+        return 0;
     for (uint32_t i = 0; i < catalog->peer_count; i++) { /* rendezvous hashing */
         uint64_t id8 = catalog->peers[i].id8, score = hash_xxh64(name, &id8, sizeof(id8));
         unsigned at = count;
@@ -297,6 +300,10 @@ enum health catalog_check_health(const struct catalog *catalog,
     uint64_t checkers[CATALOG_CHECKERS];
     unsigned count = catalog_checkers(catalog, instance, checkers), needed = count < 2 ? count : 2;
 
+    if (catalog_external(catalog, instance->home)) {
+        *output = check->target;
+        return check->first;
+    }
     if (check->kind == CHECK_TTL && entry->is_restored)
         home.health = HEALTH_CRITICAL;
     (void)word_of(word_find(entry, instance->home), check->id, &home);
@@ -313,23 +320,36 @@ enum health catalog_check_health(const struct catalog *catalog,
     return said[needed - 1].health;
 }
 
-enum health catalog_health(const struct catalog *catalog, const struct catalog_instance *instance)
+/* Returns the worst state of the checks of one registration. */
+static enum health health_of_checks(const struct catalog *catalog,
+                                    const struct catalog_instance *instance)
 {
     struct reader checks = reader_over(instance->service.checks);
     enum health least = HEALTH_PASSING;
     struct service_check check;
     struct slice output;
 
-    if (instance->flags & SERVICE_HELD)
-        return HEALTH_CRITICAL;
-    if (instance->service.checks.size == 0 && !home_lives(catalog, instance->home))
-        return HEALTH_CRITICAL; /* nobody else can tell */
     while (service_check_next(&checks, &check)) {
         enum health health = catalog_check_health(catalog, instance, &check, &output);
 
         least = health < least ? health : least;
     }
     return least;
+}
+
+enum health catalog_health(const struct catalog *catalog, const struct catalog_instance *instance)
+{
+    const struct catalog_instance *node = catalog_node(catalog, instance->home);
+    enum health own, shared;
+
+    if (instance->flags & SERVICE_HELD)
+        return HEALTH_CRITICAL;
+    if (instance->service.checks.size == 0 && !home_lives(catalog, instance->home) &&
+        !catalog_external(catalog, instance->home))
+        return HEALTH_CRITICAL; /* nobody else can tell */
+    own = health_of_checks(catalog, instance);
+    shared = node ? health_of_checks(catalog, node) : HEALTH_PASSING;
+    return own < shared ? own : shared;
 }
 
 struct service_load catalog_load_of(const struct catalog *catalog, struct slice name, uint32_t *at)

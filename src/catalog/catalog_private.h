@@ -32,6 +32,7 @@ struct catalog {
     struct map by_key;                /* home and id -> entry, owned */
     struct catalog_rows all;          /* what is gone is only in here */
     struct catalog_rows live, routes; /* those of ROUTE_HOME are routes */
+    struct catalog_rows nodes;        /* node records */
     uint64_t first, changed;
     uint64_t forgotten;         /* the mark: what went until then is not remembered */
     uint64_t digest;            /* sum over all entries */

@@ -1,6 +1,6 @@
 /* consul_agent.c: /v1/agent and /v1/status: what a client asks of "its" agent. That is the peer it
  * talks to, and the instances registered there. */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #include "hash.h"
 
@@ -124,6 +124,8 @@ void consul_own_checks_reply(struct edge_answer *answer, const struct result *re
     for (uint32_t i = 0; i < catalog_count(own->catalog); i++)
         if (catalog_at(own->catalog, i)->home == own->id8)
             consul_checks(answer->edge, catalog_at(own->catalog, i), checks);
+    if (catalog_node(own->catalog, own->id8))
+        consul_checks(answer->edge, catalog_node(own->catalog, own->id8), checks);
     json_array_foreach(checks, at, check)
     {
         if (consul_filter_fits(consul_ask_of(answer->slot)->filter, check))
@@ -210,17 +212,76 @@ void consul_worst_reply(struct edge_answer *answer, const struct result *result)
     agent_missing(answer);
 }
 
+/* Returns the service at this peer whose id is in the path, or NULL. */
+static const struct catalog_instance *agent_service(const struct edge *edge,
+                                                    const struct http_slot *slot)
+{
+    struct slice id = consul_ask_of(slot)->name;
+
+    return slice_equal(id, slice_text(CATALOG_NODE_ID)) ? NULL
+                                                        : consul_live(edge, edge->config.id8, id);
+}
+
 void consul_one_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct edge_config *own = &answer->edge->config;
-    const struct catalog_instance *instance =
-        catalog_find(own->catalog, own->id8, consul_ask_of(answer->slot)->name);
+    const struct catalog_instance *instance = agent_service(answer->edge, answer->slot);
 
     if (consul_has_failed(answer, result))
         return;
-    if (instance && !(instance->flags & SERVICE_GONE))
+    if (instance)
         agent_answer(answer, consul_health(answer->edge, instance),
                      agent_health(answer->edge, instance));
     else
         agent_missing(answer);
+}
+
+/* --- one service, with a blocking query by the hash of its definition */
+
+#define HASH_SIZE 16u /* hexadecimal digits */
+
+static struct slice agent_hash(const struct catalog_instance *instance, char text[HASH_SIZE + 1])
+{
+    (void)snprintf(text, HASH_SIZE + 1, "%016llx",
+                   (unsigned long long)hash_xxh64(0, instance->record.data, instance->record.size));
+    return slice_of(text, HASH_SIZE);
+}
+
+enum edge_verdict consul_own_one(struct edge_call *call)
+{
+    const struct catalog_instance *instance;
+    char hash[HASH_SIZE + 1];
+
+    if (consul_local(call) != VERDICT_OP)
+        return VERDICT_FAULT;
+    instance = agent_service(call->edge, call->slot);
+    if (instance && slice_equal(consul_ask_of(call->slot)->hash, agent_hash(instance, hash))) {
+        call->op->service.name = edge_call_copy(call, instance->service.name);
+        call->op->service.known_change =
+            catalog_changed(call->edge->config.catalog, instance->service.name);
+        call->op->wait_ms = consul_ask_of(call->slot)->wait_ms;
+        call->slot->is_stream = true;
+    }
+    return VERDICT_OP;
+}
+
+void consul_own_one_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct catalog_instance *instance = agent_service(answer->edge, answer->slot);
+    char hash[HASH_SIZE + 1];
+    json_t *row;
+
+    if (consul_has_failed(answer, result))
+        return;
+    if (!instance) {
+        agent_missing(answer);
+        return;
+    }
+    row = consul_service(answer->edge, instance);
+    edge_json_put(row, "ContentHash", edge_json_text(agent_hash(instance, hash)));
+    answer->slot->wants_msgpack = false;
+    consul_reply_head(answer, 200, instance->changed);
+    EDGE_PUT(&answer->out, "X-Consul-ContentHash: ");
+    edge_put(&answer->out, hash, HASH_SIZE);
+    EDGE_PUT(&answer->out, "\r\n");
+    edge_answer_json(answer, row);
 }

@@ -1,5 +1,5 @@
 /* consul_catalog.c: /v1/catalog: services and peers, whatever their health. */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 static const char flat_fields[] =
     "ID:s Node:s Address:s Datacenter:s TaggedAddresses:m NodeMeta:m ServiceKind:s ServiceID:s "
@@ -89,36 +89,55 @@ void consul_service_reply(struct edge_answer *answer, const struct result *resul
 
 void consul_nodes_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct catalog *catalog = answer->edge->config.catalog;
+    uint32_t at = 0;
+    uint64_t home;
     json_t *body;
 
     if (consul_has_failed(answer, result))
         return;
     body = json_array();
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
-        if (consul_ask_of(answer->slot)->node_meta.size == 0)
-            consul_keep(answer, body, consul_node(answer->edge, catalog_peer_at(catalog, i)->id8));
+    while ((home = consul_home_next(answer->edge, &at)))
+        if (consul_home_matches(answer, home))
+            consul_keep(answer, body, consul_node(answer->edge, home));
     consul_reply(answer, consul_index(answer, SLICE_NONE), body);
 }
 
-/* {"Node": {..}, "Services": {"web-1": {..}}}, or null for a peer nobody knows, as Consul says it.
- */
+/* {"Node": {..}, "Services": {"web-1": {..}}}, or null for an unknown node, as in Consul. */
 void consul_node_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct catalog_peer *peer;
-    json_t *body;
+    uint64_t home;
 
     if (consul_has_failed(answer, result))
         return;
-    peer = consul_node_find(answer->edge, consul_ask_of(answer->slot)->name);
-    if (!peer) {
+    home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
+    if (home)
+        consul_reply(answer, consul_index(answer, SLICE_NONE),
+                     json_pack("{s:o,s:o}", "Node", consul_node(answer->edge, home), "Services",
+                               consul_services_of(answer, home)));
+    else
         consul_reply_text(answer, consul_index(answer, SLICE_NONE), slice_text("null\n"));
+}
+
+/* The same with a list of services. Both fields are null for an unknown node. */
+void consul_node_services_reply(struct edge_answer *answer, const struct result *result)
+{
+    json_t *services, *list, *service;
+    const char *id;
+    uint64_t home;
+
+    if (consul_has_failed(answer, result))
         return;
+    home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
+    services = home ? consul_services_of(answer, home) : NULL;
+    list = home ? json_array() : json_null();
+    json_object_foreach(services, id, service)
+    {
+        (void)json_array_append(list, service);
     }
-    body = json_object();
-    edge_json_put(body, "Node", consul_node(answer->edge, peer->id8));
-    edge_json_put(body, "Services", consul_services_of(answer, peer->id8));
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    json_decref(services);
+    consul_reply(answer, consul_index(answer, SLICE_NONE),
+                 json_pack("{s:o,s:o}", "Node",
+                           home ? consul_node(answer->edge, home) : json_null(), "Services", list));
 }
 
 void consul_datacenters_reply(struct edge_answer *answer, const struct result *result)

@@ -1,22 +1,11 @@
 /* consul_change.c: heartbeats, maintenance and deregistration. In Consul an id belongs to one
  * agent, and many machines may use the same id. A request therefore reaches an instance of another
  * peer only if nothing suggests that the client means one of its own (docs/reference/consul.md). */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #include "hash.h"
 
 /* --- finding the instance */
-
-static bool instance_has_check(const struct catalog_instance *instance, struct slice id)
-{
-    struct reader in = reader_over(instance->service.checks);
-    struct service_check check;
-
-    while (service_check_next(&in, &check))
-        if (slice_equal(check.id, id))
-            return true;
-    return false;
-}
 
 /* Returns true for ids such as "web" and "web-8080", which every machine of a service may use. */
 static bool instance_has_default_id(const struct catalog_instance *instance)
@@ -74,7 +63,7 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
         const struct catalog_instance *usual =
             catalog_find(own->catalog, own->id8, slice_of(id.data + 8, id.size - 8));
 
-        if (usual && !(usual->flags & SERVICE_GONE) && instance_has_check(usual, id))
+        if (usual && !(usual->flags & SERVICE_GONE) && consul_has_check(usual->service.checks, id))
             return usual;
     }
     for (uint32_t i = 0; i < catalog_all(own->catalog); i++) {
@@ -82,8 +71,12 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
         bool is_own = instance->home == own->id8, is_gone = instance->flags & SERVICE_GONE;
 
         if (instance->home == ROUTE_HOME || (is_gone && !is_own) ||
-            !(is_check ? instance_has_check(instance, id) : slice_equal(instance->id, id)))
+            !(is_check ? consul_has_check(instance->service.checks, id)
+                       : slice_equal(instance->id, id)))
             continue;
+        if (!is_own && (instance == catalog_node(own->catalog, instance->home) ||
+                        catalog_external(own->catalog, instance->home)))
+            continue; /* the checks of another machine, or a node without an agent */
         if (is_gone) {
             removed = instance;
             continue;
@@ -132,6 +125,8 @@ static enum edge_verdict change_instance(struct edge_call *call, enum service_st
                instance_is_of_other_agent(call, found)) {
         edge_instance_missing(call, "service", call->op->service.id, found);
         return VERDICT_FAULT;
+    } else {
+        call->op->service.home = found->home;
     }
     return VERDICT_OP;
 }
@@ -193,9 +188,9 @@ enum edge_verdict consul_beat(struct edge_call *call)
     while (i < 4 && !slice_equal(step, slice_text(steps[i].step)))
         i++;
     if (i == 4)
-        return edge_call_fault(call, PROBLEM_NOT_FOUND,
-                               "only the operations `pass`, `warn`, `fail` and `update` are "
-                               "supported for checks; register a check together with its service");
+        return edge_call_fault(
+            call, PROBLEM_NOT_FOUND,
+            "the operations on a check are `pass`, `warn`, `fail`, `update` and `deregister`");
     call->parts[0] = call->parts[1];
     if (change_begin(call, SERVICE_BEAT) != VERDICT_OP)
         return VERDICT_FAULT;
@@ -209,6 +204,7 @@ enum edge_verdict consul_beat(struct edge_call *call)
     call->op->service.check = call->op->service.id;
     call->op->service.id = edge_call_copy(call, found->id);
     edge_call_home(call, found->home);
+    call->op->service.home = found->home;
     call->op->service.health = (uint8_t)steps[i].health;
     call->slot->wanted = i == 3; /* the body says it */
     beat_note(call->op, consul_ask_of(call->slot)->note);

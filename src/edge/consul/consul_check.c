@@ -4,7 +4,7 @@
  *   _service_maintenance:ID   it is held or drains
  *   serfHealth                its peer lives, or others look after the instance meanwhile
  *   service:ID                what its checks say; without any, that nobody can tell any more */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 struct check_row {
     struct slice id, name, notes, output;
@@ -24,10 +24,12 @@ static json_t *check_output(struct slice text)
     return json_string(text.size ? "(binary output)" : "");
 }
 
-/* instance is NULL for the check of a peer. */
+/* `instance` is a node record for the checks of a node, and NULL for serfHealth. */
 static json_t *check_json(const struct edge *edge, uint64_t home,
                           const struct catalog_instance *instance, const struct check_row *check)
 {
+    const struct catalog_instance *service =
+        instance == catalog_node(edge->config.catalog, home) ? NULL : instance;
     json_t *row = json_object();
 
     edge_json_put(row, "Node", consul_node_name(edge, home));
@@ -36,11 +38,10 @@ static json_t *check_json(const struct edge *edge, uint64_t home,
     edge_json_put(row, "Status", json_string(health_text(check->health)));
     edge_json_put(row, "Notes", edge_json_text(check->notes));
     edge_json_put(row, "Output", check_output(check->output));
-    edge_json_put(row, "ServiceID", edge_json_text(instance ? instance->id : SLICE_NONE));
-    edge_json_put(row, "ServiceName",
-                  edge_json_text(instance ? instance->service.name : SLICE_NONE));
+    edge_json_put(row, "ServiceID", edge_json_text(service ? service->id : SLICE_NONE));
+    edge_json_put(row, "ServiceName", edge_json_text(service ? service->service.name : SLICE_NONE));
     edge_json_put(row, "ServiceTags",
-                  instance ? edge_json_tags(instance->service.tags) : json_array());
+                  service ? edge_json_tags(service->service.tags) : json_array());
     edge_json_put(row, "Type", json_string(check->type));
     edge_json_put(row, "Definition", json_object());
     edge_json_put(row, "CreateIndex", edge_json_number(instance ? instance->created : 1));
@@ -68,6 +69,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
     static const char *const types[] = {
         [CHECK_TTL] = "ttl", [CHECK_TCP] = "tcp", [CHECK_HTTP] = "http", [CHECK_GRPC] = "grpc"};
     const struct catalog *catalog = edge->config.catalog;
+    const struct catalog_peer *peer = catalog_peer(catalog, instance->home);
+    bool is_external = catalog_external(catalog, instance->home);
     struct reader in = reader_over(instance->service.checks);
     json_t *extra = consul_extra(&instance->service), *notes = json_object_get(extra, "Notes");
     struct service_check check;
@@ -82,8 +85,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
         (void)json_array_append_new(into,
                                     check_made(edge, instance, "_service_maintenance:", &row));
     }
-    if (instance->service.checks.size == 0 &&
-        catalog_health(catalog, instance) == HEALTH_CRITICAL && !(instance->flags & SERVICE_HELD)) {
+    if (instance->service.checks.size == 0 && !(peer && peer->is_alive) && !is_external &&
+        instance != catalog_node(catalog, instance->home) && !(instance->flags & SERVICE_HELD)) {
         struct check_row row = {.name = slice_text("Service without checks"),
                                 .output =
                                     slice_text("the instance's peer is dead, and the instance has "
@@ -92,7 +95,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
         (void)json_array_append_new(into, check_made(edge, instance, "service:", &row));
     }
     while (service_check_next(&in, &check)) {
-        struct check_row row = {.id = check.id, .name = check.name, .type = types[check.kind]};
+        struct check_row row = {
+            .id = check.id, .name = check.name, .type = is_external ? "" : types[check.kind]};
         const json_t *note = json_object_getn(notes, (const char *)check.id.data, check.id.size);
 
         row.notes = slice_of(json_string_value(note), json_string_length(note));
@@ -105,6 +109,7 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
 void consul_node_check(const struct edge *edge, uint64_t id8, enum health health, json_t *into)
 {
     const struct catalog_peer *peer = catalog_peer(edge->config.catalog, id8);
+    const struct catalog_instance *node = catalog_node(edge->config.catalog, id8);
     bool is_alive = peer && peer->is_alive;
     struct check_row row = {.id = slice_text("serfHealth"),
                             .name = slice_text("Serf Health Status"),
@@ -116,5 +121,8 @@ void consul_node_check(const struct edge *edge, uint64_t id8, enum health health
                             : row.health == HEALTH_PASSING
                                 ? "the peer is dead; other peers check its services"
                                 : "the peer is dead");
-    (void)json_array_append_new(into, check_json(edge, id8, NULL, &row));
+    if (!catalog_external(edge->config.catalog, id8))
+        (void)json_array_append_new(into, check_json(edge, id8, NULL, &row));
+    if (node)
+        consul_checks(edge, node, into);
 }

@@ -3,7 +3,7 @@
  * health. */
 #include <strings.h>
 
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #define INTERVAL_MIN_MS 1000u
 #define TIMEOUT_DEFAULT_MS 10000u
@@ -22,7 +22,7 @@ static const char *const others[] = {"UDP",        "H2PING",       "Args",
                                      "AliasNode",  "AliasService", "OSService"};
 
 /* Options that are refused, because a check without them could pass when it should fail. */
-static const char *const unsupported[] = {"Body", "TLSSkipVerify", "TLSServerName", "TCPUseTLS"};
+static const char *const unsupported[] = {"Body", "TLSServerName", "TCPUseTLS"};
 
 /* "DeregisterCriticalServiceAfter" and "deregister_critical_service_after" are one name. */
 static bool is_named(const char *key, const char *name)
@@ -285,12 +285,23 @@ static void definition_names(const struct consul_definitions *all, struct servic
     }
 }
 
+static void definition_add(const json_t *json, const struct service_check *check,
+                           struct consul_definitions *all)
+{
+    json_t *notes = consul_field(json, "Notes");
+
+    service_check_write(check, &all->out);
+    if (json_string_length(notes) > 0)
+        (void)json_object_setn(all->notes, (const char *)check->id.data, check->id.size, notes);
+}
+
 bool consul_definition(struct edge_call *call, const json_t *json, struct consul_definitions *all)
 {
     struct service_check check = {.kind = 0};
-    uint8_t headers[sizeof CHECK_FOLLOW_HEADER - 1 + HEADER_MAX] = CHECK_FOLLOW_HEADER;
-    struct writer lines = writer_over(headers + sizeof headers - HEADER_MAX, HEADER_MAX);
-    json_t *notes = consul_field(json, "Notes");
+    uint8_t fields[HEADER_MAX];
+    uint8_t buffer[sizeof CHECK_FOLLOW_HEADER + sizeof CHECK_INSECURE_HEADER + HEADER_MAX];
+    struct writer lines = writer_over(fields, sizeof fields);
+    struct writer headers = writer_over(buffer, sizeof buffer);
     char id[256], name[256], url[TARGET_MAX];
 
     all->at++;
@@ -303,12 +314,51 @@ bool consul_definition(struct edge_call *call, const json_t *json, struct consul
         !consul_text(call, json, "Name", UINT8_MAX, &check.name) ||
         !consul_text(call, json, "Method", 16, &check.method))
         return false;
-    check.headers = writer_done(&lines);
     if (check.kind == CHECK_HTTP && !is_set(consul_field(json, "DisableRedirects")))
-        check.headers = slice_of(headers, sizeof headers - HEADER_MAX + lines.size);
+        write_slice(&headers, slice_text(CHECK_FOLLOW_HEADER));
+    if (json_is_true(consul_field(json, "TLSSkipVerify")))
+        write_slice(&headers, slice_text(CHECK_INSECURE_HEADER));
+    write_slice(&headers, writer_done(&lines));
+    check.headers = writer_done(&headers);
     definition_names(all, &check, id, name);
-    service_check_write(&check, &all->out);
-    if (json_string_length(notes) > 0)
-        (void)json_object_setn(all->notes, (const char *)check.id.data, check.id.size, notes);
+    definition_add(json, &check, all);
+    return true;
+}
+
+bool consul_check_id(struct edge_call *call, const json_t *json, struct slice *id)
+{
+    static const char *const names[] = {"CheckID", "ID", "Name"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (!consul_text(call, json, names[i], SERVICE_ID_MAX, id))
+            return false;
+        if (id->size > 0)
+            return true;
+    }
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing check name");
+    return false;
+}
+
+bool consul_static_check(struct edge_call *call, const json_t *json, struct consul_definitions *all)
+{
+    struct service_check check = {
+        .kind = CHECK_TTL, .interval_ms = SERVICE_INTERVAL_MAX_MS, .passes = 1, .fails = 1};
+    struct slice service;
+
+    if (!consul_check_id(call, json, &check.id) || !definition_first(call, json, &check.first) ||
+        !consul_text(call, json, "ServiceID", SERVICE_ID_MAX, &service) ||
+        !consul_text(call, json, "Name", UINT8_MAX, &check.name) ||
+        !consul_text(call, json, "Output", EDGE_JSON_SIZE_MAX, &check.target))
+        return false;
+    if (consul_has_check(slice_of(all->out.data, all->out.size), check.id)) {
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "two checks have the same CheckID");
+        return false;
+    }
+    if (check.target.size > SERVICE_OUTPUT_MAX)
+        check.target.size = SERVICE_OUTPUT_MAX;
+    while (check.target.size > 0 && (check.target.data[check.target.size] & 0xC0) == 0x80)
+        check.target.size--; /* to the start of a character; jansson terminates its strings */
+    all->at++;
+    definition_add(json, &check, all);
     return true;
 }

@@ -1,5 +1,5 @@
 /* consul_health.c: /v1/health: instances with what their checks say, and the checks alone. */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #define CHECK_FIELDS(before)                                                                       \
     before "CheckID:s " before "Name:s " before "Node:s " before "Notes:s " before                 \
@@ -111,17 +111,17 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
 /* Every check there is, or those in one state. */
 void consul_state_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct catalog *catalog = answer->edge->config.catalog;
-    const struct consul_ask *ask = consul_ask_of(answer->slot);
-    struct slice state = ask->name;
+    struct slice state = consul_ask_of(answer->slot)->name;
     json_t *body, *all, *check;
+    uint32_t at = 0;
+    uint64_t home;
     size_t i;
 
     if (consul_has_failed(answer, result))
         return;
     body = json_array();
-    for (uint32_t p = 0; ask->node_meta.size == 0 && p < catalog_peer_count(catalog); p++) {
-        all = checks_at(answer->edge, catalog_peer_at(catalog, p)->id8);
+    while ((home = consul_home_next(answer->edge, &at))) {
+        all = consul_home_matches(answer, home) ? checks_at(answer->edge, home) : NULL;
         json_array_foreach(all, i, check)
         {
             const char *status = json_string_value(json_object_get(check, "Status"));
@@ -136,14 +136,14 @@ void consul_state_reply(struct edge_answer *answer, const struct result *result)
 
 void consul_node_checks_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct catalog_peer *peer;
+    uint64_t home;
     json_t *body;
 
     if (consul_has_failed(answer, result))
         return;
-    peer = consul_node_find(answer->edge, consul_ask_of(answer->slot)->name);
+    home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
     body = json_array();
-    if (peer)
-        checks_keep(answer, body, checks_at(answer->edge, peer->id8));
+    if (home)
+        checks_keep(answer, body, checks_at(answer->edge, home));
     consul_reply(answer, consul_index(answer, SLICE_NONE), body);
 }

@@ -27,7 +27,8 @@ static const struct {
     PARAM("passing", FLAG, is_passing),
     PARAM("filter", TEXT, filter),
     PARAM("near", TEXT, near),
-    PARAM("node-meta", TEXT, node_meta),
+    PARAM("node-meta", TAG, node_metas),
+    PARAM("hash", TEXT, hash),
     PARAM("enable", FLAG, is_enabled),
     PARAM("reason", TEXT, reason),
     PARAM("note", TEXT, note),
@@ -75,6 +76,16 @@ static bool number_read(struct slice text, uint64_t *number)
     return true;
 }
 
+/* Appends the value of a parameter that may be repeated. */
+static bool param_append(struct slice *list, unsigned *count, struct slice value)
+{
+    if (value.size > 0 && *count == CONSUL_TAGS_MAX)
+        return false;
+    if (value.size > 0)
+        list[(*count)++] = value;
+    return true;
+}
+
 static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
 {
     void *field = (char *)ask + params[row].at;
@@ -94,11 +105,8 @@ static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
     case PARAM_WAIT:
         return consul_duration(value, field);
     case PARAM_TAG:
-        if (value.size > 0 && ask->tag_count == CONSUL_TAGS_MAX)
-            return false;
-        if (value.size > 0)
-            ask->tags[ask->tag_count++] = value;
-        return true;
+        return param_append(field, field == ask->tags ? &ask->tag_count : &ask->node_meta_count,
+                            value);
     }
     return false;
 }

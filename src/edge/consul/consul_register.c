@@ -2,12 +2,13 @@
  * Spring, Nomad and people send it. It becomes a record of the catalog (service_write). */
 #include <stdlib.h>
 
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #include "hash.h"
 
 /* A list of a record while it is gathered: each as large as a whole record may be. */
 struct lists {
+    uint64_t home;
     struct writer tags, meta;
     struct consul_definitions checks;
 };
@@ -59,7 +60,7 @@ static bool register_tags(struct edge_call *call, const json_t *json, struct wri
     return true;
 }
 
-static void register_pair(const char *name, struct slice value, struct writer *out)
+void consul_pair(const char *name, struct slice value, struct writer *out)
 {
     write_u8(out, (uint8_t)strlen(name));
     write_bytes(out, name, strlen(name));
@@ -99,7 +100,7 @@ static bool register_extra(struct edge_call *call, const json_t *json, struct li
     }
     text = json_object_size(extra) > 0 ? json_dumps(extra, JSON_COMPACT) : NULL;
     if (text)
-        register_pair(CONSUL_EXTRA, slice_text(text), &lists->meta);
+        consul_pair(CONSUL_EXTRA, slice_text(text), &lists->meta);
     free(text);
     json_decref(extra);
     return true;
@@ -120,12 +121,12 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
                                  " must have names of at most 255 bytes and string values");
         if (strcmp(name, CONSUL_EXTRA) == 0)
             return register_fail(call, "the Meta key " CONSUL_EXTRA, " is reserved");
-        register_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
+        consul_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
     }
     return true;
 }
 
-static bool register_has_check(struct slice checks, struct slice id)
+bool consul_has_check(struct slice checks, struct slice id)
 {
     struct reader in = reader_over(checks);
     struct service_check check;
@@ -138,16 +139,15 @@ static bool register_has_check(struct slice checks, struct slice id)
 
 /* Without ?replace-existing-checks, a registration keeps the earlier checks that it does not name.
  */
-static bool register_keep_checks(struct edge_call *call, struct consul_definitions *all)
+static bool register_keep_checks(struct edge_call *call, uint64_t home,
+                                 struct consul_definitions *all)
 {
-    const struct edge_config *config = &call->edge->config;
-    const struct catalog_instance *old =
-        config->catalog ? catalog_find(config->catalog, config->id8, all->id) : NULL;
+    const struct catalog_instance *old = consul_live(call->edge, home, all->id);
     struct service_check check;
     json_t *extra, *notes;
     struct reader in;
 
-    if (!old || old->flags & SERVICE_GONE || consul_ask_of(call->slot)->replaces_checks)
+    if (!old || consul_ask_of(call->slot)->replaces_checks)
         return true;
     in = reader_over(old->service.checks);
     extra = consul_extra(&old->service);
@@ -155,7 +155,7 @@ static bool register_keep_checks(struct edge_call *call, struct consul_definitio
     while (service_check_next(&in, &check)) {
         const char *id = (const char *)check.id.data;
 
-        if (register_has_check(slice_of(all->out.data, all->out.size), check.id))
+        if (consul_has_check(slice_of(all->out.data, all->out.size), check.id))
             continue;
         all->count++;
         service_check_write(&check, &all->out);
@@ -195,7 +195,7 @@ static bool register_checks(struct edge_call *call, const json_t *json,
         if (!consul_definition_is_empty(check) && !consul_definition(call, check, all))
             return false;
     }
-    return register_keep_checks(call, all);
+    return true;
 }
 
 /* Refuses a Consul namespace or partition other than the only one there is. */
@@ -205,6 +205,11 @@ static bool register_scope(struct edge_call *call, const json_t *json, const cha
 
     return !scope || !scope[0] || strcmp(scope, "default") == 0 ||
            register_fail(call, name, " must be empty or default");
+}
+
+bool consul_scope(struct edge_call *call, const json_t *json)
+{
+    return register_scope(call, json, "Namespace") && register_scope(call, json, "Partition");
 }
 
 /* Service, addresses, numbers: everything but the lists. */
@@ -219,8 +224,7 @@ static bool register_service(struct edge_call *call, const json_t *json, struct 
     if (!consul_text(call, json, "Name", SERVICE_NAME_MAX, &service->name) ||
         !consul_text(call, json, "ID", SERVICE_ID_MAX, id) ||
         !consul_text(call, json, "Address", UINT8_MAX, &service->address) ||
-        !consul_text(call, json, "Kind", UINT8_MAX, &kind) ||
-        !register_scope(call, json, "Namespace") || !register_scope(call, json, "Partition") ||
+        !consul_text(call, json, "Kind", UINT8_MAX, &kind) || !consul_scope(call, json) ||
         !register_number(call, json, "Port", &service->port) ||
         !register_number(call, weights, "Passing", &service->weight))
         return false;
@@ -236,6 +240,8 @@ static bool register_service(struct edge_call *call, const json_t *json, struct 
         return register_fail(call, "Kind", ": service mesh proxies are not supported");
     if (consul_field(connect, "SidecarService") || json_is_true(consul_field(connect, "Native")))
         return register_fail(call, "Connect", ": the service mesh is not supported");
+    if (slice_equal(*id, slice_text(CATALOG_NODE_ID)))
+        return register_fail(call, "this ID", " is reserved");
     if (id->size == 0)
         *id = service->name;
     return true;
@@ -254,7 +260,9 @@ static bool register_write(struct edge_call *call, const json_t *json, struct li
     lists->checks.service = service.name;
     lists->checks.id = id;
     if (!register_tags(call, json, &lists->tags) || !register_meta(call, json, &lists->meta) ||
-        !register_checks(call, json, &lists->checks) || !register_extra(call, json, lists))
+        !register_checks(call, json, &lists->checks) ||
+        !register_keep_checks(call, lists->home, &lists->checks) ||
+        !register_extra(call, json, lists))
         return false;
     if (lists->tags.is_full || lists->meta.is_full || lists->checks.out.is_full)
         return register_fail(call, "the registration", " has more than 16384 bytes");
@@ -271,26 +279,101 @@ static bool register_write(struct edge_call *call, const json_t *json, struct li
     return true;
 }
 
-enum edge_verdict consul_register_body(struct edge_call *call, struct slice body)
+bool consul_record(struct edge_call *call, const json_t *json, uint64_t home)
 {
     size_t part = SERVICE_RECORD_MAX, room = SERVICE_ID_MAX + part;
     uint8_t *at = buffer_reserve(&call->slot->base.body, room + 3 * part);
     struct writer out = writer_over(at, room);
     struct lists lists;
-    json_t *json;
     bool is_good;
 
-    if (!at)
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    json = edge_json_read(call, body);
-    if (!json)
-        return VERDICT_FAULT;
-    lists = (struct lists){.tags = writer_over(at + room, part),
+    if (!at) {
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+        return false;
+    }
+    lists = (struct lists){.home = home,
+                           .tags = writer_over(at + room, part),
                            .meta = writer_over(at + room + part, part),
                            .checks.notes = json_object(),
                            .checks.out = writer_over(at + room + 2 * part, part)};
     is_good = register_write(call, json, &lists, &out);
     json_decref(lists.checks.notes);
-    json_decref(json);
-    return is_good ? VERDICT_OP : VERDICT_FAULT;
+    return is_good;
+}
+
+static enum edge_verdict register_plan(struct edge_call *call, struct consul_edit *edit,
+                                       const json_t *json)
+{
+    if (edit->step > 0)
+        return VERDICT_LOCAL;
+    if (!consul_record(call, json, call->edge->config.id8))
+        return VERDICT_FAULT;
+    consul_edit_guard(call, call->edge->config.id8);
+    return VERDICT_OP;
+}
+
+enum edge_verdict consul_register_body(struct edge_call *call, struct slice body)
+{
+    return consul_edit(call, body, register_plan);
+}
+
+/* --- PUT /v1/agent/check/register and deregister */
+
+/* Adds a check to a service of this peer, or to the peer itself. Any other check of this peer that
+ * has the same id is then removed. */
+static enum edge_verdict register_check_plan(struct edge_call *call, struct consul_edit *edit,
+                                             const json_t *json)
+{
+    uint64_t home = call->edge->config.id8;
+    const struct catalog_instance *old;
+    SCRATCH struct consul_draft draft;
+    struct slice service, id, owner;
+    char name[SERVICE_ID_MAX + 1];
+    json_t *check;
+    bool is_valid;
+
+    if (!consul_scope(call, json) || !consul_check_id(call, json, &id) ||
+        !consul_text(call, json, "ServiceID", SERVICE_ID_MAX, &service))
+        return VERDICT_FAULT;
+    owner = service.size > 0 ? service : slice_text(CATALOG_NODE_ID);
+    if (edit->step > 0)
+        return consul_edit_drop(call, home, id, owner);
+    if (json_string_length(consul_field(json, "Name")) == 0)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing check name");
+    old = consul_live(call->edge, home, owner);
+    if (!old && service.size > 0)
+        return edge_call_fault(call, PROBLEM_NOT_FOUND, "ServiceID \"",
+                               edge_text_copy(name, sizeof name, service),
+                               "\" does not exist at this peer");
+    check = json_pack("{s:o}", "CheckID", edge_json_text(id)); /* the first spelling counts */
+    (void)json_object_update_missing(check, (json_t *)json);
+    consul_draft_open(&draft, home, owner, old ? &old->service : NULL);
+    is_valid = consul_definition(call, check, &draft.checks);
+    json_decref(check);
+    return consul_draft_close(call, &draft, is_valid);
+}
+
+enum edge_verdict consul_check_register(struct edge_call *call, struct slice body)
+{
+    return consul_edit(call, body, register_check_plan);
+}
+
+static enum edge_verdict register_drop_plan(struct edge_call *call, struct consul_edit *edit,
+                                            const json_t *json)
+{
+    enum edge_verdict verdict =
+        consul_edit_drop(call, call->edge->config.id8, edit->ask.name, SLICE_NONE);
+    char name[SERVICE_ID_MAX + 1];
+
+    (void)json;
+    if (verdict != VERDICT_LOCAL || edit->step > 0)
+        return verdict;
+    return edge_call_fault(call, PROBLEM_NOT_FOUND, "Unknown check ID \"",
+                           edge_text_copy(name, sizeof name, edit->ask.name), "\" at this peer");
+}
+
+enum edge_verdict consul_check_deregister(struct edge_call *call)
+{
+    return consul_ask_read(call) ? consul_edit(call, SLICE_NONE, register_drop_plan)
+                                 : VERDICT_FAULT;
 }

@@ -1,7 +1,7 @@
 /* consul_reply.c: how answers look, and which instances are in them. */
 #include <stdlib.h>
 
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 void consul_reply_head(struct edge_answer *answer, unsigned status, uint64_t index)
 {
@@ -29,12 +29,16 @@ void consul_reply_text(struct edge_answer *answer, uint64_t index, struct slice 
 bool consul_has_failed(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
+    char most[EDGE_NUMBER_TEXT];
 
     if (result->status == STATUS_OK)
         return false;
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_OVERLOAD && answer->slot->is_stream)
-        edge_fault_set(&fault, PROBLEM_OVERLOADED, "this peer has too many blocking queries", NULL);
+        edge_fault_set(
+            &fault, PROBLEM_OVERLOADED,
+            "this peer is overloaded, or has too many blocking queries: it holds at most ",
+            edge_text_number(most, NODE_WAITS_MAX), NULL);
     edge_answer_fault(answer, &fault, result);
     return true;
 }
@@ -68,7 +72,7 @@ bool consul_takes(const struct edge_answer *answer, const struct catalog_instanc
     for (unsigned i = 0; i < ask->tag_count; i++)
         if (!service_has_tag(&instance->service, ask->tags[i]))
             return false;
-    return ask->node_meta.size == 0 && /* no peer has any */
+    return consul_home_matches(answer, instance->home) &&
            (!ask->is_passing || consul_health(answer->edge, instance) == HEALTH_PASSING);
 }
 

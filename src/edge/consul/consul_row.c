@@ -1,6 +1,6 @@
 /* consul_row.c: peers and instances as Consul's clients know them. What Gossamer does not have is
  * there and empty: many clients look into fields without asking. */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #include "hash.h"
 
@@ -23,11 +23,25 @@ json_t *consul_node_id(uint64_t id8)
     return json_string(text);
 }
 
+/* Returns a field of the description of an external node, or NULL if `id8` is not such a node. */
+static json_t *row_external(const struct edge *edge, uint64_t id8, const char *name)
+{
+    const struct catalog_instance *node = catalog_external(edge->config.catalog, id8);
+    json_t *extra = node ? consul_extra(&node->service) : NULL;
+    json_t *value = json_incref(json_object_get(extra, name));
+
+    json_decref(extra);
+    return value;
+}
+
 json_t *consul_node_name(const struct edge *edge, uint64_t id8)
 {
     const struct catalog_peer *peer = catalog_peer(edge->config.catalog, id8);
+    json_t *name = row_external(edge, id8, "Node");
 
-    return peer && peer->name.size > 0 ? edge_json_label(&peer->name) : edge_json_u64(id8);
+    return name                          ? name
+           : peer && peer->name.size > 0 ? edge_json_label(&peer->name)
+                                         : edge_json_u64(id8);
 }
 
 const struct catalog_peer *consul_node_find(const struct edge *edge, struct slice name)
@@ -47,15 +61,72 @@ const struct catalog_peer *consul_node_find(const struct edge *edge, struct slic
     return NULL;
 }
 
-/* Fields of a peer, which a flat row has as well. */
+uint64_t consul_home_find(const struct edge *edge, struct slice name)
+{
+    const struct catalog_peer *peer = consul_node_find(edge, name);
+    uint64_t home = catalog_external_home(name);
+
+    return peer ? peer->id8 : catalog_external(edge->config.catalog, home) ? home : 0;
+}
+
+uint64_t consul_home_next(const struct edge *edge, uint32_t *at)
+{
+    const struct catalog *catalog = edge->config.catalog;
+    uint32_t peers = catalog_peer_count(catalog);
+
+    if (*at < peers)
+        return catalog_peer_at(catalog, (*at)++)->id8;
+    while (*at < peers + catalog_nodes(catalog)) {
+        uint64_t home = catalog_node_at(catalog, (*at)++ - peers)->home;
+
+        if (catalog_external(catalog, home))
+            return home;
+    }
+    return 0;
+}
+
+/* Returns the metadata of a node. Only external nodes have any. */
+static json_t *row_node_meta(const struct edge *edge, uint64_t id8)
+{
+    const struct catalog_instance *node = catalog_external(edge->config.catalog, id8);
+    json_t *meta = node ? edge_json_pairs(node->service.meta) : json_object();
+
+    (void)json_object_del(meta, CONSUL_EXTRA);
+    return meta;
+}
+
+bool consul_home_matches(const struct edge_answer *answer, uint64_t home)
+{
+    const struct consul_ask *ask = consul_ask_of(answer->slot);
+    json_t *meta = ask->node_meta_count > 0 ? row_node_meta(answer->edge, home) : NULL;
+    bool matches = true;
+
+    for (unsigned i = 0; matches && i < ask->node_meta_count; i++) {
+        struct slice pair = ask->node_metas[i];
+        const uint8_t *colon = memchr(pair.data, ':', pair.size);
+        size_t size = colon ? (size_t)(colon - pair.data) : pair.size;
+        const char *value =
+            json_string_value(json_object_getn(meta, (const char *)pair.data, size));
+
+        matches =
+            value && slice_equal(slice_text(value),
+                                 colon ? slice_of(colon + 1, pair.size - size - 1) : SLICE_NONE);
+    }
+    json_decref(meta);
+    return matches;
+}
+
+/* Fields of a peer or an external node, which a flat row has as well. */
 static void row_peer(const struct edge *edge, uint64_t id8, json_t *row)
 {
     const struct catalog_peer *peer = catalog_peer(edge->config.catalog, id8);
-    json_t *address = edge_json_host(peer ? &peer->address : NULL), *tagged = json_object();
+    const struct catalog_instance *node = catalog_external(edge->config.catalog, id8);
+    json_t *address =
+        node ? edge_json_text(node->service.address) : edge_json_host(peer ? &peer->address : NULL);
+    json_t *tagged = node ? row_external(edge, id8, "Addresses")
+                          : json_pack("{s:O,s:O}", "lan", address, "wan", address);
 
-    edge_json_put(tagged, "lan", json_incref(address));
-    edge_json_put(tagged, "wan", json_incref(address));
-    edge_json_put(row, "ID", consul_node_id(id8));
+    edge_json_put(row, "ID", node ? row_external(edge, id8, "ID") : consul_node_id(id8));
     edge_json_put(row, "Node", consul_node_name(edge, id8));
     edge_json_put(row, "Address", address);
     edge_json_put(row, "Datacenter", json_string(edge->config.datacenter));
@@ -67,7 +138,7 @@ json_t *consul_node(const struct edge *edge, uint64_t id8)
     json_t *row = json_object();
 
     row_peer(edge, id8, row);
-    edge_json_put(row, "Meta", json_object());
+    edge_json_put(row, "Meta", row_node_meta(edge, id8));
     return row;
 }
 
@@ -147,7 +218,7 @@ json_t *consul_flat(const struct edge *edge, const struct catalog_instance *inst
     json_t *row = json_object();
 
     row_peer(edge, instance->home, row);
-    edge_json_put(row, "NodeMeta", json_object());
+    edge_json_put(row, "NodeMeta", row_node_meta(edge, instance->home));
     edge_json_put(row, "ServiceKind", json_string(""));
     edge_json_put(row, "ServiceID", edge_json_text(instance->id));
     edge_json_put(row, "ServiceName", edge_json_text(service->name));

@@ -330,6 +330,15 @@ static void check_set_call(struct host_check *check, struct slice target)
     (void)curl->easy_setopt(check->easy, CURLOPT_COPYPOSTFIELDS, room);
 }
 
+/* Returns whether a line of the headers is CHECK_INSECURE_HEADER. */
+static bool check_is_insecure(struct slice lines)
+{
+    static const char line[] = "\n" CHECK_INSECURE_HEADER;
+
+    return slice_has_prefix(lines, slice_text(line + 1)) ||
+           (lines.size > 0 && memmem(lines.data, lines.size, line, sizeof line - 1));
+}
+
 static void check_set(struct host_check *check, const struct effect *effect, struct slice body)
 {
     const struct check_library *curl = &check->checks->curl;
@@ -349,6 +358,10 @@ static void check_set(struct host_check *check, const struct effect *effect, str
     SET(FOLLOWLOCATION,
         (long)slice_has_prefix(effect->check.headers, slice_text(CHECK_FOLLOW_HEADER)));
     SET(MAXREDIRS, REDIRECTS_MAX);
+    if (check_is_insecure(effect->check.headers)) {
+        SET(SSL_VERIFYPEER, 0L);
+        SET(SSL_VERIFYHOST, 0L);
+    }
     SET(PROXY, "");
     SET(NOSIGNAL, 1L);
     SET(QUICK_EXIT, 1L); /* a name server that is silent must not hold the loop */

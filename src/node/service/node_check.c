@@ -137,16 +137,31 @@ static bool check_add(struct node *node, const struct catalog_instance *instance
     return said->kind == CHECK_TTL && check->health != HEALTH_CRITICAL;
 }
 
+/* Ends a check. If it was removed from a registration of this peer, the other states are reported
+ * without it, so that a new check with the same id does not inherit its state. */
+static void check_end(struct node *node, struct node_check *check)
+{
+    const struct catalog_instance *instance =
+        catalog_find(node->catalog, check->home, blob_slice(check->id));
+
+    check_delete(node, check);
+    if (instance && instance->home == node->self && !(instance->flags & SERVICE_GONE))
+        checks_tell(node, instance);
+}
+
 static void checks_find(struct node *node)
 {
     struct node_services *services = node->services;
+    uint32_t instances = catalog_count(node->catalog);
     const struct map_entry *at = NULL;
     void *value;
 
     services->is_stale = false;
     services->turn++;
-    for (uint32_t i = 0; i < catalog_count(node->catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(node->catalog, i);
+    for (uint32_t i = 0; i < instances + catalog_nodes(node->catalog); i++) {
+        const struct catalog_instance *instance =
+            i < instances ? catalog_at(node->catalog, i)
+                          : catalog_node_at(node->catalog, i - instances);
         struct reader in = reader_over(instance->service.checks);
         uint64_t checkers[CATALOG_CHECKERS];
         unsigned count = catalog_checkers(node->catalog, instance, checkers);
@@ -167,7 +182,7 @@ static void checks_find(struct node *node)
 
         at = map_next(&services->checks, at, NULL, &value);
         if (check->turn != services->turn)
-            check_delete(node, check);
+            check_end(node, check);
     }
 }
 
@@ -285,6 +300,7 @@ static bool check_is_over(struct node *node, const struct catalog_instance *inst
     struct message_service told = node_service_message(instance);
 
     if (said->gone_s == 0 || check->critical_since == 0 || instance->home != node->self ||
+        instance == catalog_node(node->catalog, node->self) ||
         node->now - check->critical_since < INSTANT_S(said->gone_s))
         return false;
     told.flags |= SERVICE_GONE;

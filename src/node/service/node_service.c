@@ -258,6 +258,10 @@ static enum status service_named(struct node *node, const struct op *op,
 {
     uint64_t home = op->service.peer.size ? node_peer_named(node, op->service.peer) : 0;
 
+    if (op->service.home) {
+        *found = catalog_find(node->catalog, op->service.home, op->service.id);
+        return *found && !((*found)->flags & SERVICE_GONE) ? STATUS_OK : STATUS_MISSING;
+    }
     *found = NULL;
     for (uint32_t i = 0; i < catalog_count(node->catalog); i++) {
         const struct catalog_instance *instance = catalog_at(node->catalog, i);
@@ -271,6 +275,28 @@ static enum status service_named(struct node *node, const struct op *op,
             return STATUS_CONFLICT;
     }
     return *found ? STATUS_OK : STATUS_MISSING;
+}
+
+/* Prepares a registration, which keeps the marks of the instance that it replaces. OK, or
+ * PRECONDITION if that instance is not the one from which the record was derived. */
+static enum status service_put(struct node *node, const struct op *op, struct message_service *told,
+                               bool *is_created)
+{
+    const struct catalog_instance *known;
+
+    told->home = op->service.home ? op->service.home : node->self;
+    known = catalog_find(node->catalog, told->home, op->service.id);
+    if (op->service.known_change && op->service.known_change != (known ? known->stamp : 1))
+        return STATUS_PRECONDITION;
+    *is_created = !known || known->flags & SERVICE_GONE;
+    if (!*is_created) {
+        told->flags = known->flags;
+        told->reason = known->reason;
+        told->marked = known->marked;
+    } else if (known) {
+        told->marked = SERVICE_NOW;
+    }
+    return STATUS_OK;
 }
 
 /* The route an operation names, or a new one. */
@@ -371,15 +397,7 @@ void node_services_begin(struct node *node, struct node_task *task)
     uint8_t flag = op->service.step == SERVICE_DRAIN ? SERVICE_DRAINING : SERVICE_HELD;
 
     if (op->service.step == SERVICE_PUT) {
-        known = catalog_find(node->catalog, node->self, op->service.id);
-        task->coord.is_created = !known || known->flags & SERVICE_GONE;
-        if (known && !(known->flags & SERVICE_GONE)) { /* who registers again stays as he is */
-            told.flags = known->flags;
-            told.reason = known->reason;
-            told.marked = known->marked;
-        } else if (known) {
-            told.marked = SERVICE_NOW;
-        }
+        status = service_put(node, op, &told, &task->coord.is_created);
     } else if (op->service.step == SERVICE_ROUTE) {
         status = service_route(node, op, &told, &task->coord.is_created);
     } else {

@@ -172,8 +172,8 @@ TEST_ANEW(test_what_is_refused)
         {"{\"Name\":\"a\",\"Check\":{\"TTL\":\"10\"}}", "duration"},
         {"{\"Name\":\"a\",\"Check\":{\"TTL\":\"9s\",\"Status\":\"good\"}}", "Status"},
         {"{\"Name\":\"a\",\"Check\":{\"HTTP\":\"https://h\",\"Interval\":\"1s\","
-         "\"TLSSkipVerify\":true}}",
-         "TLSSkipVerify"},
+         "\"TLSServerName\":\"h\"}}",
+         "TLSServerName"},
         {"{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://h\",\"Interval\":\"1s\","
          "\"Header\":{\"A\":[\"b\\r\\nC: d\"]}}}",
          "Header"},

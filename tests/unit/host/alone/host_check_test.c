@@ -4,14 +4,18 @@
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <netinet/in.h>
+#include <openssl/ssl.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <signal.h>
 #include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "bytes.h"
+#include "cert.h"
 #include "hash.h"
+#include "scratch.h"
 #include "checks/host_check.h"
 #include "net/host_socket.h"
 #include "config/host_yaml.h"
@@ -68,7 +72,7 @@ static void *server_run(void *context)
 }
 
 /* `server` says what is answered. */
-static void server_open(struct server *server, struct in_addr address)
+static void server_open_with(struct server *server, struct in_addr address, void *(*run)(void *))
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = address};
     socklen_t size = sizeof at;
@@ -78,7 +82,12 @@ static void server_open(struct server *server, struct in_addr address)
     assert_int_equal(listen(server->listens, 16), 0);
     assert_int_equal(getsockname(server->listens, (struct sockaddr *)&at, &size), 0);
     server->port = ntohs(at.sin_port);
-    assert_int_equal(pthread_create(&server->thread, NULL, server_run, server), 0);
+    assert_int_equal(pthread_create(&server->thread, NULL, run, server), 0);
+}
+
+static void server_open(struct server *server, struct in_addr address)
+{
+    server_open_with(server, address, server_run);
 }
 
 static void server_start_at(struct server *server, const char *answer, struct in_addr address)
@@ -269,6 +278,58 @@ TEST(test_a_consul_check_follows_redirects)
     assert_non_null(strstr(world.output, "ftp"));
     server_stop(&inner);
     world_close(&world);
+}
+
+struct tls_server {
+    struct server server;
+    SSL_CTX *context;
+};
+
+static void *tls_server_run(void *context)
+{
+    struct tls_server *tls = context;
+    int fd;
+
+    while ((fd = accept(tls->server.listens, NULL, NULL)) >= 0) {
+        SSL *ssl = SSL_new(tls->context);
+
+        SSL_set_fd(ssl, fd);
+        if (SSL_accept(ssl) == 1 &&
+            SSL_read(ssl, tls->server.request, sizeof tls->server.request - 1) > 0)
+            (void)SSL_write(ssl, tls->server.answer, (int)strlen(tls->server.answer));
+        SSL_free(ssl);
+        close(fd);
+    }
+    return NULL;
+}
+
+TEST(test_a_self_signed_certificate_passes_only_without_verification)
+{
+    struct tls_server tls = {.server.answer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
+                             .context = SSL_CTX_new(TLS_server_method())};
+    char directory[SCRATCH_SIZE], text[SCRATCH_SIZE + 16];
+    struct world world;
+
+    signal(SIGPIPE, SIG_IGN);
+    scratch_make(directory);
+    cert_make(directory, "own");
+    snprintf(text, sizeof text, "%s/own.crt", directory);
+    assert_int_equal(SSL_CTX_use_certificate_file(tls.context, text, SSL_FILETYPE_PEM), 1);
+    snprintf(text, sizeof text, "%s/own.key", directory);
+    assert_int_equal(SSL_CTX_use_PrivateKey_file(tls.context, text, SSL_FILETYPE_PEM), 1);
+    world_open(&world);
+    server_open_with(&tls.server, (struct in_addr){htonl(INADDR_LOOPBACK)}, tls_server_run);
+    snprintf(text, sizeof text, "https://127.0.0.1:%u/", tls.server.port);
+    look(&world, text, "", "X-Note: " CHECK_INSECURE_HEADER);
+    assert_int_equal(world.health, HEALTH_CRITICAL);
+    assert_non_null(strstr(world.output, "certificate"));
+    look(&world, text, "", CHECK_FOLLOW_HEADER CHECK_INSECURE_HEADER);
+    assert_int_equal(world.health, HEALTH_PASSING);
+    server_stop(&tls.server);
+    assert_null(strstr(tls.server.request, "Verify"));
+    world_close(&world);
+    SSL_CTX_free(tls.context);
+    scratch_remove(directory);
 }
 
 TEST(test_of_a_long_answer_the_beginning_counts)
