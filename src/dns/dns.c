@@ -17,6 +17,7 @@
 #define UDP_ROOM 512u /* of clients without EDNS */
 #define CLASS_IN 1u
 #define CLASS_ANY 255u
+#define ALIASES_MAX 8u /* CNAME records in one answer; a longer chain counts as a loop */
 
 bool dns_domain_read(struct slice text, struct dns_domain *domain)
 {
@@ -141,12 +142,14 @@ static void fill_domain(struct dns_reply *reply, uint16_t type)
     struct dns_server self = {.peer = catalog_peer(reply->dns->catalog, reply->dns->self)};
 
     if (type == TYPE_SOA || type == TYPE_ANY)
-        (void)dns_write_soa(reply, false);
-    if (type != TYPE_NS || !self.peer || !dns_write_ns(reply, &self))
+        reply->is_cut = !dns_write_soa(reply, false);
+    if ((type != TYPE_NS && type != TYPE_ANY) || !self.peer || reply->is_cut)
         return;
     self.address = self.peer->address;
+    reply->is_cut = !dns_write_ns(reply, &self);
     reply->section = 2;
-    (void)dns_write_address(reply, &self);
+    if (!reply->is_cut)
+        (void)dns_write_address(reply, &self);
 }
 
 static void fill_servers(struct dns_reply *reply, struct dns_found *found, bool is_stream)
@@ -163,40 +166,87 @@ static void fill_servers(struct dns_reply *reply, struct dns_found *found, bool 
             fits = dns_write_address(reply, &found->servers[i]);
 }
 
+/* Writes the records of a name in the domain. If the name is an alias, it writes nothing and sets
+ * found->host. */
+static void fill_name(struct dns_reply *reply, const struct dns_query *query,
+                      const struct dns_ask *ask, struct dns_found *found)
+{
+    int before = labels_before(&reply->dns->domain, query);
+
+    if (before == 0) {
+        found->is_known = true;
+        found->host = SLICE_NONE;
+        fill_domain(reply, query->type);
+    } else {
+        dns_find(reply->dns, query, ask->draw, (unsigned)before, found);
+        fill_servers(reply, found, ask->is_stream);
+    }
+    reply->section = 0;
+}
+
+/* Answers as in RFC 1034, 4.3.2: a CNAME whose target is in the domain is followed. The response
+ * code and the SOA record of a negative answer refer to the last name (RFC 6604, RFC 2308). */
+static enum dns_code fill_chain(struct dns_reply *reply, struct dns_query query,
+                                const struct dns_ask *ask)
+{
+    SCRATCH struct dns_found found;
+    uint8_t buffer[255 + 4];
+    uint16_t aliases = 0;
+
+    for (;; aliases++) {
+        struct writer target = writer_over(buffer, sizeof(buffer));
+        struct reader in;
+
+        fill_name(reply, &query, ask, &found);
+        if (found.host.size == 0 || !dns_write_host(&target, found.host))
+            break;
+        if (aliases == ALIASES_MAX)
+            return DNS_FAILURE;
+        reply->is_cut = !dns_write_alias(reply, writer_done(&target));
+        write_u16(&target, query.type);
+        write_u16(&target, query.class);
+        in = reader_over(writer_done(&target));
+        query.label_count = 0;
+        if (reply->is_cut || query.type == TYPE_CNAME || query.type == TYPE_ANY ||
+            !question_read(&in, &query) || labels_before(&reply->dns->domain, &query) < 0)
+            return DNS_OK;
+    }
+    reply->section = 1;
+    if (reply->counts[0] == aliases && !reply->is_cut)
+        reply->is_cut = !dns_write_soa(reply, true);
+    return found.is_known ? DNS_OK : DNS_UNKNOWN;
+}
+
 static enum dns_code reply_fill(struct dns_reply *reply, const struct dns_query *query,
                                 const struct dns_ask *ask)
 {
     int before = labels_before(&reply->dns->domain, query);
-    SCRATCH struct dns_found found;
+    size_t size = reply->out->size;
+    enum dns_code code;
 
     if (before < 0 || (query->class != CLASS_IN && query->class != CLASS_ANY) ||
-        (query->type >= TYPE_IXFR && query->type != TYPE_ANY))
+        query->type == TYPE_IXFR || query->type == TYPE_AXFR)
         return DNS_REFUSED;
     if (reply->dns->is_blind)
         return DNS_FAILURE;
+    reply->owner = HEAD_SIZE;
     reply->domain = (uint16_t)(HEAD_SIZE + query->labels[before]);
-    if (before == 0) {
-        found.is_known = true;
-        fill_domain(reply, query->type);
-    } else {
-        dns_find(reply->dns, query, ask->draw, (unsigned)before, &found);
-        fill_servers(reply, &found, ask->is_stream);
-        reply->section = 0;
-        if (found.count == 0 && found.host.size > 0)
-            (void)dns_write_alias(reply, found.host);
+    code = fill_chain(reply, *query, ask);
+    if (code == DNS_FAILURE) {
+        reply->out->size = size;
+        reply->counts[0] = 0;
     }
-    reply->section = 1;
-    if (reply->counts[0] == 0 && !reply->is_cut) /* so that others may remember it (RFC 2308, 3) */
-        (void)dns_write_soa(reply, true);
-    return found.is_known ? DNS_OK : DNS_UNKNOWN;
+    return code;
 }
 
 /* Writes OPT, if the client has sent one, and at last the head. */
 static void reply_end(struct dns_reply *reply, const struct dns_query *query, enum dns_code code)
 {
-    uint16_t flags = (uint16_t)(FLAG_ANSWER | (query->flags & (FLAG_OPCODE | FLAG_RECURSE)) |
-                                (code & 15u) | (reply->is_cut ? FLAG_CUT : 0) |
-                                (code == DNS_OK || code == DNS_UNKNOWN ? FLAG_SURE : 0));
+    /* No server has authority over all classes (RFC 1034, 3.7.1). */
+    bool is_authoritative = (code == DNS_OK || code == DNS_UNKNOWN) && query->class == CLASS_IN;
+    uint16_t flags =
+        (uint16_t)(FLAG_ANSWER | (query->flags & (FLAG_OPCODE | FLAG_RECURSE)) | (code & 15u) |
+                   (reply->is_cut ? FLAG_CUT : 0) | (is_authoritative ? FLAG_SURE : 0));
     struct writer head = writer_over(reply->out->data, HEAD_SIZE);
 
     if (query->has_opt) {

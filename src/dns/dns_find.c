@@ -83,9 +83,9 @@ static void found_offer(struct dns_found *found, const struct dns_server *server
 
 /* --- services */
 
-/* Returns one of the TaggedAddresses of a Consul registration, or an empty slice. `field` is the
- * compact JSON that precedes the address. */
-static struct slice tagged_address(const struct service *service, const char *field)
+/* Returns a string that a Consul registration has stored, or an empty slice. `field` is the compact
+ * JSON that precedes the string. */
+static struct slice extra_text(const struct service *service, const char *field)
 {
     struct reader in = reader_over(service->meta);
 
@@ -117,12 +117,12 @@ static bool server_of(const struct dns *dns, const struct catalog_instance *inst
         .port = service->port,
         .weight = service_weight(service, catalog_health(dns->catalog, instance))};
     if (type != TYPE_A)
-        host = tagged_address(service, "\"lan_ipv6\":{\"Address\":\"");
+        host = extra_text(service, "\"lan_ipv6\":{\"Address\":\"");
     /* An IPv6 Address is the default of lan_ipv6, so it also precedes lan_ipv4. */
     if (type == TYPE_A || (type != TYPE_AAAA && host.size == 0 && !is_v6))
-        host = tagged_address(service, "\"lan_ipv4\":{\"Address\":\"");
+        host = extra_text(service, "\"lan_ipv4\":{\"Address\":\"");
     if (host.size == 0)
-        host = service->address;
+        host = catalog_host(dns->catalog, instance);
     if (host.size > 0 && address_parse_host(host, &server->address))
         return true;
     if (host.size > 0) {
@@ -139,20 +139,23 @@ static bool server_of(const struct dns *dns, const struct catalog_instance *inst
     return server->address.family != 0;
 }
 
-/* Tells whether a tag with dots ends in this one: "v1.2" in "2". Its name exists, for it stands
- * above another. */
+/* Returns whether a name with dots ends in these labels, as "v1.2" ends in "2". They then form an
+ * empty non-terminal, which exists although it has no records. */
+static bool ends_in(struct slice name, struct slice end)
+{
+    size_t front = name.size > end.size + 1 ? name.size - end.size : 0;
+
+    return front > 0 && name.data[front - 1] == '.' &&
+           service_name_compare(slice_of(name.data + front, end.size), end) == 0;
+}
+
 static bool ends_a_tag(const struct service *service, struct slice end)
 {
     struct reader in = reader_over(service->tags);
 
-    while (reader_left(&in) > 0) {
-        struct slice tag = read_slice(&in, read_u8(&in));
-        size_t front = tag.size > end.size + 1 ? tag.size - end.size : 0;
-
-        if (front > 0 && tag.data[front - 1] == '.' &&
-            service_name_compare(slice_of(tag.data + front, end.size), end) == 0)
+    while (reader_left(&in) > 0)
+        if (ends_in(read_slice(&in, read_u8(&in)), end))
             return true;
-    }
     return false;
 }
 
@@ -191,6 +194,28 @@ static struct slice without_bar(struct slice label)
     return slice_of(label.data + 1, label.size - 1);
 }
 
+/* Returns the first `count` labels, joined with dots in `buffer`. */
+static struct slice labels_join(const struct dns_query *query, unsigned count, char buffer[256])
+{
+    size_t size = query->labels[count] - 1u;
+
+    memcpy(buffer, dns_label(query, 0).data, size);
+    for (unsigned i = 1; i < count; i++)
+        buffer[query->labels[i] - 1] = '.';
+    return slice_of(buffer, size);
+}
+
+/* Returns whether some name of the form _NAME._TAG exists. Every service has the tag "tcp". */
+static bool is_tag_used(const struct catalog *catalog, struct slice tag)
+{
+    bool is_any = service_name_compare(tag, slice_text("tcp")) == 0;
+
+    for (uint32_t i = 0; i < catalog_count(catalog); i++)
+        if (is_any || service_has_tag(&catalog_at(catalog, i)->service, tag))
+            return true;
+    return is_any;
+}
+
 /* NAME | TAG.NAME | _NAME._tcp | _NAME._TAG; a tag may have dots. */
 static void find_named(const struct dns *dns, const struct dns_query *query, uint64_t draw,
                        unsigned count, struct dns_found *found)
@@ -204,16 +229,11 @@ static void find_named(const struct dns *dns, const struct dns_query *query, uin
         if (service_name_compare(tag, slice_text("tcp")) == 0)
             tag = SLICE_NONE;
     } else if (count > 1) {
-        size_t size = query->labels[count - 1] - 1u;
-
-        memcpy(room, first.data, size);
-        for (unsigned i = 1; i < count - 1; i++)
-            room[query->labels[i] - 1] = '.';
-        tag = slice_of(room, size);
+        tag = labels_join(query, count - 1, room);
     }
     find_service(dns, name, tag, draw, found);
-    /* Names end in it: who asks for them part by part must not hear that there is nothing below. */
-    found->is_known |= count == 1 && name.data[0] == '_';
+    if (!found->is_known && count == 1 && name.data[0] == '_')
+        found->is_known = is_tag_used(dns->catalog, without_bar(name)); /* an empty non-terminal */
 }
 
 /* --- peers and addresses */
@@ -249,15 +269,42 @@ static bool address_read(struct slice text, struct address *address)
     return true;
 }
 
-static void find_address(const struct dns *dns, struct slice name, bool is_peer,
-                         struct dns_found *found)
+static void find_address(struct slice name, struct dns_found *found)
 {
-    struct dns_server server = {.peer = is_peer ? dns_peer_named(dns->catalog, name) : NULL};
+    struct dns_server server = {0};
 
-    found->is_known = is_peer ? server.peer != NULL : address_read(name, &server.address);
+    found->is_known = address_read(name, &server.address);
+    if (found->is_known)
+        found_offer(found, &server, 0);
+}
+
+/* Returns whether the name of an external node ends in these labels. */
+static bool ends_a_node(const struct catalog *catalog, struct slice end)
+{
+    for (uint32_t i = 0; i < catalog_nodes(catalog); i++) {
+        const struct service *node = &catalog_node_at(catalog, i)->service;
+
+        if (node->address.size > 0 && ends_in(extra_text(node, "\"Node\":\""), end))
+            return true;
+    }
+    return false;
+}
+
+/* Finds a peer or an external node, whose name may have dots. */
+static void find_node(const struct catalog *catalog, const struct dns_query *query, unsigned count,
+                      struct dns_found *found)
+{
+    char buffer[256];
+    struct slice name = labels_join(query, count, buffer);
+    const struct catalog_instance *node = catalog_external(catalog, catalog_external_home(name));
+    struct dns_server server = {.peer = dns_peer_named(catalog, name)};
+
     if (server.peer)
         server.address = server.peer->address;
-    if (found->is_known && server.address.family)
+    else if (node && !address_parse_host(node->service.address, &server.address))
+        server = (struct dns_server){.host = node->service.address};
+    found->is_known = server.peer || node || ends_a_node(catalog, name);
+    if (server.address.family || server.host.size > 0)
         found_offer(found, &server, 0);
 }
 
@@ -285,11 +332,8 @@ static bool is_kind(const struct dns_query *query, unsigned count)
 void dns_find(const struct dns *dns, const struct dns_query *query, uint64_t draw, unsigned count,
               struct dns_found *found)
 {
-    bool is_peer;
-
     if (!is_kind(query, count))
         count = without_datacenter(dns, query, count);
-    is_peer = label_is(query, count, slice_text("node"));
     /* Names end in these. */
     found->is_known =
         count == 0 || (count == 1 && (is_kind(query, 1) || label_is(query, 1, slice_text("dc"))));
@@ -300,6 +344,8 @@ void dns_find(const struct dns *dns, const struct dns_query *query, uint64_t dra
     found->host = SLICE_NONE;
     if (count > 1 && label_is(query, count, slice_text("service")))
         find_named(dns, query, draw, count - 1, found);
+    else if (count > 1 && label_is(query, count, slice_text("node")))
+        find_node(dns->catalog, query, count - 1, found);
     else if (count == 2 && is_kind(query, count))
-        find_address(dns, dns_label(query, 0), is_peer, found);
+        find_address(dns_label(query, 0), found);
 }

@@ -17,7 +17,8 @@ enum dns_type {
     TYPE_AAAA = 28,
     TYPE_SRV = 33,
     TYPE_OPT = 41,
-    TYPE_IXFR = 251, /* from here on a type is a wish, not one of records */
+    TYPE_IXFR = 251,
+    TYPE_AXFR = 252,
     TYPE_ANY = 255
 };
 
@@ -71,7 +72,8 @@ const struct catalog_peer *dns_peer_named(const struct catalog *catalog, struct 
 struct dns_reply {
     const struct dns *dns;
     struct writer *out;
-    uint16_t domain;    /* where it stands in the question */
+    uint16_t owner;  /* the offset of the name that is being answered: after a CNAME, its target */
+    uint16_t domain; /* where it stands in the question */
     uint16_t counts[3]; /* answers, authority, additional records */
     unsigned section;   /* of them, the one that is written */
     bool is_cut;
@@ -81,7 +83,8 @@ struct dns_reply {
  * written. */
 bool dns_write_address(struct dns_reply *reply, const struct dns_server *server);
 bool dns_write_srv(struct dns_reply *reply, struct dns_server *server);
-bool dns_write_alias(struct dns_reply *reply, struct slice host);
+/* dns_write_alias takes an encoded name, and makes it the owner of further answers. */
+bool dns_write_alias(struct dns_reply *reply, struct slice name);
 bool dns_write_soa(struct dns_reply *reply, bool is_denial);
 /* The server of the domain is this peer; `named` is filled in for its address. */
 bool dns_write_ns(struct dns_reply *reply, struct dns_server *self);

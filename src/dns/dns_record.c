@@ -1,4 +1,4 @@
-/* dns_record.c: records in bytes. The owner of an answer is the question's name, by a pointer; a
+/* dns_record.c: records in bytes. The owner of an answer is a pointer to an earlier name; a
  * target of SRV is written out (RFC 2782), and its address points back to it.
  *
  *   owner | type | class | TTL | size | data */
@@ -7,7 +7,6 @@
 
 #define NAME_POINTER 0xc000u
 #define POINTER_MAX 0x3fffu
-#define QUESTION HEAD_SIZE
 #define TTL_S 5u        /* an instance that fails is asked for so long */
 #define TTL_DENIAL_S 1u /* one that comes is waited for so long */
 #define REFRESH_S 3600u
@@ -97,7 +96,7 @@ bool dns_write_address(struct dns_reply *reply, const struct dns_server *server)
     size_t begin = out->size, data;
 
     if (reply->section == 0) {
-        write_pointer(out, QUESTION);
+        write_pointer(out, reply->owner);
     } else if (server->named) {
         write_pointer(out, server->named);
     } else {
@@ -115,7 +114,7 @@ bool dns_write_srv(struct dns_reply *reply, struct dns_server *server)
     struct writer *out = reply->out;
     size_t begin = out->size, data;
 
-    write_pointer(out, QUESTION);
+    write_pointer(out, reply->owner);
     record_begin(out, TYPE_SRV, TTL_S);
     data = out->size;
     write_u16(out, 1); /* all have one priority */
@@ -134,18 +133,16 @@ bool dns_write_srv(struct dns_reply *reply, struct dns_server *server)
     return record_end(reply, begin, data);
 }
 
-bool dns_write_alias(struct dns_reply *reply, struct slice host)
+bool dns_write_alias(struct dns_reply *reply, struct slice name)
 {
     struct writer *out = reply->out;
     size_t begin = out->size, data;
 
-    write_pointer(out, QUESTION);
+    write_pointer(out, reply->owner);
     record_begin(out, TYPE_CNAME, 0); /* remembered, it would hide the SRV records of its name */
     data = out->size;
-    if (!dns_write_host(out, host) && !out->is_full) {
-        out->size = begin;
-        return false;
-    }
+    reply->owner = (uint16_t)data;
+    write_slice(out, name);
     return record_end(reply, begin, data);
 }
 
