@@ -190,6 +190,15 @@ TEST(test_a_critical_check_ends_a_session)
     expect("GET /v1/session/info/$1", "", 200, "[]");
     next = 0;
     expect("PUT /v1/session/create", "{'Checks':['service:web']}", 400, "is in critical state");
+    next = 0;
+    expect("PUT /v1/agent/check/register", "{'Name':'disk','TTL':'1h','Status':'passing'}", 200,
+           "");
+    next = 0;
+    create(2, "{'NodeChecks':['serfHealth','disk']}");
+    next = 0;
+    expect("PUT /v1/agent/check/deregister/disk", "", 200, "");
+    next = 0;
+    expect("PUT /v1/session/renew/$2", "", 404, "");
     expect("PUT /v1/session/create", "{'NodeChecks':['none']}", 400, "Missing check");
     expect("PUT /v1/session/create", "{'Node':'nobody'}", 400, "Missing node");
     expect("PUT /v1/session/create", "{'TTL':'25h'}", 400, "Invalid Session TTL");

@@ -13,10 +13,11 @@
 /* What a request says in its path and query; slices are in the slot's text. */
 struct consul_ask {
     struct slice name; /* of a service, node, state or key: the path ends with it */
-    struct slice near, filter, separator, reason, note, format, datacenter, node_meta;
+    struct slice near, filter, separator, reason, note, format, datacenter, hash;
     struct slice flags, acquire, release;
     struct slice tags[CONSUL_TAGS_MAX];
-    unsigned tag_count;
+    struct slice node_metas[CONSUL_TAGS_MAX];
+    unsigned tag_count, node_meta_count;
     bool is_passing, is_enabled, is_recursive, is_raw, is_keys, is_stale, replaces_checks;
     bool is_consistent;
     bool has_enable, has_cas, has_acquire, has_release; /* given at all */

@@ -11,7 +11,7 @@ static void keys_close(void *route_data)
     buffer_close(&keys->holders.keys);
     json_decref(keys->session.record);
     json_decref(keys->reply);
-    consul_txn_free(keys->txn);
+    consul_txn_close(keys);
 }
 
 struct consul_ask *consul_keys_begin(struct edge_call *call)

@@ -9,7 +9,8 @@
 
 /* The index that this peer last returned for a listing of Consul's keys (consul_list.c). An array
  * of them is the state of the listener. */
-#define EDGE_LISTINGS_MAX 1024u
+#define EDGE_LISTINGS_MAX 32768u /* five times NODE_WAITS_MAX, so that hardly any is evicted */
+#define EDGE_LISTINGS_WAYS 16u   /* entries in which a prefix may be stored */
 struct edge_listing {
     uint64_t name, content; /* hashes of the prefix, and of the keys with their entity tags */
     uint64_t index;
@@ -267,7 +268,7 @@ enum edge_verdict consul_txn_body(struct edge_call *call, struct slice body);
 void consul_txn_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict consul_txn_lock(struct edge_call *call, struct slice body);
 void consul_txn_lock_reply(struct edge_answer *answer, const struct result *result);
-/* consul_txn_free frees a transaction, which may be NULL. */
-void consul_txn_free(struct consul_txn *txn);
+/* consul_txn_close frees the transaction of a request, if it has one. */
+void consul_txn_close(struct consul_keys *keys);
 
 #endif

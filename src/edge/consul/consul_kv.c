@@ -318,10 +318,10 @@ void consul_kv_written(struct edge_answer *answer, const struct result *result)
     const struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
     bool is_deleted = is_absent && keys->write.kind == OP_DELETE;
 
-    if (consul_keys_refuse(answer, result))
-        return;
     if (keys->txn)
         consul_txn_lock_reply(answer, result);
+    else if (consul_keys_refuse(answer, result))
+        return;
     else if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
         edge_answer_text(answer, 200, "application/json",
                          slice_text(is_other && !is_deleted ? "false\n" : "true\n"));

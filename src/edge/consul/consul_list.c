@@ -44,9 +44,11 @@ static struct edge_listing *list_entry_of(struct edge *edge, const struct op *re
 {
     uint64_t name = hash_xxh64(hash_xxh64(0, read->ns.data, read->ns.size), read->list.prefix.data,
                                read->list.prefix.size);
-    struct edge_listing *listings = edge->states[LISTENER_CONSUL], *oldest = listings;
+    struct edge_listing *all = edge->states[LISTENER_CONSUL];
+    struct edge_listing *listings = all + name % (EDGE_LISTINGS_MAX - EDGE_LISTINGS_WAYS);
+    struct edge_listing *oldest = listings;
 
-    for (size_t i = 0; i < EDGE_LISTINGS_MAX; i++) {
+    for (size_t i = 0; i < EDGE_LISTINGS_WAYS; i++) {
         if (listings[i].name == name)
             return &listings[i];
         if (listings[i].used_ms < oldest->used_ms)

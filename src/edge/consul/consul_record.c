@@ -5,7 +5,7 @@
  *   created_ms   the wall clock time of its creation
  *   ttl_ms       0 if it has no TTL
  *   scope        the key prefix to which its creator's token was limited */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #define TTL_MS_MIN 1000u
 #define TTL_MS_MAX 86400000u
@@ -100,6 +100,12 @@ static bool record_sees_majority(const struct catalog *catalog)
     return 2 * alive > catalog_peer_count(catalog);
 }
 
+/* A time far in the future comes from a wrong clock, and must not keep a session alive. */
+static bool record_is_recent(const struct edge *edge, uint64_t wall_ms, uint64_t span_ms)
+{
+    return edge->wall_ms < wall_ms + span_ms && wall_ms < edge->wall_ms + span_ms;
+}
+
 bool consul_record_has_failed(const struct edge *edge, const json_t *record)
 {
     struct slice id;
@@ -107,8 +113,8 @@ bool consul_record_has_failed(const struct edge *edge, const json_t *record)
     if (record_health(edge, record, &id) == RECORD_PASSING)
         return false;
     return consul_record_number(record, "peer") == edge->config.id8 ||
-           (edge->wall_ms >= consul_record_number(record, "created_ms") + SPREAD_MS &&
-            edge->wall_ms >= edge->born_ms + STARTED_MS &&
+           (!record_is_recent(edge, consul_record_number(record, "created_ms"), SPREAD_MS) &&
+            !record_is_recent(edge, edge->born_ms, STARTED_MS) &&
             record_sees_majority(edge->config.catalog));
 }
 
@@ -202,11 +208,8 @@ static bool record_all_checks(struct edge_call *call, const json_t *body, json_t
 
 static bool record_node(struct edge_call *call, struct slice name, uint64_t *id8)
 {
-    const struct catalog_peer *peer = name.size > 0 ? consul_node_find(call->edge, name) : NULL;
-
-    *id8 = peer ? peer->id8 : call->edge->config.id8;
-    return peer || name.size == 0 ||
-           record_refuse(call, "Missing node registration: Node must be the name of a peer");
+    *id8 = name.size > 0 ? consul_home_find(call->edge, name) : call->edge->config.id8;
+    return *id8 != 0 || record_refuse(call, "Missing node registration: no node has this name");
 }
 
 static json_t *record_make(struct edge_call *call, const json_t *body, const struct consul_id *id)

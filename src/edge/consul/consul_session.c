@@ -1,6 +1,6 @@
 /* consul_session.c: the routes under /v1/session. A blocking query reads again when a session
  * changes, and once a second, because a failed health check changes nothing that is stored. */
-#include "consul_impl.h"
+#include "consul_entity.h"
 
 #include "hash.h"
 
@@ -61,7 +61,8 @@ enum edge_verdict consul_session(struct edge_call *call)
 
     if (!ask || (is_write && !consul_needs_strong(call)))
         return VERDICT_FAULT;
-    if (is_write) /* otherwise the op names no namespace, which no limited token covers */
+    *call->op = ask->keys.read; /* reading sessions needs a token for all keys */
+    if (is_write)
         consul_keys_scope(call);
     call->slot->kind = is_write ? OP_UPDATE : OP_GET;
     call->slot->is_stream = !is_write && ask->index > 0;
@@ -236,11 +237,10 @@ static bool session_add(struct flow *flow, const struct result *result)
     struct consul_ask *ask = consul_ask_of(flow->context);
     struct consul_keys *keys = &ask->keys;
     json_t *shown = session_shown(keys);
-    const struct catalog_peer *node = consul_node_find(keys->edge, ask->name);
+    uint64_t node = consul_record_number(keys->session.record, "peer");
 
     (void)result;
-    if (shown && (ask->name.size == 0 ||
-                  (node && node->id8 == consul_record_number(keys->session.record, "peer")))) {
+    if (shown && (ask->name.size == 0 || node == consul_home_find(keys->edge, ask->name))) {
         uint64_t index = consul_record_number(shown, "ModifyIndex");
 
         keys->print += hash_xxh64(0, &keys->session.id, sizeof keys->session.id);

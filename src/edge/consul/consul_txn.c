@@ -296,6 +296,23 @@ static bool txn_settled(struct flow *flow, const struct result *result)
 
 static bool txn_next_key(struct flow *flow);
 
+/* Keeps a value for the results. */
+static bool txn_keep(struct flow *flow, struct consul_txn_key *key, struct slice value)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+    struct consul_txn *txn = keys->txn;
+
+    if (txn->read_size + value.size > VALUE_SIZE_MAX)
+        return consul_fail(flow, PROBLEM_TOO_LARGE, "a transaction can read at most 8 MiB");
+    if ((txn->read_size > 0 && !edge_has_memory(keys->edge)) || !(key->stored = blob_copy(value)))
+        return consul_fail(flow, PROBLEM_OVERLOADED, "clients hold too much of this peer's memory");
+    key->before.value = blob_slice(key->stored);
+    edge_hold(keys->edge, 0, value.size);
+    txn->read_size += value.size;
+    txn->held += value.size;
+    return true;
+}
+
 static bool txn_key_found(struct flow *flow, const struct result *result)
 {
     struct consul_keys *keys = consul_keys_of(flow);
@@ -316,13 +333,8 @@ static bool txn_key_found(struct flow *flow, const struct result *result)
     key->revision = value->revision;
     key->etag = value->etag;
     (void)consul_holder_note(keys, blob_slice(key->name), value);
-    if (txn_has_verb(txn, key, VERB_GET, VERB_GET_TREE)) {
-        txn->read_size += value->body.size;
-        if (txn->read_size > VALUE_SIZE_MAX || !(key->stored = blob_copy(value->body)))
-            return consul_fail(flow, PROBLEM_TOO_LARGE, "a transaction can read at most 8 MiB");
-        key->before.value = blob_slice(key->stored);
-    }
-    return txn_next_key(flow);
+    return (!txn_has_verb(txn, key, VERB_GET, VERB_GET_TREE) || txn_keep(flow, key, value->body)) &&
+           txn_next_key(flow);
 }
 
 static bool txn_next_key(struct flow *flow)
@@ -343,6 +355,8 @@ static bool txn_read_keys(struct flow *flow, const struct result *result)
 
     (void)result;
     keys->txn->at = 0;
+    edge_hold(keys->edge, keys->txn->read_size, 0);
+    keys->txn->held -= keys->txn->read_size;
     keys->txn->read_size = keys->holders.keys.size = 0;
     return txn_next_key(flow);
 }

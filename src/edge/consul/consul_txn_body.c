@@ -24,10 +24,15 @@ static const char *const VERB_NAMES[] = {
     [VERB_CHECK_NOT_EXISTS] = "check-not-exists",
 };
 
-void consul_txn_free(struct consul_txn *txn)
+void consul_txn_close(struct consul_keys *keys)
 {
+    struct consul_txn *txn = keys->txn;
+
     if (!txn)
         return;
+    keys->txn = NULL;
+    buffer_clear(&keys->request, 0);
+    edge_hold(keys->edge, txn->held, 0);
     for (uint32_t i = 0; i < txn->verb_count; i++) {
         blob_drop(&txn->verbs[i].key);
         blob_drop(&txn->verbs[i].value);
@@ -80,6 +85,9 @@ static enum edge_verdict body_start(struct edge_call *call)
 {
     struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
 
+    for (uint32_t i = 0; i < keys->txn->verb_count; i++) /* the commit has a second copy */
+        keys->txn->held += 2 * keys->txn->verbs[i].value->size;
+    edge_hold(keys->edge, 0, keys->txn->held);
     keys->flow.context = call->slot;
     if (!consul_txn_start(&keys->flow))
         return edge_call_fault(call, keys->problem, keys->detail);

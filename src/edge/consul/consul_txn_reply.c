@@ -63,14 +63,11 @@ static void reply_results(struct edge_out *out, const struct consul_txn *txn)
     EDGE_PUT(out, "],\"Errors\":null}\n");
 }
 
-void consul_txn_reply(struct edge_answer *answer, const struct result *result)
+static void reply_document(struct edge_answer *answer, const struct consul_txn *txn)
 {
-    const struct consul_txn *txn = consul_ask_of(answer->slot)->keys.txn;
     struct buffer text;
     struct edge_out out;
 
-    if (consul_keys_refuse(answer, result) || (!txn->is_done && consul_has_failed(answer, result)))
-        return;
     buffer_init(&text, EDGE_REPLY_MAX);
     edge_out_begin(&out, &text, 0);
     (txn->has_errors ? reply_errors : reply_results)(&out, txn);
@@ -84,16 +81,38 @@ void consul_txn_reply(struct edge_answer *answer, const struct result *result)
     buffer_close(&text);
 }
 
-void consul_txn_lock_reply(struct edge_answer *answer, const struct result *result)
+/* Answers with the error and returns true, unless the transaction was evaluated to its end. */
+static bool reply_failure(struct edge_answer *answer, const struct result *result)
 {
-    const struct consul_txn *txn = consul_ask_of(answer->slot)->keys.txn;
+    return consul_keys_refuse(answer, result) ||
+           (!consul_ask_of(answer->slot)->keys.txn->is_done && consul_has_failed(answer, result));
+}
+
+void consul_txn_reply(struct edge_answer *answer, const struct result *result)
+{
+    struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
+
+    if (!reply_failure(answer, result))
+        reply_document(answer, keys->txn);
+    consul_txn_close(keys); /* an idle connection would keep it */
+}
+
+static void reply_lock(struct edge_answer *answer, const struct consul_verb *verb)
+{
     char what[WHAT_SIZE];
 
-    if (!txn->is_done && consul_has_failed(answer, result))
-        return;
-    if (txn->verbs->error == VERB_NO_SESSION)
-        edge_answer_text(answer, 500, "text/plain; charset=utf-8", reply_what(txn->verbs, what));
+    if (verb->error == VERB_NO_SESSION)
+        edge_answer_text(answer, 500, "text/plain; charset=utf-8", reply_what(verb, what));
     else
         edge_answer_text(answer, 200, "application/json",
-                         slice_text(txn->has_errors ? "false\n" : "true\n"));
+                         slice_text(verb->error == VERB_OK ? "true\n" : "false\n"));
+}
+
+void consul_txn_lock_reply(struct edge_answer *answer, const struct result *result)
+{
+    struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
+
+    if (!reply_failure(answer, result))
+        reply_lock(answer, keys->txn->verbs);
+    consul_txn_close(keys);
 }
