@@ -63,14 +63,13 @@ static void sessions_rely(struct front_client *client)
     struct sim *sim = client->front->sim;
     instant until = sessions_delay_end(own, own->alive_until);
 
-    if (until <= sim->now)
+    if (own->has_check || until <= sim->now)
         return;
     for (uint32_t i = 0; i < FRONT_CLIENTS_MAX; i++)
         if (i != client->rank && state->clients[i].relies_until > sim->now)
             sim_fail(sim, "CL1: client-%u and client-%u hold the lock at the same time", i,
                      client->rank);
     own->relies_until = until;
-    client->successes++;
 }
 
 static void sessions_lost(struct front_client *client, const char *what)
@@ -124,6 +123,7 @@ static void sessions_on_acquire(struct front_client *client, uint32_t tag,
         sessions_lost(client, "session");
     } else if (reply->status == 200 && !json_is_false(reply->value)) {
         own->phase = PHASE_HOLDING;
+        client->successes++;
         sessions_rely(client);
     } else if (own->phase == PHASE_HOLDING) {
         sessions_lost(client, "key");
