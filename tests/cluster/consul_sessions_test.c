@@ -292,11 +292,10 @@ TEST(test_tokens_limit_sessions_and_transactions)
     expect_first("PUT /v1/txn", "[" KV("get-tree", "app", "") "]", 403, "");
     expect_first("GET /v1/session/list", "", 403, "");
     expect_first("PUT /v1/session/destroy/$1", "", 403, "");
-    next = 0;
-    create(2, "");
-    expect_first("PUT /v1/kv/other?acquire=$2", "", 403, "");
-    expect_first("PUT /v1/kv/app/lock?acquire=$2", "", 200, "true");
-    expect_first("PUT /v1/session/destroy/$2", "", 200, "true");
+    expect_first("PUT /v1/session/create", "", 403, "");
+    expect_first("PUT /v1/kv/other?acquire=$1", "", 403, "");
+    expect_first("PUT /v1/kv/app/lock?acquire=$1", "", 200, "true");
+    expect_first("PUT /v1/txn", "[" KV("get-tree", "app/", "") "]", 200, "app/lock");
     fields[0] = 0;
     expect_first("PUT /v1/txn", "[]", 401, "");
 }

@@ -36,18 +36,6 @@ struct consul_ask *consul_keys_begin(struct edge_call *call)
     return ask;
 }
 
-void consul_keys_scope(struct edge_call *call)
-{
-    struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
-    const struct token *token = call->token;
-    size_t start = keys->read.ns.size + 1;
-
-    if (token && token->prefix_size > start)
-        keys->session.scope =
-            edge_call_copy(call, slice_of(token->prefix + start, token->prefix_size - start));
-    *call->op = consul_get_op(keys, keys->read.ns, keys->session.scope);
-}
-
 bool consul_needs_strong(struct edge_call *call)
 {
     const struct edge_config *config = &call->edge->config;

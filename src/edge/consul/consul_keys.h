@@ -55,10 +55,9 @@ struct consul_session {
     flow_step *done;
     struct consul_id id;
     char name[CONSUL_RECORD_NAME];
-    json_t *record;     /* owned; NULL: the session does not exist, or has ended */
-    bool has_delay;     /* its lock delay may still be running */
-    bool notes_keys;    /* reading it adds the keys that it remembers to the holders */
-    struct slice scope; /* the key prefix to which the client's token is limited */
+    json_t *record;  /* owned; NULL: the session does not exist, or has ended */
+    bool has_delay;  /* its lock delay may still be running */
+    bool notes_keys; /* reading it adds the keys that it remembers to the holders */
 };
 
 /* The held keys that a request has seen (consul_holder.c). */
@@ -112,9 +111,6 @@ struct consul_keys {
 /* --- consul_keys.c */
 /* consul_keys_begin reads the query and prepares `keys`. NULL: call->fault. */
 struct consul_ask *consul_keys_begin(struct edge_call *call);
-/* consul_keys_scope lets a request that names no key in its path pass the check of a token that is
- * limited to a prefix of Consul's keys. The route must then enforce `session.scope`. */
-void consul_keys_scope(struct edge_call *call);
 /* consul_needs_strong sets call->fault and returns false unless the namespace is strong. */
 bool consul_needs_strong(struct edge_call *call);
 /* consul_next makes `op` the next op of a flow, and `step` the handler of its result. */

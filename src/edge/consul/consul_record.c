@@ -3,8 +3,7 @@
  *   session      what session/info shows, without the indexes
  *   peer         the id of the session's node
  *   created_ms   the wall clock time of its creation
- *   ttl_ms       0 if it has no TTL
- *   scope        the key prefix to which its creator's token was limited */
+ *   ttl_ms       0 if it has no TTL */
 #include "consul_entity.h"
 
 #define TTL_MS_MIN 1000u
@@ -233,13 +232,12 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
         (void)record_refuse(call, "Invalid Behavior setting: it must be release or delete");
         return NULL;
     }
-    record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I,s:I,s:o}", "session", "ID",
+    record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I,s:I}", "session", "ID",
                        consul_id_text(id, text), "Name", edge_json_text(name), "Node",
                        consul_node_name(call->edge, id8), "LockDelay", delay_ns, "Behavior",
                        edge_json_text(behavior), "TTL", edge_json_text(ttl), "NodeChecks",
                        "ServiceChecks", "peer", (json_int_t)id8, "created_ms",
-                       (json_int_t)call->edge->wall_ms, "ttl_ms", (json_int_t)ttl_ms, "scope",
-                       edge_json_text(consul_ask_of(call->slot)->keys.session.scope));
+                       (json_int_t)call->edge->wall_ms, "ttl_ms", (json_int_t)ttl_ms);
     if (!record)
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return record;

@@ -16,16 +16,10 @@ static bool session_finish(struct flow *flow, unsigned status, json_t *reply)
     return false;
 }
 
-/* Returns the session that was read, if it exists and the client's token may use it. A token that
- * is limited to a key prefix covers the sessions that were created within that limit. */
+/* Returns the session that was read as clients see it, or NULL if it does not exist. */
 static json_t *session_shown(const struct consul_keys *keys)
 {
-    const json_t *scope = json_object_get(keys->session.record, "scope");
-
-    return slice_has_prefix(slice_of(json_string_value(scope), json_string_length(scope)),
-                            keys->session.scope)
-               ? json_object_get(keys->session.record, "session")
-               : NULL;
+    return json_object_get(keys->session.record, "session");
 }
 
 /* Returns the verdict for a flow whose first op is prepared, if `is_ready`. */
@@ -61,9 +55,7 @@ enum edge_verdict consul_session(struct edge_call *call)
 
     if (!ask || (is_write && !consul_needs_strong(call)))
         return VERDICT_FAULT;
-    *call->op = ask->keys.read; /* reading sessions needs a token for all keys */
-    if (is_write)
-        consul_keys_scope(call);
+    *call->op = ask->keys.read; /* the token must cover all keys; the next step replaces this op */
     call->slot->kind = is_write ? OP_UPDATE : OP_GET;
     call->slot->is_stream = !is_write && ask->index > 0;
     return VERDICT_OP;
@@ -136,9 +128,6 @@ static bool session_destroy(struct flow *flow, const struct result *result)
 
     if (!keys->session.record)
         return session_release_keys(flow, result);
-    if (!session_shown(keys))
-        return consul_fail(flow, PROBLEM_FORBIDDEN,
-                           "this token is limited to fewer keys than the session's creator");
     return consul_lease_end(flow, session_release_keys);
 }
 

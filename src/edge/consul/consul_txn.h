@@ -81,6 +81,7 @@ struct consul_txn {
     uint32_t at;        /* the verb or key with which the flow is busy */
     size_t read_size;   /* bytes of the stored values */
     size_t held;        /* bytes that count towards the peer's memory budget */
+    struct slice scope; /* the key prefix to which the client's token is limited */
     unsigned attempts;
     bool may_read;      /* the client's token has the scope `read` */
     bool shows_results; /* false for a PUT, which answers only true or false */

@@ -166,7 +166,7 @@ static bool body_kind(struct edge_call *call, struct slice name, struct consul_v
 
 static bool body_key(struct edge_call *call, const struct consul_verb *verb, struct slice key)
 {
-    if (!slice_has_prefix(key, consul_ask_of(call->slot)->keys.session.scope))
+    if (!slice_has_prefix(key, consul_ask_of(call->slot)->keys.txn->scope))
         return body_refuse(call, PROBLEM_FORBIDDEN,
                            "this token is limited to certain keys, and does not allow access to "
                            "these keys");
@@ -225,6 +225,20 @@ static bool body_verbs(struct edge_call *call, const json_t *list, struct consul
     return true;
 }
 
+/* The token is checked before the body arrives, so the op names the token's own prefix for now.
+ * body_key then checks each key against that prefix. */
+static void body_scope(struct edge_call *call)
+{
+    struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
+    const struct token *token = call->token;
+    size_t start = keys->read.ns.size + 1;
+
+    if (token && token->prefix_size > start)
+        keys->txn->scope =
+            edge_call_copy(call, slice_of(token->prefix + start, token->prefix_size - start));
+    *call->op = consul_get_op(keys, keys->read.ns, keys->txn->scope);
+}
+
 enum edge_verdict consul_txn(struct edge_call *call)
 {
     char limit[EDGE_NUMBER_TEXT];
@@ -239,7 +253,7 @@ enum edge_verdict consul_txn(struct edge_call *call)
                                " bytes (http.value_max)");
     txn->may_read = !call->token || call->token->scopes & TOKEN_READ;
     txn->shows_results = true;
-    consul_keys_scope(call);
+    body_scope(call);
     call->slot->kind = OP_UPDATE;
     return VERDICT_OP;
 }
