@@ -204,6 +204,8 @@ bool consul_lease_read(struct flow *flow, const struct consul_id *id, flow_step 
 bool consul_lease_create(struct flow *flow, const struct consul_id *id, flow_step *done);
 bool consul_lease_renew(struct flow *flow, flow_step *done);
 bool consul_lease_end(struct flow *flow, flow_step *done);
+/* consul_lease_remember makes the session that was read remember a key, if it still exists. */
+bool consul_lease_remember(struct flow *flow, struct slice key, flow_step *step);
 /* consul_lease_require adds the condition that a session exists to a transaction. The session then
  * remembers the `count` keys. */
 void consul_lease_require(struct consul_keys *keys, const struct consul_id *id, bool has_ttl,

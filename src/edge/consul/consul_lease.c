@@ -250,6 +250,30 @@ bool consul_lease_read(struct flow *flow, const struct consul_id *id, flow_step 
     return consul_next(flow, &op, lease_found);
 }
 
+static void lease_put_key(struct table_builder *request, bool has_ttl, struct slice key)
+{
+    char slot[16];
+
+    (void)snprintf(slot, sizeof slot, ENTRY_KEY "%u",
+                   (unsigned)(hash_xxh64(0, key.data, key.size) % KEY_SLOTS));
+    table_build_op(request, &(struct table_op){.kind = TABLE_PUT,
+                                               .lease = has_ttl ? LEASE_SESSION : 0,
+                                               .range = lease_entry(slot),
+                                               .value = key});
+}
+
+bool consul_lease_remember(struct flow *flow, struct slice key, flow_step *step)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+    struct consul_session *session = &keys->session;
+    struct table_builder request;
+
+    lease_begin(keys, &request, key.size);
+    lease_if_exists(&request, TABLE_GREATER);
+    lease_put_key(&request, consul_record_number(session->record, "ttl_ms") > 0, key);
+    return lease_send(flow, &request, lease_session_name(&session->id, session->name), step);
+}
+
 void consul_lease_require(struct consul_keys *keys, const struct consul_id *id, bool has_ttl,
                           const struct slice *names, uint32_t count)
 {
@@ -260,16 +284,8 @@ void consul_lease_require(struct consul_keys *keys, const struct consul_id *id, 
 
     table_build_begin(&request, buffer, buffer ? size : 0);
     lease_if_exists(&request, TABLE_GREATER);
-    for (uint32_t i = 0; i < count; i++) {
-        char slot[16];
-
-        (void)snprintf(slot, sizeof slot, ENTRY_KEY "%u",
-                       (unsigned)(hash_xxh64(0, names[i].data, names[i].size) % KEY_SLOTS));
-        table_build_op(&request, &(struct table_op){.kind = TABLE_PUT,
-                                                    .lease = has_ttl ? LEASE_SESSION : 0,
-                                                    .range = lease_entry(slot),
-                                                    .value = names[i]});
-    }
+    for (uint32_t i = 0; i < count; i++)
+        lease_put_key(&request, has_ttl, names[i]);
     lease_add_part(keys, &request, lease_session_name(id, name));
     free(buffer);
 }

@@ -117,6 +117,13 @@ static struct slice txn_meta(struct consul_keys *keys, const struct consul_txn_k
     return consul_entry_meta(&key->now.entry, key->is_tested && has_lock, keys->meta);
 }
 
+/* A key that its session does not remember is released later, so a failure does not matter. */
+static bool txn_remembered(struct flow *flow, const struct result *result)
+{
+    (void)result;
+    return txn_finish_flow(flow);
+}
+
 static bool txn_put_done(struct flow *flow, const struct result *result)
 {
     struct consul_txn_key *key = txn_of(flow)->keys;
@@ -125,6 +132,8 @@ static bool txn_put_done(struct flow *flow, const struct result *result)
         return result->status == STATUS_PRECONDITION && txn_retry(flow);
     key->before.exists &= !result->is_created;
     txn_guess_index(key, consul_revision_index(result->revision));
+    if (txn_of(flow)->verbs->kind == VERB_LOCK && !consul_is_held(&key->before.entry.lock))
+        return consul_lease_remember(flow, blob_slice(key->name), txn_remembered);
     return txn_finish_flow(flow);
 }
 
@@ -218,7 +227,12 @@ static bool txn_evaluate(struct flow *flow)
         return consul_fail(flow, PROBLEM_TOO_LARGE, "the results are too large");
     if (txn->has_errors || txn->key_count == 0 || (txn->key_count == 1 && !key->now.is_written))
         return txn_finish_flow(flow);
-    if (txn->key_count == 1 && key->now.exists && !txn_has_verb(txn, key, VERB_LOCK, VERB_LOCK))
+    /* Competing two-phase commits would queue for the key, although only one can acquire it. If
+     * the session ends before this write, the next request releases the key as it would any other.
+     */
+    if (txn->key_count == 1 && key->now.exists &&
+        (!txn_has_verb(txn, key, VERB_LOCK, VERB_LOCK) ||
+         (txn->verb_count == 1 && key->before.exists)))
         return txn_put(flow, key);
     keys->request.size = 0;
     for (; key < txn->keys + txn->key_count; key++) {

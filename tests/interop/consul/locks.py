@@ -73,7 +73,9 @@ def test_py_consul_counts_under_a_lock(cluster):
             while not client.kv.put("lock", str(worker), acquire=session):
                 index, key = client.kv.get("lock")
                 if key.get("Session"):
-                    client.kv.get("lock", index=index, wait="10s")
+                    started = time.monotonic()
+                    assert client.kv.get("lock", index=index, wait="10s")[0] != index
+                    assert time.monotonic() < started + 9, "the release did not end the wait"
             total = int(client.kv.get("total")[1]["Value"])
             assert client.kv.put("total", str(total + 1))
             assert client.kv.put("lock", None, release=session)
