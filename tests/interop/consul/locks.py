@@ -139,7 +139,8 @@ def test_opentofu_runs_compete_for_the_state_lock(cluster):
     (second / "proceed").touch()
     holder = cluster.start(apply, "first.log", cwd=first, env=env)
     wait_until("the first run has the lock", (first / "started").exists)
-    refused = subprocess.run(apply, cwd=second, env=env, capture_output=True, text=True, check=False)
+    refused = subprocess.run(apply, cwd=second, env=env, capture_output=True, text=True,
+                             check=False)
     assert refused.returncode == 1 and "Error acquiring the state lock" in refused.stderr, refused
     assert client.kv.get("tofu/demo/.lock")[1]["Session"] in refused.stderr
 
@@ -189,7 +190,8 @@ class Patroni:
 
 
 def test_patroni_fails_over(cluster):
-    home = Path(cluster.stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
+    folder = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
+    home = Path(cluster.stack.enter_context(folder))
     if os.geteuid() == 0:
         shutil.chown(home, "postgres")
     old = Patroni(cluster, 0, home)
