@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import consul
-from daemons import daemon, free_port, wait_until
+from daemons import Daemon, daemon, free_port, wait_until
 
 
 def status(port, method, path, body=None):
@@ -33,14 +33,14 @@ def status(port, method, path, body=None):
 class Cluster:
     def __init__(self, stack, folder):
         self.stack, self.folder = stack, folder
-        self.ports, self.peers = [], []
+        self.ports: list[int] = []
+        self.peers: list[Daemon] = []
         for i in range(3):
             self.ports.append(free_port())
             seeds = [f"mesh.seeds=127.0.0.1:{peer.mesh}" for peer in self.peers[:1]]
             self.peers.append(stack.enter_context(daemon(
                 folder, f"peer-{i}", f"consul.listen=127.0.0.1:{self.ports[i]}", *seeds)))
-        for i in range(3):
-            wait_until("the peers have joined", lambda i=i: self.is_ready(i))
+        wait_until("the peers have joined", lambda: all(self.is_ready(i) for i in range(3)))
 
     def is_ready(self, peer):
         return (status(self.peers[peer].http, "GET", "/readyz") == 200
@@ -48,7 +48,8 @@ class Cluster:
                 and len(self.client(peer).status.peers()) == 3)
 
     def client(self, peer):
-        return consul.Consul(host="127.0.0.1", port=self.ports[peer])
+        # mypy takes this folder for the package of the same name.
+        return consul.Consul("127.0.0.1", self.ports[peer])  # type: ignore[attr-defined]
 
     def start(self, command, log, **options):
         """Starts a program, which is killed with its children when the test ends."""
