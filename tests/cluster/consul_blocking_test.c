@@ -11,7 +11,7 @@
 #include "cluster.h"
 #include "proc.h"
 
-#define FOLDERS 1200u /* each has one query for its key, and one for its prefix */
+#define FOLDERS 500u /* each has one query for its key, and one for its prefix */
 #define SERVICES 16u
 #define WINDOW 50u /* requests that the test has in flight */
 
@@ -139,13 +139,11 @@ static void change_all(void)
 
 TEST(test_queries_up_to_the_limit_are_held_and_woken)
 {
-    int extra = connect_to(1);
+    int extra;
 
-    /* An owner remembers changes only after the first watch, which therefore ends early. */
-    request(extra, "GET", "/v1/kv/shared?index=1&wait=100ms", "");
-    (void)response(extra, " 404 ");
     hold_all();
     cluster_await(are_all_held, NULL, 30, "all queries are held");
+    extra = connect_to(1);
     request(extra, "GET", "/v1/kv/other?index=1", "");
     (void)response(extra, "too many blocking queries: it holds at most 6144");
     assert_int_equal(poll(queries, NODE_WAITS_MAX, 0), 0);

@@ -142,3 +142,27 @@ TEST(test_everybody_has_the_routes)
     assert_int_equal(catalog_routes(node_catalog(net->peers[0].node)), 0);
     net_delete(net);
 }
+
+TEST(test_a_conditional_registration_replaces_only_what_was_read)
+{
+    struct net *net = net_formed(3, 3);
+    uint64_t home = catalog_external_home(slice_text("db"));
+    struct op op = {
+        .kind = OP_SERVICE,
+        .service = {.id = slice_text(CATALOG_NODE_ID), .home = home, .known_change = 1}};
+    uint8_t record[64];
+    struct writer out = writer_over(record, sizeof record);
+
+    service_write(&(struct service){.name = slice_text(CATALOG_NODE_SERVICE),
+                                    .address = slice_text("db.example")},
+                  &out);
+    op.service.record = writer_done(&out);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 100);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_PRECONDITION);
+    op.service.known_change = catalog_external(node_catalog(net->peers[1].node), home)->stamp;
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_PRECONDITION);
+    assert_int_equal(catalog_count(node_catalog(net->peers[1].node)), 0);
+    net_delete(net);
+}
