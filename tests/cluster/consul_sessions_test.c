@@ -190,6 +190,15 @@ TEST(test_a_critical_check_ends_a_session)
     expect("GET /v1/session/info/$1", "", 200, "[]");
     next = 0;
     expect("PUT /v1/session/create", "{'Checks':['service:web']}", 400, "is in critical state");
+    next = 0;
+    expect("PUT /v1/agent/check/register", "{'Name':'disk','TTL':'1h','Status':'passing'}", 200,
+           "");
+    next = 0;
+    create(2, "{'NodeChecks':['serfHealth','disk']}");
+    next = 0;
+    expect("PUT /v1/agent/check/deregister/disk", "", 200, "");
+    next = 0;
+    expect("PUT /v1/session/renew/$2", "", 404, "");
     expect("PUT /v1/session/create", "{'NodeChecks':['none']}", 400, "Missing check");
     expect("PUT /v1/session/create", "{'Node':'nobody'}", 400, "Missing node");
     expect("PUT /v1/session/create", "{'TTL':'25h'}", 400, "Invalid Session TTL");
@@ -265,20 +274,23 @@ static void expect_first(const char *line, const char *body, unsigned status, co
 /* This is the last test, because the cluster requires tokens from now on. */
 TEST(test_tokens_limit_sessions_and_transactions)
 {
-    char reader[160], limited[160];
+    char reader[160], writer[160], limited[160];
 
     create(1, "");
     make_token("{'name':'root','scopes':['read','write','admin']}", fields);
     make_token("{'name':'reader','scopes':['read']}", reader);
     make_token("{'name':'app','scopes':['read','write'],'prefix':'consul-kv/app/'}", limited);
+    make_token("{'name':'writer','scopes':['write']}", writer);
+    memcpy(fields, writer, sizeof fields);
+    expect_first("PUT /v1/txn", "[" KV("get-or-empty", "app/a", "") "]", 403, "scope read");
     memcpy(fields, reader, sizeof fields);
-    expect_first("PUT /v1/txn", "[" KV("get-or-empty", "app/a", "") "]", 200, "");
+    expect_first("GET /v1/session/info/$1", "", 200, "$1");
     expect_first("PUT /v1/txn", "[" KV("delete-tree", "app/", "") "]", 403, "scope write");
     expect_first("PUT /v1/session/destroy/$1", "", 403, "scope write");
     memcpy(fields, limited, sizeof fields);
     expect_first("PUT /v1/txn", "[" KV("set", "app/a", "") "," KV("get", "a", "") "]", 403, "");
     expect_first("PUT /v1/txn", "[" KV("get-tree", "app", "") "]", 403, "");
-    expect_first("GET /v1/session/list", "", 200, "[]");
+    expect_first("GET /v1/session/list", "", 403, "");
     expect_first("PUT /v1/session/destroy/$1", "", 403, "");
     next = 0;
     create(2, "");

@@ -24,10 +24,15 @@ static const char *const VERB_NAMES[] = {
     [VERB_CHECK_NOT_EXISTS] = "check-not-exists",
 };
 
-void consul_txn_free(struct consul_txn *txn)
+void consul_txn_close(struct consul_keys *keys)
 {
+    struct consul_txn *txn = keys->txn;
+
     if (!txn)
         return;
+    keys->txn = NULL;
+    buffer_clear(&keys->request, 0);
+    edge_hold(keys->edge, txn->held, 0);
     for (uint32_t i = 0; i < txn->verb_count; i++) {
         blob_drop(&txn->verbs[i].key);
         blob_drop(&txn->verbs[i].value);
@@ -80,6 +85,9 @@ static enum edge_verdict body_start(struct edge_call *call)
 {
     struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
 
+    for (uint32_t i = 0; i < keys->txn->verb_count; i++) /* the commit has a second copy */
+        keys->txn->held += 2 * keys->txn->verbs[i].value->size;
+    edge_hold(keys->edge, 0, keys->txn->held);
     keys->flow.context = call->slot;
     if (!consul_txn_start(&keys->flow))
         return edge_call_fault(call, keys->problem, keys->detail);
@@ -148,8 +156,8 @@ static bool body_kind(struct edge_call *call, struct slice name, struct consul_v
         if (!slice_equal(name, slice_text(VERB_NAMES[kind])))
             continue;
         verb->kind = (enum consul_verb_kind)kind;
-        return txn->may_write || verb->kind >= VERB_GET ||
-               edge_auth_permits(SCOPE_WRITE, TOKEN_READ, call->fault);
+        return txn->may_read || verb->kind < VERB_GET ||
+               edge_auth_permits(SCOPE_READ, TOKEN_WRITE, call->fault);
     }
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown KV verb \"",
                           edge_text_copy(text, sizeof text, name), "\"");
@@ -229,7 +237,7 @@ enum edge_verdict consul_txn(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_TOO_LARGE, "Request body too large; the limit is ",
                                edge_text_number(limit, call->edge->config.value_max),
                                " bytes (http.value_max)");
-    txn->may_write = !call->token || call->token->scopes & TOKEN_WRITE;
+    txn->may_read = !call->token || call->token->scopes & TOKEN_READ;
     txn->shows_results = true;
     consul_keys_scope(call);
     call->slot->kind = OP_UPDATE;
