@@ -16,16 +16,6 @@ static bool prepare_written(struct flow *base, const struct result *result)
            certs_op((struct certs_flow *)base, prepare_key_read, OP_GET, KEY_DATA);
 }
 
-static bool prepare_write_key(struct certs_flow *flow, uint64_t etag)
-{
-    json_t *record = certs_wrap_key(flow->certs);
-    size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
-
-    json_decref(record);
-    return size > 0 &&
-           certs_swap(flow, prepare_written, KEY_DATA, slice_of(flow->text, size), etag);
-}
-
 /* Returns whether the cluster is known to have no certificate. */
 static bool prepare_is_empty(const struct certs *certs)
 {
@@ -43,13 +33,13 @@ static bool prepare_key_read(struct flow *base, const struct result *result)
     const struct cert_entry *entry;
 
     if (result->status == STATUS_MISSING)
-        return prepare_write_key(flow, 0);
+        return certs_write_key(flow, prepare_written, 0);
     if (!certs_take(flow, result))
         return false;
     entry = certs_entry(flow->certs, KEY_DATA, false);
     if (!entry || !certs_unwrap_key(flow->certs, entry->record)) {
         if (entry && prepare_is_empty(flow->certs))
-            return prepare_write_key(flow, entry->etag);
+            return certs_write_key(flow, prepare_written, entry->etag);
         flow->error = "the key that encrypts private keys was stored under a cluster key that has "
                       "been removed; start a peer that has served certificates, or remove all of "
                       "them with `gossamer cert rm`";

@@ -153,6 +153,8 @@ bool certs_op(struct certs_flow *flow, flow_step *step, enum op_kind kind, const
 /* The same for a write that requires this entity tag, or if that is 0, that the key is absent. */
 bool certs_swap(struct certs_flow *flow, flow_step *step, const char *key, struct slice body,
                 uint64_t etag);
+/* Does that for the record of the data key. */
+bool certs_write_key(struct certs_flow *flow, flow_step *step, uint64_t etag);
 /* Applies the result of an OP_GET of flow->key, or of a write that flow->flow.op still describes.
  * False: it has failed. */
 bool certs_take(struct certs_flow *flow, const struct result *result);

@@ -38,6 +38,15 @@ bool certs_swap(struct certs_flow *flow, flow_step *step, const char *key, struc
     return true;
 }
 
+bool certs_write_key(struct certs_flow *flow, flow_step *step, uint64_t etag)
+{
+    json_t *record = certs_wrap_key(flow->certs);
+    size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
+
+    json_decref(record);
+    return size > 0 && certs_swap(flow, step, KEY_DATA, slice_of(flow->text, size), etag);
+}
+
 bool certs_take(struct certs_flow *flow, const struct result *result)
 {
     const struct op *op = &flow->flow.op;
@@ -72,14 +81,8 @@ static bool sync_maintain(struct certs_flow *flow)
     certs_save_again(certs);
     if (stored)
         (void)certs_unwrap_key(certs, stored);
-    if (certs_must_rewrap(certs, stored)) {
-        json_t *record = certs_wrap_key(certs);
-        size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
-
-        json_decref(record);
-        return size > 0 && certs_swap(flow, sync_maintained, KEY_DATA, slice_of(flow->text, size),
-                                      key ? key->etag : 0);
-    }
+    if (certs_must_rewrap(certs, stored))
+        return certs_write_key(flow, sync_maintained, key ? key->etag : 0);
     for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &value));) {
         const struct cert_entry *entry = value;
 
