@@ -157,6 +157,7 @@
                                   */
 #define EDGE_BEAT_S 15           /* a comment as often on a quiet stream: proxies drop it else */
 #define NODE_WATCHERS_MAX 256    /* open streams of one peer: each change is sent to all */
+#define NODE_WAITS_MAX 6144u     /* long polls of one peer: 3/4 of the requests that can be open */
 #define CHANNEL_SIZE_MAX 4096u   /* bytes of a channel's name: any key, and what stands before it */
 #define CHANNELS_ASK_MAX 200000u /* bytes of names whose listeners are counted: one message */
 #define LISTENERS_MAX 4096u      /* clients of one peer: half of the requests that can be open */

@@ -182,6 +182,7 @@ struct edge_config {
     edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
     edge_is_joined *joined;     /* NULL: always */
+    edge_is_joined *upgraded;   /* no peer runs the previous release; NULL: none does */
     edge_member_at *member;     /* NULL: no members are known */
     edge_memory_of *memory;     /* NULL: unknown */
     edge_closed *closed;        /* NULL: requests cannot affect other connections */
@@ -280,6 +281,8 @@ bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot);
 bool edge_conn_may_pause(const struct edge_conn *conn);
 /* edge_conn_is_uploading returns whether the input continues the upload of a file. */
 bool edge_conn_is_uploading(const struct edge_conn *conn);
+/* edge_conn_is_polling returns whether the op of a slot is a read that precedes a long wait. */
+bool edge_conn_is_polling(const struct edge_conn *conn, uint32_t slot);
 /* edge_conn_reply renders the result of a slot. The reply reaches the output after those of all
  * earlier requests. If the result has `is_more`, the slot stays open for further results. */
 void edge_conn_reply(struct edge_conn *conn, uint32_t slot, instant now,

@@ -111,6 +111,8 @@ bool node_may_store(const struct node *node, struct slice ns);
 bool node_is_unused(const struct node *node);
 /* node_takes_batches returns whether the node can run local batches (txn.h) in a namespace now. */
 bool node_takes_batches(struct node *node, struct slice ns);
+/* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
+bool node_is_upgraded(const struct node *node);
 /* node_is_joined returns whether the node knows its cluster's peers and namespaces. */
 bool node_is_joined(const struct node *node);
 /* node_tokens returns the API tokens the node knows, for whoever lets clients in; the list lives as

@@ -187,6 +187,10 @@ enum meta_tag {
     META_CREATED = 5,
     /* The tags from 6 to 14 belong to files.h. */
     META_DESCRIPTION = 15, /* of the body, for files.h; an edit of the body removes it */
+    META_FLAGS = 16,       /* Consul's Flags, a u64 */
+    /* Consul's lock on a strong key. Later writes keep it until the key is deleted or expires:
+     * deletes u8 | session 16 bytes, zero if none | lock delay in ms u16 | LockIndex u32 */
+    META_LOCK = 17,
 };
 
 /* --- requests */
@@ -402,7 +406,9 @@ struct op_service {
     struct slice check;  /* empty: every check that expects heartbeats */
     struct slice name;   /* empty: any service */
     struct slice reason, output;
-    uint64_t known_change; /* from catalog_changed */
+    uint64_t home; /* PUT, REMOVE and BEAT: names the instance's node in place of `peer` */
+    /* WAIT: from catalog_changed. PUT, unless 0: the stamp that it must replace, or 1 for none. */
+    uint64_t known_change;
     enum service_step step;
     uint32_t load_percent;
     uint8_t health;  /* enum health (catalog.h) */

@@ -73,6 +73,8 @@ uint8_t txn_record_replicas(struct slice ns);
 
 /* Holds the records of files.h. It is strong, and is not backed up. */
 #define FILES_NAMESPACE "_files"
+/* Holds Consul's sessions and lock delays. It is strong, and is not backed up. */
+#define SESSIONS_NAMESPACE "_sessions"
 /* Holds the audit log. It is not backed up, restored, listed or counted. */
 #define AUDIT_NAMESPACE "_audit"
 /* The media type of the key of a large file, whose value is not the content. */

@@ -588,6 +588,12 @@ const struct edge_protocol http_protocol = {.conn_size = sizeof(struct http_conn
                                             .held = serve_held,
                                             .is_reserved = edge_transfer_is_sending};
 
+bool edge_conn_is_polling(const struct edge_conn *conn, uint32_t slot)
+{
+    return conn->protocol == &http_protocol && http_slot_at(&conn->ring, slot)->is_stream &&
+           http_slot_at(&conn->ring, slot)->flow;
+}
+
 bool edge_conn_is_uploading(const struct edge_conn *conn)
 {
     return conn->protocol == &http_protocol && edge_transfer_reading(conn);

@@ -284,7 +284,7 @@ enum status node_new(struct node **made, const struct node_config *config,
     list_init(&node->atomic_waiters);
     list_init(&node->packed);
     list_init(&node->open_names);
-    list_init(&node->watches->others);
+    node_watches_init(node);
     node->join_timer.kind = TIMER_JOIN;
     node->persist_timer.kind = TIMER_PERSIST;
     node->sync_timer.kind = TIMER_SYNC;
@@ -295,7 +295,6 @@ enum status node_new(struct node **made, const struct node_config *config,
     node->quarantine->timer.kind = TIMER_QUARANTINE;
     node->recount->timer.kind = TIMER_COUNT;
     node->misplaced->timer.kind = TIMER_MISPLACED;
-    node->watches->timer.kind = TIMER_WATCH;
     if (!node->tokens || !node_services_new(node) || !node->seeds_text || !rooms_pools(node) ||
         !rooms_protocol(node)) {
         node_delete(node);

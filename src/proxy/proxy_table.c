@@ -52,7 +52,7 @@ static struct proxy_target *target_take(struct proxy *proxy,
     if (!target)
         return NULL;
     target->address = catalog_address(proxy->catalog, instance);
-    target->host = instance->service.address;
+    target->host = catalog_host(proxy->catalog, instance);
     target->weight = service_weight(&instance->service, health);
     target->tags = instance->service.tags;
     is_live =

@@ -1,5 +1,6 @@
 # Software that people run, against real peers. Not in `make check`: what Debian lacks is built with Go.
 include tests/interop/redis/rules.mk
+include tests/interop/consul/rules.mk
 INTEROP_TESTS := $(call test_programs,tests/interop/*_test.c)
 PROMETHEUS ?= $(BUILD)/interop/prometheus
 CONSUL_TEMPLATE ?= $(BUILD)/interop/consul-template
@@ -28,6 +29,7 @@ interop: $(INTEROP_TESTS) $(PROMETHEUS) $(CONSUL_TEMPLATE) all ## Prometheus, co
 		$(RUN) $(INTEROP_TESTS)
 	@$(SELF) interop-python
 	@$(SELF) interop-redis
+	@$(SELF) interop-consul
 	@$(SELF) interop-s3
 	@$(SELF) interop-acme
 

@@ -185,6 +185,10 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
 
     if (status / 100 == 2 || status == 404 || status == 410 || status == 412 || status == 423)
         return FRONT_DONE;
+    if (client->workload->protocol == FRONT_CONSUL &&
+        ((status == 409 && json_object_get(reply->value, "Errors")) ||
+         (status == 500 && strstr(reply->body, "invalid session"))))
+        return FRONT_DONE;
     if (client->workload->protocol == FRONT_SITE && status == 301)
         return FRONT_DONE;
     if (status == 400 && strstr(reply->body, "future-time")) /* the peer's clock is behind */

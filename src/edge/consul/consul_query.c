@@ -27,7 +27,8 @@ static const struct {
     PARAM("passing", FLAG, is_passing),
     PARAM("filter", TEXT, filter),
     PARAM("near", TEXT, near),
-    PARAM("node-meta", TEXT, node_meta),
+    PARAM("node-meta", TAG, node_metas),
+    PARAM("hash", TEXT, hash),
     PARAM("enable", FLAG, is_enabled),
     PARAM("reason", TEXT, reason),
     PARAM("note", TEXT, note),
@@ -38,9 +39,9 @@ static const struct {
     PARAM("separator", TEXT, separator),
     PARAM("seperator", TEXT, separator), /* Consul accepts this misspelling */
     PARAM("cas", NUMBER, cas),
-    PARAM("flags", NUMBER, flags),
-    PARAM("acquire", FLAG, has_lock),
-    PARAM("release", FLAG, has_lock),
+    PARAM("flags", TEXT, flags),
+    PARAM("acquire", TEXT, acquire),
+    PARAM("release", TEXT, release),
     PARAM("stale", FLAG, is_stale),
     PARAM("consistent", FLAG, is_consistent),
     PARAM("replace-existing-checks", FLAG, replaces_checks),
@@ -75,12 +76,24 @@ static bool number_read(struct slice text, uint64_t *number)
     return true;
 }
 
+/* Appends the value of a parameter that may be repeated. */
+static bool param_append(struct slice *list, unsigned *count, struct slice value)
+{
+    if (value.size > 0 && *count == CONSUL_TAGS_MAX)
+        return false;
+    if (value.size > 0)
+        list[(*count)++] = value;
+    return true;
+}
+
 static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
 {
     void *field = (char *)ask + params[row].at;
 
     switch (params[row].kind) {
     case PARAM_TEXT:
+        ask->has_acquire |= field == &ask->acquire;
+        ask->has_release |= field == &ask->release;
         *(struct slice *)field = value;
         return true;
     case PARAM_FLAG:
@@ -94,11 +107,8 @@ static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
     case PARAM_WAIT:
         return consul_duration(value, field);
     case PARAM_TAG:
-        if (value.size > 0 && ask->tag_count == CONSUL_TAGS_MAX)
-            return false;
-        if (value.size > 0)
-            ask->tags[ask->tag_count++] = value;
-        return true;
+        return param_append(field, field == ask->tags ? &ask->tag_count : &ask->node_meta_count,
+                            value);
     }
     return false;
 }
@@ -124,7 +134,7 @@ static bool param_read(struct edge_call *call, struct consul_ask *ask, struct sl
                               "delete all keys with the prefix");
         return false;
     }
-    if (edge_words_have("recurse keys raw acquire release consistent", name))
+    if (edge_words_have("recurse keys raw consistent", name))
         raw = SLICE_NONE;
     if (edge_percent_decode(&call->slot->base.text, raw, ' ', &value) &&
         param_take(ask, row, value))

@@ -301,7 +301,9 @@ bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *even
         conn->waiter.size = 0;
         if (conn_is_scripted(&event->request.op))
             host_conn_pace(conn, &event->request.op);
-        if (!is_refusing || !host_admit_counts(&event->request.op))
+        /* The client of a blocking query expects to wait, so time in the queue does no harm. */
+        if (!is_refusing || !host_admit_counts(&event->request.op) ||
+            edge_conn_is_polling(conn->edge, slot))
             request = host_request_new(conn, slot, &event->request.op);
         if (request) {
             event->request.ticket = request->ticket;

@@ -30,6 +30,11 @@ void node_place_tell(struct node *node, uint64_t id8, const struct place_record 
     (void)node_send_plain(node, id8, &message);
 }
 
+bool node_is_upgraded(const struct node *node)
+{
+    return node->place && node_all_have(node, FEATURE_WITNESS);
+}
+
 bool node_all_have(const struct node *node, uint32_t feature)
 {
     for (uint32_t i = 0; i < place_count(node->place); i++) {

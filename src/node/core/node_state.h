@@ -260,6 +260,7 @@ struct node {
     struct node_quotas *quotas; /* owned; NULL: no namespace has a quota */
     struct node_spent *spent;   /* owned: proxy rates and invalidations; NULL: none so far */
     struct node_watches *watches;
+    uint32_t wait_count;      /* long polls for keys and services, up to NODE_WAITS_MAX */
     struct node_hints *hints; /* owned: what owners lack; NULL until founded, or not wanted */
     struct node_gc *gc;       /* owned: rounds of confirmation; NULL until founded */
     struct node_scrub *scrub;

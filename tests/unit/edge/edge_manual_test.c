@@ -325,7 +325,8 @@ TEST(test_limits)
     page_begin(&page, "docs/reference/limits.md", "| Resource | Limit | If exceeded |");
     limit(&page, "requests in flight per connection", page_count(EDGE_PIPELINE_MAX),
           "further requests wait");
-    limit(&page, "watch streams and long polls per peer", page_count(NODE_WATCHERS_MAX), "503");
+    limit(&page, "watch streams per peer", page_count(NODE_WATCHERS_MAX), "503");
+    limit(&page, "long polls and blocking queries per peer", page_count(NODE_WAITS_MAX), "503");
     limit(&page, "changed keys queued for a slow watcher", page_count(WATCH_KEYS_MAX),
           "a `reset` event");
     limit(&page, "changes kept for resuming a watch", page_count(WATCH_LOG_MAX), "a `reset` event");

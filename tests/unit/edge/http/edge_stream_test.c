@@ -97,7 +97,7 @@ TEST_ANEW(test_too_many_watchers_are_told)
     client_reply(&client, &(struct result){.kind = OP_MEMBERS, .status = STATUS_OVERLOAD});
     reply = client_take(&client);
     assert_has(reply, "HTTP/1.1 503 ");
-    assert_has(reply, "at most 256 streams and waiting requests");
+    assert_has(reply, "at most 256 streams and 6144 waiting requests");
     assert_has(reply, "\r\nRetry-After: 5\r\n");
     assert_true(client_ask(&client, "GET /v1/self", "")); /* the connection goes on */
 }
