@@ -241,6 +241,14 @@ uint16_t crdt_object_expire(struct crdt_object *object, uint64_t wall_ms);
 
 #define CRDT_COPY_MARK_SIZE 35u
 
+/* crdt_copy_date returns the stamp by which a value is ordered among its siblings. */
+uint64_t crdt_copy_date(const struct crdt_value *value);
+/* crdt_object_is_plain returns whether an object has only plain values and ordinary tombstones. */
+bool crdt_object_is_plain(const struct crdt_object *object);
+/* crdt_object_evict replaces the values of such an object by a tombstone that loses against every
+ * concurrent later write or copy (crdt_evict.c). `dot->actor` must write nothing but the evictions
+ * of this key; `dot->stamp` is set. False: no such tombstone can be made, and nothing changes. */
+bool crdt_object_evict(struct crdt_object *object, struct dot *dot) MUST_USE;
 /* crdt_copy_mark writes the start of the metadata for a copy that `actor` makes of `source`, a
  * value of `object`. crdt_copy_meta returns a value's metadata without such a mark. */
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,

@@ -50,6 +50,11 @@ struct dot crdt_copy_original(const struct crdt_value *value)
     return copy_mark_of(value).original;
 }
 
+uint64_t crdt_copy_date(const struct crdt_value *value)
+{
+    return copy_mark_of(value).date;
+}
+
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
                     uint64_t actor, struct writer *meta)
 {

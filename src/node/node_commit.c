@@ -153,6 +153,7 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
 {
     write->newest = node_watch_is_asked(node) ? crdt_object_stamp_max(object) : 0;
     write->is_quiet |= row_stays_absent(node, write, object) || store_key_is_version(row_key);
+    write->is_evictable = node_evict_permits_row(node, row_key, object);
     node_gc_note_history(node, write->partition, row_key, object);
     node_gc_touch(node, write->partition, row_key);
     node_gc_written(node, row_key, object);
@@ -178,8 +179,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
     store_pending_end(node->pending, row_key, done->ticket);
     if (status == STATUS_OK && node->sync) {
         node_recount_stored(node, done, row_key);
-        node_quota_row(node, done->partition, row_key, done->had_bytes,
-                       done->is_delete ? 0 : done->bytes);
+        node_quota_stored(node, done, row_key);
         node_quarantine_written(node, row_key);
         if (!node_recount_is_unknown(node, done->partition))
             row_counts(node, done);

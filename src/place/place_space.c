@@ -60,7 +60,7 @@ static struct slice space_form(const struct space_record *record, uint8_t into[S
     if (record->settings.set & SPACE_SLOPPY)
         write_u8(&out, record->settings.sloppy);
     if (record->settings.set & SPACE_QUOTA)
-        write_u64(&out, record->settings.quota);
+        write_u64(&out, space_quota_word(&record->settings));
     write_u64(&out, record->stamp);
     write_u64(&out, record->by);
     if (record->replicas_stamp)
@@ -314,8 +314,10 @@ static void space_apply(const struct place_spaces *spaces, struct slice name,
         settings->balance = own->balance;
     if (own->set & SPACE_SLOPPY)
         settings->sloppy = own->sloppy;
-    if (own->set & SPACE_QUOTA)
+    if (own->set & SPACE_QUOTA) {
         settings->quota = own->quota;
+        settings->eviction = own->eviction;
+    }
 }
 
 void place_spaces_apply(const struct place_spaces *spaces, struct slice name,

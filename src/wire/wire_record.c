@@ -349,7 +349,9 @@ static bool wire_space_is_valid(const struct space_record *space)
                         : own->balance == 0) &&
            (has_sloppy ? own->sloppy >= SLOPPY_NO && own->sloppy <= SLOPPY_YES
                        : own->sloppy == 0) &&
-           has_quota == (own->quota > 0);
+           own->eviction <= EVICTION_TTL_ONLY &&
+           own->quota < (own->eviction ? SPACE_QUOTA_TTL_ONLY : SPACE_QUOTA_EVICTS) &&
+           has_quota == (space_quota_word(own) > 0);
 }
 
 enum status wire_space_encode(const struct space_record *space, struct writer *out)
@@ -371,12 +373,22 @@ enum status wire_space_encode(const struct space_record *space, struct writer *o
     if (space->settings.set & SPACE_SLOPPY) /* same */
         write_u8(out, space->settings.sloppy);
     if (space->settings.set & SPACE_QUOTA) /* same */
-        write_u64(out, space->settings.quota);
+        write_u64(out, space_quota_word(&space->settings));
     write_u64(out, space->stamp);
     write_u64(out, space->by);
     if (space->replicas_stamp)
         write_u64(out, space->replicas_stamp);
     return wire_record_end(out, &before);
+}
+
+/* The inverse of space_quota_word. */
+static void wire_space_quota(uint64_t word, struct space_settings *own)
+{
+    own->quota = word;
+    if (!(word & SPACE_QUOTA_EVICTS))
+        return;
+    own->eviction = word & SPACE_QUOTA_TTL_ONLY ? EVICTION_TTL_ONLY : EVICTION_ANY_KEY;
+    own->quota = word % SPACE_QUOTA_TTL_ONLY;
 }
 
 enum status wire_space_decode(struct slice record, struct space_record *space)
@@ -400,7 +412,7 @@ enum status wire_space_decode(struct slice record, struct space_record *space)
     if (space->settings.set & SPACE_SLOPPY)
         space->settings.sloppy = read_u8(&in);
     if (space->settings.set & SPACE_QUOTA)
-        space->settings.quota = read_u64(&in);
+        wire_space_quota(read_u64(&in), &space->settings);
     space->stamp = read_u64(&in);
     space->by = read_u64(&in);
 

@@ -13,6 +13,8 @@ static void namespace_trim(json_t *settings)
 
     if (strcmp(cli_file_text(settings, "history"), "off") == 0)
         (void)json_object_del(settings, "history");
+    if (strcmp(cli_file_text(settings, "eviction"), "noeviction") == 0)
+        (void)json_object_del(settings, "eviction");
     json_object_foreach_safe(settings, next, name, value)
     {
         if (json_is_null(value) || (json_is_integer(value) && json_integer_value(value) == 0))

@@ -16,6 +16,7 @@ static const struct cli_column space_columns[] = {
     {"BALANCE", "balance", false},
     {"QUOTA", "quota_bytes", true},
     {"USED", "used_bytes", true},
+    {"EVICTION", "eviction", false},
     {"HISTORY", "history", false},
     {"KEYS", "keys", true},
     {"BYTES", "bytes", true},

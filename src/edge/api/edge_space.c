@@ -73,6 +73,7 @@ static uint8_t space_word(const json_t *value, const char *const *words)
 
 static const char *const space_consistencies[] = {"one", "quorum", "all", NULL};
 static const char *const space_conflicts[] = {"siblings", "lww", "strong", NULL};
+static const char *const space_evictions[] = {EVICTION_NAMES, NULL};
 static const char *const space_policies[] = {
 #define BALANCE(NAME, name, meaning) #name,
 #include "balance.def"
@@ -140,6 +141,13 @@ static const char *space_set(struct space_settings *own, const char *name, const
                    ? NULL
                    : "a number of bytes, or 0 for none";
     }
+    if (strcmp(name, "eviction") == 0) {
+        uint8_t word = space_word(value, space_evictions);
+
+        own->eviction = word > 0 ? word - 1 : EVICTION_NONE;
+        own->set |= own->eviction != EVICTION_NONE ? SPACE_QUOTA : 0;
+        return word > 0 ? NULL : "\"noeviction\", \"allkeys-lru\" or \"volatile-lru\"";
+    }
     own->set |= SPACE_TTL;
     return space_ttl(value, &own->ttl_ms) ? NULL : "a duration from 1s to 3650d, or \"none\"";
 }
@@ -174,7 +182,8 @@ static bool space_is_known(const char *name)
     return strcmp(name, "replicas") == 0 || strcmp(name, "consistency") == 0 ||
            strcmp(name, "conflict") == 0 || strcmp(name, "ttl") == 0 ||
            strcmp(name, "balance") == 0 || strcmp(name, "sloppy") == 0 ||
-           strcmp(name, "quota_bytes") == 0 || space_is_history(name);
+           strcmp(name, "quota_bytes") == 0 || strcmp(name, "eviction") == 0 ||
+           space_is_history(name);
 }
 
 /* false: call->fault */
@@ -188,7 +197,7 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
         edge_fault_hint(call->fault,
                         "the valid settings are replicas, consistency, conflict, ttl, balance, "
-                        "sloppy, quota_bytes, history, history_bytes",
+                        "sloppy, quota_bytes, eviction, history, history_bytes",
                         NULL);
         return false;
     }
@@ -196,7 +205,9 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
         return true;
     wanted = space_is_history(name) ? space_set_history(&call->op->space, name, value)
                                     : space_set(&call->op->space.settings, name, value);
-    if ((call->op->space.settings.quota || call->op->space.history_ms) &&
+    if (call->op->space.settings.eviction && call->op->space.settings.quota >= SPACE_QUOTA_TTL_ONLY)
+        wanted = "combined only with a quota below 4 EiB";
+    if ((call->op->space.settings.set & SPACE_QUOTA || call->op->space.history_ms) &&
         slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
         wanted = "set for one namespace at a time, not for _default";
     if (call->op->space.settings.conflict == CONFLICT_STRONG &&
@@ -264,8 +275,7 @@ static json_t *space_json(const struct result_space *space)
         const char *name;
     } names[] = {{SPACE_REPLICAS, "replicas"}, {SPACE_CONSISTENCY, "consistency"},
                  {SPACE_CONFLICT, "conflict"}, {SPACE_TTL, "ttl"},
-                 {SPACE_BALANCE, "balance"},   {SPACE_SLOPPY, "sloppy"},
-                 {SPACE_QUOTA, "quota_bytes"}};
+                 {SPACE_BALANCE, "balance"},   {SPACE_SLOPPY, "sloppy"}};
     const struct space_settings *full = &space->full;
     json_t *object = json_object(), *own = json_array();
 
@@ -282,9 +292,14 @@ static json_t *space_json(const struct result_space *space)
                   full->quota ? json_integer((json_int_t)full->quota) : json_null());
     if (full->quota)
         edge_json_put(object, "used_bytes", json_integer((json_int_t)space->used));
+    edge_json_put(object, "eviction", json_string(space_evictions[full->eviction]));
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (space->own.set & names[i].bit)
             (void)json_array_append_new(own, json_string(names[i].name));
+    if (space->own.quota)
+        (void)json_array_append_new(own, json_string("quota_bytes"));
+    if (space->own.eviction != EVICTION_NONE)
+        (void)json_array_append_new(own, json_string("eviction"));
     space_put_history(object, space);
     edge_json_put(object, "set", own);
     return object;
@@ -325,6 +340,11 @@ static bool space_refuse_history(struct edge_answer *answer, const struct result
 
     if (result->status == STATUS_NO_HISTORY) {
         edge_fault_set(&fault, PROBLEM_BAD_REQUEST, "`history_bytes` needs `history`, which is off",
+                       NULL);
+    } else if (result->status == STATUS_BAD && result->kind == OP_SPACE_PUT) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "`eviction` cannot be combined with `history`, which would keep the "
+                       "evicted values",
                        NULL);
     } else if (turns_on && result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,

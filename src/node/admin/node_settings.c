@@ -18,6 +18,18 @@
  * because both features came in the same version. */
 #define FEATURE_CONSUL_KV_NS FEATURE_TXN_REPLICAS
 
+/* Returns a record's settings in the form in which a request names them. */
+static struct space_settings space_own(const struct space_record *record)
+{
+    struct space_settings own = record->settings;
+
+    if (own.set & SPACE_STRONG) {
+        own.set = (uint8_t)((own.set & ~SPACE_STRONG) | SPACE_CONFLICT);
+        own.conflict = CONFLICT_STRONG;
+    }
+    return own;
+}
+
 static void space_show(struct node *node, const struct space_record *record,
                        struct result_space *shown)
 {
@@ -26,11 +38,7 @@ static void space_show(struct node *node, const struct space_record *record,
     uint8_t planned;
 
     shown->name = effects_copy(node->fx, slice_of(record->name, record->name_size));
-    shown->own = record->settings;
-    if (shown->own.set & SPACE_STRONG) {
-        shown->own.set = (uint8_t)((shown->own.set & ~SPACE_STRONG) | SPACE_CONFLICT);
-        shown->own.conflict = CONFLICT_STRONG;
-    }
+    shown->own = space_own(record);
     node_space_settings(node, shown->name, &shown->full);
     planned = place_replicas_planned(node->place, node_class(node, shown->name));
     shown->replicas_next = planned == shown->full.replicas ? 0 : planned;
@@ -82,9 +90,26 @@ static void space_get(struct node *node, struct slice name, struct result *resul
     result->spaces.count = 1;
 }
 
+/* Returns whether a namespace will keep history after a PUT. */
+static bool space_will_keep_history(const struct node *node, const struct op *op)
+{
+    return op->space.has_history ? op->space.history_ms > 0 : node_history_is_set(node, op->ns);
+}
+
+/* Returns whether a PUT turns eviction on, or changes its policy. */
+static bool space_starts_eviction(const struct node *node, const struct op *op)
+{
+    struct space_settings known;
+
+    node_space_settings(node, op->ns, &known);
+    return op->space.settings.eviction != EVICTION_NONE &&
+           op->space.settings.eviction != known.eviction;
+}
+
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. FOREIGN: a peer of an older
- * version would not know what is strong. */
+ * version would not know what is strong, or what to evict. BAD: eviction would free no space,
+ * because the namespace keeps history. */
 static enum status space_check(const struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -94,6 +119,10 @@ static enum status space_check(const struct node *node, const struct op *op)
         return STATUS_PRECONDITION;
     if (is_strong && is_default)
         return STATUS_UNSUPPORTED;
+    if (op->space.settings.eviction != EVICTION_NONE && space_will_keep_history(node, op))
+        return STATUS_BAD;
+    if (space_starts_eviction(node, op) && !node_all_have(node, FEATURE_EVICT))
+        return STATUS_FOREIGN;
     if (is_strong && slice_equal(op->ns, slice_text(CONSUL_KV_NS)) &&
         !node_all_have(node, FEATURE_CONSUL_KV_NS))
         return STATUS_FOREIGN;
@@ -179,8 +208,32 @@ static bool space_needs_listing(struct node *node, const struct op *op)
            node_space_moves(node, op->ns, &plan.settings, false);
 }
 
+/* Changes only the quota, the eviction policy, or both. */
+static enum status space_store_quota(struct node *node, const struct op *op)
+{
+    const struct space_record *known = place_spaces_find(node->spaces, op->ns);
+    struct space_settings own = known ? space_own(known) : (struct space_settings){0};
+    uint64_t before = space_quota_word(&own);
+    enum status status = space_check(node, op);
+
+    if (op->space.changes_quota)
+        own.quota = op->space.settings.quota;
+    if (op->space.changes_eviction)
+        own.eviction = op->space.settings.eviction;
+    if (own.eviction != EVICTION_NONE && own.quota >= SPACE_QUOTA_TTL_ONLY)
+        own.quota = SPACE_QUOTA_TTL_ONLY - 1;
+    own.set = (uint8_t)((own.set & ~SPACE_QUOTA) | (space_quota_word(&own) ? SPACE_QUOTA : 0));
+    return status != STATUS_OK || space_quota_word(&own) == before
+               ? status
+               : node_space_write(node, op->ns, &own, false);
+}
+
 static void space_put(struct node *node, const struct op *op, struct result *result)
 {
+    if (op->space.changes_quota || op->space.changes_eviction) {
+        result->status = space_store_quota(node, op);
+        return;
+    }
     result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
     result->status = space_store(node, op, false);
     if (result->status == STATUS_OK)

@@ -181,7 +181,7 @@ static void drop_row_gone(struct node *node, const struct gc_round *round,
         sync_dead_add(node->sync, round->partition, -1);
     else if (store_key_is_version(row_key))
         node->above->version_collected(node, row_key, round->partition, item->bytes);
-    node_quota_row(node, round->partition, row_key, item->bytes, 0);
+    node_quota_collected(node, round->partition, row_key, item->bytes, item->is_dead);
     node->keys -= node->keys > 0;
     node->bytes -= node->bytes > item->bytes ? item->bytes : node->bytes;
 }

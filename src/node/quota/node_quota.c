@@ -8,6 +8,9 @@
 #include "node_quota_impl.h"
 #include "table.h"
 
+/* A namespace that evicts refuses writes only when it is this far above twice its quota. */
+#define EVICTION_BACKLOG_MAX (UINT64_C(256) << 20)
+
 /* --- which there are */
 
 struct node_quota *node_quota_named(const struct node *node, uint64_t name)
@@ -23,17 +26,34 @@ struct node_quota *node_quota_of(const struct node *node, struct slice ns)
     return node->quotas ? node_quota_named(node, place_spaces_name_hash(node->spaces, ns)) : NULL;
 }
 
+struct node_quota *node_quota_of_row(const struct node *node, struct slice row_key)
+{
+    struct slice ns, key;
+    uint64_t prefix;
+
+    return node->quotas && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK
+               ? node_quota_of(node, ns)
+               : NULL;
+}
+
 static void quota_free(struct node_quota *quota)
 {
+    node_evict_delete(quota->evictor);
     free(quota->bytes);
     free(quota->told);
 }
 
-static void quota_add(struct node *node, struct slice ns, uint64_t limit)
+static void quota_add(struct node *node, struct slice ns, const struct space_settings *settings)
 {
     struct node_quotas *quotas = node->quotas;
     struct node_quota *quota = node_quota_of(node, ns);
 
+    /* The policy determines which rows count, so a new one starts a new count. */
+    if (quota && settings->eviction != (quota->evictor ? quota->evictor->policy : EVICTION_NONE)) {
+        quota_free(quota);
+        *quota = quotas->items[--quotas->count];
+        quota = NULL;
+    }
     if (!quota) {
         uint64_t *bytes = calloc(place_partition_max(node->place), sizeof(*bytes));
 
@@ -43,9 +63,11 @@ static void quota_add(struct node *node, struct slice ns, uint64_t limit)
         quota = &quotas->items[quotas->count++];
         *quota =
             (struct node_quota){.name = place_spaces_name_hash(node->spaces, ns), .bytes = bytes};
+        if (settings->eviction != EVICTION_NONE)
+            quota->evictor = node_evict_new(node, ns, (enum eviction_policy)settings->eviction);
         quotas->is_due = true;
     }
-    quota->limit = limit;
+    quota->limit = settings->quota;
 }
 
 static struct slice quota_name(const struct space_record *record)
@@ -62,13 +84,13 @@ void node_quota_follow(struct node *node)
     for (uint32_t i = 0; i < count; i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
 
-        if (!(record->settings.set & SPACE_QUOTA) ||
-            (node->quotas && node->quotas->count == NAMESPACES_MAX))
+        if (record->settings.quota == 0 || (node->quotas && node->quotas->count == NAMESPACES_MAX &&
+                                            !node_quota_of(node, quota_name(record))))
             continue;
         if (!node->quotas)
             node->quotas = calloc(1, sizeof(*node->quotas));
         if (node->quotas)
-            quota_add(node, quota_name(record), record->settings.quota);
+            quota_add(node, quota_name(record), &record->settings);
     }
     if (!node->quotas)
         return;
@@ -116,12 +138,23 @@ void node_quota_tick(struct node *node)
              quotas->is_running && !quotas->is_reading
                  ? instant_min(quotas->page_at, quotas->sum_at)
                  : quotas->sum_at);
+    for (uint32_t i = 0; i < quotas->count; i++)
+        if (quotas->items[i].evictor)
+            node_evict_tick(node, &quotas->items[i]);
+}
+
+void node_quota_wake(struct node *node, instant at)
+{
+    struct heap_node *timer = &node->quotas->timer.in_timers;
+
+    if (timer->place == 0 || at < timer->when)
+        heap_set(&node->timers, timer, at);
 }
 
 /* --- a write */
 
 /* A cell has the keys whose hashes begin with its bits, and so its share of the bytes. */
-static uint64_t quota_share(const struct node *node, const struct node_quota *quota)
+uint64_t node_quota_share(const struct node *node, const struct node_quota *quota)
 {
     return quota->limit >> node_cell_view(node);
 }
@@ -133,11 +166,23 @@ uint64_t node_quota_used(const struct node *node, struct slice ns)
     return quota ? quota->used << node_cell_view(node) : 0;
 }
 
+/* Only the data that may not be evicted can fill a namespace that evicts. The second limit protects
+ * the disks if eviction falls far behind. */
+static bool quota_fits(const struct node *node, const struct node_quota *quota, uint64_t bytes)
+{
+    uint64_t share = node_quota_share(node, quota);
+
+    if (!quota->evictor || !quota->evictor->is_active)
+        return quota->used + bytes <= share;
+    return quota->evictor->pinned_total + bytes <= share &&
+           quota->used <= 2 * share + EVICTION_BACKLOG_MAX;
+}
+
 bool node_quota_has_space(const struct node *node, struct slice ns, uint64_t bytes)
 {
     const struct node_quota *quota = node_quota_of(node, ns);
 
-    return !quota || quota->used + bytes <= quota_share(node, quota);
+    return !quota || quota_fits(node, quota, bytes);
 }
 
 void node_quota_show(const struct node *node, struct slice ns, struct result *result)
@@ -192,9 +237,10 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
     /* A small value can take fewer bytes than the tombstone that it replaces. It still counts. */
     if (data_after > data && after < before + (data_after - data))
         after = before + (data_after - data);
-    if (task->kind != TASK_RECORD && data_after > data &&
-        quota->used + (after - before) > quota_share(node, quota))
+    if (task->kind != TASK_RECORD && data_after > data && !quota_fits(node, quota, after - before))
         return STATUS_QUOTA;
+    if (quota->evictor && task->kind != TASK_RECORD && data_after > data)
+        node_evict_admitted(node, quota->evictor, task->op.key, object, after - before);
     /* Until the sum is made again: others hear of it then. */
     quota->used = quota->used + after > before ? quota->used + after - before : 0;
     return STATUS_OK;

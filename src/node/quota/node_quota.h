@@ -4,6 +4,7 @@
  *   rows of this peer   node_quota_count.c  counted once after a start, then kept up by commits
  *   rows of the cell    node_quota_sum.c    each partition told by one of its owners, each second
  *   a write             node_quota.c        is it more than there is room for?
+ *   eviction            node_evict.h        deletes the least recently used keys instead
  *
  * Where no namespace has a quota there is nothing of all this: node->quotas is NULL. */
 #ifndef GOSSAMER_NODE_QUOTA_H
@@ -16,6 +17,8 @@
 /* What another peer speaks for, and which owners it goes by. */
 struct quota_told {
     uint64_t bytes, basis;
+    uint64_t pinned; /* of `bytes`, those that may not be evicted */
+    uint64_t summed; /* `bytes` when the last sum was made */
 };
 
 /* Bytes are those of a row key and its record, for each row once. */
@@ -30,6 +33,8 @@ struct node_quota {
     uint64_t found;  /* so far, in the partition that is being counted */
     bool is_counted; /* else `bytes` and `part` say nothing yet */
     bool is_summed;  /* this peer adds up, and has all parts */
+
+    struct evictor *evictor; /* owned; NULL: the namespace does not evict */
 };
 
 struct node_quotas {
@@ -77,9 +82,11 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
 
 /* --- node_quota_count.c */
 
-/* node_quota_row learns that a row went from so many bytes to so many, 0: it is not there. */
-void node_quota_row(struct node *node, uint32_t partition, struct slice row_key, size_t before,
-                    size_t after);
+/* Counts a write of a row that has been committed. */
+void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key);
+/* Counts a row that garbage collection has removed. `is_dead`: it was a tombstone. */
+void node_quota_collected(struct node *node, uint32_t partition, struct slice row_key, size_t bytes,
+                          bool is_dead);
 /* node_quota_recount has a partition counted again: a row in it is damaged. */
 void node_quota_recount(struct node *node, uint32_t partition);
 /* A page of rows to count was read. */
@@ -89,6 +96,21 @@ void node_quota_loaded(struct node *node, struct node_read *read, const struct e
 
 /* A peer tells what namespaces use of its partitions. */
 void node_quota_message(struct node *node, uint64_t peer, const struct message_used *used);
+
+/* --- node_evict_policy.c */
+
+/* Returns whether the eviction `op` may delete a key that now holds `object`. The coordinator or
+ * proposer checks this in the same step in which it writes the tombstone. */
+bool node_evict_permits(const struct node *node, const struct op *op,
+                        const struct crdt_object *object);
+/* Returns whether a stored row looks like a key that may be evicted. It only selects candidates. */
+bool node_evict_permits_row(const struct node *node, struct slice row_key,
+                            const struct crdt_object *object);
+
+/* --- node_evict_use.c */
+
+/* Records that a request has used its key, if the namespace evicts. */
+void node_evict_note_use(struct node *node, const struct op *op);
 
 /* --- node_spent.c */
 

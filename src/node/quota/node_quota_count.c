@@ -16,32 +16,54 @@
 #define COUNT_SHARE 3u                /* clients have the disk so much longer than we do */
 #define COUNT_TRIES 8u
 
-static struct node_quota *quota_of_row(const struct node *node, struct slice row_key)
+/* A namespace that evicts counts neither tombstones nor the versions that a backup retains.
+ * Eviction cannot remove those, and would empty the namespace while garbage collection pauses. */
+static size_t count_bytes(const struct node_quota *quota, struct slice row_key, size_t bytes,
+                          bool is_dead)
 {
-    struct slice ns, key;
-    uint64_t prefix;
-
-    return store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK ? node_quota_of(node, ns)
-                                                                     : NULL;
+    return quota->evictor && (is_dead || store_key_is_version(row_key)) ? 0 : bytes;
 }
 
 /* --- what commits change */
 
-void node_quota_row(struct node *node, uint32_t partition, struct slice row_key, size_t before,
-                    size_t after)
+static void count_change(struct node *node, struct node_quota *quota, const struct quota_row *row)
 {
     struct node_quotas *quotas = node->quotas;
-    struct node_quota *quota = quotas ? quota_of_row(node, row_key) : NULL;
+
+    node_quota_change(quotas, quota, row->partition, (uint64_t)row->after - row->before);
+    if (quota->evictor)
+        node_evict_changed(node, quota, row);
+    if (!quotas->is_running || row->partition != quotas->partition)
+        return;
+    if (quotas->cursor && slice_compare(row->key, blob_slice(quotas->cursor)) < 0)
+        quota->found += (uint64_t)row->after - row->before;
+    else
+        quotas->is_changed = true;
+}
+
+void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key)
+{
+    struct node_quota *quota = node_quota_of_row(node, row_key);
+    struct quota_row row = {
+        .key = row_key, .partition = write->partition, .is_evictable = write->is_evictable};
 
     if (!quota)
         return;
-    node_quota_change(quotas, quota, partition, (uint64_t)after - before);
-    if (!quotas->is_running || partition != quotas->partition)
+    row.before = count_bytes(quota, row_key, write->had_bytes, write->was_dead);
+    row.after = write->is_delete ? 0 : count_bytes(quota, row_key, write->bytes, write->is_dead);
+    count_change(node, quota, &row);
+}
+
+void node_quota_collected(struct node *node, uint32_t partition, struct slice row_key, size_t bytes,
+                          bool is_dead)
+{
+    struct node_quota *quota = node_quota_of_row(node, row_key);
+    struct quota_row row = {.key = row_key, .partition = partition};
+
+    if (!quota)
         return;
-    if (quotas->cursor && slice_compare(row_key, blob_slice(quotas->cursor)) < 0)
-        quota->found += (uint64_t)after - before;
-    else
-        quotas->is_changed = true;
+    row.before = count_bytes(quota, row_key, bytes, is_dead);
+    count_change(node, quota, &row);
 }
 
 void node_quota_recount(struct node *node, uint32_t partition)
@@ -162,6 +184,21 @@ static bool count_is_unsure(const struct node *node)
     return is_unsure;
 }
 
+/* Returns the bytes that a stored row adds to a namespace that evicts, and indexes its key. */
+static size_t count_for_eviction(struct node *node, struct node_quota *quota,
+                                 const struct store_row *stored)
+{
+    struct crdt_object *object = &node->object_a;
+    struct quota_row row = {.key = stored->key, .partition = node->quotas->partition};
+    bool is_valid = node_evict_decode(stored, object);
+
+    row.after = count_bytes(quota, row.key, row.key.size + stored->value.size,
+                            is_valid && crdt_object_is_dead(object, 0));
+    if (is_valid && row.after > 0)
+        node_evict_found(node, quota->evictor, &row, object);
+    return row.after;
+}
+
 static void count_rows(struct node *node, const struct event *event)
 {
     struct node_quotas *quotas = node->quotas;
@@ -169,9 +206,11 @@ static void count_rows(struct node *node, const struct event *event)
 
     for (uint32_t i = 0; i < count; i++) {
         const struct store_row *row = &event->loaded.rows[i];
-        struct node_quota *quota = quota_of_row(node, row->key);
+        struct node_quota *quota = node_quota_of_row(node, row->key);
 
-        if (quota)
+        if (quota && quota->evictor)
+            quota->found += count_for_eviction(node, quota, row);
+        else if (quota)
             quota->found += row->key.size + row->value.size;
     }
     if (count > 0) {
@@ -187,10 +226,14 @@ void node_quota_loaded(struct node *node, struct node_read *read, const struct e
     struct node_quotas *quotas = node->quotas;
     bool is_ours = quotas && quotas->is_reading && read->ticket == quotas->page;
     enum status status = event->loaded.status;
+    uint64_t read_id = read->ticket;
+    uint32_t victim = (uint32_t)read->request;
 
     node_read_end(node, read);
-    if (!is_ours)
+    if (!is_ours) {
+        node_evict_loaded(node, read_id, victim, event);
         return;
+    }
     quotas->is_reading = false;
     quotas->page_at =
         node->now + (pool_used(&node->tasks) > 0 ? COUNT_SHARE * (node->now - quotas->asked) : 0);
@@ -202,5 +245,5 @@ void node_quota_loaded(struct node *node, struct node_read *read, const struct e
         quotas->tries = 0;
         count_rows(node, event);
     }
-    heap_set(&node->timers, &quotas->timer.in_timers, quotas->page_at);
+    node_quota_wake(node, quotas->page_at);
 }

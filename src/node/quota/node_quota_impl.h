@@ -3,6 +3,7 @@
 #ifndef GOSSAMER_NODE_QUOTA_IMPL_H
 #define GOSSAMER_NODE_QUOTA_IMPL_H
 
+#include "node_evict.h"
 #include "node_quota.h"
 
 /* node_quota.c */
@@ -10,6 +11,12 @@
  * by the hash of its name. */
 struct node_quota *node_quota_named(const struct node *node, uint64_t name);
 struct node_quota *node_quota_of(const struct node *node, struct slice ns);
+/* Returns the quota of the namespace of a row, or NULL. */
+struct node_quota *node_quota_of_row(const struct node *node, struct slice row_key);
+/* Returns the part of a quota that applies to this peer's cell. */
+uint64_t node_quota_share(const struct node *node, const struct node_quota *quota);
+/* Makes the next tick happen at `at` or earlier. */
+void node_quota_wake(struct node *node, instant at);
 
 /* node_quota_count.c */
 void node_quota_count(struct node *node);
@@ -19,6 +26,12 @@ void node_quota_count(struct node *node);
 void node_quota_change(struct node_quotas *quotas, struct node_quota *quota, uint32_t partition,
                        uint64_t change);
 void node_quota_sum(struct node *node);
+/* Returns whether this peer reports the size of a partition. That peer also evicts its keys. */
+bool node_quota_is_ours(const struct node_quotas *quotas, uint32_t partition);
+/* Returns the peer that does so, which is the first reachable replica; 0: there is none. */
+uint64_t node_quota_reporter(struct node *node, uint32_t partition);
+/* Sends keys that clients have used to that peer. */
+void node_quota_send_uses(struct node *node, uint64_t peer, uint64_t name, struct slice ids);
 /* The peer that adds up what has a name. */
 uint64_t node_quota_home(struct node *node, uint64_t name);
 

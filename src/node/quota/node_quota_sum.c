@@ -19,9 +19,10 @@ enum used_kind {
     USED_ASK,  /* the sender does not know yet: what it told before holds */
     USED_PART, /* what the sender speaks for */
     USED_SUM,  /* the answer to both */
+    USED_KEYS, /* keys that clients have used, for the peer that evicts them */
 };
 
-static bool sum_is_ours(const struct node_quotas *quotas, uint32_t partition)
+bool node_quota_is_ours(const struct node_quotas *quotas, uint32_t partition)
 {
     return quotas->ours[partition / 8] >> partition % 8 & 1;
 }
@@ -31,26 +32,44 @@ void node_quota_change(struct node_quotas *quotas, struct node_quota *quota, uin
 {
     ensure(partition / 8 < sizeof(quotas->ours));
     quota->bytes[partition] += change;
-    if (sum_is_ours(quotas, partition))
+    if (node_quota_is_ours(quotas, partition))
         quota->part += change;
 }
 
 /* --- who speaks for a partition */
 
-static bool sum_speaks(struct node *node, uint32_t partition)
+uint64_t node_quota_reporter(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
 
-    if (!place_owns(node->place, partition, node->self))
-        return false;
     place_owners(node->place, partition, &owners);
-    for (uint8_t i = 0; i < owners.base_count; i++) {
-        if (owners.peers[i].id8 == node->self)
-            return true;
-        if (node_peer_is_reachable(node, owners.peers[i].id8))
-            return false;
-    }
-    return false;
+    for (uint8_t i = 0; i < owners.base_count; i++)
+        if (owners.peers[i].id8 == node->self || node_peer_is_reachable(node, owners.peers[i].id8))
+            return owners.peers[i].id8;
+    return 0;
+}
+
+static bool sum_speaks(struct node *node, uint32_t partition)
+{
+    return place_owns(node->place, partition, node->self) &&
+           node_quota_reporter(node, partition) == node->self;
+}
+
+void node_quota_send_uses(struct node *node, uint64_t peer, uint64_t name, struct slice ids)
+{
+    struct message used = {.kind = MESSAGE_USED,
+                           .used = {.name = name, .kind = USED_KEYS, .keys = ids}};
+
+    (void)node_send_plain(node, peer, &used);
+}
+
+/* Until the next sum, a peer that evicts treats the partitions that it has gained or lost as if
+ * they had been in its last report. Otherwise it would evict everything that it has gained. */
+static void sum_shift(struct node_quota *quota, uint64_t bytes)
+{
+    quota->part += bytes;
+    if (quota->evictor)
+        quota->evictor->summed_part += bytes;
 }
 
 /* The owners changed, or who of them is there. */
@@ -61,13 +80,13 @@ static void sum_divide(struct node *node, uint64_t basis)
     quotas->basis = basis;
     memset(quotas->ours, 0, sizeof(quotas->ours));
     for (uint32_t i = 0; i < quotas->count; i++)
-        quotas->items[i].part = 0;
+        sum_shift(&quotas->items[i], -quotas->items[i].part);
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         if (!sum_speaks(node, p))
             continue;
         quotas->ours[p / 8] |= (uint8_t)(1u << p % 8);
         for (uint32_t i = 0; i < quotas->count; i++)
-            quotas->items[i].part += quotas->items[i].bytes[p];
+            sum_shift(&quotas->items[i], quotas->items[i].bytes[p]);
     }
 }
 
@@ -107,10 +126,18 @@ static uint64_t sum_part(const struct node_quota *quota)
     return (int64_t)quota->part > 0 ? quota->part : 0;
 }
 
-/* False: something is missing, and the last sum stays. */
-static bool sum_add(struct node *node, struct node_quota *quota)
+/* Adopts a new sum, this peer's own or that of another. */
+static void sum_adopt(struct node *node, struct node_quota *quota, const struct message_used *sum)
 {
-    uint64_t used = sum_part(quota);
+    quota->used = sum->bytes;
+    if (quota->evictor && sum->basis == node->quotas->basis && quota->is_counted)
+        node_evict_summed(node, quota, sum);
+}
+
+/* False: something is missing, and the last sum stays. */
+static bool sum_add(struct node *node, struct node_quota *quota, const struct message_used *own)
+{
+    struct message_used sum = *own;
 
     if (!sum_is_known(node, quota))
         return false;
@@ -128,9 +155,13 @@ static bool sum_add(struct node *node, struct node_quota *quota)
         told = &quota->told[pool_index(&node->peers, peer)];
         if (told->basis != node->quotas->basis)
             return false;
-        used += told->bytes;
+        sum.bytes += told->bytes;
+        sum.pinned += told->pinned;
     }
-    quota->used = used;
+    for (uint32_t i = 0; quota->told && i < node->peers.capacity; i++)
+        quota->told[i].summed = quota->told[i].bytes;
+    sum.part = own->bytes;
+    sum_adopt(node, quota, &sum);
     return true;
 }
 
@@ -154,7 +185,9 @@ void node_quota_sum(struct node *node)
                                         .bytes = sum_part(quota),
                                         .basis = basis}};
 
-        quota->is_summed = home == node->self && sum_add(node, quota);
+        if (quota->evictor)
+            used.used.pinned = node_evict_pinned(node, quota->evictor);
+        quota->is_summed = home == node->self && sum_add(node, quota, &used.used);
         if (home == node->self)
             continue;
         free(quota->told);
@@ -172,7 +205,11 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
     if (!quota || !known)
         return; /* the settings are on their way */
     if (used->kind == USED_SUM) {
-        quota->used = used->bytes;
+        sum_adopt(node, quota, used);
+        return;
+    }
+    if (used->kind == USED_KEYS) {
+        node_evict_uses_received(node, quota, used->keys);
         return;
     }
     if (!quota->told)
@@ -181,11 +218,19 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
         struct quota_told *told = &quota->told[pool_index(&node->peers, known)];
 
         told->basis = used->basis;
-        if (used->kind == USED_PART)
+        if (used->kind == USED_PART) {
             told->bytes = used->bytes;
+            told->pinned = used->pinned;
+        }
+        sum.used.part = told->summed;
     }
     if (!quota->is_summed)
         return;
     sum.used.bytes = quota->used;
+    if (quota->evictor && quota->evictor->is_active) { /* `part` must match the sum exactly */
+        sum.used.bytes = quota->evictor->summed;
+        sum.used.pinned = quota->evictor->pinned_total;
+        sum.used.basis = node->quotas->basis;
+    }
     (void)node_send_plain(node, peer, &sum);
 }

@@ -3,6 +3,7 @@
  * beforehand, and replicates it afterwards. */
 #include "node_request_impl.h"
 #include "gc/node_gc.h"
+#include "quota/node_quota.h"
 
 /* Replaces all values by a copy of `old` with the task's expiry. Older peers would order a marked
  * copy and its siblings differently, and last-writer-wins could then discard all of them. */
@@ -99,6 +100,16 @@ static enum status coord_replace(struct node *node, struct node_task *task,
                : status;
 }
 
+/* Evicts a plain value of an eventual key. The actor has 47 bits, so it is not a reserved one. */
+static enum status coord_evict(const struct node *node, struct node_task *task,
+                               struct crdt_object *object)
+{
+    struct hash16 hash = hash_key(node->founding.hash_seed, task->op.ns, task->op.key);
+
+    task->coord.dot.actor = bytes_load_u64(hash.bytes + 8) >> 17 | 1;
+    return crdt_object_evict(object, &task->coord.dot) ? STATUS_OK : STATUS_PRECONDITION;
+}
+
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
 {
     const struct op *op = &task->op;
@@ -130,6 +141,10 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
+    if (op->kv.evicts && !node_evict_permits(node, op, object))
+        return STATUS_PRECONDITION;
+    if (op->kv.evicts && op->kv.once.stamp == 0 && crdt_object_is_plain(object))
+        return coord_evict(node, task, object);
     if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed || op->kv.only_type))
         status = node_sequencer_delete_root(node, task, seen);
     if (status != STATUS_OK)

@@ -90,7 +90,8 @@ void node_sequencer_wrote(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
 
-    if (task->coord.path_size > 0 || !node_is_sequenced(node, op))
+    /* An eviction yields to every concurrent write, so replicas need not check it. */
+    if (task->coord.path_size > 0 || op->kv.evicts || !node_is_sequenced(node, op))
         return;
     task->coord.sequenced.actor = task->coord.dot.actor;
     task->coord.sequenced.kind = op->kind == OP_UPDATE ? (uint8_t)op->kv.update : CRDT_TOMBSTONE;

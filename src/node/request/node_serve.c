@@ -76,6 +76,7 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
                     .kv.once = {asked->once_by, asked->once},
                     .kv.over = asked->over,
                     .kv.closes = asked->closes,
+                    .kv.evicts = asked->evicts,
                     .writer = asked->writer,
                     .kv.fence = {asked->fence_of, asked->fence},
                     .kv.is_again = asked->again,

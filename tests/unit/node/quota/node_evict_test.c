@@ -1,0 +1,220 @@
+/* node_evict_test.c: what a namespace that evicts deletes, and what it keeps. */
+#include "quota_net.h"
+
+#define QUOTA 30000u
+
+static struct op settings_op(enum eviction_policy policy, enum conflict_policy conflict)
+{
+    return (struct op){.kind = OP_SPACE_PUT,
+                       .ns = slice_text("n"),
+                       .space.settings = {.set = SPACE_QUOTA | SPACE_CONFLICT,
+                                          .conflict = (uint8_t)conflict,
+                                          .eviction = (uint8_t)policy,
+                                          .quota = QUOTA}};
+}
+
+static struct net *cache_new(unsigned peers, enum eviction_policy policy,
+                             enum conflict_policy conflict)
+{
+    struct net *net = net_formed(peers, 3);
+    struct op op = settings_op(policy, conflict);
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    return net;
+}
+
+/* Writes 1,000 bytes to the key `prefix` + `number`, and lets 50 ms pass. */
+static enum status cache_put(struct net *net, const char *prefix, unsigned number, bool has_ttl)
+{
+    static const uint8_t body[1000];
+    char key[16];
+    struct op op = {.kind = OP_PUT, .ns = slice_text("n"), .kv.body = slice_of(body, sizeof(body))};
+    enum status status;
+
+    (void)snprintf(key, sizeof(key), "%s%u", prefix, number);
+    op.key = slice_text(key);
+    op.kv.ttl_ms = has_ttl ? TTL_MAX_MS : 0;
+    status = net_do(net, 0, &op)->status;
+    net_run(net, 50);
+    return status;
+}
+
+static unsigned cache_count(struct net *net, const char *prefix, unsigned from, unsigned until)
+{
+    unsigned count = 0;
+
+    for (unsigned i = from; i < until; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof(key), "%s%u", prefix, i);
+        count += net_value(net, 0, key)->status == STATUS_OK;
+    }
+    return count;
+}
+
+static void cache_fill(struct net *net, unsigned from, unsigned until)
+{
+    for (unsigned i = from; i < until; i++)
+        assert_int_equal(cache_put(net, "k", i, true), STATUS_OK);
+    net_run(net, 4000);
+}
+
+static uint64_t cache_evicted(struct net *net)
+{
+    uint64_t count = 0;
+
+    for (unsigned i = 0; i < net->count; i++)
+        count += net->peers[i].node ? net_metric(net, i, METRIC_KEYS_EVICTED) : 0;
+    return count;
+}
+
+/* All reads go through one peer, so the other two learn of them only by messages. */
+TEST(test_keys_that_are_read_stay)
+{
+    for (enum conflict_policy conflict = CONFLICT_SIBLINGS; conflict <= CONFLICT_STRONG;
+         conflict++) {
+        struct net *net = cache_new(3, EVICTION_ANY_KEY, conflict);
+        unsigned left;
+
+        for (unsigned i = 0; i < 6; i++)
+            assert_int_equal(cache_put(net, "hot", i, false), STATUS_OK);
+        for (unsigned i = 0; i < 100; i++) {
+            assert_int_equal(cache_put(net, "k", i, false), STATUS_OK);
+            assert_int_equal(cache_count(net, "hot", 0, 6), 6);
+            net_run(net, 100);
+        }
+        net_run(net, 4000);
+        assert_int_equal(cache_count(net, "k", 0, 50), 0);
+        left = cache_count(net, "k", 0, 100) + cache_count(net, "hot", 0, 6);
+        assert_in_range(left, 20, QUOTA / 1000);
+        assert_int_equal(cache_evicted(net), 106 - left);
+        net_delete(net);
+    }
+}
+
+TEST(test_nothing_is_evicted_without_a_policy_or_below_the_quota)
+{
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+    struct op op = settings_op(EVICTION_NONE, CONFLICT_SIBLINGS);
+    unsigned stored = 24;
+
+    cache_fill(net, 0, stored);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 4000);
+    while (cache_put(net, "k", stored, true) == STATUS_OK)
+        assert_true(++stored < 60);
+    net_run(net, 4000);
+    assert_int_equal(cache_count(net, "k", 0, stored), stored);
+    net_delete(net);
+}
+
+TEST(test_keys_without_a_ttl_stay_and_can_fill_the_namespace)
+{
+    struct net *net = cache_new(3, EVICTION_TTL_ONLY, CONFLICT_STRONG);
+    unsigned kept = 0;
+
+    cache_fill(net, 0, 50);
+    while (cache_put(net, "kept", kept, false) == STATUS_OK) {
+        assert_true(++kept < 40);
+        net_run(net, 500);
+    }
+    net_run(net, 10000);
+    assert_in_range(kept, 22, QUOTA / 1000 + 4);
+    assert_int_equal(cache_count(net, "kept", 0, kept), kept);
+    assert_in_range(cache_count(net, "k", 0, 50), 0, 2);
+    net_delete(net);
+}
+
+TEST(test_a_set_is_evicted_with_all_its_members)
+{
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+    struct op add = {.kind = OP_UPDATE, .ns = slice_text("n"), .kv.update = UPDATE_ADD};
+    struct op read = {.kind = OP_COLLECTION, .ns = add.ns, .key = slice_text("s")};
+
+    for (char member = 'a'; member <= 'z'; member++) {
+        add.key = slice_of((const char[]){'s', 0, 3, member}, 4);
+        assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+    }
+    assert_int_equal(net_do(net, 0, &read)->elements, 26);
+    cache_fill(net, 0, 100);
+    assert_int_equal(net_do(net, 0, &read)->status, STATUS_MISSING);
+    assert_int_equal(cache_evicted(net), 101 - cache_count(net, "k", 0, 100));
+    net_delete(net);
+}
+
+TEST(test_files_and_tables_are_protected)
+{
+    struct net *net = cache_new(1, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+    struct node *node = net->peers[0].node;
+    struct op file = net_op(OP_PUT, "file", "v");
+    struct crdt_object table = {.value_count = 1, .values = {{.kind = CRDT_TABLE}}};
+
+    file.kv.meta = slice_of((const uint8_t[]){META_DESCRIPTION, 0, 1, 'x'}, 4);
+    assert_int_equal(net_do(net, 0, &file)->status, STATUS_OK);
+    assert_int_equal(net_put(net, 0, "\1\1files/chunk", "v")->status, STATUS_OK);
+    cache_fill(net, 0, 100);
+    assert_int_equal(net_value(net, 0, "file")->status, STATUS_OK);
+    assert_int_equal(net_value(net, 0, "\1\1files/chunk")->status, STATUS_OK);
+    assert_false(node_evict_allows(node, quota_at(net, 0)->evictor, slice_text("t"), &table));
+    net_delete(net);
+}
+
+/* Garbage collection pauses, so the tombstones stay. They must not displace the keys. */
+TEST(test_eviction_continues_while_a_replica_is_down)
+{
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
+
+    net_kill(net, 2);
+    net_run(net, 15000);
+    cache_fill(net, 0, 300);
+    assert_in_range(cache_count(net, "k", 0, 300), 20, QUOTA / 1000);
+    net_boot(net, 2);
+    net_run(net, 20000);
+    assert_int_equal(cache_count(net, "k", 0, 200), 0);
+    net_delete(net);
+}
+
+TEST(test_stored_keys_are_found_even_if_the_index_is_too_small)
+{
+    struct net *net = net_formed(1, 3);
+    struct op op = settings_op(EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+
+    cache_fill(net, 0, 200);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_true(quota_at(net, 0)->evictor->index.capacity <= 64);
+    quota_at(net, 0)->evictor->index.capacity_max = 64;
+    net_run(net, 30000);
+    assert_in_range(cache_count(net, "k", 0, 200), 20, QUOTA / 1000);
+    net_delete(net);
+}
+
+TEST(test_history_and_older_peers_rule_out_eviction)
+{
+    struct net *net = net_formed(2, 3);
+    struct op op = settings_op(EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+    const struct swim_view *view = swim_find(net->peers[0].node->swim, net->peers[1].node->self);
+
+    op.space.has_history = true;
+    op.space.history_ms = 60000;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_BAD);
+    op.space.has_history = false;
+    op.space.history_ms = 0;
+    ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_EVICT;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_FOREIGN);
+    net_delete(net);
+}
+
+TEST(test_the_index_finds_what_is_left_after_removals)
+{
+    struct evict_index index = {.capacity_max = 1024};
+
+    for (uint64_t id = 1; id <= 768; id++)
+        assert_non_null(node_evict_index_add(&index, id * id));
+    assert_null(node_evict_index_add(&index, 2));
+    for (uint64_t id = 1; id <= 768; id += 3)
+        node_evict_index_remove(&index, node_evict_index_find(&index, id * id));
+    for (uint64_t id = 1; id <= 768; id++)
+        assert_int_equal(!node_evict_index_find(&index, id * id), id % 3 == 1);
+    free(index.slots);
+}
