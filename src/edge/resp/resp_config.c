@@ -1,17 +1,64 @@
-/* resp_config.c: CONFIG: what programs look at before they begin, and the few settings that they
- * make for the peer that they ask. All others stand in its file. */
+/* resp_config.c: CONFIG GET and SET. maxmemory and maxmemory-policy are the quota and the eviction
+ * policy of the selected database. The other parameters belong to this peer. */
 #include "glob.h"
 #include "resp.h"
 
 #define CONFIG_EVENTS "notify-keyspace-events"
 #define CONFIG_SLOWER "slowlog-log-slower-than"
 #define CONFIG_LENGTH "slowlog-max-len"
+#define CONFIG_MEMORY "maxmemory"
+#define CONFIG_POLICY "maxmemory-policy"
+
+static const char *const config_policies[] = {EVICTION_NAMES};
 
 /* What CONFIG SET asks for, as it is before. */
 struct config_wish {
     unsigned notify;
     int64_t slow_us, slow_max;
+    struct op_space space;
 };
+
+/* Reads a number of bytes with one of Redis' units. */
+static bool config_read_bytes(struct slice text, uint64_t *bytes)
+{
+    static const struct {
+        const char *name;
+        int64_t bytes;
+    } units[] = {{"", 1},        {"b", 1},        {"k", 1000},       {"kb", 1 << 10},
+                 {"m", 1000000}, {"mb", 1 << 20}, {"g", 1000000000}, {"gb", 1 << 30}};
+    size_t digits = 0;
+    int64_t number;
+
+    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
+        digits++;
+    if (!resp_integer(slice_of(text.data, digits), &number))
+        return false;
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+        if (resp_is_word(slice_of(text.data + digits, text.size - digits), units[i].name) &&
+            number <= INT64_MAX / units[i].bytes) {
+            *bytes = (uint64_t)(number * units[i].bytes);
+            return true;
+        }
+    return false;
+}
+
+/* Reads maxmemory or maxmemory-policy. Returns NULL, or what is wrong with the value. */
+static const char *config_take_quota(struct slice name, struct slice value, struct op_space *space)
+{
+    if (resp_is_word(name, CONFIG_MEMORY)) {
+        space->changes_quota = true;
+        return config_read_bytes(value, &space->settings.quota) ? NULL
+                                                                : CONFIG_MEMORY
+                   " must be a number of bytes, such as 1048576 or 100mb";
+    }
+    space->changes_eviction = true;
+    for (uint8_t i = 0; i < sizeof config_policies / sizeof config_policies[0]; i++)
+        if (resp_is_word(value, config_policies[i])) {
+            space->settings.eviction = i;
+            return NULL;
+        }
+    return "the supported values of " CONFIG_POLICY " are noeviction, allkeys-lru and volatile-lru";
+}
 
 /* One name and its value. False: call->fault. */
 static bool config_take(struct resp_call *call, struct slice name, struct slice value,
@@ -20,6 +67,13 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     enum edge_scope scope = resp_is_word(name, CONFIG_EVENTS) ? SCOPE_WRITE : SCOPE_ADMIN;
     bool is_good;
 
+    if (resp_is_word(name, CONFIG_MEMORY) || resp_is_word(name, CONFIG_POLICY)) {
+        const char *wrong = config_take_quota(name, value, &wish->space);
+
+        if (wrong)
+            (void)resp_fault(call, PROBLEM_BAD_REQUEST, wrong);
+        return !wrong && resp_may_also(call, scope);
+    }
     if (scope == SCOPE_WRITE) {
         is_good = resp_notify_read(value, &wish->notify) && !(wish->notify & NOTIFY_UNSUPPORTED);
     } else if (resp_is_word(name, CONFIG_SLOWER)) {
@@ -29,7 +83,8 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
                   wish->slow_max <= RESP_SLOW_MAX;
     } else {
         (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                         "only " CONFIG_EVENTS ", " CONFIG_SLOWER " and " CONFIG_LENGTH
+                         "only " CONFIG_MEMORY ", " CONFIG_POLICY ", " CONFIG_EVENTS
+                         ", " CONFIG_SLOWER " and " CONFIG_LENGTH
                          " can be changed with CONFIG SET. For other settings, edit the peer's "
                          "configuration file");
         return false;
@@ -43,52 +98,131 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     return is_good && resp_may_also(call, scope);
 }
 
-/* SET name value [name value ...]: all of them, or none */
-RESP_BUILD(resp_config_build)
+/* Returns whether CONFIG GET asks for a parameter. */
+static bool config_is_asked(const struct resp_call *call, const char *name)
 {
-    struct edge *edge = call->conn->edge;
-    struct config_wish wish = {resp_peer(edge)->notify, resp_peer(edge)->slow_us,
-                               resp_peer(edge)->slow_max};
+    for (uint32_t i = 2; i < call->count; i++)
+        if (glob_matches(call->args[i], slice_text(name)))
+            return true;
+    return false;
+}
 
-    if (!resp_is_word(call->args[1], "set"))
-        return RESP_DONE;
+/* A namespace that has settings is no longer made strong, so the database must exist first. */
+static enum resp_verdict config_set_quota(struct resp_call *call, const struct op_space *space)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+
+    if ((config->joined && !config->joined(config->context)) ||
+        (config->awaited && config->awaited(config->context, call->op->ns)))
+        return resp_fault(call, PROBLEM_NOT_READY,
+                          "-LOADING the database is being created: try again in a moment");
+    if (call->resp->is_database_uncreated)
+        return resp_fault(call, PROBLEM_CONFLICT,
+                          "the database was selected with a read-only token: SELECT it again");
+    call->op->kind = OP_SPACE_PUT;
+    call->op->space = *space;
+    return RESP_OP;
+}
+
+/* SET name value [name value ...] changes all parameters or none. The quota can be refused, so it
+ * is changed in a first step. */
+static enum resp_verdict config_set(struct resp_call *call)
+{
+    struct resp_peer *peer = resp_peer(call->conn->edge);
+    struct config_wish wish = {
+        .notify = peer->notify, .slow_us = peer->slow_us, .slow_max = peer->slow_max};
+    bool is_first = call->slot->resp.step == 0;
+
     if (call->count < 4 || call->count % 2 != 0)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "wrong number of arguments for 'config|set' command");
     for (uint32_t i = 2; i < call->count; i += 2)
         if (!config_take(call, call->args[i], call->args[i + 1], &wish))
             return RESP_FAULT;
-    edge_audit_begin(call->conn, "config.set", call->resp->token, SLICE_NONE);
-    for (uint32_t i = 2; i < call->count; i += 2) {
+    if (is_first)
+        edge_audit_begin(call->conn, "config.set", call->resp->token, SLICE_NONE);
+    for (uint32_t i = 2; is_first && i < call->count; i += 2) {
         edge_audit_target(call->conn, slice_text(i > 2 ? ", " : ""));
         edge_audit_target(call->conn, call->args[i]);
     }
-    resp_peer(edge)->notify = wish.notify;
-    resp_peer(edge)->slow_us = wish.slow_us;
-    resp_peer(edge)->slow_max = (uint32_t)wish.slow_max;
+    if (is_first && (wish.space.changes_quota || wish.space.changes_eviction))
+        return config_set_quota(call, &wish.space);
+    peer->notify = wish.notify;
+    peer->slow_us = wish.slow_us;
+    peer->slow_max = (uint32_t)wish.slow_max;
     *call->op = (struct op){.kind = OP_NOTIFY, .is_brief = true, .notify.mask = wish.notify};
     return RESP_OP;
 }
 
-RESP_RENDER(resp_config)
+RESP_BUILD(resp_config_build)
+{
+    if (resp_is_word(call->args[1], "set"))
+        return config_set(call);
+    if (!resp_is_word(call->args[1], "get") ||
+        !(config_is_asked(call, CONFIG_MEMORY) || config_is_asked(call, CONFIG_POLICY)))
+        return RESP_DONE;
+    call->op->kind = OP_SPACE_GET;
+    return RESP_OP;
+}
+
+static enum resp_verdict config_quota_stored(struct resp_call *call, const struct result *result)
+{
+    if (result->status == STATUS_OK)
+        return RESP_OP;
+    if (result->status == STATUS_BAD)
+        return resp_fault(call, PROBLEM_CONFLICT,
+                          "a database that keeps history cannot evict keys: set history=off first");
+    if (result->status == STATUS_FOREIGN)
+        return resp_fault(call, PROBLEM_CONFLICT,
+                          "a peer with an older version does not support eviction: upgrade it");
+    if (result->status == STATUS_FULL)
+        return resp_fault(call, PROBLEM_CONFLICT,
+                          "at most 256 namespaces can have their own settings");
+    edge_fault_of_result(call->fault, result);
+    return RESP_FAULT;
+}
+
+/* Writes the reply of CONFIG GET. `space` has the settings of the selected database. */
+static void config_put(struct resp_call *call, const struct space_settings *space)
 {
     const struct edge *edge = call->conn->edge;
-    char notify[NOTIFY_TEXT], length[EDGE_NUMBER_TEXT], size[EDGE_NUMBER_TEXT], slower[24];
+    uint32_t value_max =
+        edge->config.resp_value_max ? edge->config.resp_value_max : edge->config.value_max;
+    char notify[NOTIFY_TEXT], numbers[3][EDGE_NUMBER_TEXT], slower[24];
     const char *const rows[][2] = {
         {"appendonly", "no"},
         {"cluster-enabled", "no"},
         {"databases", "16"},
-        {"maxmemory", "0"},
-        {"maxmemory-policy", "noeviction"},
+        {CONFIG_MEMORY, edge_text_number(numbers[0], space->quota)},
+        {CONFIG_POLICY, config_policies[space->eviction]},
         {CONFIG_EVENTS, resp_notify_text(resp_peer(edge)->notify, notify)},
-        {"proto-max-bulk-len", edge_text_number(size, edge->config.value_max)},
+        {"proto-max-bulk-len", edge_text_number(numbers[1], value_max)},
         {"save", ""},
         {CONFIG_SLOWER, slower},
-        {CONFIG_LENGTH, edge_text_number(length, resp_peer(edge)->slow_max)},
+        {CONFIG_LENGTH, edge_text_number(numbers[2], resp_peer(edge)->slow_max)},
         {"timeout", "0"}};
     size_t count = 0;
 
-    if (result) {
+    (void)snprintf(slower, sizeof slower, "%lld", (long long)resp_peer(edge)->slow_us);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        count += config_is_asked(call, rows[i][0]);
+    resp_put_pairs(call->out, call->resp, count);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (config_is_asked(call, rows[i][0])) {
+            resp_put_text(call->out, rows[i][0]);
+            resp_put_text(call->out, rows[i][1]);
+        }
+}
+
+RESP_RENDER(resp_config)
+{
+    static const struct space_settings none;
+
+    if (result)
+        resp_args(call);
+    if (result && resp_is_word(call->args[1], "set")) {
+        if (result->kind == OP_SPACE_PUT)
+            return config_quota_stored(call, result);
         EDGE_PUT(call->out, "+OK\r\n");
         return RESP_DONE;
     }
@@ -97,21 +231,10 @@ RESP_RENDER(resp_config)
     if (call->count < 3)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "wrong number of arguments for 'config|get' command");
-    (void)snprintf(slower, sizeof slower, "%lld", (long long)resp_peer(edge)->slow_us);
-    for (unsigned pass = 0; pass < 2; pass++) {
-        for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-            bool is_asked = false;
-
-            for (uint32_t k = 2; k < call->count; k++)
-                is_asked |= glob_matches(call->args[k], slice_text(rows[i][0]));
-            count += is_asked && pass == 0;
-            if (is_asked && pass == 1) {
-                resp_put_text(call->out, rows[i][0]);
-                resp_put_text(call->out, rows[i][1]);
-            }
-        }
-        if (pass == 0)
-            resp_put_pairs(call->out, call->resp, count);
+    if (result && result->status != STATUS_OK && result->status != STATUS_MISSING) {
+        edge_fault_of_result(call->fault, result);
+        return RESP_FAULT;
     }
+    config_put(call, result && result->spaces.count > 0 ? &result->spaces.items[0].full : &none);
     return RESP_DONE;
 }
