@@ -18,17 +18,23 @@ static bool is_strong(void *context)
 
 FIXTURE(setup)
 {
+    /* With one replica, a slow machine cannot make proposers compete for a value of 8 MiB. */
+    static const char body[] = "{\"conflict\":\"strong\",\"replicas\":1}";
+    struct client_request request = {"PUT", "/v1/namespaces/default",
+                                     "Content-Type: application/json\r\n", body, sizeof body - 1};
+
     cluster_open(0);
     for (unsigned i = 0; i < PEERS; i++)
-        ports[i] = redis_start(cluster_add(), "resp.conflict=strong");
+        ports[i] = redis_start(cluster_add(), "http.request_timeout=15s"); /* for sanitizers */
     cluster_await_full(PEERS);
+    assert_int_equal(client_ask(&cluster.peers[0].client, &request).status / 100, 2);
     for (unsigned i = 0; i < PEERS; i++)
         cluster_await(is_strong, &cluster.peers[i], 20, "the namespace is strong");
     return 0;
 }
 
-/* Sends a command with one more argument of `size` bytes, and returns the reply. */
-static const char *ask_large(int fd, const char *words, size_t size)
+/* Sends a command with one more argument of `size` bytes. */
+static void send_large(int fd, const char *words, size_t size)
 {
     char text[512], *value = calloc(1, size);
     size_t length = redis_spell(text, sizeof text, words);
@@ -39,7 +45,13 @@ static const char *ask_large(int fd, const char *words, size_t size)
     redis_send(fd, text, length);
     redis_send(fd, value, size);
     free(value);
-    redis_send(fd, "\r\nECHO end\r\n", 12);
+    redis_send(fd, "\r\n", 2);
+}
+
+static const char *ask_large(int fd, const char *words, size_t size)
+{
+    send_large(fd, words, size);
+    redis_send(fd, "ECHO end\r\n", 10);
     return redis_read(fd, REDIS_END);
 }
 
@@ -55,10 +67,9 @@ TEST(test_strings_of_8_mib)
                             "-ERR an argument is longer than 8 MiB\r\n");
         assert_string_equal(redis_ask(fd, "STRLEN big"), ":8388608\r\n");
     }
-    assert_string_equal(redis_ask(fd, "MULTI"), "+OK\r\n");
-    assert_string_equal(redis_ask(fd, "SET small 1"), "+QUEUED\r\n");
-    assert_string_equal(ask_large(fd, "SET big", (8u << 20) - 4096), "+QUEUED\r\n");
-    assert_string_equal(redis_ask(fd, "EXEC"), "*2\r\n+OK\r\n+OK\r\n");
+    redis_send(fd, "MULTI\r\nSET small 1\r\n", 20);
+    send_large(fd, "SET big", (8u << 20) - 4096);
+    assert_string_equal(redis_ask(fd, "EXEC"), "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n");
     assert_string_equal(
         ask_large(fd, "EVAL return~redis.call('set',KEYS[1],ARGV[1]) 1 big", (8u << 20) - 4096),
         "+OK\r\n");

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "sim.h"
+#include "store.h"
 
 #define EVICT_KEYS 96u
 #define EVICT_QUOTA 48000u
@@ -101,6 +102,29 @@ static void evict_start(struct sim *sim)
     sim_after(sim, 1, SIM_PROFILE, SLICE_NONE)->node = ACTOR_CLIENT;
 }
 
+static struct slice evict_name(const struct evict *evict, const struct evict_key *key,
+                               char name[32])
+{
+    (void)snprintf(name, 32, "%u.%u", (unsigned)(key - evict->keys), key->generation);
+    return slice_text(name);
+}
+
+/* Returns whether a disk has a value of the key. Clients may not have noticed its eviction yet. */
+static bool evict_is_stored(const struct sim *sim, const struct evict_key *key)
+{
+    static struct crdt_object object;
+    uint8_t row[STORE_KEY_SIZE_MAX];
+    char name[32];
+
+    for (const struct sim_node *peer = sim->nodes; peer < sim->nodes + sim->node_count; peer++)
+        if (peer->node && sim_disk_get(peer,
+                                       node_row_key(peer->node, slice_text("cache"),
+                                                    evict_name(sim->state, key, name), row),
+                                       &object))
+            return !crdt_object_is_dead(&object, 0);
+    return false;
+}
+
 static void evict_ask(struct sim *sim, struct evict_key *key, enum evict_action action)
 {
     struct evict *evict = sim->state;
@@ -111,8 +135,7 @@ static void evict_ask(struct sim *sim, struct evict_key *key, enum evict_action 
 
     if (key->open || !sim->nodes[node].node || sim->nodes[node].is_removed)
         return;
-    (void)snprintf(name, sizeof(name), "%u.%u", (unsigned)(key - evict->keys), key->generation);
-    op.key = slice_text(name);
+    op.key = evict_name(evict, key, name);
     if (action == DO_CACHE || action == DO_KEEP) {
         bytes_store_u64(body, ++key->version);
         op.kv.body = slice_of(body, sizeof(body));
@@ -140,7 +163,8 @@ static void evict_race(struct sim *sim)
 
         protected += key->is_protected;
         if (key->version > 0 && !key->absent_since && !key->open &&
-            (!*best || key->used < (*best)->used))
+            (!*best || key->used < (*best)->used) &&
+            (key->is_protected || evict_is_stored(sim, key)))
             *best = key;
     }
     if (oldest[1] && protected >= EVICT_PROTECTED_MAX / 2)

@@ -61,8 +61,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .once_by = op->kv.once.actor,
                .once = op->kv.once.stamp,
                .over = op->kv.over,
-               .closes = op->kv.closes,
-               .evicts = op->kv.evicts,
+               .closes = op->kind == OP_DELETE ? op->kv.evicts : op->kv.closes,
                .writer = op->writer,
                .again = op->kv.once.stamp && (op->kv.is_again || task->coord.is_sent ||
                                               task->away.tries > task->away.declines),

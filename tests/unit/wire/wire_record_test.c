@@ -414,3 +414,23 @@ TEST(what_does_not_fit_leaves_the_writer_as_it_was)
         }
     }
 }
+
+TEST(test_an_eviction_policy_needs_no_more_bytes_than_a_quota)
+{
+    struct space_record space = {.name_size = 1, .name = "n", .settings.set = SPACE_QUOTA}, read;
+    uint8_t bytes[NAMESPACE_RECORD_SIZE_MAX];
+    size_t size = 0;
+
+    space.settings.quota = 1000;
+    for (; space.settings.eviction <= EVICTION_TTL_ONLY; space.settings.eviction++) {
+        struct writer out = writer_over(bytes, sizeof(bytes));
+
+        assert_int_equal(wire_space_encode(&space, &out), STATUS_OK);
+        assert_true(size == 0 || out.size == size);
+        size = out.size;
+        assert_int_equal(wire_space_decode(writer_done(&out), &read), STATUS_OK);
+        assert_int_equal(read.settings.eviction, space.settings.eviction);
+        assert_int_equal(read.settings.quota, space.settings.quota);
+        space.settings.quota = space.settings.eviction == EVICTION_NONE ? 0 : 1000;
+    }
+}
