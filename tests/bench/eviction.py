@@ -79,7 +79,8 @@ class Measured(NamedTuple):
 
 def measure(clients, requests):
     hits = reads = 0
-    counts, errors = [], []
+    counts: list[int] = []
+    errors: list[bytes] = []
     warm = len(requests) // 2
     for turn, at in enumerate(range(0, len(requests), PIPELINE)):
         client = clients[turn % len(clients)]

@@ -1,6 +1,6 @@
 /* node_evict.c: keeps a namespace within its quota by deleting keys, with sampled LRU.
  *
- * Each peer evicts in the partitions whose size it reports (node_quota_sum.c). Every sum tells the
+ * Each peer evicts in the partitions whose size it reports (node_quota_sum.c). Every sum gives the
  * peer the size of the namespace and its own part of that. The peer may keep the same fraction of
  * the quota. Whenever its commits take it above that allowance, it repeats these steps:
  *
