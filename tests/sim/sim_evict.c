@@ -142,7 +142,11 @@ static void evict_ask(struct sim *sim, struct evict_key *key, enum evict_action 
         op.kv.ttl_ms = action == DO_CACHE ? TTL_MAX_MS : 0;
         key->absent_since = 0;
     }
-    op.kv.retime = action == DO_PERSIST ? RETIME_CURRENT : RETIME_NO;
+    if (action == DO_PERSIST) { /* as from a client whose entity tag is outdated */
+        op.kv.retime = RETIME_CURRENT;
+        op.condition = CONDITION_MATCH;
+        op.etag_count = 1;
+    }
     key->action = action;
     key->node = node;
     key->used = sim->now;
