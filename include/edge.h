@@ -158,6 +158,7 @@ struct edge_config {
     struct label name;          /* of this peer */
     const char *version;        /* of the program */
     uint32_t value_max;         /* bytes of a value; at most VALUE_SIZE_MAX */
+    uint32_t resp_value_max;    /* the same for Redis clients; 0: value_max */
     const char *const *hosts;   /* names allowed in Host besides IP literals and localhost */
     uint32_t host_count;        /* "*" allows every name */
     const char *const *origins; /* allowed by CORS; "*" allows all, if tokens are required */

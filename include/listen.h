@@ -27,7 +27,7 @@ enum listen_kind {
 #define NOTIFY_LIST 256u
 #define NOTIFY_ZSET 512u
 #define NOTIFY_STREAM 1024u
-#define NOTIFY_EVICTED 2048u     /* never occurs, because nothing is evicted */
+#define NOTIFY_EVICTED 2048u
 #define NOTIFY_UNSUPPORTED 4096u /* the classes "new" and "keymiss" */
 
 enum key_event {

@@ -88,6 +88,7 @@ struct self_record {
 #define FEATURE_CHANNELS 32u          /* passes on what is published */
 #define FEATURE_HISTORY 64u           /* retains versions, and answers HISTORY */
 #define FEATURE_CERTS FEATURE_HISTORY /* reads the record of CERTS_NAMESPACE; same release */
+#define FEATURE_EVICT FEATURE_HISTORY /* checks op.evicts, and evicts keys; same release */
 #define FEATURE_TXN_REPLICAS 256u     /* finds transaction records in _txn1 to _txn7 */
 #define FEATURE_SQL 1024u             /* answers SQL_MAP and INDEXES */
 #define FEATURE_BULK 2048u            /* accepts a second link for large messages */
@@ -170,6 +171,9 @@ enum balance_policy {
 enum sloppy_policy { SLOPPY_DEFAULT, SLOPPY_NO, SLOPPY_YES };
 /* A HISTORY message only informs, or asks for HISTORY_STORED once the policy is durable. */
 enum history_step { HISTORY_TELL, HISTORY_ASK, HISTORY_STORED };
+/* Which keys a namespace may delete to stay within its quota. */
+enum eviction_policy { EVICTION_NONE, EVICTION_ANY_KEY, EVICTION_TTL_ONLY };
+#define EVICTION_NAMES "noeviction", "allkeys-lru", "volatile-lru" /* as in Redis */
 struct space_settings {
     uint8_t set;         /* SPACE_* bits */
     uint8_t replicas;    /* owners of each key */
@@ -178,8 +182,21 @@ struct space_settings {
     uint64_t ttl_ms;     /* of values written without one; set and 0: they stay */
     uint8_t balance;     /* enum balance_policy: which owner is asked first */
     uint8_t sloppy;      /* enum sloppy_policy of writes that do not say */
-    uint64_t quota;      /* bytes its keys may take; set: not 0. Never of `_default` */
+    /* SPACE_QUOTA is set if either of these is not 0. `_default` has neither. */
+    uint8_t eviction; /* enum eviction_policy */
+    uint64_t quota;   /* bytes that its keys may take; 0: no limit */
 };
+
+/* Returns the quota and the eviction policy as the one number that a record has for them. Older
+ * peers thus store and forward a policy unchanged. They read it as a quota that is never reached.
+ */
+#define SPACE_QUOTA_EVICTS (UINT64_C(1) << 63)
+#define SPACE_QUOTA_TTL_ONLY (UINT64_C(1) << 62) /* a quota with eviction is below this */
+static inline uint64_t space_quota_word(const struct space_settings *settings)
+{
+    return settings->quota | (settings->eviction != EVICTION_NONE ? SPACE_QUOTA_EVICTS : 0) |
+           (settings->eviction == EVICTION_TTL_ONLY ? SPACE_QUOTA_TTL_ONLY : 0);
+}
 
 /* Settings of one namespace: last writer (larger stamp, then larger by) wins. The number of
  * replicas, and whether it is strong, have a last writer of their own: they say where rows lie and

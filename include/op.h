@@ -237,6 +237,7 @@ struct op_kv {
     } txn;                     /* an UPDATE_TXN from a client */
     struct dot version;        /* PAST_VERSION: the id in a struct result_version */
     uint64_t closes;           /* OP_GET between peers: as in the message */
+    uint64_t evicts;           /* OP_DELETE: evicts the key, unless it has a later stamp; 0: no */
     enum op_past past;         /* OP_GET */
     enum update_kind update;   /* OP_UPDATE */
     enum op_retime retime;     /* OP_PUT, UPDATE_EXPIRY */
@@ -421,6 +422,8 @@ struct op_space {
     uint64_t history_ms;    /* 0: off */
     uint64_t history_bytes; /* 0: no limit */
     bool has_history, has_history_bytes;
+    /* OP_SPACE_PUT: if either is set, only those fields of `settings` change. */
+    bool changes_quota, changes_eviction;
     bool is_forced;  /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
     bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
 };

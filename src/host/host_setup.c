@@ -525,6 +525,8 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .name = host->log.peer,
         .version = GOSSAMER_VERSION,
         .value_max = (uint32_t)host_number(host, SETTING_HTTP_VALUE_MAX),
+        .resp_value_max =
+            host_config_is_set(host->config, SETTING_HTTP_VALUE_MAX) ? 0 : VALUE_SIZE_MAX,
         .hosts = (const char *const *)hosts->items,
         .host_count = hosts->count,
         .origins = (const char *const *)origins->items,

@@ -50,6 +50,12 @@ bench-replicated: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/load ## co
 	@.ci/deps redis-server
 	@tests/bench/replicated.py $(BUILD)
 
+PROVIDES += bench-eviction
+.PHONY: bench-eviction
+bench-eviction: $(BUILD)/gossamerd $(BUILD)/bench/load ## the hit rate of a cache that evicts, compared with redis-server
+	@.ci/deps redis-server
+	@tests/bench/eviction.py $(BUILD)
+
 PROVIDES += bench-size
 .PHONY: bench-size
 bench-size: $(BUILD)/gossamerd $(BUILD)/bench/load ## gigabytes per peer and the YCSB mixes, compared with etcd and redis-server

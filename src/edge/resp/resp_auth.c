@@ -155,6 +155,7 @@ bool resp_reaches(struct resp_call *call)
         return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
     /* FLUSHALL also lists the databases that the token does not cover, but shows no key of them. */
     if (op->kind == OP_PAUSE ||
+        (op->kind == OP_SPACE_GET && strcmp(call->command->name, "config") == 0) ||
         (op->kind == OP_LIST && strcmp(call->command->name, "flushall") == 0))
         return true;
     if (auth_is_channel(op) && token && token->prefix_size > 0) {

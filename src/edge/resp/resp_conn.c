@@ -300,14 +300,17 @@ static bool resp_unknown(struct resp_call *call)
 /* One that is too long is refused like any other mistake: those behind it are still understood. */
 static bool resp_fits(struct resp_call *call)
 {
-    uint32_t most = call->conn->edge->config.value_max;
+    const struct edge_config *config = &call->conn->edge->config;
+    uint32_t most = config->resp_value_max ? config->resp_value_max : config->value_max;
 
     if (call->conn->start - call->slot->resp.at <= most)
         return true;
     for (uint32_t i = 0; i < call->count; i++)
         if (call->args[i].size > most)
             return resp_fault(call, PROBLEM_TOO_LARGE,
-                              "an argument is longer than http.value_max") == RESP_DONE;
+                              config->resp_value_max
+                                  ? "an argument is longer than 8 MiB"
+                                  : "an argument is longer than http.value_max") == RESP_DONE;
     return true;
 }
 

@@ -55,6 +55,16 @@ bool resp_lacks_key(struct resp_call *call)
     return true;
 }
 
+/* A value of 8 MiB does not fit in an edit together with its command. SET then uses a plain PUT. */
+static enum resp_verdict edit_too_large(struct resp_call *call)
+{
+    if (call->command->build != resp_set)
+        return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
+    call->slot->resp.is_typed = true;
+    call->slot->resp.is_edit = false;
+    return resp_set(call);
+}
+
 RESP_BUILD(resp_edit)
 {
     struct buffer *text = &call->slot->base.text;
@@ -73,7 +83,7 @@ RESP_BUILD(resp_edit)
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, call->args, call->count))
-        return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
+        return edit_too_large(call);
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
 }

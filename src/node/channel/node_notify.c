@@ -114,6 +114,8 @@ static enum key_event notify_event(const struct op *op)
 {
     size_t size = store_name_key(op->key).size;
 
+    if (op->kv.evicts)
+        return KEY_EVENT_EVICTED;
     if (op->kv.event != KEY_EVENT_NONE)
         return op->kv.event;
     if (op->kind != OP_UPDATE)
