@@ -29,7 +29,8 @@ static struct slice mesh_own(struct node *node, const struct message_mesh *ask)
 {
     if (ask->about == MESH_CHANNELS)
         return node_listeners_tell(node, ask->facts);
-    return ask->about == MESH_PICTURE ? node_picture_tell(node, ask) : node_spaces_tell(node);
+    return ask->about == MESH_PICTURE ? node_picture_tell(node, ask)
+                                      : node_spaces_tell(node, ask->count > 0);
 }
 
 static void mesh_add(struct node_task *task, uint64_t peer, struct slice facts)
@@ -82,6 +83,8 @@ void node_mesh_begin(struct node *node, struct node_task *task)
         ask.mesh.facts = node_listeners_ask(node, &task->op);
     else if (task->op.kind == OP_MESH)
         node_picture_ask(node, &task->op, &ask.mesh);
+    else
+        ask.mesh.count = 1; /* with TTLs */
     mesh_add(task, node->self, mesh_own(node, &ask.mesh));
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);

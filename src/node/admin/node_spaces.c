@@ -39,7 +39,11 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
 }
 
 /* Future and former replicas hold extra copies. Their share is estimated and left out. */
-struct slice node_spaces_tell(struct node *node)
+/* The first byte of a peer's answer. Older peers neither request nor send TTLs. */
+#define SPACES_ESTIMATE 1u
+#define SPACES_TTLS 2u /* each row ends with the two numbers of node_sizes_ttls */
+
+struct slice node_spaces_tell(struct node *node, bool with_ttls)
 {
     struct writer all = effects_writer(node->fx, SIZES_FACTS_MAX);
     struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX + 1);
@@ -51,14 +55,20 @@ struct slice node_spaces_tell(struct node *node)
     spaces_shares(node, shares);
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         is_estimate |= shares[i].owned != shares[i].held;
-    write_u8(&out, is_estimate);
+    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | (with_ttls ? SPACES_TTLS : 0));
     node_sizes_write(node, &all);
     in = reader_over(writer_done(&all));
     while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
+        struct spaces_share share = shares[node_class(node, row.name)];
+
         write_u8(&out, (uint8_t)row.name.size);
         write_slice(&out, row.name);
-        write_u64(&out, spaces_scale(row.keys, shares[node_class(node, row.name)]));
-        write_u64(&out, spaces_scale(row.bytes, shares[node_class(node, row.name)]));
+        write_u64(&out, spaces_scale(row.keys, share));
+        write_u64(&out, spaces_scale(row.bytes, share));
+        if (!with_ttls)
+            continue;
+        write_u64(&out, spaces_scale(node_sizes_ttls(node, row.name, &row.ttl_total_s), share));
+        write_u64(&out, spaces_scale(row.ttl_total_s, share));
     }
     return writer_done(&out);
 }
@@ -79,9 +89,14 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task,
 
     while (node_mesh_next(&all, &peer, &in)) {
         struct result_space row = {0};
+        unsigned flags = read_u8(&in);
 
-        *is_counting |= read_u8(&in) != 0;
+        *is_counting |= (flags & SPACES_ESTIMATE) != 0;
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
+            if (flags & SPACES_TTLS) {
+                row.expiring = read_u64(&in);
+                row.ttl_total_s = read_u64(&in);
+            }
             if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(CERTS_NAMESPACE)))
                 continue;
@@ -107,6 +122,8 @@ static uint32_t spaces_merge(struct result_space *rows, uint32_t count)
         }
         sum.keys = rows[last].keys + rows[i].keys;
         sum.bytes = rows[last].bytes + rows[i].bytes;
+        sum.expiring = rows[last].expiring + rows[i].expiring;
+        sum.ttl_total_s = rows[last].ttl_total_s + rows[i].ttl_total_s;
         rows[last] = sum;
     }
     return count ? last + 1 : 0;
@@ -152,6 +169,8 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
             node_space_settings(node, rows[i].name, &rows[i].full);
         rows[i].keys = node_spaces_once(node, rows[i].keys, replicas);
         rows[i].bytes = node_spaces_once(node, rows[i].bytes, replicas);
+        rows[i].expiring = node_spaces_once(node, rows[i].expiring, replicas);
+        rows[i].ttl_total_s = node_spaces_once(node, rows[i].ttl_total_s, replicas);
     }
     result->spaces.items = rows;
     result->spaces.count = count;

@@ -39,9 +39,9 @@ struct node_above {
     /* Garbage collection has removed a row, or tried to: sql/node_sql.c */
     void (*row_collected)(struct node *node, struct slice row_key, uint32_t partition,
                           bool is_dropped);
-    /* It has removed a retained version, whose bytes were counted: repair/node_sizes.c */
-    void (*version_collected)(struct node *node, struct slice row_key, uint32_t partition,
-                              size_t bytes);
+    /* It has removed an expired key or a retained version: repair/node_sizes.c */
+    void (*live_collected)(struct node *node, struct slice row_key, uint32_t partition,
+                           size_t bytes, uint64_t gone);
 
     /* --- notifications */
     void (*row_corrupt)(struct node *node, const struct node_task *task); /* on loading its row */

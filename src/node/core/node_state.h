@@ -87,6 +87,7 @@ struct node_write {
     uint64_t places;         /* node->places_changed, if it stores the whole placement list */
     uint64_t newest;         /* largest stamp in the object, if somebody watches */
     uint64_t gc_due;         /* wall ms at which the object will need a GC round; 0: never */
+    uint64_t gone, had_gone; /* crdt_object_gone of the row, and of the one before */
     size_t bytes, had_bytes; /* of the row; of the one before, 0: none */
     struct blob *row_key, *record;
 };

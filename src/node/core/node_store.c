@@ -100,6 +100,8 @@ static void write_note(struct node *node, struct node_write *write, const struct
     write->is_dead = crdt_object_is_dead(object, 0);
     write->changes_listing = crdt_order_is_locked(object) ||
                              crdt_object_gone(object) != (write->had_before ? task->old.gone : 1);
+    write->gone = crdt_object_gone(object);
+    write->had_gone = task->old.gone;
     write->was_split = task->old.is_split;
     write->is_split = node_object_is_split(object);
     write->bytes = row_key.size + write->record->size;

@@ -35,6 +35,7 @@ enum gc_state {
 struct gc_item {
     uint64_t prefix, id, digest; /* as in GC_ASK */
     struct hash16 fingerprint;   /* of the row here */
+    uint64_t gone;               /* its crdt_object_gone */
     uint32_t key_at, bytes;      /* its key in `keys`, its size in the store */
     uint16_t key_size;           /* 0: there is no such row here */
     bool is_dead;                /* counted among the dead */

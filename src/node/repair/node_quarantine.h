@@ -43,7 +43,8 @@ struct node_counted {
     struct hash16 fingerprint;
     uint64_t ticket; /* of the write it is the row before; 0: of one that was committed */
     bool is_dead, is_split;
-    size_t bytes; /* 0: nothing lives in it */
+    size_t bytes;  /* 0: nothing lives in it */
+    uint64_t gone; /* its crdt_object_gone */
 };
 
 /* The one partition whose sum is being counted, and those that wait (node_recount.c). */

@@ -40,6 +40,7 @@ static void recount_note(struct node_recount *recount, struct slice row_key,
     noted->is_dead = as->is_dead;
     noted->is_split = as->is_split;
     noted->bytes = as->bytes;
+    noted->gone = as->gone;
 }
 
 /* Puts a row into the count. */
@@ -53,18 +54,20 @@ static void recount_add(struct node *node, struct slice row_key, const struct no
     node->recount->dead += row->is_dead;
     node->recount->split += row->is_split;
     if (node_sizes_lack(node, node->recount->partition))
-        node_sizes_row(node, row_key, 0, row->bytes);
+        node_sizes_row(node, row_key, (struct node_row_size){0},
+                       (struct node_row_size){row->bytes, row->gone});
 }
 
-/* Bytes of a row as it was before a write and as it is behind it; 0: nothing lives in it. */
-static size_t recount_before(const struct node_write *write)
+/* The size of a row before a write, and after it. */
+static struct node_row_size recount_before(const struct node_write *write)
 {
-    return write->was_dead ? 0 : write->had_bytes;
+    return (struct node_row_size){write->was_dead ? 0 : write->had_bytes, write->had_gone};
 }
 
-static size_t recount_after(const struct node_write *write)
+static struct node_row_size recount_after(const struct node_write *write)
 {
-    return write->is_delete || write->is_dead ? 0 : write->bytes;
+    return (struct node_row_size){write->is_delete || write->is_dead ? 0 : write->bytes,
+                                  write->gone};
 }
 
 /* Notes the rows of the partition that are on their way to the disk, as they were before; where
@@ -89,7 +92,8 @@ void node_recount_note_writes(struct node *node)
                                             .ticket = write->ticket,
                                             .is_dead = write->was_dead,
                                             .is_split = write->was_split,
-                                            .bytes = recount_before(write)});
+                                            .bytes = recount_before(write).bytes,
+                                            .gone = write->had_gone});
     }
 }
 
@@ -117,7 +121,8 @@ static void recount_row(struct node *node, const struct store_row *row)
                                            node->founding.hash_seed, row->key, object),
                                        .is_dead = is_dead,
                                        .is_split = node_object_is_split(object),
-                                       .bytes = is_dead ? 0 : bytes});
+                                       .bytes = is_dead ? 0 : bytes,
+                                       .gone = crdt_object_gone(object)});
     node_gc_note(node, node->recount->partition, object);
     node->above->chunk_seen(node, row->key, object);
     node->above->row_counted(node, row->key, object);
@@ -156,6 +161,7 @@ void node_recount_stored(struct node *node, const struct node_write *write, stru
     bool is_lacking = node_sizes_lack(node, write->partition);
     struct node_recount *recount = node->recount;
 
+    node_sizes_expired(node, row_key, recount_before(write), recount_after(write));
     if (!is_lacking)
         node_sizes_row(node, row_key, recount_before(write), recount_after(write));
     if (!recount->is_running || recount->partition != write->partition)
@@ -171,6 +177,7 @@ void node_recount_stored(struct node *node, const struct node_write *write, stru
                      &(struct node_counted){.fingerprint = write->after,
                                             .is_dead = write->is_dead,
                                             .is_split = write->is_split,
-                                            .bytes = recount_after(write)});
+                                            .bytes = recount_after(write).bytes,
+                                            .gone = write->gone});
     }
 }

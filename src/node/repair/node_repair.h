@@ -90,8 +90,8 @@ void node_sizes_reset(struct node *node, bool is_missing);
 /* node_sizes_are_whole tells whether all is counted; if nobody began, that begins now. */
 bool node_sizes_are_whole(struct node *node);
 /* node_sizes_collected subtracts a live row that garbage collection has removed. */
-void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition,
-                          size_t bytes);
+void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition, size_t bytes,
+                          uint64_t gone);
 /* node_audit_keys returns how many rows of the audit log this peer holds. Counts of keys that are
  * shown to users leave them out. */
 uint64_t node_audit_keys(const struct node *node);
@@ -99,6 +99,9 @@ uint64_t node_audit_keys(const struct node *node);
  * SIZES_FACTS_MAX bytes; node_sizes_read takes one, false for damage. */
 void node_sizes_write(const struct node *node, struct writer *out);
 bool node_sizes_read(struct reader *in, struct slice *name, uint64_t *keys, uint64_t *bytes);
+/* node_sizes_ttls returns how many keys of a namespace have a TTL here, and sets `total_s` to the
+ * sum of the seconds that they have left. */
+uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *total_s);
 
 /* --- node_sums.c */
 

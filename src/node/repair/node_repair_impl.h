@@ -20,8 +20,17 @@ void node_recount_rows(struct node *node, const struct event *event);
 /* node_sizes_lack tells whether a partition is not counted yet, node_sizes_counted that it is. */
 bool node_sizes_lack(const struct node *node, uint32_t partition);
 void node_sizes_counted(struct node *node, uint32_t partition);
-/* node_sizes_row learns that what lives in a row went from so many bytes to so many. */
-void node_sizes_row(struct node *node, struct slice row_key, size_t before, size_t after);
+/* The live content of a row: its bytes (0: none), and its crdt_object_gone. */
+struct node_row_size {
+    size_t bytes;
+    uint64_t gone;
+};
+/* node_sizes_row records a change of a row. node_sizes_expired counts the key if that change has
+ * removed or replaced an expired value. */
+void node_sizes_expired(struct node *node, struct slice row_key, struct node_row_size before,
+                        struct node_row_size after);
+void node_sizes_row(struct node *node, struct slice row_key, struct node_row_size before,
+                    struct node_row_size after);
 /* The row of `sys` that a good stop leaves, and what the next start makes of it. */
 void node_sizes_persist(struct node *node, struct store_row *row);
 void node_sizes_kept(struct node *node, struct slice body);

@@ -10,7 +10,7 @@
 #include "node_repair_impl.h"
 #include "txn.h"
 
-#define SIZES_FORMAT 1u
+#define SIZES_FORMAT 2u /* with any other, the rows are counted again */
 
 static void sizes_clear(struct node_sizes *sizes)
 {
@@ -79,18 +79,41 @@ static struct node_size *sizes_of(struct node_sizes *sizes, struct slice ns)
     return size ? size : &sizes->rest;
 }
 
-void node_sizes_row(struct node *node, struct slice row_key, size_t before, size_t after)
+/* Returns when a row expires, or 0 if it has no live value with a TTL. */
+static uint64_t sizes_expiry_ms(struct node_row_size row)
 {
+    return row.bytes > 0 && row.gone != UINT64_MAX ? row.gone : 0;
+}
+
+void node_sizes_expired(struct node *node, struct slice row_key, struct node_row_size before,
+                        struct node_row_size after)
+{
+    uint64_t expiry_ms = sizes_expiry_ms(before), prefix;
+    struct slice ns, name;
+
+    if (expiry_ms > 0 && expiry_ms <= node->wall_ms && expiry_ms != sizes_expiry_ms(after) &&
+        store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
+        !store_name_is_element(name) && !slice_has_prefix(ns, slice_text("_")))
+        metric_add(&node->metrics, METRIC_KEYS_EXPIRED, 1);
+}
+
+void node_sizes_row(struct node *node, struct slice row_key, struct node_row_size before,
+                    struct node_row_size after)
+{
+    uint64_t from_ms = sizes_expiry_ms(before), to_ms = sizes_expiry_ms(after), prefix;
     struct node_size *size;
     struct slice ns, name;
-    uint64_t prefix;
 
-    if (before == after || store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+    if ((before.bytes == after.bytes && from_ms == to_ms) ||
+        store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
         return;
     size = sizes_of(node->sizes, ns);
-    size->bytes += (int64_t)after - (int64_t)before;
-    if (!store_name_is_element(name))
-        size->keys += (after > 0) - (before > 0);
+    size->bytes += (int64_t)after.bytes - (int64_t)before.bytes;
+    if (!store_name_is_element(name)) {
+        size->keys += (after.bytes > 0) - (before.bytes > 0);
+        size->expiring += (to_ms > 0) - (from_ms > 0);
+        size->expiries_s += to_ms / 1000 - from_ms / 1000;
+    }
     if (size->keys != 0 || size->bytes != 0 || size == &node->sizes->rest)
         return;
     (void)map_remove(&node->sizes->by_name, ns);
@@ -98,10 +121,24 @@ void node_sizes_row(struct node *node, struct slice row_key, size_t before, size
     node->sizes->last = NULL;
 }
 
-void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition, size_t bytes)
+void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition, size_t bytes,
+                          uint64_t gone)
 {
+    const struct node_row_size before = {bytes, gone}, none = {0};
+
+    node_sizes_expired(node, row_key, before, none);
     if (!node_sizes_lack(node, partition))
-        node_sizes_row(node, row_key, bytes, 0);
+        node_sizes_row(node, row_key, before, none);
+}
+
+uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *total_s)
+{
+    const struct node_size *size = map_get(&node->sizes->by_name, ns);
+    uint64_t count = size && size->expiring > 0 ? (uint64_t)size->expiring : 0;
+    uint64_t passed_s = count * (node->wall_ms / 1000);
+
+    *total_s = count > 0 && size->expiries_s > passed_s ? size->expiries_s - passed_s : 0;
+    return count;
 }
 
 bool node_may_store(const struct node *node, struct slice ns)
@@ -121,7 +158,7 @@ uint64_t node_audit_keys(const struct node *node)
 
 /* --- told to others, and to the next start */
 
-void node_sizes_write(const struct node *node, struct writer *out)
+static void sizes_write(const struct node *node, struct writer *out, bool with_expiries)
 {
     const struct map_entry *at = NULL;
     void *value;
@@ -133,7 +170,16 @@ void node_sizes_write(const struct node *node, struct writer *out)
         write_bytes(out, size->name, size->name_size);
         write_u64(out, size->keys > 0 ? (uint64_t)size->keys : 0);
         write_u64(out, size->bytes > 0 ? (uint64_t)size->bytes : 0);
+        if (!with_expiries)
+            continue;
+        write_u64(out, size->expiring > 0 ? (uint64_t)size->expiring : 0);
+        write_u64(out, size->expiries_s);
     }
+}
+
+void node_sizes_write(const struct node *node, struct writer *out)
+{
+    sizes_write(node, out, false);
 }
 
 bool node_sizes_read(struct reader *in, struct slice *name, uint64_t *keys, uint64_t *bytes)
@@ -150,7 +196,7 @@ void node_sizes_persist(struct node *node, struct store_row *row)
 
     write_u8(&out, SIZES_FORMAT);
     write_u64(&out, node->boot_counter);
-    node_sizes_write(node, &out);
+    sizes_write(node, &out, true);
     node_persist_row(node, row, slice_text(NODE_SYS_SIZES), writer_done(&out));
 }
 
@@ -168,6 +214,8 @@ void node_sizes_kept(struct node *node, struct slice body)
 
         size->keys = (int64_t)keys;
         size->bytes = (int64_t)bytes;
+        size->expiring = (int64_t)(read_u64(&in) & INT64_MAX);
+        size->expiries_s = read_u64(&in);
     }
 }
 

@@ -7,13 +7,16 @@
 #include "map.h"
 
 #define SIZES_MAX 1024u /* namespaces that have a place of their own */
-#define SIZES_FACTS_MAX (SIZES_MAX * (NS_SIZE_MAX + 17)) /* bytes of node_sizes_write */
+/* Bytes of node_sizes_write, with space for two more numbers in each row. */
+#define SIZES_FACTS_MAX (SIZES_MAX * (NS_SIZE_MAX + 33))
 
 /* What a namespace holds; counted amiss, less than nothing. */
 struct node_size {
     uint8_t name_size;
     uint8_t name[NS_SIZE_MAX];
     int64_t keys, bytes;
+    int64_t expiring;    /* keys with a TTL */
+    uint64_t expiries_s; /* the sum of their expiry times, in seconds since 1970 */
 };
 
 struct node_sizes {

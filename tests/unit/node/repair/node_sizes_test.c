@@ -145,3 +145,34 @@ TEST(test_there_is_an_end_to_namespaces)
     assert_int_equal(node->sizes->rest.keys, 3);
     net_delete(net);
 }
+
+TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
+{
+    struct net *net = net_formed(2, 3);
+    struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
+    const struct net_reply *reply;
+    uint64_t bytes, total_s;
+
+    for (unsigned i = 0; i < 3; i++) {
+        struct op op = net_op(OP_PUT, (const char *[]){"short", "long", "kept"}[i], "1");
+
+        op.ns = slice_text("a");
+        op.kv.ttl_ms = i == 0 ? 5000 : 1000000;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    put(net, "a", "kept", "2"); /* the same size, without the TTL */
+    assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 2);
+    net_run(net, 60000);
+    assert_int_equal(held(net->peers[1].node, "a", &bytes), 2);
+    assert_int_equal(net->peers[1].node->metrics.values[METRIC_KEYS_EXPIRED], 1);
+    for (unsigned is_crash = 0; is_crash < 2; is_crash++) {
+        (is_crash ? net_kill : stop)(net, 1);
+        net_boot(net, 1);
+        net_run(net, 4000);
+        reply = net_do(net, 0, &sizes);
+        assert_int_equal(reply->space_count, 1);
+        assert_int_equal(reply->spaces[0].expiring, 1);
+        assert_in_range(reply->spaces[0].ttl_total_s, 920, 940);
+    }
+    net_delete(net);
+}
