@@ -17,8 +17,12 @@ struct edge_memory host_memory(void *context)
     struct rusage usage;
 
     (void)context;
-    if (getrusage(RUSAGE_SELF, &usage) == 0)
-        memory.most = (uint64_t)usage.ru_maxrss * 1024;
+    if (getrusage(RUSAGE_SELF, &usage) != 0)
+        return memory;
+    memory.most = (uint64_t)usage.ru_maxrss * 1024;
+    memory.user_us = INSTANT_S((uint64_t)usage.ru_utime.tv_sec) + (uint64_t)usage.ru_utime.tv_usec;
+    memory.system_us =
+        INSTANT_S((uint64_t)usage.ru_stime.tv_sec) + (uint64_t)usage.ru_stime.tv_usec;
     return memory;
 }
 

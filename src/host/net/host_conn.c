@@ -403,7 +403,7 @@ static void host_conn_take(struct host_conn *conn, struct slice bytes)
         host_conn_pump(conn, false);
         edge_conn_end(conn->edge);
     }
-    host_http_hear(conn->http, conn);
+    host_http_hear(conn->http, conn, true);
 }
 
 /* Handles a failed read or write. A Redis client may close without waiting for its replies, so the

@@ -96,7 +96,7 @@ struct host_http {
 };
 
 /* host_http_hear tells that a client was read. What a handful of them ask is done at once. */
-void host_http_hear(struct host_http *http, struct host_conn *conn);
+void host_http_hear(struct host_http *http, struct host_conn *conn, bool is_read);
 /* host_http_shed ends all connections at once; false when there were none. */
 bool host_http_shed(struct host_http *http);
 

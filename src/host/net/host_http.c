@@ -53,9 +53,13 @@ static bool host_http_ask_all(struct host_http *http)
     return is_busy;
 }
 
-void host_http_hear(struct host_http *http, struct host_conn *conn)
+void host_http_hear(struct host_http *http, struct host_conn *conn, bool is_read)
 {
     host_conn_touch(conn);
+    if (is_read) { /* libev reports the sockets of one iteration in reverse order of arrival */
+        list_remove(&conn->in_turn);
+        list_push_front(&http->heard, &conn->in_turn);
+    }
     if (++http->heard_count == HOST_ASKED_MAX || host_admit_is_laden(conn->waiter.size))
         host_http_ask_all(http);
 }
@@ -78,7 +82,7 @@ bool host_http_pump(struct host_http *http)
         else if (turn == HOST_TURN_REFUSE &&
                  !host_admit_enter(&http->admit, waiter, http->host->now))
             continue; /* refusing one chunk would waste all earlier ones, so it waits again */
-        host_http_hear(http, conn);
+        host_http_hear(http, conn, false);
     }
     return host_http_ask_all(http) || is_busy;
 }
