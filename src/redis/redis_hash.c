@@ -1,6 +1,8 @@
 /* redis_hash.c: commands about a hash: its entries are fields in the order of their bytes. */
 #include "redis_room.h"
 
+#include <math.h>
+
 static bool hash_open(struct redis_call *call, struct redis_parts *parts)
 {
     return redis_open(call, REDIS_HASH, parts);
@@ -221,6 +223,10 @@ void redis_cmd_hincrbyfloat(struct redis_call *call)
 
     if (!redis_double(call->args[3], &number)) {
         reply_error(call, REPLY_NO_FLOAT);
+        return;
+    }
+    if (isinf(number)) {
+        reply_error(call, "ERR value is NaN or Infinity");
         return;
     }
     if (!hash_open(call, &hash))

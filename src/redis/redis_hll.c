@@ -51,6 +51,14 @@ static bool hll_read_sparse(struct hll *hll, struct slice text)
     return into == HLL_SIZE;
 }
 
+/* Returns the error for a text that hll_read rejects. */
+static const char *hll_error(struct slice text)
+{
+    return text.size >= HLL_HEAD && memcmp(text.data, "HYLL\1", 5) == 0
+               ? "INVALIDOBJ Corrupted HLL object detected"
+               : NO_HLL;
+}
+
 /* An empty text is no element. */
 static bool hll_read(struct hll *hll, struct slice text)
 {
@@ -132,7 +140,7 @@ static struct hll *hll_open(struct redis_call *call)
     if ((call->value->type == REDIS_NONE || call->value->body.size > 0) &&
         hll_read(hll, call->value->body))
         return hll;
-    reply_error(call, NO_HLL);
+    reply_error(call, hll_error(call->value->body));
     return NULL;
 }
 
@@ -242,7 +250,7 @@ static bool hll_join(struct redis_call *call, struct hll *hll)
 
     for (uint32_t i = 2; i < call->count; i++) {
         if (!hll_read(other, call->args[i])) {
-            reply_error(call, NO_HLL);
+            reply_error(call, hll_error(call->args[i]));
             return false;
         }
         hll->is_dense |= other->is_dense;

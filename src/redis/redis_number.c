@@ -131,19 +131,24 @@ struct slice redis_digits(int64_t number, uint8_t *room)
     return slice_of(digits, (size_t)(end - digits));
 }
 
+#define NUMBER_OVERFLOW "ERR increment would produce NaN or Infinity"
+
 const char *redis_add_decimal(struct slice a, struct slice b, uint8_t *room, struct slice *sum)
 {
     uint8_t *end = room + REDIS_NUMBER_ROOM, *digits;
     number_wide value = 0, more;
     number_size size, whole;
+    double beyond;
 
-    if ((a.size > 0 && !number_decimal(a, &value)) || !number_decimal(b, &more))
+    if (a.size > 0 && !number_decimal(a, &value))
         return REPLY_NO_FLOAT;
+    if (!number_decimal(b, &more))
+        return redis_double(b, &beyond) && isinf(beyond) ? NUMBER_OVERFLOW : REPLY_NO_FLOAT;
     value += more;
     size = (number_size)(value < 0 ? -value : value);
     whole = size / NUMBER_ONE;
     if (size > NUMBER_WIDE_MAX)
-        return "ERR increment would produce NaN or Infinity";
+        return NUMBER_OVERFLOW;
     digits = number_digits(end, size - whole * NUMBER_ONE, NUMBER_DIGITS);
     while (end > digits && end[-1] == '0')
         end--;
@@ -155,6 +160,8 @@ const char *redis_add_decimal(struct slice a, struct slice b, uint8_t *room, str
     *sum = slice_of(digits, (size_t)(end - digits));
     return NULL;
 }
+
+#define DOUBLE_TEXT_MAX 1400u /* the exact decimal form of any double fits */
 
 /* Whether a text was too large or too small for what it was read as. */
 static bool number_is_lost(const char *text, double number)
@@ -169,7 +176,7 @@ static bool number_is_lost(const char *text, double number)
 
 bool redis_double(struct slice text, double *number)
 {
-    char copy[REDIS_NUMBER_ROOM * 4], *end;
+    char copy[DOUBLE_TEXT_MAX], *end;
 
     if (text.size == 0 || text.size >= sizeof copy || text.data[0] <= ' ')
         return false;
