@@ -181,6 +181,32 @@ TEST(test_scripts_find_all_of_large_values)
     run_steps(steps, sizeof steps / sizeof steps[0]);
 }
 
+TEST(test_keys_move_between_databases)
+{
+    static const char body[] = "{\"conflict\":\"strong\"}";
+    struct client_request request = {"PUT", "/v1/namespaces/db1",
+                                     "Content-Type: application/json\r\n", body, sizeof body - 1};
+    static const struct step steps[] = {{"RPUSH moved a b", ":2\r\n"},
+                                        {"EXPIREAT moved 9000000000", ":1\r\n"},
+                                        {"MOVE moved 2", "-ERR 'move' needs conflict=strong"},
+                                        {"MOVE moved 1", ":1\r\n"},
+                                        {"MOVE moved 1", ":0\r\n"},
+                                        {"SET moved text", "+OK\r\n"},
+                                        {"MOVE moved 1", ":0\r\n"},
+                                        {"COPY moved copied DB 1", ":1\r\n"},
+                                        {"GET moved", "$4\r\ntext\r\n"},
+                                        {"SELECT 1", "+OK\r\n"},
+                                        {"GET copied", "$4\r\ntext\r\n"},
+                                        {"LRANGE moved 0 -1", "*2\r\n$1\r\na\r\n$1\r\nb\r\n"},
+                                        {"EXPIRETIME moved", ":9000000000\r\n"}};
+    int fd = redis_connect(ports[0]);
+
+    assert_int_equal(client_ask(&cluster.peers[0].client, &request).status / 100, 2);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        assert_memory_equal(redis_ask(fd, steps[i].words), steps[i].reply, strlen(steps[i].reply));
+    close(fd);
+}
+
 /* --- many at a time */
 
 /* Reads one line; false: the connection is gone. */

@@ -1,7 +1,9 @@
 /* resp_around.c: what programs ask of a server about its keys, and about other databases. */
 #include "hash.h"
 #include "keyname.h"
+#include "redis.h"
 #include "resp.h"
+#include "txn.h"
 
 /* --- RANDOMKEY chooses among the next ANY_WINDOW keys after those that the previous call has
  * listed, and wraps around at the end. The slot's text holds the key that is chosen so far. A walk
@@ -156,12 +158,191 @@ RESP_RENDER(resp_replicas)
     return RESP_DONE;
 }
 
-/* --- MOVE, SWAPDB */
+/* --- MOVE key db, and COPY key target DB db. The first op reads the value and its revision. The
+ * second is a transaction that restores it in the other namespace if that revision still holds. The
+ * slot's text carries it from one step to the next. COPY within a database is a program. */
+
+#define TRANSFER_TRIES 16u
+
+struct transfer {
+    struct slice target; /* the key in the other database */
+    char ns[NS_SIZE_MAX + 1];
+    bool is_move, replaces;
+    bool is_program; /* it stays in one database, or the program will report its syntax error */
+};
+
+/* Reads the arguments; false: call->fault. */
+static bool transfer_read(struct resp_call *call, struct transfer *transfer)
+{
+    struct slice database = call->args[2];
+    int64_t number;
+
+    *transfer = (struct transfer){.is_move = call->command->name[0] == 'm'};
+    transfer->target = call->args[transfer->is_move ? 1 : 2];
+    transfer->is_program = !transfer->is_move;
+    for (uint32_t i = 3; i < call->count; i++) {
+        if (resp_is_word(call->args[i], "replace")) {
+            transfer->replaces = true;
+        } else if (resp_is_word(call->args[i], "db") && i + 1 < call->count) {
+            database = call->args[++i];
+            transfer->is_program = false;
+        } else {
+            return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error") == RESP_DONE;
+        }
+    }
+    if (transfer->is_program)
+        return true;
+    if (!resp_number(call, database, &number))
+        return false;
+    if (number < 0 || number > RESP_DATABASE_LAST)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "DB index is out of range") == RESP_DONE;
+    if (number == 0)
+        (void)snprintf(transfer->ns, sizeof transfer->ns, "%s", call->conn->edge->config.resp_ns);
+    else
+        (void)snprintf(transfer->ns, sizeof transfer->ns, "db%d", (int)number);
+    return true;
+}
+
+RESP_BUILD(resp_transfer)
+{
+    struct buffer *text = &call->slot->base.text;
+    const struct slice dump[] = {slice_text("dump"), call->args[1]};
+    const struct slice expiry[] = {slice_text("pexpiretime"), call->args[1]};
+    struct transfer transfer;
+
+    if (!transfer_read(call, &transfer))
+        return RESP_FAULT;
+    call->slot->resp.is_run = transfer.is_program;
+    if (transfer.is_program)
+        return resp_run(call);
+    if (slice_equal(slice_text(transfer.ns), call->op->ns) &&
+        slice_equal(transfer.target, call->args[1]))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "source and destination objects are the same");
+    if (!resp_is_ordered(call) || !edge_is_strong(call->conn->edge, slice_text(transfer.ns)))
+        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
+                          "' needs conflict=strong in both databases. With resp.conflict=strong, "
+                          "SELECT creates a database");
+    if (call->slot->resp.step % 2 == 1) {
+        resp_edit_ask(call, slice_of(text->data, text->size));
+        call->op->kv.update = UPDATE_TXN;
+        call->op->kv.is_multi_row = true;
+        return RESP_OP;
+    }
+    buffer_clear(text, EDGE_KEEP_MAX);
+    text->max = VALUE_SIZE_MAX;
+    if (!resp_key(call, call->args[1]))
+        return RESP_FAULT;
+    if (!redis_step_put(text, EDIT_CALL, false, dump, 2) ||
+        !redis_step_put(text, EDIT_CALL, false, expiry, 2))
+        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    resp_edit_ask(call, slice_of(text->data, text->size));
+    return RESP_OP;
+}
+
+/* Appends a part to the transaction: `condition` unless its kind is 0, and a command on args[1]. */
+static bool transfer_put_part(struct resp_call *call, struct slice ns, struct edit_step condition,
+                              const struct slice *args, uint32_t count)
+{
+    struct txn_part part = {.ns = ns, .type = UPDATE_EDIT};
+    struct buffer *text = &call->slot->base.text, steps;
+    uint8_t bytes[EDIT_STEP_SIZE];
+    struct writer out = writer_over(bytes, sizeof bytes);
+    bool is_good;
+
+    if (!resp_key_name(call, args[1], &part.key))
+        return false;
+    if (condition.kind != 0)
+        edit_put(&out, &condition);
+    buffer_init(&steps, VALUE_SIZE_MAX);
+    is_good = buffer_append(&steps, bytes, out.size) &&
+              redis_step_put(&steps, EDIT_CALL, false, args, count);
+    part.then = slice_of(steps.data, steps.size);
+    out = buffer_writer(text, txn_part_size(&part));
+    is_good = is_good && out.data;
+    if (is_good) {
+        txn_part_put(&out, &part);
+        text->size += out.size;
+    } else {
+        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a value above 8 MiB cannot change its database");
+    }
+    buffer_close(&steps);
+    return is_good;
+}
+
+/* Takes the replies of DUMP and PEXPIRETIME, and prepares the transaction. */
+static enum resp_verdict transfer_prepare(struct resp_call *call, const struct transfer *transfer,
+                                          const struct result *result)
+{
+    struct reader in = reader_over(result->values[0].body);
+    struct slice dump = edit_take_answer(&in).text, expiry = edit_take_answer(&in).text;
+    const uint8_t *line = dump.size > 0 ? memchr(dump.data, '\n', dump.size) : NULL;
+    struct slice source[] = {slice_text(transfer->is_move ? "del" : "exists"), call->args[1]};
+    struct slice restore[] = {slice_text("restore"), transfer->target,
+                              slice_text("0"),       SLICE_NONE,
+                              slice_text("absttl"),  slice_text("replace")};
+
+    if (!line || expiry.size < 4)
+        return resp_no_reply(call);
+    if (dump.data[0] != '$' || dump.data[1] == '-') { /* an error, or no such key */
+        edge_put_slice(call->out, dump.data[0] == '-' ? dump : slice_text(":0\r\n"));
+        return RESP_DONE;
+    }
+    restore[3] = slice_of(line + 1, dump.size - (size_t)(line - dump.data) - 3);
+    if (expiry.data[1] != '-')
+        restore[2] = slice_of(expiry.data + 1, expiry.size - 3);
+    call->slot->base.text.size = 0;
+    return transfer_put_part(
+               call, slice_of(call->resp->ns, call->resp->ns_size),
+               (struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)result->revision},
+               source, 2) &&
+                   transfer_put_part(
+                       call, slice_text(transfer->ns),
+                       (struct edit_step){.kind = transfer->replaces ? 0 : EDIT_IF_EXISTS,
+                                          .flags = EDIT_NX},
+                       restore, 6)
+               ? RESP_OP
+               : RESP_FAULT;
+}
+
+RESP_RENDER(resp_transferred)
+{
+    struct edge_resp_work *work = &call->slot->resp;
+    struct transfer transfer;
+    struct txn_reply reply;
+
+    if (work->is_run)
+        return resp_ran(call, result);
+    if (result->status != STATUS_OK || result->value_count == 0)
+        return resp_refused(call, result);
+    resp_args(call);
+    if (!transfer_read(call, &transfer))
+        return RESP_FAULT;
+    if (work->step % 2 == 0) {
+        /* If the source is unchanged after a refused transaction, the target existed. */
+        if (work->step > 0 && !transfer.replaces && result->revision == (uint64_t)work->number) {
+            resp_put_number(call->out, 0);
+            return RESP_DONE;
+        }
+        work->number = (int64_t)result->revision;
+        return transfer_prepare(call, &transfer, result);
+    }
+    if (!txn_reply_open(result->values[0].body, &reply))
+        return resp_no_reply(call);
+    if (reply.is_then) {
+        resp_put_number(call->out, 1);
+        return RESP_DONE;
+    }
+    return work->step < 2 * TRANSFER_TRIES
+               ? RESP_OP
+               : resp_fault(call, PROBLEM_OVERLOADED,
+                            "other clients keep changing the key: try again");
+}
+
+/* --- SWAPDB */
 
 RESP_RENDER(resp_apart)
 {
     (void)result;
     return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-                      "' is not possible: databases are namespaces, and two of them cannot be "
-                      "changed atomically");
+                      "' is not possible: databases are namespaces, and they cannot be renamed");
 }

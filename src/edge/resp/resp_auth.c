@@ -153,8 +153,9 @@ bool resp_reaches(struct resp_call *call)
         return true; /* what its rights come from names no keys */
     if (resp_scopes(call->conn, &token) == 0 && strcmp(call->command->name, "reset") != 0)
         return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
-    /* FLUSHALL also lists the databases that the token does not cover, but shows no key of them. */
-    if (op->kind == OP_PAUSE ||
+    /* Any client with a token needs the addresses of the peers to fail over.
+     * FLUSHALL also lists the databases that the token does not cover, but shows no key of them. */
+    if (op->kind == OP_PAUSE || op->kind == OP_MEMBERS ||
         (op->kind == OP_LIST && strcmp(call->command->name, "flushall") == 0))
         return true;
     if (auth_is_channel(op) && token && token->prefix_size > 0) {

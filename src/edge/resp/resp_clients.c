@@ -1,12 +1,14 @@
-/* resp_clients.c: the CLIENT command. LIST, KILL and UNBLOCK cover all Redis clients of this peer.
- * A client without the admin scope sees only itself, and is refused anything that concerns others.
+/* resp_clients.c: the CLIENT command. LIST, KILL, PAUSE and UNBLOCK cover all Redis clients of this
+ * peer. A client without the admin scope sees only itself, and is refused anything that concerns
+ * others.
  */
 #include "resp_track.h"
 #include "hash.h"
+#include "keyname.h"
 #include <stdlib.h>
 #include "resp_run.h"
 
-#define CLIENTS_NAME_SHOWN 1024
+#define UNBLOCK_WAIT_US INSTANT_S(1) /* for a blocked client that is checking its keys */
 
 /* Which of them are meant: all that have what is set. */
 struct clients_wish {
@@ -37,28 +39,95 @@ static unsigned clients_database(const struct resp *resp)
     return 0;
 }
 
-/* The line that CLIENT LIST has for a client. */
+/* Writes the flags of a client, with the letters of Redis. */
+static void clients_put_flags(struct edge_out *out, const struct resp *resp)
+{
+    unsigned modes = resp_track_state(resp).modes;
+    const struct {
+        bool is_set;
+        char letter;
+    } flags[] = {{resp->listens + resp->shards > 0, 'P'},
+                 {resp->multi != MULTI_NONE, 'x'},
+                 {resp_is_blocked(resp), 'b'},
+                 {modes & TRACK_ON, 't'},
+                 {modes & TRACK_BROKEN, 'R'},
+                 {modes & TRACK_ALL, 'B'}};
+    bool has_any = false;
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (flags[i].is_set)
+            edge_put_char(out, flags[i].letter);
+        has_any |= flags[i].is_set;
+    }
+    if (!has_any)
+        EDGE_PUT(out, "N");
+}
+
+static void clients_put_number(struct edge_out *out, const char *name, int64_t number)
+{
+    char text[EDGE_NUMBER_TEXT];
+
+    edge_put_text(out, name);
+    edge_put_text(out, resp_number_text(text, number));
+}
+
+/* Writes the fields that describe a client's buffers. */
+static void clients_put_memory(struct edge_out *out, const struct resp *resp)
+{
+    const struct edge_conn *conn = &resp->base;
+    size_t from = edge_ring_count(&conn->ring) > 0
+                      ? resp_slot_at(&conn->ring, conn->ring.head)->resp.at
+                      : conn->start;
+    size_t held = conn->protocol->held(conn);
+
+    clients_put_number(
+        out, " qbuf=", (int64_t)(conn->input.size - (from < conn->start ? from : conn->start)));
+    clients_put_number(out, " qbuf-free=", (int64_t)(conn->input.capacity - conn->input.size));
+    EDGE_PUT(out, " argv-mem=0"); /* arguments stay in the input buffer */
+    clients_put_number(out, " multi-mem=", (int64_t)resp_queue_held(resp));
+    clients_put_number(out, " rbs=", (int64_t)conn->output.capacity);
+    clients_put_number(out, " rbp=", (int64_t)conn->output.capacity);
+    clients_put_number(out, " obl=", (int64_t)(conn->output.size - conn->sent));
+    EDGE_PUT(out, " oll=0 omem=0"); /* there is no list of further output buffers */
+    clients_put_number(
+        out,
+        " tot-mem=", (int64_t)(sizeof *resp + conn->input.capacity + conn->output.capacity + held));
+    edge_put_text(out, conn->output.size > conn->sent ? " events=rw" : " events=r");
+}
+
+/* Writes a client's line of CLIENT LIST. */
 static void clients_put(struct edge_out *out, const struct resp *resp, instant now)
 {
-    char line[CLIENTS_NAME_SHOWN + NS_SIZE_MAX + 2 * ADDRESS_TEXT_MAX + 320];
-    char from[ADDRESS_TEXT_MAX], here[ADDRESS_TEXT_MAX];
-    const char *flags = resp->multi != MULTI_NONE          ? "x"
-                        : resp->listens + resp->shards > 0 ? "P"
-                        : resp->track                      ? "t"
-                                                           : "N";
-    int size = snprintf(
-        line, sizeof line,
-        "id=%llu addr=%s laddr=%s name=%.*s age=%llu idle=%llu flags=%s db=%u ns=%.*s sub=%u "
-        "psub=0 "
-        "ssub=%u multi=-1 cmd=%s user=default redir=-1 resp=%u\n",
-        (unsigned long long)resp->number, clients_address(&resp->base.remote, from),
-        clients_address(&resp->base.local, here), CLIENTS_NAME_SHOWN, resp->name ? resp->name : "",
-        (unsigned long long)((now - resp->born) / INSTANT_S(1)),
-        (unsigned long long)((now - resp->base.since) / INSTANT_S(1)), flags,
-        clients_database(resp), (int)resp->ns_size, resp->ns, (unsigned)resp->listens,
-        (unsigned)resp->shards, resp->last ? resp->last->name : "NULL", resp->is_resp3 ? 3u : 2u);
+    struct resp_track_state track = resp_track_state(resp);
+    char address[ADDRESS_TEXT_MAX];
 
-    edge_put(out, line, (size_t)size);
+    clients_put_number(out, "id=", (int64_t)resp->number);
+    EDGE_PUT(out, " addr=");
+    edge_put_text(out, clients_address(&resp->base.remote, address));
+    EDGE_PUT(out, " laddr=");
+    edge_put_text(out, clients_address(&resp->base.local, address));
+    EDGE_PUT(out, " fd=-1 name=");
+    edge_put_text(out, resp->name ? resp->name : "");
+    clients_put_number(out, " age=", (int64_t)((now - resp->born) / INSTANT_S(1)));
+    clients_put_number(out, " idle=", (int64_t)((now - resp->base.since) / INSTANT_S(1)));
+    EDGE_PUT(out, " flags=");
+    clients_put_flags(out, resp);
+    clients_put_number(out, " db=", clients_database(resp));
+    EDGE_PUT(out, " ns=");
+    edge_put(out, resp->ns, resp->ns_size);
+    clients_put_number(out, " sub=", resp->listens - resp->patterns);
+    clients_put_number(out, " psub=", resp->patterns);
+    clients_put_number(out, " ssub=", resp->shards);
+    clients_put_number(out, " multi=", resp->multi == MULTI_NONE ? -1 : (int64_t)resp->queued);
+    clients_put_memory(out, resp);
+    EDGE_PUT(out, " cmd=");
+    edge_put_text(out, resp->last ? resp->last->name : "NULL");
+    if (resp->last && resp->subcommand[0] && resp_subcommands(resp->last)) {
+        EDGE_PUT(out, "|");
+        edge_put_text(out, resp->subcommand);
+    }
+    clients_put_number(out, " user=default redir=", track.modes ? (int64_t)track.redirect : -1);
+    edge_put_text(out, resp->is_resp3 ? " resp=3\n" : " resp=2\n");
 }
 
 static bool clients_fits(const struct clients_wish *wish, const struct resp *resp,
@@ -89,7 +158,7 @@ static struct resp *clients_next(struct resp_call *call, const struct clients_wi
     for (; at != head; at = at->next) {
         struct resp *resp = list_entry(at, struct resp, in_redis);
 
-        if ((sees_all || resp == call->resp) && resp->base.phase != PHASE_CLOSED &&
+        if ((resp == call->resp || (sees_all && resp_is_connected(resp))) &&
             clients_fits(wish, resp, call->resp))
             return resp;
     }
@@ -241,19 +310,14 @@ static enum resp_verdict resp_clients_kill(struct resp_call *call)
     return RESP_DONE;
 }
 
-/* Answers a blocked command at once. Its op only waits for a change, so nothing is taken. The slot
- * stays until that op returns. */
+/* Answers a blocked command at once. Its op only waits for a change, so nothing is taken. */
 static void clients_unblock(struct resp_call *blocked, bool is_error)
 {
     const struct edge_config *config = &blocked->conn->edge->config;
-    struct edge_reply answer;
 
-    blocked->resp->is_unblocked = true;
-    edge_reply_begin(blocked->conn, blocked->number, &answer, REPLY_ROOM);
-    edge_put_text(&answer.out, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
-                               : blocked->resp->is_resp3 ? "_\r\n"
-                                                         : "*-1\r\n");
-    edge_reply_end(blocked->conn, &answer, true);
+    resp_interrupt(blocked, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
+                            : blocked->resp->is_resp3 ? "_\r\n"
+                                                      : "*-1\r\n");
     if (config->closed)
         config->closed(config->context, blocked->conn);
 }
@@ -274,23 +338,78 @@ static enum resp_verdict resp_clients_unblock(struct resp_call *call)
     if (!resp_number(call, call->args[2], &number) || !resp_may_also(call, SCOPE_ADMIN))
         return RESP_FAULT;
     other = clients_next(call, &wish, NULL);
-    if (other && !other->is_unblocked && edge_ring_count(&other->base.ring) > 0) {
+    if (other && edge_ring_count(&other->base.ring) > 0) {
         blocked = resp_call_of(&other->base, other->base.ring.head);
         run = blocked.slot->is_patient ? resp_run_of(&blocked) : NULL;
     }
+    /* A client that is checking its keys may be taking an element, so its outcome comes first. */
     if (run && (run->asked != RUN_WAIT || blocked.slot->base.state != SLOT_OPEN))
-        return resp_fault(
-            call, PROBLEM_OVERLOADED,
-            "cannot unblock the client while it is checking its keys for an element: try again");
-    if (run)
+        return call->conn->now - call->slot->asked < UNBLOCK_WAIT_US
+                   ? RESP_OP
+                   : resp_fault(call, PROBLEM_OVERLOADED,
+                                "cannot unblock the client while it is checking its keys for an "
+                                "element: try again");
+    if (run) {
+        other->base.now = other->base.since = call->conn->now;
         clients_unblock(&blocked, is_error);
+    }
     resp_put_number(call->out, run ? 1 : 0);
+    return RESP_DONE;
+}
+
+/* PAUSE milliseconds [WRITE | ALL]. A pause in progress is only ever extended. */
+static enum resp_verdict clients_pause(struct resp_call *call)
+{
+    struct resp_peer *peer = resp_peer(call->conn->edge);
+    bool is_all = call->count == 3 || resp_is_word(call->args[3], "all");
+    instant now = call->conn->now;
+    int64_t ms;
+
+    if (!is_all && !resp_is_word(call->args[3], "write"))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "CLIENT PAUSE mode must be WRITE or ALL");
+    if (!resp_integer(call->args[2], &ms) || ms > INT32_MAX)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "timeout is not an integer or out of range");
+    if (ms < 0)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "timeout is negative");
+    if (!resp_may_for_all(call, SCOPE_ADMIN))
+        return RESP_FAULT;
+    edge_audit_begin(call->conn, "client.pause", call->resp->token, SLICE_NONE);
+    peer->pauses_reads = is_all || (peer->pauses_reads && now < peer->paused_until);
+    if (peer->paused_until < now + INSTANT_MS((uint64_t)ms))
+        peer->paused_until = now + INSTANT_MS((uint64_t)ms);
+    EDGE_PUT(call->out, "+OK\r\n");
+    return RESP_DONE;
+}
+
+static enum resp_verdict clients_unpause(struct resp_call *call)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+    struct resp_peer *peer = resp_peer(call->conn->edge);
+
+    if (call->conn->now < peer->paused_until && !resp_may_for_all(call, SCOPE_ADMIN))
+        return RESP_FAULT;
+    peer->paused_until = 0;
+    list_for_each (&peer->redis, at) {
+        struct resp *resp = list_entry(at, struct resp, in_redis);
+
+        if (resp->is_paused && config->closed)
+            config->closed(config->context, &resp->base);
+    }
+    EDGE_PUT(call->out, "+OK\r\n");
     return RESP_DONE;
 }
 
 /* --- CLIENT, about the connection itself */
 
 #define NAME_MAX_SIZE 1024u
+
+/* These libraries switch to cluster mode if CLUSTER commands work, and then reject SELECT and
+ * commands whose keys have different slots. They give their names before they try. */
+static void client_note_library(struct resp *resp, struct slice name)
+{
+    resp->probes_cluster |= resp_is_word(name, "rueidis") || resp_is_word(name, "valkey") ||
+                            (name.size > 0 && memmem(name.data, name.size, "SE.Redis", 8));
+}
 
 bool resp_client_name(struct resp_call *call, struct slice name)
 {
@@ -309,6 +428,7 @@ bool resp_client_name(struct resp_call *call, struct slice name)
     }
     if (copy)
         memcpy(copy, name.data, name.size);
+    client_note_library(call->resp, name);
     free(call->resp->name);
     call->resp->name = copy;
     return true;
@@ -349,24 +469,41 @@ static enum resp_verdict client_nod(struct resp_call *call)
     return RESP_DONE;
 }
 
+static enum resp_verdict client_set_info(struct resp_call *call)
+{
+    if (resp_is_word(call->args[2], "lib-name"))
+        client_note_library(call->resp, call->args[3]);
+    client_put_ok(call);
+    return RESP_DONE;
+}
+
+/* REPLY ON | OFF | SKIP. Only ON has a reply. */
 static enum resp_verdict client_reply(struct resp_call *call)
 {
-    if (!resp_is_word(call->args[2], "on"))
-        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "only CLIENT REPLY ON is supported");
-    client_put_ok(call);
+    if (resp_is_word(call->args[2], "on")) {
+        call->resp->reply = REPLY_ON;
+        call->slot->is_silent = false;
+        client_put_ok(call);
+    } else if (resp_is_word(call->args[2], "off")) {
+        call->resp->reply = REPLY_OFF;
+    } else if (!resp_is_word(call->args[2], "skip")) {
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
+    } else if (call->resp->reply != REPLY_OFF) {
+        call->resp->reply = REPLY_SKIP;
+    }
     return RESP_DONE;
 }
 
 static enum resp_verdict client_redirect(struct resp_call *call)
 {
-    resp_put_number(call->out, call->resp->track ? 0 : -1);
+    resp_put_number(call->out,
+                    call->resp->track ? (int64_t)resp_track_state(call->resp).redirect : -1);
     return RESP_DONE;
 }
 
 static enum resp_verdict client_caching(struct resp_call *call)
 {
-    struct slice prefixes;
-    unsigned modes = resp_track_modes(call->resp, &prefixes);
+    unsigned modes = resp_track_state(call->resp).modes;
     bool is_yes = resp_is_word(call->args[2], "yes");
 
     if (!is_yes && !resp_is_word(call->args[2], "no"))
@@ -385,11 +522,17 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     static const struct {
         unsigned mode;
         const char *word;
-    } flags[] = {
-        {TRACK_ON, "on"}, {TRACK_ALL, "bcast"}, {TRACK_ASKED, "optin"}, {TRACK_UNLESS, "optout"}};
-    struct slice prefixes;
-    unsigned modes = resp_track_modes(call->resp, &prefixes);
-    struct reader in = reader_over(prefixes), ahead = in;
+    } flags[] = {{TRACK_ON, "on"},
+                 {TRACK_ALL, "bcast"},
+                 {TRACK_ASKED, "optin"},
+                 {TRACK_UNLESS, "optout"},
+                 {TRACK_YES, "caching-yes"},
+                 {TRACK_NO, "caching-no"},
+                 {TRACK_BROKEN, "broken_redirect"}};
+    struct resp_track_state track = resp_track_state(call->resp);
+    unsigned modes = track.modes;
+    struct reader in = reader_over(track.prefixes), ahead = in;
+    uint8_t key[KEY_SIZE_MAX];
     size_t count = 0, modes_count = 0;
 
     for (unsigned left = modes; left; left &= left - 1)
@@ -403,17 +546,20 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
         if (modes & flags[i].mode)
             resp_put_text(call->out, flags[i].word);
     resp_put_text(call->out, "redirect");
-    resp_put_number(call->out, modes ? 0 : -1);
+    resp_put_number(call->out, modes ? (int64_t)track.redirect : -1);
     resp_put_text(call->out, "prefixes");
     for (; reader_left(&ahead) > 0; count++)
         (void)read_slice(&ahead, read_u16(&ahead));
     resp_put_count(call->out, count);
-    while (reader_left(&in) > 0)
-        resp_put_bulk(call->out, read_slice(&in, read_u16(&in)));
+    while (reader_left(&in) > 0) {
+        struct slice name = read_slice(&in, read_u16(&in));
+
+        resp_put_bulk(call->out, name.size > 0 ? keyname_key(name, key) : name);
+    }
     return RESP_DONE;
 }
 
-/* TRACKING OFF of a client that is not told anyway. */
+/* TRACKING that needs no change of the subscription. */
 static enum resp_verdict client_tracking(struct resp_call *call)
 {
     client_put_ok(call);
@@ -433,16 +579,24 @@ static const struct client_word {
                     {"list", 2, UINT32_MAX, resp_clients_list},
                     {"no-evict", 3, 3, client_nod},
                     {"no-touch", 3, 3, client_nod},
+                    {"pause", 3, 4, clients_pause},
                     {"reply", 3, 3, client_reply},
-                    {"setinfo", 4, 4, client_nod},
+                    {"setinfo", 4, 4, client_set_info},
                     {"setname", 3, 3, client_set_name},
                     {"tracking", 3, UINT32_MAX, client_tracking},
                     {"trackinginfo", 2, 2, client_tracking_info},
                     {"unblock", 3, 4, resp_clients_unblock},
-                    {"unpause", 2, 2, client_nod}};
+                    {"unpause", 2, 2, clients_unpause}};
 
+/* KILL and UNBLOCK free the memory of another client's op. The driver may have taken that op and
+ * not yet passed it to the core, so they act on the result of an empty op. UNBLOCK also retries so.
+ */
 RESP_BUILD(resp_client_build)
 {
+    if (resp_is_word(call->args[1], "kill") || resp_is_word(call->args[1], "unblock")) {
+        *call->op = (struct op){.kind = OP_PAUSE};
+        return RESP_OP;
+    }
     return resp_is_word(call->args[1], "tracking") ? resp_track(call) : RESP_DONE;
 }
 
@@ -451,8 +605,10 @@ RESP_RENDER(resp_client)
     const struct client_word *row = client_words,
                              *end = row + sizeof client_words / sizeof client_words[0];
 
-    if (result)
+    if (result && result->kind != OP_PAUSE)
         return resp_tracked(call, result);
+    if (result)
+        resp_args(call);
     while (row < end && !resp_is_word(call->args[1], row->word))
         row++;
     if (row == end)

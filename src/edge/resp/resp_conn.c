@@ -12,7 +12,8 @@
 #define STRANGER_ARGS 10u   /* of a client that has yet to show a token: HELLO 3 AUTH ... */
 #define STRANGER_SIZE 1024u /* bytes of each */
 #define RING_KEEP 64u       /* slots kept when all are free, unless one has grown large */
-#define EVERY_KEY 0u        /* of an op about more than one */
+#define ID_PEER_MASK 0xFFFFF00000000u /* bits of id8 in a client id, which stays below 2^53 */
+#define EVERY_KEY 0u                  /* of an op about more than one */
 #define EVERY_ELEMENT 0u
 
 /* --- answers */
@@ -52,10 +53,39 @@ static enum resp_join resp_join(const struct resp_call *call)
                : call->command->join;
 }
 
+static struct slice resp_reply_text(const struct edge_reply *answer)
+{
+    size_t size = edge_out_size(&answer->out) - answer->start;
+
+    return size > 0 ? slice_of(answer->out.buffer->data + answer->start, size) : SLICE_NONE;
+}
+
+void resp_reply_end(struct resp_call *call, struct edge_reply *answer)
+{
+    struct edge *edge = call->conn->edge;
+    struct slice text = resp_reply_text(answer);
+    bool is_error = text.size > 0 && text.data[0] == '-';
+    /* The confirmations of SUBSCRIBE and its relatives are pushes, which are always sent. */
+    bool is_push = call->command->render == resp_subscribed && !is_error;
+
+    if (is_error)
+        resp_stats_error(edge, text);
+    if (call->command->name) {
+        struct resp_command_stats *stats = resp_stats_of(edge, call->command);
+
+        stats->errors += is_error;
+        stats->took_us += call->slot->is_patient ? 0 : call->conn->now - call->slot->asked;
+    }
+    if (text.size > 0 && !is_push && (call->slot->is_silent || call->resp->reply == REPLY_OFF))
+        answer->out.at -= text.size;
+    edge_reply_end(call->conn, answer, false);
+}
+
 static void resp_finish(struct resp_call *call, struct edge_reply *answer,
                         enum resp_verdict verdict, const struct result *result)
 {
     enum resp_join join = resp_join(call);
+    bool is_batch = call->resp->batch;
 
     resp_slow_note(call);
     if (call->conn->audit)
@@ -77,7 +107,11 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
     if (call->resp->is_ended && resp_is_blocking(call->command) &&
         (verdict == RESP_FAULT || edge_out_size(&answer->out) - answer->start <= strlen("*-1\r\n")))
         edge_conn_close(call->conn);
-    edge_reply_end(call->conn, answer, false);
+    if (verdict != RESP_FAULT && call->command->render == resp_flushed)
+        resp_track_flushed(call->conn->edge);
+    if (verdict != RESP_FAULT && !is_batch)
+        resp_stats_read(call->conn->edge, call->command, resp_reply_text(answer));
+    resp_reply_end(call, answer);
 }
 
 /* Returns whether an eventual write was sent to a second replica. The first may have stored it too,
@@ -142,14 +176,14 @@ static __attribute__((noinline)) void resp_hear(struct resp_call *call, const st
         resp_render(call, RESP_DONE, result);
 }
 
-/* The op that waited for a change has returned, and its command is answered already. */
-static void resp_finish_unblocked(struct resp_call *call)
+void resp_interrupt(struct resp_call *call, const char *reply)
 {
     struct edge_reply answer;
 
-    call->resp->is_unblocked = false;
-    edge_reply_begin(call->conn, call->number, &answer, 0);
+    call->conn->ring.open--;
+    edge_reply_begin(call->conn, call->number, &answer, REPLY_ROOM);
     call->out = &answer.out;
+    edge_put_text(call->out, reply);
     resp_finish(call, &answer, RESP_DONE, NULL);
 }
 
@@ -159,10 +193,8 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
 
     conn->ring.open--;
     conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
-    if (resp_of(conn)->is_unblocked)
-        resp_finish_unblocked(&call);
-    else if (!resp_of(conn)->group && resp_of(conn)->atomic.way != WAY_SIZES &&
-             (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
+    if (!resp_of(conn)->group && resp_of(conn)->atomic.way != WAY_SIZES &&
+        (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
         resp_hear(&call, result);
     else
         resp_render(&call, RESP_DONE, result);
@@ -334,14 +366,28 @@ static bool resp_is_sound(struct resp_call *call)
     return resp_may(call) && resp_hears(call) && resp_fits(call) && !resp_is_early(call);
 }
 
+/* Returns whether a command is an EVAL whose first line has the flag no-writes. */
+static bool resp_declares_no_writes(const struct slice *args, uint32_t count)
+{
+    const uint8_t *end;
+
+    if (count < 2 || !resp_is_word(args[0], "eval") || !slice_has_prefix(args[1], slice_text("#!")))
+        return false;
+    end = memchr(args[1].data, '\n', args[1].size);
+    return end && memmem(args[1].data, (size_t)(end - args[1].data), "no-writes", 9);
+}
+
 /* A command of a transaction waits for EXEC. */
 static void resp_wait_for_exec(struct resp_call *call)
 {
     struct edge_reply answer;
 
+    call->resp->queued++;
+    call->resp->has_queued_write |=
+        call->command->scope == SCOPE_WRITE && !resp_declares_no_writes(call->args, call->count);
     edge_reply_begin(call->conn, call->number, &answer, REPLY_ROOM);
     EDGE_PUT(&answer.out, "+QUEUED\r\n");
-    edge_reply_end(call->conn, &answer, false);
+    resp_reply_end(call, &answer);
 }
 
 /* Returns whether a command (NULL: an unknown one) may begin. Only a PUBLISH need not wait, and
@@ -356,6 +402,50 @@ static bool resp_may_begin(const struct edge_conn *conn, const struct resp_comma
             resp_slot_at(ring, ring->head)->resp.command->render == resp_published);
 }
 
+/* Returns whether the command that has been parsed must wait for the end of CLIENT PAUSE. */
+static bool resp_is_paused(const struct resp *resp, const struct slice *args, uint32_t count)
+{
+    const struct resp_peer *peer = resp_peer(resp->base.edge);
+    const struct resp_command *command = resp->last;
+
+    if (resp->base.now >= peer->paused_until || !command || resp_is_stranger(&resp->base) ||
+        (command->arity > 0 ? count != (uint32_t)command->arity
+                            : count < (uint32_t)-command->arity))
+        return false;
+    if (peer->pauses_reads)
+        return command->render != resp_client && command->render != resp_auth;
+    if (resp->multi != MULTI_NONE)
+        return command->render == resp_exec && resp->has_queued_write;
+    return (command->scope == SCOPE_WRITE && !resp_declares_no_writes(args, count)) ||
+           command->build == resp_pfcount;
+}
+
+/* Records what CLIENT LIST, CLIENT REPLY and CLIENT PAUSE need to know of a new command. */
+static void resp_note_command(struct resp_call *call)
+{
+    struct resp *resp = call->resp;
+    size_t size = 0;
+
+    if (call->count > 1 && call->command->width == 0 &&
+        call->args[1].size < sizeof resp->subcommand)
+        for (; size < call->args[1].size && call->args[1].data[size] > ' ' &&
+               call->args[1].data[size] < 0x7f;
+             size++)
+            resp->subcommand[size] = (char)(call->args[1].data[size] | 0x20);
+    resp->subcommand[size] = 0;
+    if (resp->multi == MULTI_NONE) {
+        resp->queued = 0;
+        resp->has_queued_write = false;
+    }
+    call->slot->is_silent = resp->reply == REPLY_SKIP;
+    if (call->slot->is_silent)
+        resp->reply = REPLY_ON;
+    /* The commands behind it would share its fate in a batch. */
+    if (resp->unbatched == 0 &&
+        (call->slot->is_silent || call->conn->now < resp_peer(call->conn->edge)->paused_until))
+        resp->unbatched = 1;
+}
+
 /* Begins a command whose arguments are here. */
 static enum edge_step resp_begin(struct resp_call *call)
 {
@@ -366,6 +456,8 @@ static enum edge_step resp_begin(struct resp_call *call)
     if (!resp_is_sound(call) || (is_in_multi && !resp_queue(call))) {
         if (call->resp->multi == MULTI_EMPTY || call->resp->multi == MULTI_QUEUED)
             resp_refuse(call->resp);
+        if (command->name)
+            resp_stats_of(call->conn->edge, command)->rejected++;
         resp_render(call, RESP_FAULT, NULL);
         return STEP_AGAIN;
     }
@@ -473,6 +565,9 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
         edge_conn_close(conn); /* the element would be lost */
     if (conn->phase == PHASE_CLOSED || !resp_may_begin(conn, resp->last))
         return STEP_WAIT;
+    resp->is_paused = resp_is_paused(resp, resp_peer(edge)->args, resp->parser.count);
+    if (resp->is_paused)
+        return STEP_WAIT;
     if (!edge_ring_push(&conn->ring, &conn->number)) {
         edge_conn_abort(conn);
         return STEP_WAIT;
@@ -488,6 +583,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     conn->start += resp->parser.at;
     resp->parser = (struct resp_parser){0};
     conn->since = conn->now;
+    resp_note_command(&call);
     if (resp->track)
         resp_track_command(&call);
     step = resp_begin(&call);
@@ -500,14 +596,21 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
 
 /* --- the connection */
 
+/* The numbering continues, because the op of an interrupted command may still be in flight. */
+static void resp_free_slots(struct edge_ring *ring)
+{
+    uint32_t next = ring->tail;
+
+    edge_ring_close(ring);
+    ring->head = ring->tail = next;
+}
+
 static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
     struct resp *resp = resp_of(conn);
     enum edge_step step = STEP_AGAIN;
 
     resp->op = op;
-    if (resp->track)
-        resp_track_late(conn);
     while (step == STEP_AGAIN) {
         if (edge_ring_count(&conn->ring) == 0) {
             resp->due = resp->parts = 0; /* the connection was cut, perhaps */
@@ -516,9 +619,11 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
             resp_run_close(resp);
             resp_batch_close(resp);
             if (conn->ring.capacity > RING_KEEP || resp->is_heavy)
-                edge_ring_close(&conn->ring);
+                resp_free_slots(&conn->ring);
             resp->is_heavy = false;
         }
+        if (resp->track)
+            resp_track_late(conn);
         /* All other clients wait for a deletion under the namespace lock, and its parts have no
          * replies that take memory. Only resp_parts.c limits how many of them are in flight. */
         if (conn->output.size - conn->sent > EDGE_OUTPUT_HIGH ||
@@ -565,11 +670,15 @@ static instant resp_deadline(const struct edge_conn *conn)
 
     if (edge_ring_count(&conn->ring) > 0)
         return INSTANT_NEVER; /* the input waits for an earlier command, and may be complete */
+    if (resp_of(conn)->is_paused)
+        return resp_peer(conn->edge)->paused_until;
     return instant_add(conn->since, paced > least ? paced : least);
 }
 
 static void resp_expire(struct edge_conn *conn)
 {
+    if (resp_of(conn)->is_paused)
+        return; /* the driver calls resp_next now */
     if (edge_conn_unread(conn).size)
         (void)resp_reject(conn, "timed out while reading the command");
     else
@@ -614,7 +723,9 @@ static bool resp_open(struct edge_conn *conn)
     list_push_back(&peer->redis, &resp->in_redis);
     resp->ns_size = (uint8_t)strlen(config->resp_ns);
     memcpy(resp->ns, config->resp_ns, resp->ns_size);
-    resp->number = ++peer->resp_clients;
+    /* Ids differ between peers, so an id that is sent to the wrong peer names no client there. */
+    resp->number = (config->id8 & ID_PEER_MASK) + ++peer->resp_clients;
+    peer->stats.connections++;
     return true;
 }
 

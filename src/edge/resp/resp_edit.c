@@ -48,10 +48,13 @@ bool resp_is_keyless_help(const struct resp_call *call)
 
 bool resp_lacks_key(struct resp_call *call)
 {
-    if (call->count > 2 || redis_key_at(call->args[0]) < call->count)
+    bool is_help =
+        call->count > 2 && resp_is_word(call->args[1], "help") && redis_key_at(call->args[0]) == 2;
+
+    if (!is_help && (call->count > 2 || redis_key_at(call->args[0]) < call->count))
         return false;
     (void)resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
-                     call->command->name, "' command");
+                     call->command->name, is_help ? "|help" : "", "' command");
     return true;
 }
 

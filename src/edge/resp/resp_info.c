@@ -1,29 +1,118 @@
 /* resp_info.c: INFO and MEMORY. Libraries look whether a server is ready and whose commands it has,
  * exporters how many keys there are: those of all namespaces that have a number (resp_self.c). */
-#include "resp.h"
+#include "resp_track.h"
 
-/* Tells whether a section is wanted. How many keys there are all peers are asked: only who names
- * the section gets it. */
+/* --- counting */
+
+struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command)
+{
+    return &resp_peer(edge)->stats.commands[command - resp_command_at(0)];
+}
+
+/* Returns whether the reply of a read is the one that an absent key gives. */
+static bool stats_is_miss(struct slice reply)
+{
+    static const char *const misses[] = {"$-1",  "_",    "*-1",   "*0\r", "%0\r",
+                                         "~0\r", ":0\r", ":-2\r", "+none"};
+
+    for (size_t i = 0; i < sizeof misses / sizeof misses[0]; i++)
+        if (reply.data[0] == (uint8_t)misses[i][0] &&
+            slice_has_prefix(reply, slice_text(misses[i])))
+            return true;
+    return false;
+}
+
+void resp_stats_read(struct edge *edge, const struct resp_command *command, struct slice reply)
+{
+    struct resp_stats *stats = &resp_peer(edge)->stats;
+    bool has_values = command->render == resp_value || command->render == resp_value_or_null;
+
+    if (command->scope != SCOPE_READ || command->width == 0 || command->build == resp_watch)
+        return;
+    while (reply.size > 0 && reply.data[0] != '-') {
+        const uint8_t *end = memchr(reply.data, '\n', reply.size);
+        size_t size = end ? (size_t)(end - reply.data) + 1 : reply.size;
+        int64_t length;
+
+        if (!has_values || reply.data[0] != '*')
+            ++*(stats_is_miss(reply) ? &stats->misses : &stats->hits);
+        if (reply.data[0] == '$' && size > 3 &&
+            resp_integer(slice_of(reply.data + 1, size - 3), &length) && length >= 0)
+            size += (size_t)length + 2;
+        if (!has_values || size >= reply.size)
+            return;
+        reply = slice_of(reply.data + size, reply.size - size);
+    }
+}
+
+void resp_stats_error(struct edge *edge, struct slice reply)
+{
+    struct resp_stats *stats = &resp_peer(edge)->stats;
+    char code[sizeof stats->error_codes[0].code] = "";
+
+    stats->errors++;
+    for (size_t i = 1; i < reply.size && i < sizeof code && reply.data[i] > ' '; i++)
+        code[i - 1] = reply.data[i] == ':' || reply.data[i] > '~' ? '_' : (char)reply.data[i];
+    for (size_t i = 0; code[0] && i < sizeof stats->error_codes / sizeof stats->error_codes[0];
+         i++) {
+        if (stats->error_codes[i].count > 0 && strcmp(stats->error_codes[i].code, code) != 0)
+            continue;
+        memcpy(stats->error_codes[i].code, code, sizeof code);
+        stats->error_codes[i].count++;
+        return;
+    }
+}
+
+/* Returns a metric of the core, which the front end can read but not reset. */
+static uint64_t stats_metric(const struct edge *edge, unsigned metric)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < EDGE_METRICS; i++)
+        sum += edge->config.metrics[i] ? edge->config.metrics[i]->values[metric] : 0;
+    return sum;
+}
+
+enum resp_verdict resp_stats_reset(struct resp_call *call)
+{
+    struct edge *edge = call->conn->edge;
+    struct resp_stats *stats = &resp_peer(edge)->stats;
+
+    if (!resp_may_for_all(call, SCOPE_ADMIN))
+        return RESP_FAULT;
+    memset(stats, 0, sizeof *stats);
+    stats->expired_base = stats_metric(edge, METRIC_KEYS_EXPIRED);
+    stats->evicted_base = stats_metric(edge, METRIC_KEYS_EVICTED);
+    EDGE_PUT(call->out, "+OK\r\n");
+    return RESP_DONE;
+}
+
+/* --- INFO */
+
+/* Returns whether the client has requested a section. */
 static bool info_has(const struct resp_call *call, const char *section)
 {
-    bool is_asked = call->count == 1;
+    bool is_default = strcmp(section, "commandstats") != 0,
+         is_asked = call->count == 1 && is_default;
 
-    if (strcmp(section, "keyspace") == 0)
-        is_asked = false;
     for (uint32_t i = 1; i < call->count; i++)
         is_asked |= resp_is_word(call->args[i], section) || resp_is_word(call->args[i], "all") ||
                     resp_is_word(call->args[i], "everything") ||
-                    (resp_is_word(call->args[i], "default") && strcmp(section, "keyspace") != 0);
+                    (resp_is_word(call->args[i], "default") && is_default);
     return is_asked;
 }
 
+/* Libraries send INFO when they connect, so a token that may not count the keys gets the other
+ * sections, unless it has requested only this one. */
 RESP_BUILD(resp_info_build)
 {
     if (!info_has(call, "keyspace"))
         return RESP_DONE;
     call->op->kind = OP_SPACE_LIST;
     call->op->space.with_sizes = true;
-    return RESP_OP;
+    return resp_reaches(call) || (call->count == 2 && resp_is_word(call->args[1], "keyspace"))
+               ? RESP_OP
+               : RESP_DONE;
 }
 
 /* A line that is always the same, or one with a number. */
@@ -39,9 +128,15 @@ static void info_server(struct edge_out *out, const struct resp_call *call)
     const struct edge *edge = call->conn->edge;
     const struct edge_config *config = &edge->config;
     uint64_t seconds = (edge->wall_ms - edge->born_ms) / 1000;
+    char run_id[41];
 
-    EDGE_PUT(out, "# Server\r\nredis_version:" REDIS_VERSION "\r\nredis_mode:standalone\r\n"
-                  "arch_bits:64\r\ngossamer_version:");
+    (void)snprintf(run_id, sizeof run_id, "%016llx%024llx", (unsigned long long)config->id8,
+                   (unsigned long long)edge->born_ms);
+    EDGE_PUT(out, "# Server\r\nredis_version:" REDIS_VERSION "\r\nredis_mode:");
+    edge_put_text(out, resp_cluster_is(edge, "always") ? "cluster" : "standalone");
+    EDGE_PUT(out, "\r\nrun_id:");
+    edge_put_text(out, run_id);
+    EDGE_PUT(out, "\r\narch_bits:64\r\ngossamer_version:");
     edge_put_text(out, config->version);
     EDGE_PUT(out, "\r\ngossamer_peer:");
     edge_put_label(out, &config->name);
@@ -83,14 +178,115 @@ static void info_memory(struct edge_out *out, const struct resp_call *call)
     EDGE_PUT(out, "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n\r\n");
 }
 
-static void info_stats(struct edge_out *out, const struct edge *edge)
+/* What the connected Redis clients of this peer add up to. */
+struct info_clients {
+    uint64_t connected, blocked, subscribed, tracking, tracked_keys, prefixes;
+};
+
+static struct info_clients info_count_clients(const struct resp_call *call)
 {
-    uint64_t commands = 0;
+    struct info_clients sum = {0};
+
+    list_for_each (&resp_peer(call->conn->edge)->redis, at) {
+        const struct resp *resp = list_entry(at, struct resp, in_redis);
+        struct resp_track_state track = resp_track_state(resp);
+
+        if (resp != call->resp && !resp_is_connected(resp))
+            continue;
+        sum.connected++;
+        sum.blocked += resp_is_blocked(resp);
+        sum.subscribed += resp->listens + resp->shards > 0;
+        sum.tracking += track.modes != 0;
+        sum.tracked_keys += track.keys;
+        for (struct reader in = reader_over(track.prefixes); reader_left(&in) > 0; sum.prefixes++)
+            (void)read_slice(&in, read_u16(&in));
+    }
+    return sum;
+}
+
+static void info_clients(struct edge_out *out, const struct resp_call *call)
+{
+    struct info_clients clients = info_count_clients(call);
+
+    info_put(out, "# Clients\r\nconnected_clients:", clients.connected);
+    info_put(out, "blocked_clients:", clients.blocked);
+    info_put(out, "pubsub_clients:", clients.subscribed);
+    info_put(out, "tracking_clients:", clients.tracking);
+    EDGE_PUT(out, "\r\n");
+}
+
+static void info_stats(struct edge_out *out, const struct resp_call *call)
+{
+    const struct edge *edge = call->conn->edge;
+    const struct resp_stats *stats = &resp_peer(edge)->stats;
+    struct info_clients clients = info_count_clients(call);
+    uint64_t commands = 0, age_s = edge->wall_ms / 1000 - stats->second;
 
     for (size_t i = 0; i < RESP_COMMANDS_MAX; i++)
-        commands += resp_peer(edge)->resp_counts[i];
-    info_put(out, "# Stats\r\ntotal_connections_received:", resp_peer(edge)->resp_clients);
+        commands += stats->commands[i].received;
+    info_put(out, "# Stats\r\ntotal_connections_received:", stats->connections);
     info_put(out, "total_commands_processed:", commands);
+    info_put(out, "instantaneous_ops_per_sec:",
+             age_s == 0   ? stats->in_last_second
+             : age_s == 1 ? stats->in_second
+                          : 0);
+    info_put(out, "expired_keys:", stats_metric(edge, METRIC_KEYS_EXPIRED) - stats->expired_base);
+    info_put(out, "evicted_keys:", stats_metric(edge, METRIC_KEYS_EVICTED) - stats->evicted_base);
+    info_put(out, "keyspace_hits:", stats->hits);
+    info_put(out, "keyspace_misses:", stats->misses);
+    info_put(out, "tracking_total_keys:", clients.tracked_keys);
+    info_put(out, "tracking_total_items:", clients.tracked_keys);
+    info_put(out, "tracking_total_prefixes:", clients.prefixes);
+    info_put(out, "total_error_replies:", stats->errors);
+    EDGE_PUT(out, "\r\n");
+}
+
+static void info_cpu(struct edge_out *out, const struct resp_call *call)
+{
+    struct edge_memory usage = resp_memory_now(call);
+    char text[128];
+
+    (void)snprintf(
+        text, sizeof text, "# CPU\r\nused_cpu_sys:%llu.%06u\r\nused_cpu_user:%llu.%06u\r\n\r\n",
+        (unsigned long long)usage.system_us / 1000000, (unsigned)(usage.system_us % 1000000),
+        (unsigned long long)usage.user_us / 1000000, (unsigned)(usage.user_us % 1000000));
+    edge_put_text(out, text);
+}
+
+static void info_errors(struct edge_out *out, const struct resp_stats *stats)
+{
+    EDGE_PUT(out, "# Errorstats\r\n");
+    for (size_t i = 0; i < sizeof stats->error_codes / sizeof stats->error_codes[0] &&
+                       stats->error_codes[i].count > 0;
+         i++) {
+        EDGE_PUT(out, "errorstat_");
+        edge_put_text(out, stats->error_codes[i].code);
+        info_put(out, ":count=", stats->error_codes[i].count);
+    }
+    EDGE_PUT(out, "\r\n");
+}
+
+static void info_commands(struct edge_out *out, struct edge *edge)
+{
+    const struct resp_command *command;
+
+    EDGE_PUT(out, "# Commandstats\r\n");
+    for (size_t i = 0; (command = resp_command_at(i)); i++) {
+        const struct resp_command_stats *stats = resp_stats_of(edge, command);
+        unsigned long long calls = stats->received - stats->rejected;
+        unsigned long long mean = calls > 0 ? stats->took_us * 100 / calls : 0;
+        char line[256];
+
+        if (stats->received == 0)
+            continue;
+        (void)snprintf(line, sizeof line,
+                       "cmdstat_%s:calls=%llu,usec=%llu,usec_per_call=%llu.%02llu,rejected_calls=%"
+                       "llu,failed_calls=%llu\r\n",
+                       command->name, calls, (unsigned long long)stats->took_us, mean / 100,
+                       mean % 100, (unsigned long long)stats->rejected,
+                       (unsigned long long)(stats->errors - stats->rejected));
+        edge_put_text(out, line);
+    }
     EDGE_PUT(out, "\r\n");
 }
 
@@ -115,15 +311,22 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
 {
     EDGE_PUT(out, "# Keyspace\r\n");
     for (uint32_t i = 0; i < result->spaces.count; i++) {
-        struct slice database = info_database(config, result->spaces.items[i].name);
+        const struct result_space *space = &result->spaces.items[i];
+        struct slice database = info_database(config, space->name);
+        uint64_t count = space->expiring;
 
-        if (database.size == 0 || result->spaces.items[i].keys == 0)
+        if (database.size == 0 || space->keys == 0)
             continue;
         EDGE_PUT(out, "db");
         edge_put(out, database.data, database.size);
         EDGE_PUT(out, ":keys=");
-        edge_put_number(out, result->spaces.items[i].keys);
-        EDGE_PUT(out, ",expires=0,avg_ttl=0\r\n");
+        edge_put_number(out, space->keys);
+        EDGE_PUT(out, ",expires=");
+        edge_put_number(out, count);
+        info_put(out, ",avg_ttl=",
+                 count > 0
+                     ? space->ttl_total_s / count * 1000 + space->ttl_total_s % count * 1000 / count
+                     : 0);
     }
 }
 
@@ -135,25 +338,32 @@ RESP_RENDER(resp_info)
 
     if (result)
         resp_args(call);
-    buffer_init(&text, 65536);
+    buffer_init(&text, EDGE_REPLY_MAX);
     edge_out_begin(&out, &text, 1024);
     if (info_has(call, "server"))
         info_server(&out, call);
-    if (info_has(call, "clients")) {
-        info_put(&out, "# Clients\r\nconnected_clients:",
-                 config->metrics[0]->values[METRIC_HTTP_CONNECTIONS]);
-        EDGE_PUT(&out, "\r\n");
-    }
+    if (info_has(call, "clients"))
+        info_clients(&out, call);
     if (info_has(call, "memory"))
         info_memory(&out, call);
     if (info_has(call, "persistence"))
         EDGE_PUT(&out, "# Persistence\r\nloading:0\r\n\r\n");
     if (info_has(call, "stats"))
-        info_stats(&out, call->conn->edge);
+        info_stats(&out, call);
     if (info_has(call, "replication"))
-        EDGE_PUT(&out, "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n");
+        EDGE_PUT(
+            &out,
+            "# Replication\r\nrole:master\r\nconnected_slaves:0\r\nmaster_repl_offset:0\r\n\r\n");
+    if (info_has(call, "cpu"))
+        info_cpu(&out, call);
+    if (info_has(call, "commandstats"))
+        info_commands(&out, call->conn->edge);
+    if (info_has(call, "errorstats"))
+        info_errors(&out, &resp_peer(call->conn->edge)->stats);
     if (info_has(call, "cluster"))
-        EDGE_PUT(&out, "# Cluster\r\ncluster_enabled:0\r\n\r\n");
+        edge_put_text(&out, resp_cluster_is(call->conn->edge, "always")
+                                ? "# Cluster\r\ncluster_enabled:1\r\n\r\n"
+                                : "# Cluster\r\ncluster_enabled:0\r\n\r\n");
     if (result && result->status == STATUS_OK)
         info_keyspace(&out, config, result);
     if (edge_out_end(&out, 0))

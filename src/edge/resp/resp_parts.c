@@ -72,6 +72,28 @@ static void parts_put_error(const struct resp_call *call, struct edge_out *out)
     EDGE_PUT(out, RESP_PARTLY_DONE "\r\n");
 }
 
+/* Counts the hits and misses of the parts, and drops their replies if the client wants none. */
+static void parts_conclude(struct resp_call *call)
+{
+    const struct edge_resp_work *work = &call->slot->resp;
+    const struct edge_ring *ring = &call->conn->ring;
+    struct edge *edge = call->conn->edge;
+
+    if (!work->is_failed && call->command->render == resp_is) {
+        resp_peer(edge)->stats.hits += (uint64_t)work->number;
+        resp_peer(edge)->stats.misses += work->parts - (uint64_t)work->number;
+    } else if (!work->is_failed && call->command->build == resp_get) {
+        for (uint32_t i = call->number; i != ring->tail; i++) {
+            const struct edge_slot *slot = edge_ring_at(ring, i);
+            const struct buffer *text = i == call->number ? &slot->text : &slot->reply;
+
+            resp_stats_read(edge, call->command, slice_of(text->data, text->size));
+        }
+    }
+    if (call->slot->is_silent || call->resp->reply == REPLY_OFF)
+        parts_forget(call->conn, call->number);
+}
+
 /* All parts have answered. */
 static void parts_end(struct edge_conn *conn, uint32_t number)
 {
@@ -98,7 +120,8 @@ static void parts_end(struct edge_conn *conn, uint32_t number)
     }
     resp_slow_note(&call);
     resp_batch_close(resp_of(conn));
-    edge_reply_end(conn, &answer, false);
+    parts_conclude(&call);
+    resp_reply_end(&call, &answer);
 }
 
 void resp_parts_begin(struct resp_call *call)

@@ -155,6 +155,8 @@ RESP_RENDER(resp_subscribed)
         edge_conn_close(call->conn);
         return RESP_DONE;
     }
+    if (pubsub_kind(call->command) == LISTEN_PATTERN)
+        resp->patterns += total - resp->listens;
     *(is_shard ? &resp->shards : &resp->listens) = total;
     if (result->is_more && !call->conn->is_subscriber) {
         call->conn->is_subscriber = true;
@@ -304,7 +306,9 @@ RESP_RENDER(resp_reset)
     resp_track_close(resp);
     free(resp->name);
     resp->name = NULL;
-    resp->listens = resp->shards = 0;
+    resp->listens = resp->patterns = resp->shards = 0;
+    resp->reply = REPLY_ON;
+    call->slot->is_silent = false;
     resp->is_resp3 = resp->is_admin = false;
     resp->token = 0;
     call->conn->writer = 0;
@@ -324,10 +328,10 @@ RESP_RENDER(resp_reset)
 static const struct notify_letter {
     char letter;
     unsigned bits;
-} notify_letters[] = {{'K', NOTIFY_KEYSPACE},    {'E', NOTIFY_KEYEVENT},   {'g', NOTIFY_GENERIC},
-                      {'$', NOTIFY_STRING},      {'l', NOTIFY_LIST},       {'s', NOTIFY_SET},
-                      {'h', NOTIFY_HASH},        {'z', NOTIFY_ZSET},       {'x', NOTIFY_EXPIRED},
-                      {'t', NOTIFY_STREAM},      {'d', NOTIFY_OTHER},      {'e', NOTIFY_EVICTED},
+} notify_letters[] = {{'g', NOTIFY_GENERIC},     {'$', NOTIFY_STRING},     {'l', NOTIFY_LIST},
+                      {'s', NOTIFY_SET},         {'h', NOTIFY_HASH},       {'z', NOTIFY_ZSET},
+                      {'x', NOTIFY_EXPIRED},     {'e', NOTIFY_EVICTED},    {'t', NOTIFY_STREAM},
+                      {'d', NOTIFY_OTHER},       {'K', NOTIFY_KEYSPACE},   {'E', NOTIFY_KEYEVENT},
                       {'m', NOTIFY_UNSUPPORTED}, {'n', NOTIFY_UNSUPPORTED}};
 #define LETTERS (sizeof notify_letters / sizeof notify_letters[0])
 #define NOTIFY_ALL                                                                                 \

@@ -30,6 +30,9 @@ enum resp_verdict resp_no_word(struct resp_call *call)
     name[size] = 0;
     if (call->count == 2 && resp_is_word(call->args[1], "help"))
         return self_help(call, name);
+    if (resp_is_word(call->args[1], "help"))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
+                          call->command->name, "|help' command");
     edge_text_copy(text, sizeof text, call->args[1]);
     return resp_fault(call, PROBLEM_BAD_REQUEST, "unknown subcommand '", text, "'. Try ", name,
                       " HELP.");
@@ -133,7 +136,8 @@ RESP_RENDER(resp_hello)
     resp_put_text(call->out, "id");
     resp_put_number(call->out, (int64_t)call->resp->number);
     resp_put_text(call->out, "mode");
-    resp_put_text(call->out, "standalone");
+    resp_put_text(call->out,
+                  resp_cluster_is(call->conn->edge, "always") ? "cluster" : "standalone");
     resp_put_text(call->out, "role");
     resp_put_text(call->out, "master");
     resp_put_text(call->out, "modules");
@@ -143,16 +147,10 @@ RESP_RENDER(resp_hello)
 
 /* --- the peer */
 
-RESP_RENDER(resp_cluster)
+RESP_RENDER(resp_no_effect)
 {
     (void)result;
-    if (resp_is_word(call->args[1], "help"))
-        return resp_no_word(call);
-    if (!resp_is_word(call->args[1], "info"))
-        return resp_fault(
-            call, PROBLEM_BAD_REQUEST,
-            "This instance has cluster support disabled: every peer serves every key");
-    resp_put_text(call->out, "cluster_enabled:0\r\n");
+    EDGE_PUT(call->out, "+OK\r\n");
     return RESP_DONE;
 }
 

@@ -1,12 +1,16 @@
-/* resp_sentinel.c: SENTINEL and ROLE, for programs that are configured with the addresses of
- * sentinels. They ask one of them where the master of a name is, and connect there. Any peer takes
- * any write, so each answers that it is the master itself, at the address where the client has
- * found it; the others are its replicas, and sentinels too:
+/* resp_sentinel.c: how clients find peers. SENTINEL and ROLE are for programs that are configured
+ * with the addresses of sentinels. They ask one of them where the master of a name is, and connect
+ * there. Any peer takes any write, so each answers that it is the master itself, at the address
+ * where the client has found it; the others are its replicas, and sentinels too:
  *
  *   SENTINEL get-master-addr-by-name cache --> 10.0.0.1 7490     the peer that was asked
  *   SENTINEL replicas cache                --> 10.0.0.2:7490 ... the others that serve clients
  *
- * When it dies the program asks its next sentinel, which is the master then. */
+ * When it dies the program asks its next sentinel, which is the master then.
+ *
+ * CLUSTER describes the same topology to Redis Cluster clients: one shard with all slots, whose
+ * master is the peer that was asked. With several masters, a client would send KEYS, SCAN and
+ * DBSIZE to each of them and get every key several times. */
 #include "hash.h"
 #include "resp.h"
 
@@ -306,5 +310,226 @@ RESP_RENDER(resp_role)
     resp_put_text(call->out, "master");
     resp_put_number(call->out, 0);
     resp_put_count(call->out, 0);
+    return RESP_DONE;
+}
+
+/* --- CLUSTER */
+
+#define CLUSTER_SLOTS 16384u
+
+/* A node of the shard. Its id does not change when the peer restarts. */
+struct cluster_node {
+    char id[RUN_ID_SIZE + 1];
+    struct sentinel_at at;
+    uint16_t port;
+    bool is_master;
+};
+
+static void cluster_name(char id[RUN_ID_SIZE + 1], uint64_t id8)
+{
+    (void)snprintf(id, RUN_ID_SIZE + 1, "%016llx%024d", (unsigned long long)id8, 0);
+}
+
+/* Iterates over the nodes, the master first. `*index` starts at 0. False: there are no more. */
+static bool cluster_next(const struct resp_call *call, const struct result *result, uint32_t *index,
+                         struct cluster_node *node)
+{
+    struct address address = call->resp->base.local;
+    uint64_t id8 = call->conn->edge->config.id8;
+
+    node->is_master = (*index)++ == 0;
+    if (!node->is_master) {
+        while (result && *index - 2 < result->view.member_count &&
+               !sentinel_is_other(result, *index - 2, &address))
+            ++*index;
+        if (!result || *index - 2 >= result->view.member_count)
+            return false;
+        id8 = id_prefix(&result->view.members[*index - 2].id);
+    }
+    cluster_name(node->id, id8);
+    sentinel_split(&node->at, &address);
+    node->port = address.port;
+    return true;
+}
+
+static void cluster_slots(struct resp_call *call, const struct result *result)
+{
+    struct cluster_node node;
+
+    resp_put_count(call->out, 1);
+    resp_put_count(call->out, 3 + sentinel_count(result));
+    resp_put_number(call->out, 0);
+    resp_put_number(call->out, CLUSTER_SLOTS - 1);
+    for (uint32_t i = 0; cluster_next(call, result, &i, &node);) {
+        resp_put_count(call->out, 4);
+        resp_put_bulk(call->out, node.at.host);
+        resp_put_number(call->out, node.port);
+        resp_put_text(call->out, node.id);
+        resp_put_pairs(call->out, call->resp, 0);
+    }
+}
+
+static void cluster_put_field(struct edge_out *out, const char *name, struct slice value)
+{
+    resp_put_text(out, name);
+    resp_put_bulk(out, value);
+}
+
+static void cluster_shards(struct resp_call *call, const struct result *result)
+{
+    bool has_tls = slice_equal(edge_setting_text(call->conn->edge, "resp.tls"), slice_text("true"));
+    struct edge_out *out = call->out;
+    struct cluster_node node;
+
+    resp_put_count(out, 1);
+    resp_put_pairs(out, call->resp, 2);
+    resp_put_text(out, "slots");
+    resp_put_count(out, 2);
+    resp_put_number(out, 0);
+    resp_put_number(out, CLUSTER_SLOTS - 1);
+    resp_put_text(out, "nodes");
+    resp_put_count(out, 1 + sentinel_count(result));
+    for (uint32_t i = 0; cluster_next(call, result, &i, &node);) {
+        resp_put_pairs(out, call->resp, 7);
+        cluster_put_field(out, "id", slice_text(node.id));
+        resp_put_text(out, has_tls ? "tls-port" : "port");
+        resp_put_number(out, node.port);
+        cluster_put_field(out, "ip", node.at.host);
+        cluster_put_field(out, "endpoint", node.at.host);
+        cluster_put_field(out, "role", slice_text(node.is_master ? "master" : "replica"));
+        resp_put_text(out, "replication-offset");
+        resp_put_number(out, 1); /* Lettuce does not read from a replica at offset 0 */
+        cluster_put_field(out, "health", slice_text("online"));
+    }
+}
+
+#define CLUSTER_LINE_MAX (2 * RUN_ID_SIZE + ADDRESS_TEXT_MAX + 64)
+
+static size_t cluster_line(const struct resp_call *call, const struct cluster_node *node,
+                           char line[CLUSTER_LINE_MAX])
+{
+    char master[RUN_ID_SIZE + 1];
+
+    cluster_name(master, call->conn->edge->config.id8);
+    return (size_t)snprintf(line, CLUSTER_LINE_MAX, "%s %.*s:%u@0 %s %s 0 0 1 connected%s\n",
+                            node->id, (int)node->at.host.size, (const char *)node->at.host.data,
+                            node->port, node->is_master ? "myself,master" : "slave",
+                            node->is_master ? "-" : master, node->is_master ? " 0-16383" : "");
+}
+
+static void cluster_nodes(struct resp_call *call, const struct result *result)
+{
+    char line[CLUSTER_LINE_MAX];
+    struct cluster_node node;
+    size_t size = 0;
+
+    for (uint32_t i = 0; cluster_next(call, result, &i, &node);)
+        size += cluster_line(call, &node, line);
+    EDGE_PUT(call->out, "$");
+    edge_put_number(call->out, size);
+    EDGE_PUT(call->out, "\r\n");
+    for (uint32_t i = 0; cluster_next(call, result, &i, &node);)
+        edge_put(call->out, line, cluster_line(call, &node, line));
+    EDGE_PUT(call->out, "\r\n");
+}
+
+static void cluster_info(struct resp_call *call, const struct result *result)
+{
+    char text[320];
+
+    (void)snprintf(text, sizeof text,
+                   "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
+                   "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:%u\r\n"
+                   "cluster_size:1\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n"
+                   "cluster_enabled:%d\r\n",
+                   1 + sentinel_count(result), resp_cluster_is(call->conn->edge, "always"));
+    resp_put_text(call->out, text);
+}
+
+static void cluster_my_id(struct resp_call *call, const struct result *result)
+{
+    char id[RUN_ID_SIZE + 1];
+
+    (void)result;
+    cluster_name(id, call->conn->edge->config.id8);
+    resp_put_text(call->out, id);
+}
+
+/* The slot is the CRC-16 (XMODEM) of the key, or of the text in its first braces if there is any.
+ */
+static void cluster_key_slot(struct resp_call *call, const struct result *result)
+{
+    struct slice key = call->args[2];
+    const uint8_t *open = key.size > 0 ? memchr(key.data, '{', key.size) : NULL;
+    const uint8_t *close = open ? memchr(open, '}', key.size - (size_t)(open - key.data)) : NULL;
+    uint32_t crc = 0;
+
+    (void)result;
+    if (close && close > open + 1)
+        key = slice_of(open + 1, (size_t)(close - open) - 1);
+    for (size_t i = 0; i < key.size; i++) {
+        crc ^= (uint32_t)key.data[i] << 8;
+        for (unsigned bit = 0; bit < 8; bit++)
+            crc = (crc << 1 ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
+    }
+    resp_put_number(call->out, crc % CLUSTER_SLOTS);
+}
+
+static const struct sentinel_word *cluster_find(const struct resp_call *call)
+{
+    static const struct sentinel_word words[] = {
+        {"info", 2, cluster_info},   {"keyslot", 3, cluster_key_slot}, {"myid", 2, cluster_my_id},
+        {"nodes", 2, cluster_nodes}, {"shards", 2, cluster_shards},    {"slots", 2, cluster_slots}};
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (resp_is_word(call->args[1], words[i].word))
+            return &words[i];
+    return NULL;
+}
+
+/* Returns whether this client is to see a server without cluster support. */
+static bool cluster_is_hidden(const struct resp_call *call)
+{
+    const struct edge *edge = call->conn->edge;
+
+    return call->resp->base.local.family == 0 || resp_cluster_is(edge, "never") ||
+           (call->resp->probes_cluster && !resp_cluster_is(edge, "always"));
+}
+
+RESP_BUILD(resp_cluster_build)
+{
+    const struct sentinel_word *word = cluster_find(call);
+
+    if (!word)
+        return RESP_DONE;
+    if (call->count != word->count)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'cluster|",
+                          word->word, "' command");
+    if (cluster_is_hidden(call) || word->answer == cluster_key_slot ||
+        word->answer == cluster_my_id)
+        return RESP_DONE;
+    *call->op = (struct op){.kind = OP_MEMBERS};
+    return RESP_OP;
+}
+
+RESP_RENDER(resp_cluster)
+{
+    const struct sentinel_word *word;
+
+    if (result && result->status != STATUS_OK)
+        return resp_refused(call, result);
+    if (result)
+        resp_args(call);
+    word = cluster_find(call);
+    if (!word)
+        return resp_no_word(call);
+    if (!cluster_is_hidden(call))
+        word->answer(call, result);
+    else if (word->answer == cluster_info)
+        resp_put_text(call->out, "cluster_enabled:0\r\n");
+    else
+        return resp_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "This instance has cluster support disabled: every peer serves every key");
     return RESP_DONE;
 }

@@ -27,11 +27,12 @@ static void slow_put_short(struct edge_out *out, struct slice text)
 static void slow_put_args(struct edge_out *out, const struct resp_call *call)
 {
     uint32_t shown = call->count > SLOW_ARGS ? SLOW_ARGS - 1 : call->count;
+    bool has_token = call->command->render == resp_auth || call->command->render == resp_hello;
     char more[64];
 
     resp_put_count(out, call->count > SLOW_ARGS ? SLOW_ARGS : call->count);
     for (uint32_t i = 0; i < shown; i++)
-        slow_put_short(out, call->args[i]);
+        slow_put_short(out, i > 0 && has_token ? slice_text("(redacted)") : call->args[i]);
     if (shown == call->count)
         return;
     (void)snprintf(more, sizeof more, "... (%u more arguments)", (unsigned)(call->count - shown));

@@ -187,6 +187,21 @@ RESP_BUILD(resp_xread)
     return resp_wait_add_key(call, run);
 }
 
+/* Returns the reply for a blocked client whose stream may have been deleted or replaced. */
+static struct slice stream_after_wait(const struct resp_call *call, const struct stream_ask *ask,
+                                      struct slice reply)
+{
+    bool is_other_type = slice_has_prefix(reply, slice_text("-WRONGTYPE"));
+
+    if (is_other_type && !ask->in_group)
+        return slice_text(call->resp->is_resp3 ? "_\r\n" : "*-1\r\n");
+    if (is_other_type)
+        return slice_text("-UNBLOCKED the stream key no longer exists\r\n");
+    if (slice_has_prefix(reply, slice_text("-NOGROUP")))
+        return slice_text("-NOGROUP the stream or its consumer group no longer exists\r\n");
+    return reply;
+}
+
 RESP_RENDER(resp_xreaded)
 {
     struct resp_run *run = resp_run_of(call);
@@ -216,6 +231,8 @@ RESP_RENDER(resp_xreaded)
     ensure(run);
     run->keys[0].revision = result->revision > 1 ? result->revision : 0;
     run->keys[0].is_seen = true;
+    if (call->slot->is_patient)
+        reply = stream_after_wait(call, &ask, reply);
     if ((slice_equal(reply, slice_text("*-1\r\n")) || slice_equal(reply, slice_text("_\r\n"))) &&
         run->until > call->conn->now && !call->resp->is_ended) {
         run->asked = RUN_WAIT;

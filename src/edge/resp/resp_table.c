@@ -53,7 +53,17 @@ const struct resp_command *resp_command_find(struct slice name)
 
 void resp_count(struct edge *edge, const struct resp_command *command)
 {
+    struct resp_stats *stats = &resp_peer(edge)->stats;
+    uint64_t second = edge->wall_ms / 1000;
+
     resp_peer(edge)->resp_counts[command - RESP_COMMANDS]++;
+    stats->commands[command - RESP_COMMANDS].received++;
+    if (second != stats->second) {
+        stats->in_last_second = second == stats->second + 1 ? stats->in_second : 0;
+        stats->in_second = 0;
+        stats->second = second;
+    }
+    stats->in_second++;
 }
 
 void resp_counts_put(struct edge_out *out, const struct edge *edge)
@@ -80,7 +90,7 @@ struct table_keys {
 /* The commands whose keys do not follow from `first` and `width`. As in Redis, keys that follow a
  * count or a keyword are omitted. Redis 7 reports the first row for each subcommand. */
 static const struct table_keys TABLE_KEYS[] = {
-    {" object xgroup xinfo ", 2, 2, 1},
+    {" memory object xgroup xinfo ", 2, 2, 1},
     {" georadius georadiusbymember move sort sort_ro spublish zdiffstore zinterstore zunionstore ",
      1, 1, 1},
     {" blmove brpoplpush copy geosearchstore lcs lmove rename renamenx rpoplpush smove "
@@ -94,34 +104,155 @@ static const struct table_keys TABLE_KEYS[] = {
     {" msetnx ", 1, -1, 2},
 };
 
-static struct table_keys table_keys_of(const struct resp_command *command)
+static bool table_names(const char *names, const struct resp_command *command)
 {
     size_t size = strlen(command->name);
+
+    for (const char *at = names; at; at = strchr(at + 1, ' '))
+        if (strncmp(at + 1, command->name, size) == 0 && at[size + 1] == ' ')
+            return true;
+    return false;
+}
+
+static struct table_keys table_keys_of(const struct resp_command *command)
+{
     int has_key = command->width > 0;
 
     for (size_t i = 0; i < sizeof TABLE_KEYS / sizeof TABLE_KEYS[0]; i++)
-        for (const char *at = TABLE_KEYS[i].names; at; at = strchr(at + 1, ' '))
-            if (strncmp(at + 1, command->name, size) == 0 && at[size + 1] == ' ')
-                return TABLE_KEYS[i];
+        if (table_names(TABLE_KEYS[i].names, command))
+            return TABLE_KEYS[i];
     if (command->join != JOIN_ONE && command->first == 1)
         return (struct table_keys){NULL, 1, -1, command->width};
     return (struct table_keys){NULL, has_key, has_key, has_key};
 }
 
-/* Name, arity, flags, first key, last key, step between keys. */
+/* The commands with further keys, whose positions depend on the arguments. */
+static const struct table_movable {
+    const char *names;
+    enum { KEYS_COUNTED, KEYS_STREAMS, KEYS_STORE } kind;
+    uint32_t at; /* the argument that counts the keys, or the first one that can be a keyword */
+} TABLE_MOVABLE[] = {
+    {" lmpop sintercard zdiff zinter zintercard zmpop zunion ", KEYS_COUNTED, 1},
+    {" blmpop bzmpop eval eval_ro evalsha evalsha_ro zdiffstore zinterstore zunionstore ",
+     KEYS_COUNTED, 2},
+    {" xread ", KEYS_STREAMS, 1},
+    {" xreadgroup ", KEYS_STREAMS, 4},
+    {" sort sort_ro ", KEYS_STORE, 2},
+    {" georadiusbymember ", KEYS_STORE, 5},
+    {" georadius ", KEYS_STORE, 6}};
+
+static const struct table_movable *table_movable_of(const struct resp_command *command)
+{
+    for (size_t i = 0; i < sizeof TABLE_MOVABLE / sizeof TABLE_MOVABLE[0]; i++)
+        if (table_names(TABLE_MOVABLE[i].names, command))
+            return &TABLE_MOVABLE[i];
+    return NULL;
+}
+
+/* Returns how many movable keys a command has, from argument `*first` on; -1: it is malformed. */
+static int64_t table_find_movable(const struct table_movable *movable, const struct slice *args,
+                                  uint32_t count, uint32_t *first)
+{
+    int64_t keys = 0;
+
+    *first = movable->at + 1;
+    if (movable->kind == KEYS_COUNTED)
+        return resp_integer(args[movable->at], &keys) && keys >= 0 && keys <= count - *first ? keys
+                                                                                             : -1;
+    for (uint32_t i = movable->at; i + 1 < count; i++) {
+        if (movable->kind == KEYS_STREAMS && resp_is_word(args[i], "streams")) {
+            *first = i + 1;
+            return (count - *first) % 2 == 0 ? (int64_t)(count - *first) / 2 : -1;
+        }
+        if (movable->kind == KEYS_STORE &&
+            (resp_is_word(args[i], "store") || resp_is_word(args[i], "storedist"))) {
+            *first = ++i;
+            keys = 1;
+        } else if (resp_is_word(args[i], "by") || resp_is_word(args[i], "get")) {
+            i++;
+        }
+    }
+    return movable->kind == KEYS_STORE ? keys : -1;
+}
+
+/* GETKEYS command [argument ...] */
+static enum resp_verdict table_get_keys(struct resp_call *call)
+{
+    const struct slice *args = call->args + 2;
+    const struct resp_command *command = resp_command_find(args[0]);
+    const struct table_movable *movable = command ? table_movable_of(command) : NULL;
+    int count = (int)call->count - 2, fixed = 0;
+    struct table_keys keys;
+    uint32_t first = 0;
+    int64_t more;
+
+    if (!command)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "Invalid command specified");
+    keys = table_keys_of(command);
+    if (keys.step == 0 && !movable)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "The command has no key arguments");
+    if (command->arity > 0 ? count != command->arity : count < -command->arity)
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "Invalid number of arguments specified for command");
+    more = movable ? table_find_movable(movable, args, (uint32_t)count, &first) : 0;
+    keys.last += keys.last < 0 ? count : 0;
+    if (more < 0 || keys.last >= count)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "Invalid arguments specified for command");
+    if (keys.step > 0 && keys.last >= keys.first)
+        fixed = (keys.last - keys.first) / keys.step + 1;
+    resp_put_count(call->out, (size_t)(fixed + more));
+    for (int i = 0; i < fixed; i++)
+        resp_put_bulk(call->out, args[keys.first + i * keys.step]);
+    for (int64_t i = 0; i < more; i++)
+        resp_put_bulk(call->out, args[first + i]);
+    return RESP_DONE;
+}
+
+const char *resp_subcommands(const struct resp_command *command)
+{
+    static const char *const rows[][2] = {
+        {"acl", "cat getuser help list users whoami"},
+        {"client", "caching getname getredir help id info kill list no-evict pause reply setname "
+                   "tracking trackinginfo unblock unpause"},
+        {"cluster", "help info keyslot myid nodes shards slots"},
+        {"command", "count docs getkeys help info list"},
+        {"config", "get help resetstat set"},
+        {"latency", "doctor graph help histogram history latest reset"},
+        {"memory", "doctor help malloc-stats purge stats usage"},
+        {"object", "encoding help refcount"},
+        {"pubsub", "channels help numpat numsub shardchannels shardnumsub"},
+        {"script", "exists flush help load"},
+        {"slowlog", "get help len reset"},
+        {"xgroup", "create createconsumer delconsumer destroy help setid"},
+        {"xinfo", "consumers groups help stream"}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (strcmp(rows[i][0], command->name) == 0)
+            return rows[i][1];
+    return NULL;
+}
+
+/* Name, arity, flags, first key, last key, step between keys, and the four lists that Redis 7 adds:
+ * ACL categories, tips, key specifications and subcommands. Those are empty. */
 static void table_put_info(struct edge_out *out, const struct resp_command *command)
 {
     struct table_keys keys = table_keys_of(command);
+    bool is_pubsub = strcmp(command->group, "pubsub") == 0, is_movable = table_movable_of(command);
 
-    resp_put_count(out, 6);
+    resp_put_count(out, 10);
     resp_put_text(out, command->name);
     resp_put_number(out, command->arity);
-    resp_put_count(out, command->scope == SCOPE_NONE ? 0 : 1);
+    resp_put_count(out, (size_t)(command->scope != SCOPE_NONE) + is_pubsub + is_movable);
     if (command->scope != SCOPE_NONE)
         edge_put_text(out, command->scope == SCOPE_WRITE ? "+write\r\n" : "+readonly\r\n");
+    if (is_pubsub)
+        EDGE_PUT(out, "+pubsub\r\n");
+    if (is_movable)
+        EDGE_PUT(out, "+movablekeys\r\n");
     resp_put_number(out, keys.first);
     resp_put_number(out, keys.last);
     resp_put_number(out, keys.step);
+    EDGE_PUT(out, "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
 static void table_put_docs(struct resp_call *call, const struct resp_command *command)
@@ -180,21 +311,49 @@ static void table_infos(struct resp_call *call)
     }
 }
 
-/* LIST [FILTERBY PATTERN pattern] */
+/* Counts the names of a command and its subcommands that match, and writes them unless `out` is
+ * NULL. */
+static size_t table_list_one(struct edge_out *out, const struct resp_command *command,
+                             struct slice pattern)
+{
+    const char *next = resp_subcommands(command);
+    size_t count = 0;
+    char name[64];
+
+    (void)snprintf(name, sizeof name, "%s", command->name);
+    for (;;) {
+        int size = next ? (int)strcspn(next, " ") : 0;
+
+        if (glob_matches(pattern, slice_text(name))) {
+            count++;
+            if (out)
+                resp_put_text(out, name);
+        }
+        if (size == 0)
+            return count;
+        (void)snprintf(name, sizeof name, "%s|%.*s", command->name, size, next);
+        next += size + (next[size] == ' ');
+    }
+}
+
+/* LIST [FILTERBY PATTERN pattern | FILTERBY MODULE name] */
 static enum resp_verdict table_list(struct resp_call *call)
 {
-    struct slice pattern = call->count == 5 ? call->args[4] : slice_text("*");
+    bool is_filtered = call->count == 5 && resp_is_word(call->args[2], "filterby");
+    struct slice pattern = is_filtered ? call->args[4] : slice_text("*");
     size_t count = 0;
 
-    if (call->count != 2 && (call->count != 5 || !resp_is_word(call->args[2], "filterby") ||
-                             !resp_is_word(call->args[3], "pattern")))
+    if (is_filtered && resp_is_word(call->args[3], "aclcat"))
+        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "FILTERBY ACLCAT is not supported");
+    if (is_filtered && resp_is_word(call->args[3], "module"))
+        pattern = SLICE_NONE; /* there are no modules */
+    else if (call->count != 2 && (!is_filtered || !resp_is_word(call->args[3], "pattern")))
         return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
     for (size_t i = 0; i < RESP_COMMAND_COUNT; i++)
-        count += glob_matches(pattern, slice_text(RESP_COMMANDS[i].name));
+        count += table_list_one(NULL, &RESP_COMMANDS[i], pattern);
     resp_put_count(call->out, count);
     for (size_t i = 0; i < RESP_COMMAND_COUNT; i++)
-        if (glob_matches(pattern, slice_text(RESP_COMMANDS[i].name)))
-            resp_put_text(call->out, RESP_COMMANDS[i].name);
+        (void)table_list_one(call->out, &RESP_COMMANDS[i], pattern);
     return RESP_DONE;
 }
 
@@ -205,6 +364,8 @@ RESP_RENDER(resp_commands)
         table_infos(call);
     } else if (resp_is_word(call->args[1], "list")) {
         return table_list(call);
+    } else if (resp_is_word(call->args[1], "getkeys") && call->count > 2) {
+        return table_get_keys(call);
     } else if (resp_is_word(call->args[1], "count")) {
         resp_put_number(call->out, RESP_COMMAND_COUNT);
     } else if (resp_is_word(call->args[1], "docs")) {

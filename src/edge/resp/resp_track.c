@@ -4,24 +4,29 @@
  *   <-- "one"                                 --> >2 invalidate ["page"], and the hash is forgotten
  *
  * A change may be heard while a read of that key is out, whose answer may be older. Then the client
- * is told behind that answer: it would keep the old value for ever otherwise. */
+ * is told behind that answer: it would keep the old value for ever otherwise. So invalidations are
+ * queued, and sent between two commands or while the client is blocked. */
 #include "resp_track.h"
 #include <stdlib.h>
 #include "ensure.h"
 #include "hash.h"
 #include "keyname.h"
 #include "redis.h"
+#include "resp_run.h"
 
-#define TRACK_ROOM 64u       /* places for hashes at first, a power of two */
-#define TRACK_MAX (1u << 18) /* at most half of these are taken */
+#define TRACK_ROOM 64u            /* places for hashes at first, a power of two */
+#define TRACK_PREFIXES_MAX 1024u  /* of one client; each change is compared with all */
+#define TRACK_LATE_MAX (1u << 20) /* bytes of queued names; then all keys are invalidated */
+#define TRACK_MAX (1u << 18)      /* at most half of these are taken */
 
 struct resp_track {
     unsigned modes;                                /* TRACK_* */
     enum { TURN_NONE, TURN_THIS, TURN_NEXT } turn; /* CLIENT CACHING is about a command */
     uint64_t *hashes;                              /* owned; 0: a place is free */
     uint32_t room, count;
-    bool is_full;       /* more was read: any change may be of that */
-    struct buffer late; /* slot u32, size u16, name: told when what came before it is answered */
+    uint64_t redirect;      /* the id of the client that receives the invalidations, or 0 */
+    bool is_full;           /* more was read: any change may be of that */
+    struct buffer late;     /* size u16 | name: the invalidations that are not sent yet */
     struct buffer prefixes; /* size u16, name: of TRACK_ALL */
 };
 
@@ -143,38 +148,72 @@ void resp_track_caching(struct resp *resp)
 
 /* --- telling */
 
-static void track_say(struct edge_conn *conn, struct slice name)
+/* Returns the connected client of this peer that has an id, or NULL. */
+static struct resp *track_find_client(const struct edge *edge, uint64_t id)
 {
-    uint8_t room[KEY_SIZE_MAX];
-    struct edge_out out;
+    list_for_each (&resp_peer(edge)->redis, at) {
+        struct resp *resp = list_entry(at, struct resp, in_redis);
 
-    if (!edge_push_begin(conn, &out, name.size + 64))
-        return;
-    EDGE_PUT(&out, ">2\r\n$10\r\ninvalidate\r\n");
-    if (name.size == 0) {
-        EDGE_PUT(&out, "_\r\n");
-    } else {
-        EDGE_PUT(&out, "*1\r\n");
-        resp_put_bulk(&out, keyname_key(name, room));
+        if (resp->number == id)
+            return resp_is_connected(resp) ? resp : NULL;
     }
-    edge_push_end(conn, &out);
+    return NULL;
 }
 
-/* Tells whether an answer that comes may be of before the change. */
-static bool track_is_read(const struct edge_conn *conn, struct slice name)
+/* Sends an invalidation of `count` keys, whose names are size u16 | name; of all keys if there is
+ * none. A RESP2 client can receive it only while it is subscribed, as a message of the channel
+ * __redis__:invalidate. */
+static void track_push(struct resp *to, struct slice names, size_t count)
 {
-    uint64_t key = hash_xxh64(0, name.data, name.size);
+    uint8_t key[KEY_SIZE_MAX];
+    struct edge_out out;
 
-    if (resp_of(conn)->multi != MULTI_NONE)
-        return true;
-    for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
-        const struct resp_slot *slot = resp_slot_at(&conn->ring, i);
+    if ((!to->is_resp3 && !resp_listens(to)) || !edge_push_begin(&to->base, &out, names.size + 96))
+        return;
+    edge_put_text(&out, to->is_resp3 ? ">2\r\n$10\r\ninvalidate\r\n"
+                                     : "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n");
+    if (count == 0)
+        resp_put_null(&out, to);
+    else
+        resp_put_count(&out, count);
+    for (struct reader in = reader_over(names); count > 0; count--)
+        resp_put_bulk(&out, keyname_key(read_slice(&in, read_u16(&in)), key));
+    edge_push_end(&to->base, &out);
+}
 
-        if ((slot->base.state == SLOT_OPEN || slot->resp.is_due) && !slot->resp.is_write &&
-            (name.size == 0 || slot->resp.key == key || slot->resp.key == 0))
-            return true;
+static void track_report_broken(struct resp *resp)
+{
+    struct edge_out out;
+
+    resp->track->modes |= TRACK_BROKEN;
+    if (!resp->is_resp3 || !edge_push_begin(&resp->base, &out, 64))
+        return;
+    EDGE_PUT(&out, ">2\r\n$21\r\ntracking-redir-broken\r\n");
+    resp_put_number(&out, (int64_t)resp->track->redirect);
+    edge_push_end(&resp->base, &out);
+}
+
+static void track_say(struct edge_conn *conn, struct slice names, size_t count)
+{
+    const struct edge_config *config = &conn->edge->config;
+    struct resp *resp = resp_of(conn);
+    struct resp *to =
+        resp->track->redirect ? track_find_client(conn->edge, resp->track->redirect) : resp;
+
+    if (!to) {
+        track_report_broken(resp);
+        return;
     }
-    return false;
+    /* A push could abort it now, and so free an op that the driver has yet to pass on. */
+    if (to != resp && to->base.ring.open > 0 && to->base.output.size > 0 &&
+        !edge_has_memory(conn->edge))
+        edge_conn_close(&to->base);
+    conn->edge->subscribers += !to->base.is_subscriber;
+    to->base.is_subscriber = true;
+    to->base.now = conn->now;
+    track_push(to, names, count);
+    if (to != resp && config->closed)
+        config->closed(config->context, &to->base);
 }
 
 static bool track_wants(struct resp_track *track, struct slice name)
@@ -186,52 +225,90 @@ static bool track_wants(struct resp_track *track, struct slice name)
     while (reader_left(&in) > 0)
         if (slice_has_prefix(name, read_slice(&in, read_u16(&in))))
             return true;
-    return track->prefixes.size == 0;
+    return false;
 }
 
 void resp_track_hear(struct edge_conn *conn, struct slice name)
 {
     struct resp_track *track = resp_of(conn)->track;
-    uint8_t head[6];
-    struct writer out = writer_over(head, sizeof head);
+    uint8_t size[2];
 
     if (!track || (name.size > 0 && !track_wants(track, name) && !track->is_full) ||
-        (name.size == 0 && track->count == 0 && !(track->modes & TRACK_ALL)))
+        (name.size == 0 && track->count == 0 && !track->is_full && !(track->modes & TRACK_ALL)))
         return;
-    if (track->is_full)
+    if (track->is_full || track->late.size > TRACK_LATE_MAX)
         name = SLICE_NONE;
-    if (!track_is_read(conn, name)) {
-        track_say(conn, name);
-        if (name.size > 0)
-            return;
-        free(track->hashes);
-        track->hashes = NULL;
-        track->room = track->count = 0;
-        track->is_full = false;
-        return;
-    }
-    write_u32(&out, conn->ring.tail);
-    write_u16(&out, (uint16_t)name.size);
-    if (!buffer_append(&track->late, head, sizeof head) ||
+    if (name.size == 0) /* this replaces all others */
+        track->late.size = 0;
+    size[0] = (uint8_t)(name.size >> 8);
+    size[1] = (uint8_t)name.size;
+    if (!buffer_append(&track->late, size, sizeof size) ||
         !buffer_append(&track->late, name.data, name.size))
         edge_conn_abort(conn); /* rather than that it goes by what is old */
 }
 
+void resp_track_flushed(struct edge *edge)
+{
+    list_for_each (&resp_peer(edge)->redis, at) {
+        struct resp *resp = list_entry(at, struct resp, in_redis);
+
+        resp_track_hear(&resp->base, SLICE_NONE);
+        if (resp->track && edge->config.closed)
+            edge->config.closed(edge->config.context, &resp->base);
+    }
+}
+
+/* Returns whether a reply is still to come that may be older than a change. */
+static bool track_is_reading(struct edge_conn *conn)
+{
+    const struct resp_run *run;
+    struct resp_call call;
+
+    if (edge_ring_count(&conn->ring) == 0)
+        return resp_of(conn)->multi != MULTI_NONE;
+    call = resp_call_of(conn, conn->ring.head);
+    run = call.slot->is_patient ? resp_run_of(&call) : NULL;
+    return run ? run->asked != RUN_WAIT : call.command->render != resp_published;
+}
+
+/* Returns the position of the BCAST prefix that covers a name. */
+static size_t track_prefix_of(const struct resp_track *track, struct slice name)
+{
+    struct reader in = reader_over(slice_of(track->prefixes.data, track->prefixes.size));
+
+    while (reader_left(&in) > 0 && !slice_has_prefix(name, read_slice(&in, read_u16(&in))))
+        continue;
+    return in.at;
+}
+
+/* As in Redis, BCAST puts keys with the same prefix into one message. */
 void resp_track_late(struct edge_conn *conn)
 {
     struct resp_track *track = resp_of(conn)->track;
     struct reader in = reader_over(slice_of(track->late.data, track->late.size));
-    size_t done = 0;
 
-    while (reader_left(&in) > 0 && resp_of(conn)->multi == MULTI_NONE &&
-           (int32_t)(conn->ring.head - read_u32(&in)) >= 0) {
-        track_say(conn, read_slice(&in, read_u16(&in)));
-        done = in.at;
-    }
-    if (done == 0)
+    if (track->late.size == 0 || track_is_reading(conn))
         return;
-    memmove(track->late.data, track->late.data + done, track->late.size - done);
-    track->late.size -= done;
+    while (reader_left(&in) > 0) {
+        size_t from = in.at, count = 1;
+        struct slice name = read_slice(&in, read_u16(&in));
+        struct reader ahead = in;
+
+        while (name.size > 0 && (track->modes & TRACK_ALL) && reader_left(&ahead) > 0 &&
+               track_prefix_of(track, read_slice(&ahead, read_u16(&ahead))) ==
+                   track_prefix_of(track, name)) {
+            in = ahead;
+            count++;
+        }
+        track_say(conn, slice_of(in.data + from, in.at - from), name.size > 0 ? count : 0);
+        if (name.size == 0 && edge_ring_count(&conn->ring) == 0) {
+            free(track->hashes);
+            track->hashes = NULL;
+            track->room = track->count = 0;
+            track->is_full = false;
+        }
+    }
+    buffer_clear(&track->late, EDGE_KEEP_MAX);
 }
 
 /* --- CLIENT TRACKING */
@@ -249,72 +326,155 @@ void resp_track_close(struct resp *resp)
     resp->track = NULL;
 }
 
-unsigned resp_track_modes(const struct resp *resp, struct slice *prefixes)
+struct resp_track_state resp_track_state(const struct resp *resp)
 {
-    *prefixes =
-        resp->track ? slice_of(resp->track->prefixes.data, resp->track->prefixes.size) : SLICE_NONE;
-    return resp->track ? resp->track->modes : 0;
+    const struct resp_track *track = resp->track;
+    struct resp_track_state state = {0};
+
+    if (track)
+        state = (struct resp_track_state){track->modes, track->redirect, track->count,
+                                          slice_of(track->prefixes.data, track->prefixes.size)};
+    if (track && track->turn != TURN_NONE)
+        state.modes |= track->modes & TRACK_ASKED ? TRACK_YES : TRACK_NO;
+    return state;
 }
 
-/* ON|OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] */
-static bool track_options(struct resp_call *call, struct resp_track *track)
+/* Adds a prefix of BCAST, unless the list has it. False: call->fault. */
+static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, struct slice prefix)
 {
-    static const struct {
-        const char *word;
-        unsigned mode;
-    } words[] = {{"bcast", TRACK_ALL}, {"optin", TRACK_ASKED}, {"optout", TRACK_UNLESS}};
+    struct reader in = reader_over(slice_of(prefixes->data, prefixes->size));
+    struct slice name = SLICE_NONE;
+    uint8_t size[2], key[KEY_SIZE_MAX];
+    char texts[2][64];
 
-    for (uint32_t i = 3; i < call->count; i++) {
-        size_t at = 0;
+    if (prefix.size > 0 && !resp_key_name(call, prefix, &name))
+        return false;
+    for (unsigned count = 1; reader_left(&in) > 0; count++) {
+        struct slice other = read_slice(&in, read_u16(&in));
 
-        while (at < 3 && !resp_is_word(call->args[i], words[at].word))
-            at++;
-        if (at < 3) {
-            track->modes |= words[at].mode;
-        } else if (resp_is_word(call->args[i], "prefix") && i + 1 < call->count) {
-            struct slice name;
-            uint8_t size[2];
+        if (slice_equal(other, name))
+            return true;
+        if (count == TRACK_PREFIXES_MAX)
+            return resp_fault(call, PROBLEM_TOO_LARGE,
+                              "a client may track at most 1024 prefixes") == RESP_DONE;
+        if (slice_has_prefix(other, name) || slice_has_prefix(name, other)) {
+            bool is_old = call->resp->track && in.at <= call->resp->track->prefixes.size;
 
-            if (!resp_key_name(call, call->args[++i], &name))
-                return false;
-            size[0] = (uint8_t)(name.size >> 8);
-            size[1] = (uint8_t)name.size;
-            if (!buffer_append(&track->prefixes, size, 2) ||
-                !buffer_append(&track->prefixes, name.data, name.size)) {
-                (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-                return false;
-            }
-        } else {
-            (void)resp_fault(
-                call, PROBLEM_BAD_REQUEST,
-                resp_is_word(call->args[i], "redirect")
-                    ? "REDIRECT is not supported: use HELLO 3 to receive invalidations on this "
-                      "connection"
-                : resp_is_word(call->args[i], "noloop")
-                    ? "NOLOOP is not supported: a client's own changes are reported to it too"
-                    : "syntax error");
-            return false;
+            edge_text_copy(texts[!is_old], sizeof texts[0], prefix);
+            edge_text_copy(texts[is_old], sizeof texts[0],
+                           other.size > 0 ? keyname_key(other, key) : other);
+            return resp_fault(call, PROBLEM_BAD_REQUEST, "Prefix '", texts[0],
+                              "' overlaps with the prefix '", texts[1],
+                              "'. The prefixes of one client must not overlap.") == RESP_DONE;
         }
     }
-    return true;
+    size[0] = (uint8_t)(name.size >> 8);
+    size[1] = (uint8_t)name.size;
+    return (buffer_append(prefixes, size, 2) && buffer_append(prefixes, name.data, name.size)) ||
+           resp_fault(call, PROBLEM_OVERLOADED, "no memory") == RESP_DONE;
+}
+
+/* Reads the id of REDIRECT. Sending to a client with another token needs the admin scope. */
+static bool track_redirect(struct resp_call *call, struct slice text, uint64_t *redirect)
+{
+    const struct resp *to;
+    int64_t id;
+
+    if (*redirect)
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "A client can only redirect to a single other client") == RESP_DONE;
+    if (!resp_number(call, text, &id))
+        return false;
+    *redirect = (uint64_t)id;
+    to = track_find_client(call->conn->edge, *redirect);
+    if (!to)
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "The client ID you want redirect to does not exist at this peer") ==
+               RESP_DONE;
+    return (to->token != 0 && to->token == call->resp->token) || resp_may_also(call, SCOPE_ADMIN);
+}
+
+/* ON [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT]. */
+static bool track_options(struct resp_call *call, struct resp_track *track)
+{
+    bool is_good = true, has_prefix = false;
+
+    for (uint32_t i = 3; i < call->count && is_good; i++) {
+        struct slice word = call->args[i];
+
+        if (resp_is_word(word, "bcast")) {
+            track->modes |= TRACK_ALL;
+        } else if (resp_is_word(word, "optin")) {
+            track->modes |= TRACK_ASKED;
+        } else if (resp_is_word(word, "optout")) {
+            track->modes |= TRACK_UNLESS;
+        } else if (resp_is_word(word, "redirect") && i + 1 < call->count) {
+            is_good = track_redirect(call, call->args[++i], &track->redirect);
+        } else if (resp_is_word(word, "prefix") && i + 1 < call->count) {
+            has_prefix = true;
+            is_good = track_add_prefix(call, &track->prefixes, call->args[++i]);
+        } else {
+            return resp_fault(call, PROBLEM_BAD_REQUEST,
+                              resp_is_word(word, "noloop") ? "NOLOOP is not supported: a client's "
+                                                             "own changes are reported to it too"
+                                                           : "syntax error") == RESP_DONE;
+        }
+    }
+    if (is_good && (track->modes & TRACK_ALL) && !has_prefix && track->prefixes.size == 0)
+        return track_add_prefix(call, &track->prefixes, SLICE_NONE);
+    return is_good;
 }
 
 static bool track_is_sound(struct resp_call *call, const struct resp_track *track)
 {
-    unsigned modes = track->modes;
+    const struct resp_track *before = call->resp->track;
+    unsigned modes = track->modes, changed = before ? modes ^ before->modes : 0;
     const char *why = NULL;
 
-    if (!call->resp->is_resp3)
-        why = "client tracking needs the push messages of RESP3: send HELLO 3 first";
+    if (changed & TRACK_ALL)
+        why = "You can't switch BCAST mode on/off before disabling tracking for this client";
     else if (track->prefixes.size > 0 && !(modes & TRACK_ALL))
         why = "PREFIX option requires BCAST mode to be enabled";
     else if ((modes & TRACK_ASKED) && (modes & TRACK_UNLESS))
         why = "You can't use both OPTIN and OPTOUT";
     else if ((modes & TRACK_ALL) && (modes & (TRACK_ASKED | TRACK_UNLESS)))
         why = "OPTIN and OPTOUT are not compatible with BCAST";
+    else if ((changed & TRACK_ASKED) && (changed & TRACK_UNLESS))
+        why = "You can't switch OPTIN/OPTOUT mode before disabling tracking for this client";
     if (why)
         (void)resp_fault(call, PROBLEM_BAD_REQUEST, why);
     return !why;
+}
+
+/* Turns tracking on or changes its options. The keys and prefixes so far remain tracked, and an
+ * error changes nothing. False: call->fault. */
+static bool track_enable(struct resp_call *call)
+{
+    struct resp_track wanted = {.modes = TRACK_ON}, *track = call->resp->track;
+    bool is_good;
+
+    buffer_init(&wanted.prefixes, RESP_COMMAND_MAX);
+    (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    is_good =
+        (!track || buffer_append(&wanted.prefixes, track->prefixes.data, track->prefixes.size)) &&
+        track_options(call, &wanted) && track_is_sound(call, &wanted) &&
+        edge_budget_keeps(call->conn, wanted.prefixes.size, 0);
+    if (is_good && !track) {
+        track = call->resp->track = calloc(1, sizeof *track);
+        if (track)
+            buffer_init(&track->late, RESP_COMMAND_MAX);
+        else
+            is_good = resp_fault(call, PROBLEM_OVERLOADED, "no memory") == RESP_DONE;
+    }
+    if (!is_good) {
+        buffer_close(&wanted.prefixes);
+        return false;
+    }
+    buffer_close(&track->prefixes);
+    track->prefixes = wanted.prefixes;
+    track->modes = wanted.modes;
+    track->redirect = wanted.redirect;
+    return true;
 }
 
 enum resp_verdict resp_track_ask(struct resp_call *call, struct slice ns, bool is_on)
@@ -340,29 +500,17 @@ enum resp_verdict resp_track(struct resp_call *call)
 {
     bool is_on = call->count > 2 && resp_is_word(call->args[2], "on");
     struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
-    struct resp_track *track;
+    bool was_on = call->resp->track;
 
     if (!is_on && !(call->count > 2 && resp_is_word(call->args[2], "off")))
         return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
     if (!is_on) {
-        bool was_on = call->resp->track;
-
         resp_track_close(call->resp);
         return was_on ? resp_track_ask(call, ns, false) : RESP_DONE;
     }
-    track = calloc(1, sizeof *track);
-    if (!track)
-        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    track->modes = TRACK_ON;
-    buffer_init(&track->late, RESP_COMMAND_MAX);
-    buffer_init(&track->prefixes, RESP_COMMAND_MAX);
-    resp_track_close(call->resp);
-    call->resp->track = track;
-    if (track_options(call, track) && track_is_sound(call, track) &&
-        edge_budget_keeps(call->conn, track->prefixes.size, 0))
-        return resp_track_ask(call, ns, true);
-    resp_track_close(call->resp);
-    return RESP_FAULT;
+    if (!track_enable(call))
+        return RESP_FAULT;
+    return was_on ? RESP_DONE : resp_track_ask(call, ns, true);
 }
 
 enum resp_verdict resp_tracked(struct resp_call *call, const struct result *result)

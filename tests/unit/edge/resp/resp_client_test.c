@@ -40,7 +40,8 @@ TEST(test_what_libraries_ask)
 
     redis_open(&client);
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        assert_false(redis_ask(&client, rows[i][0]));
+        if (redis_ask(&client, rows[i][0]))
+            assert_false(redis_reply(&client, &(struct result){.kind = OP_PAUSE}));
         redis_hears(&client, rows[i][1]);
     }
     client_close(&client);

@@ -57,7 +57,8 @@ TEST(test_a_list_of_all_clients)
         assert_int_equal(lines(client_take(&client)), rows[i].shown);
     }
     assert_false(redis_ask(&client, "CLIENT LIST ID 2"));
-    assert_has(client_take(&client), "id=2 addr=127.0.0.1:7 laddr=127.0.0.1:19001 name= age=0 ");
+    assert_has(client_take(&client),
+               "id=2 addr=127.0.0.1:7 laddr=127.0.0.1:19001 fd=-1 name= age=0 ");
     assert_false(redis_ask(&client, "CLIENT LIST TYPE king"));
     redis_hears(&client, "-ERR Unknown client type 'king'\r\n");
     assert_false(redis_ask(&client, "CLIENT LIST FOO"));
@@ -66,6 +67,14 @@ TEST(test_a_list_of_all_clients)
     assert_false(redis_ask(&client, "CLIENT LIST"));
     assert_int_equal(lines(client_take(&client)), 1);
     client_close(&client);
+}
+
+/* Sends KILL or UNBLOCK, which act only when the core has answered an empty op. */
+static void act(struct client *client, const char *words)
+{
+    assert_true(redis_ask(client, words));
+    assert_int_equal(client->op.kind, OP_PAUSE);
+    assert_false(redis_reply(client, &(struct result){.kind = OP_PAUSE}));
 }
 
 TEST(test_kill)
@@ -92,7 +101,7 @@ TEST(test_kill)
         struct edge_conn *other = another(&client);
 
         closed = 0;
-        assert_false(redis_ask(&client, rows[i][0]));
+        act(&client, rows[i][0]);
         redis_hears(&client, rows[i][1]);
         assert_int_equal(closed, strlen(rows[i][2]));
         assert_int_equal(edge_conn_wants_close(other), closed);
@@ -100,7 +109,7 @@ TEST(test_kill)
         assert_int_equal(lines(client_take(&client)), 2 - closed);
         edge_conn_delete(other);
     }
-    assert_false(redis_ask(&client, "CLIENT KILL TYPE normal SKIPME no"));
+    act(&client, "CLIENT KILL TYPE normal SKIPME no");
     redis_hears(&client, ":1\r\n");
     assert_true(edge_conn_wants_close(client.conn));
     client_close(&client);
@@ -123,11 +132,17 @@ TEST(test_others_are_for_who_may_administer)
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "CLIENT LIST"));
     assert_int_equal(lines(client_take(&client)), 1);
-    assert_false(redis_ask(&client, "CLIENT KILL ID 2"));
+    act(&client, "CLIENT KILL ID 2");
     assert_has(client_take(&client), "-NOPERM ");
-    assert_false(redis_ask(&client, "CLIENT UNBLOCK 2"));
+    act(&client, "CLIENT UNBLOCK 2");
     assert_has(client_take(&client), "-NOPERM ");
-    assert_false(redis_ask(&client, "CLIENT KILL ID 1 SKIPME no"));
+    assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
+    assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "CLIENT TRACKING ON REDIRECT 2"));
+    assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "CONFIG RESETSTAT"));
+    assert_has(client_take(&client), "-NOPERM ");
+    act(&client, "CLIENT KILL ID 1 SKIPME no");
     redis_hears(&client, ":1\r\n");
     assert_false(edge_conn_wants_close(other));
     edge_conn_delete(other);
@@ -151,20 +166,73 @@ TEST(test_UNBLOCK_answers_a_blocked_client_and_takes_nothing)
     admin.edge->config.closed = on_output;
     for (unsigned i = 0; i < 2; i++) {
         assert_true(redis_ask(&owner->client, i ? "BLMOVE q r LEFT LEFT 0" : "BLPOP q 0"));
-        assert_false(redis_ask(&admin, "CLIENT UNBLOCK 1"));
+        act(&admin, "CLIENT UNBLOCK 1");
         redis_hears(&admin, ":0\r\n"); /* it is not blocked yet */
         while (owner->client.op.wait_ms == 0)
             assert_true(owner_answer(owner));
-        assert_false(redis_ask(&admin, i ? "CLIENT UNBLOCK 1 ERROR" : "CLIENT UNBLOCK 1"));
-        assert_false(redis_ask(&admin, "CLIENT UNBLOCK 1"));
+        act(&admin, i ? "CLIENT UNBLOCK 1 ERROR" : "CLIENT UNBLOCK 1");
+        act(&admin, "CLIENT UNBLOCK 1");
         redis_hears(&admin, ":1\r\n:0\r\n");
         assert_ptr_equal(woken, owner->client.conn);
         redis_hears(&owner->client,
                     i ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n" : "*-1\r\n");
+        assert_false(redis_ask(&owner->client, "PING")); /* it need not wait for the op */
+        redis_hears(&owner->client, "+PONG\r\n");
         owner_other(owner, "RPUSH q x");
-        assert_false(owner_answer(owner));
+        assert_false(redis_reply(&owner->client, &(struct result){.kind = OP_UPDATE}));
         owner_says(owner, "LPOP q", "$1\r\nx\r\n");
     }
     edge_conn_delete(admin.conn);
+    owner_close(owner);
+}
+
+TEST(test_the_list_counts_patterns_and_queued_commands)
+{
+    struct owner *owner = owner_open();
+    struct client other = {.edge = owner->client.edge, .conn = another(&owner->client)};
+
+    assert_true(redis_ask(&other, "PSUBSCRIBE a* b*"));
+    redis_reply(&other, &(struct result){.kind = OP_SUBSCRIBE, .channels.subscriptions = 2});
+    assert_true(redis_ask(&other, "SUBSCRIBE c"));
+    redis_reply(&other, &(struct result){.kind = OP_SUBSCRIBE, .channels.subscriptions = 3});
+    assert_has(owner_ask(owner, "CLIENT LIST ID 2"), " sub=1 psub=2 ssub=0 multi=-1 ");
+    edge_conn_delete(other.conn);
+    other.conn = another(&owner->client);
+    (void)owner_ask_all(owner, "MULTI;SET a 1;SET b 2");
+    assert_false(redis_ask(&other, "CLIENT LIST ID 1"));
+    assert_has(client_take(&other), " multi=2 ");
+    edge_conn_delete(other.conn);
+    owner_close(owner);
+}
+
+TEST(test_REPLY_discards_exactly_the_chosen_replies)
+{
+    struct owner *owner = owner_open();
+
+    assert_string_equal(owner_ask_all(owner, "CLIENT REPLY SKIP;INCR a;INCR a;INCR a"),
+                        ":2\r\n:3\r\n");
+    assert_string_equal(owner_ask_all(owner, "CLIENT REPLY SKIP;MGET a b;ECHO x"), "$1\r\nx\r\n");
+    assert_string_equal(
+        owner_ask_all(owner,
+                      "CLIENT REPLY OFF;MGET a b;NOTHING;MULTI;INCR a;EXEC;CLIENT REPLY SKIP"),
+        "");
+    assert_string_equal(owner_ask_all(owner, "INCR a;INCR a;CLIENT REPLY ON;GET a"),
+                        "+OK\r\n$1\r\n6\r\n");
+    assert_string_equal(owner_ask_all(owner, "CLIENT REPLY OFF;RESET"), "+RESET\r\n");
+    owner_close(owner);
+}
+
+TEST(test_PAUSE_holds_writes_until_it_ends)
+{
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
+
+    owner_says(owner, "CLIENT PAUSE 50000 WRITE", "+OK\r\n");
+    assert_string_equal(owner_ask_all(owner, "STRLEN a;INCR a"), ":0\r\n");
+    assert_int_equal(edge_conn_deadline(client->conn), INSTANT_S(50));
+    edge_conn_expire(client->conn, INSTANT_S(50));
+    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    assert_false(owner_answer(owner));
+    redis_hears(client, ":1\r\n");
     owner_close(owner);
 }

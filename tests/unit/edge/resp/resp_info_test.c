@@ -1,5 +1,5 @@
 /* resp_info_test.c: sections of INFO, and how many keys a database has. */
-#include "resp_client.h"
+#include "resp_owner.h"
 
 TEST(test_sections)
 {
@@ -7,7 +7,8 @@ TEST(test_sections)
     const char *reply;
 
     redis_open(&client);
-    assert_false(redis_ask(&client, "INFO"));
+    assert_true(redis_ask(&client, "INFO"));
+    redis_reply(&client, &(struct result){.kind = OP_SPACE_LIST, .status = STATUS_NOT_READY});
     reply = client_take(&client);
     assert_has(reply, "\r\nredis_version:");
     assert_has(reply, "\r\nrole:master\r\n");
@@ -23,11 +24,12 @@ TEST(test_sections)
 
 TEST(test_keys)
 {
-    const struct result_space spaces[] = {{.name = slice_text("db0"), .keys = 1},
-                                          {.name = slice_text("db12"), .keys = 2},
-                                          {.name = slice_text("dbx"), .keys = 3},
-                                          {.name = slice_text("default"), .keys = 4},
-                                          {.name = slice_text("db3")}};
+    const struct result_space spaces[] = {
+        {.name = slice_text("db0"), .keys = 1},
+        {.name = slice_text("db12"), .keys = 2},
+        {.name = slice_text("dbx"), .keys = 3},
+        {.name = slice_text("default"), .keys = 4, .expiring = 2, .ttl_total_s = 5},
+        {.name = slice_text("db3")}};
     struct client client;
 
     redis_open(&client);
@@ -36,7 +38,50 @@ TEST(test_keys)
     assert_true(client.op.space.with_sizes);
     redis_reply(&client,
                 &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
-    redis_hears(&client, "$77\r\n# Keyspace\r\ndb12:keys=2,expires=0,avg_ttl=0\r\n"
-                         "db0:keys=4,expires=0,avg_ttl=0\r\n\r\n");
+    redis_hears(&client, "$80\r\n# Keyspace\r\ndb12:keys=2,expires=0,avg_ttl=0\r\n"
+                         "db0:keys=4,expires=2,avg_ttl=2500\r\n\r\n");
     client_close(&client);
+}
+
+TEST(test_only_connected_redis_clients_count)
+{
+    struct owner *owner = owner_open();
+    struct edge *edge = owner->client.edge;
+    struct client other = {.edge = edge, .conn = edge_conn_new(edge, LISTENER_RESP, true, 0)};
+    struct edge_conn *http = edge_conn_new(edge, LISTENER_HTTP, true, 0);
+
+    assert_true(redis_ask(&owner->client, "BLPOP q 0"));
+    while (owner->client.op.wait_ms == 0)
+        assert_true(owner_answer(owner));
+    assert_false(redis_ask(&other, "INFO clients"));
+    assert_has(client_take(&other), "connected_clients:2\r\nblocked_clients:1\r\n");
+    edge_conn_end(owner->client.conn); /* its wait is still in flight */
+    assert_false(redis_ask(&other, "INFO clients"));
+    assert_has(client_take(&other), "connected_clients:1\r\nblocked_clients:0\r\n");
+    edge_conn_delete(http);
+    edge_conn_delete(other.conn);
+    owner_close(owner);
+}
+
+TEST(test_hits_misses_and_errors)
+{
+    static const char *const pipelines[] = {
+        "SET a 1",           "GET a",      "GET b",
+        "MGET a b c",        "EXISTS a b", "GET a;GET b;GET c;GET d",
+        "STRLEN a;STRLEN a", "LPOP a",     "GET"};
+    struct owner *owner = owner_open();
+    const char *reply;
+
+    for (size_t i = 0; i < sizeof pipelines / sizeof pipelines[0]; i++)
+        (void)owner_ask_all(owner, pipelines[i]);
+    reply = owner_ask(owner, "INFO stats commandstats errorstats");
+    assert_has(reply, "keyspace_hits:6\r\nkeyspace_misses:7\r\n");
+    assert_has(reply,
+               "cmdstat_get:calls=6,usec=0,usec_per_call=0.00,rejected_calls=1,failed_calls=0");
+    assert_has(reply,
+               "cmdstat_lpop:calls=1,usec=0,usec_per_call=0.00,rejected_calls=0,failed_calls=1");
+    assert_has(reply, "errorstat_WRONGTYPE:count=1\r\nerrorstat_ERR:count=1\r\n");
+    owner_says(owner, "CONFIG RESETSTAT", "+OK\r\n");
+    assert_has(owner_ask(owner, "INFO stats"), "keyspace_hits:0\r\n");
+    owner_close(owner);
 }

@@ -4,9 +4,9 @@
 
 TEST(test_letters)
 {
-    static const char *const rows[][2] = {{"KEA", "AKE"},       {"Ex", "Ex"}, {"K$g", "Kg$"},
+    static const char *const rows[][2] = {{"KEA", "AKE"},       {"Ex", "xE"}, {"K$g", "g$K"},
                                           {"KE", "KE"},         {"A", "A"},   {"", ""},
-                                          {"Elztxem", "Elzxte"}};
+                                          {"Elztxem", "lzxetE"}};
     char text[NOTIFY_TEXT];
     unsigned notify;
 

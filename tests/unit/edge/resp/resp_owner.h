@@ -214,6 +214,14 @@ static inline bool redis_ask_all(struct client *client, const char *lines)
     return edge_conn_next(client->conn, &client->op, &client->slot);
 }
 
+/* Sends commands at once, with a ';' between them, and returns their replies. */
+static inline const char *owner_ask_all(struct owner *owner, const char *lines)
+{
+    for (bool is_open = redis_ask_all(&owner->client, lines); is_open;)
+        is_open = owner_answer(owner);
+    return client_take(&owner->client);
+}
+
 /* Sends a command and returns the reply. */
 static inline const char *owner_ask(struct owner *owner, const char *words)
 {

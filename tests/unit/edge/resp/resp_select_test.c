@@ -131,7 +131,7 @@ TEST(test_nothing_is_done_to_keys_before_their_database_is_made)
     static const char *const refused[] = {"GET k",           "SET k v", "RPUSH l a",
                                           "DEL a b",         "FLUSHDB", "DBSIZE",
                                           "EVAL return~1 0", "KEYS *",  "MGET a b c"};
-    static const char *const others[] = {"PING", "INFO", "ECHO hi", "TIME"};
+    static const char *const others[] = {"PING", "INFO server", "ECHO hi", "TIME"};
     struct client client;
 
     open_new(&client);

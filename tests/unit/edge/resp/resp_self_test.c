@@ -63,19 +63,19 @@ TEST(test_what_programs_ask_first)
     redis_open(&client);
     assert_false(redis_ask(&client, "CLIENT ID"));
     redis_hears(&client, ":1\r\n");
-    assert_false(redis_ask(&client, "CLIENT PAUSE 5"));
-    redis_hears(&client, "-ERR unknown subcommand 'PAUSE'. Try CLIENT HELP.\r\n");
+    assert_false(redis_ask(&client, "CLIENT DANCE 5"));
+    redis_hears(&client, "-ERR unknown subcommand 'DANCE'. Try CLIENT HELP.\r\n");
     assert_false(redis_ask(&client, "CONFIG GET requirepass")); /* no secret is a setting here */
     redis_hears(&client, "*0\r\n");
     assert_false(redis_ask(&client, "CONFIG SET save x"));
     assert_memory_equal(client_take(&client), "-ERR ", 5);
     assert_false(redis_ask(&client, "CLUSTER SLOTS"));
     assert_non_null(strstr(client_take(&client), "cluster support disabled"));
-    assert_false(redis_ask(&client, "INFO"));
+    assert_false(redis_ask(&client, "INFO server"));
     assert_non_null(strstr(client_take(&client), "gossamer_peer:peer-1\r\n"));
-    assert_false(redis_ask(&client, "INFO")); /* redis-py's tests look for these two */
+    assert_false(redis_ask(&client, "INFO server")); /* redis-py's tests look for these two */
     assert_non_null(strstr(client_take(&client), "arch_bits:64\r\n"));
-    assert_false(redis_ask(&client, "INFO"));
+    assert_false(redis_ask(&client, "INFO cluster"));
     assert_non_null(strstr(client_take(&client), "cluster_enabled:0\r\n"));
     client_close(&client);
 }

@@ -118,3 +118,36 @@ TEST(test_what_is_refused)
     assert_memory_equal(ask(&client, "SENTINEL masters"), "-ERR this peer cannot report", 28);
     client_close(&client);
 }
+
+TEST(test_cluster_clients_see_one_shard_of_the_live_peers)
+{
+    struct client client;
+
+    open_at(&client, NULL, &HERE);
+    assert_string_equal(
+        ask(&client, "CLUSTER SLOTS"),
+        "*1\r\n*4\r\n:0\r\n:16383\r\n"
+        "*4\r\n$8\r\n10.0.0.1\r\n:7490\r\n$40\r\n0000000000000000000000000000000000000000\r\n*0\r\n"
+        "*4\r\n$8\r\n10.0.0.2\r\n:7490\r\n$40\r\na001000000000000000000000000000000000000\r\n*"
+        "0\r\n");
+    assert_has(ask(&client, "CLUSTER NODES"),
+               " 10.0.0.1:7490@0 myself,master - 0 0 1 connected 0-16383\na001");
+    has(ask(&client, "CLUSTER SHARDS"), "role", "replica");
+    assert_has(ask(&client, "CLUSTER INFO"), "cluster_known_nodes:2\r\n");
+    assert_string_equal(ask(&client, "CLUSTER KEYSLOT a{123456789}b"), ":12739\r\n"); /* 0x31C3 */
+    assert_string_equal(ask(&client, "COMMAND GETKEYS ZUNIONSTORE to 1 from WEIGHTS 2"),
+                        "*2\r\n$2\r\nto\r\n$4\r\nfrom\r\n");
+    assert_has(ask(&client, "COMMAND GETKEYS EVAL x 2 a"), "-ERR Invalid arguments");
+    assert_has(ask(&client, "COMMAND GETKEYS XGROUP HELP"), "-ERR Invalid arguments");
+    client_close(&client);
+}
+
+TEST(test_a_library_that_probes_for_a_cluster_finds_none)
+{
+    struct client client;
+
+    open_at(&client, NULL, &HERE);
+    assert_string_equal(ask(&client, "CLIENT SETINFO LIB-NAME rueidis"), "+OK\r\n");
+    assert_has(ask(&client, "CLUSTER SLOTS"), "cluster support disabled");
+    client_close(&client);
+}

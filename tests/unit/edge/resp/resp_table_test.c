@@ -65,8 +65,8 @@ TEST(test_what_a_client_learns_of_commands)
 
     redis_open(&client);
     assert_false(redis_ask(&client, "COMMAND INFO get nonsense"));
-    redis_hears(&client,
-                "*2\r\n*6\r\n$3\r\nget\r\n:2\r\n*1\r\n+readonly\r\n:1\r\n:1\r\n:1\r\n$-1\r\n");
+    redis_hears(&client, "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*1\r\n+readonly\r\n:1\r\n:1\r\n:1\r\n"
+                         "*0\r\n*0\r\n*0\r\n*0\r\n$-1\r\n");
     assert_false(redis_ask(&client, "COMMAND LIST FILTERBY PATTERN xre*"));
     redis_hears(&client, "*3\r\n$5\r\nxread\r\n$10\r\nxreadgroup\r\n$9\r\nxrevrange\r\n");
     assert_false(redis_ask(&client, "COMMAND LIST"));

@@ -153,9 +153,46 @@ TEST(test_on_and_off)
     redis_hears(&client, "+OK\r\n");
     changes(&client, "page");
     redis_hears(&client, "");
-    assert_false(redis_ask(&client, "HELLO 2"));
-    (void)client_take(&client);
+    client_close(&client);
+}
+
+TEST(test_new_options_keep_the_tracked_keys)
+{
+    struct client client;
+
+    track(&client, "CLIENT TRACKING ON");
+    get(&client, "GET page");
     assert_false(redis_ask(&client, "CLIENT TRACKING ON"));
-    assert_memory_equal(client_take(&client), "-ERR client tracking needs the push messages", 38);
+    redis_hears(&client, "+OK\r\n");
+    assert_false(redis_ask(&client, "CLIENT TRACKING ON BCAST"));
+    assert_has(client_take(&client), "-ERR You can't switch BCAST");
+    changes(&client, "page");
+    redis_hears(&client, PAGE);
+    client_close(&client);
+}
+
+TEST(test_redirect)
+{
+    struct client client, target;
+
+    track(&client, "CLIENT TRACKING ON");
+    target = (struct client){.edge = client.edge,
+                             .conn = edge_conn_new(client.edge, LISTENER_RESP, true, 0)};
+    assert_true(redis_ask(&target, "SUBSCRIBE __redis__:invalidate"));
+    redis_reply(&target, &(struct result){
+                             .kind = OP_SUBSCRIBE, .is_more = true, .channels.subscriptions = 1});
+    (void)client_take(&target);
+    assert_false(redis_ask(&client, "CLIENT TRACKING ON REDIRECT 2"));
+    assert_false(redis_ask(&client, "CLIENT GETREDIR"));
+    redis_hears(&client, "+OK\r\n:2\r\n");
+    get(&client, "GET page");
+    changes(&client, "page");
+    redis_hears(&client, "");
+    redis_hears(&target,
+                "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$4\r\npage\r\n");
+    get(&client, "GET page");
+    edge_conn_delete(target.conn);
+    changes(&client, "page");
+    redis_hears(&client, ">2\r\n$21\r\ntracking-redir-broken\r\n:2\r\n");
     client_close(&client);
 }
