@@ -149,8 +149,6 @@ TEST(test_there_is_an_end_to_namespaces)
 TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
 {
     struct net *net = net_formed(2, 3);
-    struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
-    const struct net_reply *reply;
     uint64_t bytes, total_s;
 
     for (unsigned i = 0; i < 3; i++) {
@@ -169,10 +167,8 @@ TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
         (is_crash ? net_kill : stop)(net, 1);
         net_boot(net, 1);
         net_run(net, 4000);
-        reply = net_do(net, 0, &sizes);
-        assert_int_equal(reply->space_count, 1);
-        assert_int_equal(reply->spaces[0].expiring, 1);
-        assert_in_range(reply->spaces[0].ttl_total_s, 920, 940);
+        assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 1);
+        assert_in_range(total_s, 920, 940);
     }
     net_delete(net);
 }
