@@ -88,7 +88,7 @@ static void host_keep_keys(struct host *host, const struct effect *effect)
 static void host_reply(struct host *host, const struct effect *effect)
 {
     if (effect->reply.result->kind == OP_METRICS) {
-        host->node_metrics = *node_metrics(host->node);
+        (void)node_metrics(host->node); /* updates the gauges, which the front end reads in place */
         host_gauges(host);
     }
     if (!host_flow_reply(host, effect->reply.ticket, effect->reply.result))

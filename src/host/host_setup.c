@@ -555,7 +555,8 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .joined = host_is_joined,
         .datacenter = host_config_text(host->config, SETTING_CONSUL_DATACENTER),
         .write_timeout_us = INSTANT_MS(host_number(host, SETTING_HTTP_WRITE_TIMEOUT)),
-        .metrics = {&host->edge_metrics, &host->node_metrics, &host->metrics},
+        .metrics = {&host->edge_metrics, (struct metrics *)node_metrics(host->node),
+                    &host->metrics},
     };
 
     host->files = (struct files_config){.grace_ms = host_number(host, SETTING_FILES_GRACE)};

@@ -507,6 +507,20 @@ static enum edge_step resp_reject(struct edge_conn *conn, const char *why)
     return STEP_WAIT;
 }
 
+/* Rejects what the parser has refused. If an argument lacks its '$', the error shows what came. */
+static enum edge_step resp_reject_input(struct edge_conn *conn, struct slice bytes)
+{
+    const struct resp_parser *parser = &resp_of(conn)->parser;
+    char why[32];
+
+    if (bytes.data[0] != '*' || parser->count == 0 || parser->at >= bytes.size ||
+        bytes.data[parser->at] <= ' ' || bytes.data[parser->at] > '~' ||
+        bytes.data[parser->at] == '$')
+        return resp_reject(conn, parser->why);
+    (void)snprintf(why, sizeof why, "expected '$', got '%c'", bytes.data[parser->at]);
+    return resp_reject(conn, why);
+}
+
 /* A command that is too long to be kept is passed over, and refused at its end: a client that is
  * still sending would not hear of it. */
 static enum edge_step resp_step_long(struct edge_conn *conn)
@@ -553,7 +567,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     if (status == STATUS_INCOMPLETE)
         return STEP_WAIT;
     if (status != STATUS_OK)
-        return resp->parser.is_long ? STEP_AGAIN : resp_reject(conn, resp->parser.why);
+        return resp->parser.is_long ? STEP_AGAIN : resp_reject_input(conn, bytes);
     if (resp->parser.count == 0) {
         conn->start += resp->parser.at;
         resp->parser = (struct resp_parser){0};

@@ -55,7 +55,6 @@ struct host {
     struct edge_setting settings[SETTING_COUNT]; /* the same, for clients */
     struct host_log log;
     struct metrics metrics;      /* the host's own */
-    struct metrics node_metrics; /* the node's at the last look, for /metrics */
     struct metrics edge_metrics; /* written by the edge */
     instant usage_at;            /* when host_usage last measured; 0: never */
     uint64_t usage_cpu_us;       /* CPU time of the process at that moment */

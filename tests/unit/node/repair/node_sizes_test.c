@@ -1,5 +1,5 @@
 /* node_sizes_test.c: what a peer holds of each namespace, through writes, stops and crashes. */
-#include "net.h"
+#include "gc_net.h"
 #include "repair/node_repair.h"
 
 /* Keys and bytes that a peer holds of a namespace; no keys: it is not listed. */
@@ -160,7 +160,9 @@ TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
     }
     put(net, "a", "kept", "2"); /* the same size, without the TTL */
     assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 2);
-    net_run(net, 60000);
+    for (unsigned i = 0; i < 2; i++)
+        gc_on(net, i);
+    net_run(net, 20000);
     assert_int_equal(held(net->peers[1].node, "a", &bytes), 2);
     assert_int_equal(net->peers[1].node->metrics.values[METRIC_KEYS_EXPIRED], 1);
     for (unsigned is_crash = 0; is_crash < 2; is_crash++) {
@@ -168,7 +170,7 @@ TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
         net_boot(net, 1);
         net_run(net, 4000);
         assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 1);
-        assert_in_range(total_s, 920, 940);
+        assert_in_range(total_s, 960, 980);
     }
     net_delete(net);
 }
