@@ -267,6 +267,46 @@ static void gc_check_register(struct sim *sim, uint32_t number)
     }
 }
 
+struct gc_counts {
+    int64_t keys, expiring;
+};
+
+static bool gc_count_row(void *context, const struct store_row *row)
+{
+    struct gc_counts *counts = context;
+    struct slice ns, name, body;
+    uint64_t prefix;
+
+    if (store_key_split(row->key, &prefix, &ns, &name) == STATUS_OK &&
+        !store_name_is_element(name) &&
+        store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
+        crdt_object_decode(body, &gc_held) == STATUS_OK && !crdt_object_is_dead(&gc_held, 0)) {
+        counts->keys++;
+        counts->expiring += crdt_object_gone(&gc_held) != UINT64_MAX;
+    }
+    return true;
+}
+
+/* T6: a peer's counts equal its disk. A commit in flight makes them differ for a moment. */
+static void gc_check_counts(struct sim *sim, const struct sim_node *peer,
+                            void (*samples)(struct sim *sim, instant until))
+{
+    for (unsigned tries = 0; peer->node && !sim->failure[0]; tries++) {
+        struct gc_counts counted, stored = {0};
+
+        if (!node_count_keys(peer->node, &counted.keys, &counted.expiring))
+            return;
+        sim_disk_each(peer, STORE_OBJ, gc_count_row, &stored);
+        if (counted.keys == stored.keys && counted.expiring == stored.expiring)
+            return;
+        if (tries == 10)
+            sim_fail(sim, "T6: peer-%u counts %lld keys and %lld TTLs, but stores %lld and %lld",
+                     peer->index, (long long)counted.keys, (long long)counted.expiring,
+                     (long long)stored.keys, (long long)stored.expiring);
+        samples(sim, sim->now + INSTANT_S(1));
+    }
+}
+
 void sim_gc_final(struct sim *sim, void (*samples)(struct sim *sim, instant until))
 {
     instant end = sim->now + EMPTY_US + (sim_replace_was_unsure(sim, 0) ? LATE_US : 0);
@@ -279,4 +319,6 @@ void sim_gc_final(struct sim *sim, void (*samples)(struct sim *sim, instant unti
         sim_fail(sim, "D5: %llu tombstones are never collected", (unsigned long long)gc_left(sim));
     for (uint32_t i = 0; i < sim->plan.registers && !sim->failure[0]; i++)
         gc_check_register(sim, i);
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        gc_check_counts(sim, &sim->nodes[i], samples);
 }

@@ -141,6 +141,20 @@ uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *tot
     return count;
 }
 
+bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring)
+{
+    const struct map_entry *at = NULL;
+    void *value;
+
+    *keys = node->sizes->rest.keys;
+    *expiring = node->sizes->rest.expiring;
+    while ((at = map_next(&node->sizes->by_name, at, NULL, &value))) {
+        *keys += ((const struct node_size *)value)->keys;
+        *expiring += ((const struct node_size *)value)->expiring;
+    }
+    return node->sizes->missing_count == 0;
+}
+
 bool node_may_store(const struct node *node, struct slice ns)
 {
     const struct node_sizes *sizes = node->sizes;
