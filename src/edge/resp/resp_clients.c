@@ -122,7 +122,7 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     clients_put_memory(out, resp);
     EDGE_PUT(out, " cmd=");
     edge_put_text(out, resp->last ? resp->last->name : "NULL");
-    if (resp->last && resp->subcommand[0] && resp_subcommands(resp->last)) {
+    if (resp->last && resp->subcommand[0]) {
         EDGE_PUT(out, "|");
         edge_put_text(out, resp->subcommand);
     }
@@ -315,9 +315,10 @@ static void clients_unblock(struct resp_call *blocked, bool is_error)
 {
     const struct edge_config *config = &blocked->conn->edge->config;
 
-    resp_interrupt(blocked, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
-                            : blocked->resp->is_resp3 ? "_\r\n"
-                                                      : "*-1\r\n");
+    resp_peer(blocked->conn->edge)
+        ->interrupt(blocked, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
+                             : blocked->resp->is_resp3 ? "_\r\n"
+                                                       : "*-1\r\n");
     if (config->closed)
         config->closed(config->context, blocked->conn);
 }
@@ -593,7 +594,8 @@ static const struct client_word {
  */
 RESP_BUILD(resp_client_build)
 {
-    if (resp_is_word(call->args[1], "kill") || resp_is_word(call->args[1], "unblock")) {
+    if ((resp_is_word(call->args[1], "kill") || resp_is_word(call->args[1], "unblock")) &&
+        resp_may_also(call, SCOPE_ADMIN)) {
         *call->op = (struct op){.kind = OP_PAUSE};
         return RESP_OP;
     }

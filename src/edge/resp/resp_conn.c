@@ -176,7 +176,7 @@ static __attribute__((noinline)) void resp_hear(struct resp_call *call, const st
         resp_render(call, RESP_DONE, result);
 }
 
-void resp_interrupt(struct resp_call *call, const char *reply)
+static void resp_interrupt(struct resp_call *call, const char *reply)
 {
     struct edge_reply answer;
 
@@ -426,8 +426,8 @@ static void resp_note_command(struct resp_call *call)
     struct resp *resp = call->resp;
     size_t size = 0;
 
-    if (call->count > 1 && call->command->width == 0 &&
-        call->args[1].size < sizeof resp->subcommand)
+    if (call->count > 1 && call->command->name && call->command->width == 0 &&
+        call->args[1].size < sizeof resp->subcommand && resp_subcommands(call->command))
         for (; size < call->args[1].size && call->args[1].data[size] > ' ' &&
                call->args[1].data[size] < 0x7f;
              size++)
@@ -759,6 +759,8 @@ static void *resp_start(struct edge *edge, const struct edge_listener *listener)
     peer->slow_us = RESP_SLOW_US;
     peer->slow_max = RESP_SLOW_MAX;
     peer->find_command = resp_command_find;
+    peer->command_at = resp_command_at;
+    peer->interrupt = resp_interrupt;
     if (edge->config.resp_notify)
         (void)resp_notify_read(slice_text(edge->config.resp_notify), &peer->notify);
     return peer;

@@ -6,7 +6,7 @@
 
 struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command)
 {
-    return &resp_peer(edge)->stats.commands[command - resp_command_at(0)];
+    return &resp_peer(edge)->stats.commands[command - resp_peer(edge)->command_at(0)];
 }
 
 /* Returns whether the reply of a read is the one that an absent key gives. */
@@ -271,7 +271,7 @@ static void info_commands(struct edge_out *out, struct edge *edge)
     const struct resp_command *command;
 
     EDGE_PUT(out, "# Commandstats\r\n");
-    for (size_t i = 0; (command = resp_command_at(i)); i++) {
+    for (size_t i = 0; (command = resp_peer(edge)->command_at(i)); i++) {
         const struct resp_command_stats *stats = resp_stats_of(edge, command);
         unsigned long long calls = stats->received - stats->rejected;
         unsigned long long mean = calls > 0 ? stats->took_us * 100 / calls : 0;

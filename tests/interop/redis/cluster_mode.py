@@ -18,12 +18,16 @@ PROGRAMS = {
 
 
 def control(*words: str) -> None:
-    subprocess.run([f"cluster-scripts/{words[0]}", *words[1:]], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(
+        [f"cluster-scripts/{words[0]}", *words[1:]], cwd=ROOT, check=True, stdout=subprocess.DEVNULL
+    )
 
 
 def survives(words: list[str], peer: int, port: str) -> bool:
     environment = dict(os.environ, NODE_PATH=f"{ROOM}/node/node_modules")
-    with subprocess.Popen([*words, port], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+    with subprocess.Popen(
+        [*words, port], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as process:
         assert process.stdout
         if process.stdout.readline() != b"ready\n":
             return False
@@ -37,15 +41,21 @@ def survives(words: list[str], peer: int, port: str) -> bool:
 
 
 def cli(port: str, *words: str) -> str:
-    return subprocess.run(["redis-cli", "-c", "-p", port, *words], check=True, capture_output=True, text=True).stdout
+    return subprocess.run(
+        ["redis-cli", "-c", "-p", port, *words], check=True, capture_output=True, text=True
+    ).stdout
 
 
 def main() -> int:
     with cluster() as peers:
         ports = [peer.split(":")[1] for peer in peers]
-        results = {name: survives(words, i + 1, ports[i]) for i, (name, words) in enumerate(PROGRAMS.items())}
+        results = {
+            name: survives(words, i + 1, ports[i])
+            for i, (name, words) in enumerate(PROGRAMS.items())
+        }
         results["redis-cli -c"] = all(
-            cli(port, "SET", "cli", port) == "OK\n" and cli(ports[0], "GET", "cli") == f"{port}\n" for port in ports
+            cli(port, "SET", "cli", port) == "OK\n" and cli(ports[0], "GET", "cli") == f"{port}\n"
+            for port in ports
         )
     for name, is_right in results.items():
         print(f"{name:<22} {'ok' if is_right else 'FAILED'}")

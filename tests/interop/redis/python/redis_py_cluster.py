@@ -1,4 +1,4 @@
-"""redis-py's cluster client, before and after its only configured peer is killed (cluster_mode.py)."""
+"""redis-py's cluster client, before and after its first peer is killed (cluster_mode.py)."""
 
 import sys
 

@@ -132,9 +132,9 @@ TEST(test_others_are_for_who_may_administer)
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "CLIENT LIST"));
     assert_int_equal(lines(client_take(&client)), 1);
-    act(&client, "CLIENT KILL ID 2");
+    assert_false(redis_ask(&client, "CLIENT KILL ID 2"));
     assert_has(client_take(&client), "-NOPERM ");
-    act(&client, "CLIENT UNBLOCK 2");
+    assert_false(redis_ask(&client, "CLIENT UNBLOCK 2"));
     assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
     assert_has(client_take(&client), "-NOPERM ");
@@ -142,7 +142,7 @@ TEST(test_others_are_for_who_may_administer)
     assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "CONFIG RESETSTAT"));
     assert_has(client_take(&client), "-NOPERM ");
-    act(&client, "CLIENT KILL ID 1 SKIPME no");
+    assert_false(redis_ask(&client, "CLIENT KILL ID 1 SKIPME no"));
     redis_hears(&client, ":1\r\n");
     assert_false(edge_conn_wants_close(other));
     edge_conn_delete(other);
