@@ -72,9 +72,14 @@ void resp_reply_end(struct resp_call *call, struct edge_reply *answer)
         resp_stats_error(edge, text);
     if (call->command->name) {
         struct resp_command_stats *stats = resp_stats_of(edge, call->command);
+        uint64_t took_us = call->slot->is_patient ? 0 : call->conn->now - call->slot->asked;
+        unsigned bucket = 0;
 
         stats->errors += is_error;
-        stats->took_us += call->slot->is_patient ? 0 : call->conn->now - call->slot->asked;
+        stats->took_us += took_us;
+        while (bucket < 31 && took_us > 1ull << bucket)
+            bucket++;
+        stats->durations[bucket]++;
     }
     if (text.size > 0 && !is_push && (call->slot->is_silent || call->resp->reply == REPLY_OFF))
         answer->out.at -= text.size;

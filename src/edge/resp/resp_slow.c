@@ -121,7 +121,56 @@ RESP_RENDER(resp_slowlog)
     return RESP_DONE;
 }
 
-/* --- LATENCY: as of a Redis that watches nothing, which is how it comes */
+/* --- LATENCY. As in Redis by default, there are histograms but no events */
+
+/* Returns in how many buckets a command has durations; 0 if HISTOGRAM has not named it. */
+static size_t latency_buckets(const struct resp_call *call, const struct resp_command *command)
+{
+    const struct resp_command_stats *stats = resp_stats_of(call->conn->edge, command);
+    bool is_named = call->count == 2;
+    size_t count = 0;
+
+    for (uint32_t i = 2; i < call->count && !is_named; i++)
+        is_named = resp_is_word(call->args[i], command->name);
+    for (size_t i = 0; is_named && i < sizeof stats->durations / sizeof stats->durations[0]; i++)
+        count += stats->durations[i] > 0;
+    return count;
+}
+
+/* HISTOGRAM [command ...]: for each power of two, how many calls took at most so many microseconds.
+ */
+static void latency_histogram(struct resp_call *call)
+{
+    const struct resp_peer *peer = resp_peer(call->conn->edge);
+    const struct resp_command *command;
+    size_t count = 0;
+
+    for (size_t i = 0; (command = peer->command_at(i)); i++)
+        count += latency_buckets(call, command) > 0;
+    resp_put_pairs(call->out, call->resp, count);
+    for (size_t i = 0; (command = peer->command_at(i)); i++) {
+        const struct resp_command_stats *stats = &peer->stats.commands[i];
+        size_t left = latency_buckets(call, command);
+        uint64_t sum = 0;
+
+        if (left == 0)
+            continue;
+        resp_put_text(call->out, command->name);
+        resp_put_pairs(call->out, call->resp, 2);
+        resp_put_text(call->out, "calls");
+        resp_put_number(call->out, (int64_t)(stats->received - stats->rejected));
+        resp_put_text(call->out, "histogram_usec");
+        resp_put_pairs(call->out, call->resp, left);
+        for (unsigned bucket = 0; left > 0; bucket++) {
+            if (stats->durations[bucket] == 0)
+                continue;
+            sum += stats->durations[bucket];
+            resp_put_number(call->out, (int64_t)1 << bucket);
+            resp_put_number(call->out, (int64_t)sum);
+            left--;
+        }
+    }
+}
 
 RESP_RENDER(resp_latency)
 {
@@ -133,7 +182,7 @@ RESP_RENDER(resp_latency)
         (resp_is_word(args[1], "history") && call->count == 3)) {
         resp_put_count(call->out, 0);
     } else if (resp_is_word(args[1], "histogram")) {
-        resp_put_pairs(call->out, call->resp, 0);
+        latency_histogram(call);
     } else if (resp_is_word(args[1], "reset")) {
         resp_put_number(call->out, 0);
     } else if (resp_is_word(args[1], "doctor")) {

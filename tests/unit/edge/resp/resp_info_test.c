@@ -81,6 +81,9 @@ TEST(test_hits_misses_and_errors)
     assert_has(reply,
                "cmdstat_lpop:calls=1,usec=0,usec_per_call=0.00,rejected_calls=0,failed_calls=1");
     assert_has(reply, "errorstat_WRONGTYPE:count=1\r\nerrorstat_ERR:count=1\r\n");
+    owner_says(owner, "LATENCY HISTOGRAM set hset",
+               "*2\r\n$3\r\nset\r\n*4\r\n$5\r\ncalls\r\n:1\r\n"
+               "$14\r\nhistogram_usec\r\n*2\r\n:1\r\n:1\r\n");
     owner_says(owner, "CONFIG RESETSTAT", "+OK\r\n");
     assert_has(owner_ask(owner, "INFO stats"), "keyspace_hits:0\r\n");
     owner_close(owner);
