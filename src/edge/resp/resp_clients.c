@@ -84,7 +84,8 @@ static void clients_put_memory(struct edge_out *out, const struct resp *resp)
         out, " qbuf=", (int64_t)(conn->input.size - (from < conn->start ? from : conn->start)));
     clients_put_number(out, " qbuf-free=", (int64_t)(conn->input.capacity - conn->input.size));
     EDGE_PUT(out, " argv-mem=0"); /* arguments stay in the input buffer */
-    clients_put_number(out, " multi-mem=", (int64_t)resp_queue_held(resp));
+    clients_put_number(out,
+                       " multi-mem=", resp->queue ? (int64_t)(held - resp_track_held(resp)) : 0);
     clients_put_number(out, " rbs=", (int64_t)conn->output.capacity);
     clients_put_number(out, " rbp=", (int64_t)conn->output.capacity);
     clients_put_number(out, " obl=", (int64_t)(conn->output.size - conn->sent));

@@ -261,14 +261,16 @@ void resp_track_flushed(struct edge *edge)
 /* Returns whether a reply is still to come that may be older than a change. */
 static bool track_is_reading(struct edge_conn *conn)
 {
-    const struct resp_run *run;
-    struct resp_call call;
+    const struct resp_run *run = resp_of(conn)->runs;
+    const struct resp_slot *slot;
 
     if (edge_ring_count(&conn->ring) == 0)
         return resp_of(conn)->multi != MULTI_NONE;
-    call = resp_call_of(conn, conn->ring.head);
-    run = call.slot->is_patient ? resp_run_of(&call) : NULL;
-    return run ? run->asked != RUN_WAIT : call.command->render != resp_published;
+    slot = resp_slot_at(&conn->ring, conn->ring.head);
+    if (slot->is_patient) /* a blocking command runs alone */
+        return !run || run->asked != RUN_WAIT;
+    return slot->resp.command->scope != SCOPE_WRITE ||
+           strcmp(slot->resp.command->group, "pubsub") != 0;
 }
 
 /* Returns the position of the BCAST prefix that covers a name. */
