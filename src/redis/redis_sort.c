@@ -7,7 +7,8 @@
  *   a  by text, not by number       n  as they lie
  *   d  the other way round          s  they are to be stored
  *   v  replied as a value           b  by the weights that follow: `=` and a text for each element
- *                                      as it lies, '' where there is none */
+ *                                      as it lies, '' where there is none
+ *   p  those weights are one argument, size u32 | weight, because Lua unpacks at most 8,000 */
 #include <stdlib.h>
 
 #include "redis_zset.h"
@@ -20,7 +21,7 @@ struct sort_element {
 };
 
 struct sort {
-    bool is_text, is_down, is_left, is_stored, is_value, has_weights;
+    bool is_text, is_down, is_left, is_stored, is_value, has_weights, is_packed;
     int64_t offset, limit; /* below 0: all */
     struct sort_element *elements;
     uint64_t count;
@@ -35,6 +36,7 @@ static void sort_letters(struct sort *sort, struct slice letters)
         sort->is_stored |= letters.data[i] == 's';
         sort->is_value |= letters.data[i] == 'v';
         sort->has_weights |= letters.data[i] == 'b';
+        sort->is_packed |= letters.data[i] == 'p';
     }
 }
 
@@ -83,7 +85,9 @@ static bool sort_score(struct slice text, double *score)
 /* Notes by what each element is compared; false: an error is replied. */
 static bool sort_weigh(struct redis_call *call, struct sort *sort)
 {
-    if (sort->has_weights && call->count - 5 != sort->count) {
+    struct reader packed = reader_over(call->args[call->count - 1]);
+
+    if (sort->has_weights && call->count - 5 != (sort->is_packed ? 1 : sort->count)) {
         reply_error(call, REPLY_SYNTAX);
         return false;
     }
@@ -93,7 +97,7 @@ static bool sort_weigh(struct redis_call *call, struct sort *sort)
 
         element->has_weight = true;
         if (sort->has_weights) {
-            text = call->args[5 + i];
+            text = sort->is_packed ? read_slice(&packed, read_u32(&packed)) : call->args[5 + i];
             element->has_weight = text.size > 0;
             text = element->has_weight ? slice_of(text.data + 1, text.size - 1) : text;
         }
