@@ -136,9 +136,10 @@ typedef bool edge_is_joined(void *context);
  * member. */
 typedef bool edge_member_at(void *context, uint32_t index, struct address *http);
 
-/* The present and the peak memory use of the process in bytes, or 0 if unknown. */
+/* The present and the peak memory use of the process in bytes, and its CPU time; 0 if unknown. */
 struct edge_memory {
     uint64_t now, most;
+    uint64_t user_us, system_us;
 };
 typedef struct edge_memory edge_memory_of(void *context);
 

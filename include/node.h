@@ -99,6 +99,9 @@ void node_trace_names(const struct node *node, enum trace_code code, const uint6
 /* node_wall tells what time it is when this peer's wall clock says `wall_ms`: the same, unless most
  * other peers' clocks agree on another. Everything the node does goes by it. */
 uint64_t node_wall(const struct node *node, uint64_t wall_ms);
+/* node_count_keys returns how many keys this peer stores in all namespaces, and how many of them
+ * have a TTL. False: it is still counting them. */
+bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring);
 /* node_metrics returns the node's counters; gauges are brought up to date by the call. */
 const struct metrics *node_metrics(struct node *node);
 

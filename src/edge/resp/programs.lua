@@ -251,6 +251,10 @@ elseif by then
     weights[k] = weight and '=' .. weight or ''
   end
   letters = letters .. 'b'
+  if #weights > 7000 then
+    for k, weight in ipairs(weights) do weights[k] = struct.pack('>I4', #weight) .. weight end
+    weights, letters = {table.concat(weights)}, letters .. 'p'
+  end
 end
 if to then letters = letters .. 's' end
 if not to and not patterns[1] then

@@ -91,6 +91,22 @@ struct edge_script {
     struct blob *text;           /* NULL: free */
 };
 
+/* The counters of INFO, which CONFIG RESETSTAT clears (resp_info.c). */
+struct resp_stats {
+    struct resp_command_stats {
+        uint64_t received, took_us;
+        uint64_t durations[32];    /* of up to 2^i microseconds; a batch counts once */
+        uint64_t rejected, errors; /* the errors include the rejections */
+    } commands[RESP_COMMANDS_MAX]; /* by row */
+    struct {
+        char code[24]; /* such as WRONGTYPE; empty: the entry is free */
+        uint64_t count;
+    } error_codes[32]; /* further codes count only in `errors` */
+    uint64_t connections, errors, hits, misses;
+    uint64_t expired_base, evicted_base;        /* the metrics at the last reset */
+    uint64_t second, in_second, in_last_second; /* commands in a second of the wall clock */
+};
+
 /* What all Redis connections of a peer share. */
 struct resp_peer {
     struct date_clock clock; /* for TIME */
@@ -110,8 +126,14 @@ struct resp_peer {
     int64_t slow_us;                      /* what they took at least; -1: none is kept */
     uint32_t slow_max;                    /* how many are shown */
     unsigned notify;                      /* NOTIFY_*: the enabled keyspace notifications */
+    struct resp_stats stats;
+    instant paused_until; /* CLIENT PAUSE */
+    bool pauses_reads;    /* with ALL */
     /* resp_command_find, for the handlers that the command table itself refers to */
     const struct resp_command *(*find_command)(struct slice name);
+    const struct resp_command *(*command_at)(size_t index); /* the same for resp_command_at */
+    /* Ends a command whose op is in flight with `reply`. The op's result is then ignored. */
+    void (*interrupt)(struct resp_call *call, const char *reply);
 };
 
 /* What is known of a command of a Redis client (resp_conn.c). */
@@ -144,6 +166,7 @@ struct resp_slot {
     struct edge_resp_work resp;
     unsigned part;   /* its distance from the slot of its command; 0: it is the command */
     bool is_patient; /* it blocks, so it is never logged as slow */
+    bool is_silent;  /* CLIENT REPLY SKIP discards its reply */
     instant asked;   /* when it began */
     void *asked_for; /* owned; the state of a command that has several steps */
 };
@@ -159,16 +182,23 @@ struct resp {
     bool is_admin;           /* AUTH showed the token of the file */
     uint64_t token;          /* or one of these, 0: none */
     enum resp_multi multi;
-    struct resp_queue *queue;        /* owned; NULL: nothing is queued or watched */
-    struct resp_run *runs;           /* owned; commands that are made of others */
-    struct resp_group *group;        /* owned; NULL, or the commands that the op in flight runs */
-    struct resp_batch *batch;        /* owned; NULL unless those are pipelined commands */
-    struct resp_atomic atomic;       /* of the command in flight */
-    uint32_t unbatched;              /* commands that run one by one, because their batch failed */
-    uint32_t txn_pause;              /* commands that pass before one may begin a batch over keys */
-    uint32_t local_pause;            /* the same for a local batch */
-    uint32_t txn_backoff;            /* what the next failed transaction adds to txn_pause */
-    bool is_unblocked;               /* CLIENT UNBLOCK has answered the command in flight */
+    struct resp_queue *queue;  /* owned; NULL: nothing is queued or watched */
+    struct resp_run *runs;     /* owned; commands that are made of others */
+    struct resp_group *group;  /* owned; NULL, or the commands that the op in flight runs */
+    struct resp_batch *batch;  /* owned; NULL unless those are pipelined commands */
+    struct resp_atomic atomic; /* of the command in flight */
+    uint32_t unbatched;        /* commands that run one by one, because their batch failed */
+    uint32_t txn_pause;        /* commands that pass before one may begin a batch over keys */
+    uint32_t local_pause;      /* the same for a local batch */
+    uint32_t txn_backoff;      /* what the next failed transaction adds to txn_pause */
+    enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
+    bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
+    bool has_queued_write;           /* since MULTI */
+    bool probes_cluster;             /* its library uses cluster mode wherever CLUSTER works */
+    uint64_t watch_expiry_ms;        /* the earliest expiry of a watched key; UINT64_MAX: none */
+    uint32_t queued;                 /* commands since MULTI */
+    uint32_t patterns;               /* those of `listens` that are patterns */
+    char subcommand[16];             /* of `last`, for CLIENT LIST */
     bool is_database_uncreated;      /* SELECT lacked the scope to create its database */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
     uint32_t due;                    /* slots with a further step to ask */
@@ -224,6 +254,8 @@ void resp_count(struct edge *edge, const struct resp_command *command);
 bool resp_notify_read(struct slice text, unsigned *notify);
 /* resp_command_find returns the row of a name in any case; NULL when there is none. */
 const struct resp_command *resp_command_find(struct slice name);
+/* resp_subcommands returns the subcommands of a command, separated by spaces, or NULL. */
+const char *resp_subcommands(const struct resp_command *command);
 /* resp_counts_put appends how often each command came, as Prometheus text. */
 void resp_counts_put(struct edge_out *out, const struct edge *edge);
 /* resp_scripts_close forgets the texts of scripts. */
@@ -241,6 +273,8 @@ void resp_slow_close(struct edge *edge);
 enum edge_step resp_build(struct resp_call *call);
 /* resp_again schedules a further step of a command or part. */
 void resp_again(struct resp_call *call);
+/* resp_reply_end completes the reply of a command, or discards it for CLIENT REPLY. */
+void resp_reply_end(struct resp_call *call, struct edge_reply *answer);
 
 /* --- resp_batch.c */
 /* resp_batch_writes returns whether a batch is in flight in which a command writes. */
@@ -302,6 +336,34 @@ void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_go
                    const struct result *result);
 
 /* --- resp_info.c */
+/* resp_stats_of returns the counters of a row of the command table. */
+struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command);
+/* resp_stats_read counts the hits and misses in the reply of a command. For MGET and a batch of
+ * GETs, `reply` may be any run of whole elements. */
+void resp_stats_read(struct edge *edge, const struct resp_command *command, struct slice reply);
+/* resp_stats_error counts an error reply. */
+void resp_stats_error(struct edge *edge, struct slice reply);
+/* resp_stats_reset answers CONFIG RESETSTAT. */
+enum resp_verdict resp_stats_reset(struct resp_call *call);
+
+/* resp_is_connected returns false as soon as a client has closed its side, or has been closed. */
+static inline bool resp_is_connected(const struct resp *resp)
+{
+    return !resp->is_ended && resp->base.phase != PHASE_CLOSED;
+}
+/* resp_is_blocked returns whether a client waits in a command such as BLPOP, or is paused. */
+static inline bool resp_is_blocked(const struct resp *resp)
+{
+    const struct edge_ring *ring = &resp->base.ring;
+
+    return resp->is_paused ||
+           (edge_ring_count(ring) > 0 && resp_slot_at(ring, ring->head)->is_patient);
+}
+/* resp_cluster_is returns whether the setting resp.cluster has this value. */
+static inline bool resp_cluster_is(const struct edge *edge, const char *value)
+{
+    return slice_equal(edge_setting_text(edge, "resp.cluster"), slice_text(value));
+}
 /* resp_memory_now tells how much memory the peer has. */
 struct edge_memory resp_memory_now(const struct resp_call *call);
 /* resp_memory_tell answers MEMORY, but for USAGE. */
@@ -469,6 +531,8 @@ void resp_track_command(struct resp_call *call);
 void resp_track_turn(struct resp *resp);
 void resp_track_late(struct edge_conn *conn);
 void resp_track_close(struct resp *resp);
+/* resp_track_flushed has all tracking clients of this peer discard their caches. */
+void resp_track_flushed(struct edge *edge);
 /* resp_track_held returns the bytes of memory that tracking takes for a client. */
 size_t resp_track_held(const struct resp *resp);
 
@@ -578,7 +642,7 @@ RESP_RENDER(resp_client);
 bool resp_client_name(struct resp_call *call, struct slice name);
 RESP_RENDER(resp_auth);
 RESP_RENDER(resp_hello);
-RESP_RENDER(resp_cluster);
+RESP_RENDER(resp_no_effect);
 RESP_BUILD(resp_config_build);
 RESP_RENDER(resp_config);
 RESP_BUILD(resp_info_build);
@@ -678,6 +742,8 @@ RESP_RENDER(resp_acl);
 RESP_BUILD(resp_sentinel_build);
 RESP_RENDER(resp_sentinel);
 RESP_RENDER(resp_role);
+RESP_BUILD(resp_cluster_build);
+RESP_RENDER(resp_cluster);
 /* resp_around.c */
 RESP_BUILD(resp_any_build);
 RESP_RENDER(resp_any);
@@ -685,6 +751,8 @@ RESP_BUILD(resp_memory_build);
 RESP_RENDER(resp_memory);
 RESP_BUILD(resp_replicas_build);
 RESP_RENDER(resp_replicas);
+RESP_BUILD(resp_transfer);
+RESP_RENDER(resp_transferred);
 RESP_RENDER(resp_apart);
 /* resp_scan.c */
 RESP_BUILD(resp_scan);

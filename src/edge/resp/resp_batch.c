@@ -461,6 +461,8 @@ RESP_RENDER(resp_batched)
         (void)resp_refused(call, result);
     for (uint32_t i = 0; i < batch->count; i++) {
         if (replies)
+            resp_stats_read(call->conn->edge, batch->members[i].command, replies[i]);
+        if (replies)
             edge_put(call->out, replies[i].data, replies[i].size);
         else
             resp_put_fault(call->out, call->fault, result);

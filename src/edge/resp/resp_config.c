@@ -226,6 +226,8 @@ RESP_RENDER(resp_config)
         EDGE_PUT(call->out, "+OK\r\n");
         return RESP_DONE;
     }
+    if (call->count == 2 && resp_is_word(call->args[1], "resetstat"))
+        return resp_stats_reset(call);
     if (!resp_is_word(call->args[1], "get"))
         return resp_no_word(call);
     if (call->count < 3)

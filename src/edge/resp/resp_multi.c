@@ -112,6 +112,12 @@ RESP_RENDER(resp_watched)
         return call->slot->resp.step == 0 ? RESP_OP
                                           : resp_fault(call, PROBLEM_OVERLOADED,
                                                        "the key could not be watched: try again");
+    if (!call->resp->queue)
+        call->resp->watch_expiry_ms = UINT64_MAX;
+    if (call->slot->resp.step == 0 && result->status == STATUS_OK && result->value_count > 0 &&
+        result->values[0].expires_ms > 0 &&
+        result->values[0].expires_ms < call->resp->watch_expiry_ms)
+        call->resp->watch_expiry_ms = result->values[0].expires_ms;
     resp_args(call);
     return resp_key_name(call, call->part[0], &name) &&
                    resp_queue_watch(call, name, result->revision)
@@ -129,6 +135,18 @@ RESP_RENDER(resp_unwatch)
 
 /* --- carrying it out */
 
+/* Returns whether a watched key has expired. Its revision shows that only after its next write. */
+static bool multi_has_expired(const struct resp_call *call)
+{
+    struct slice name;
+    uint64_t revision;
+    uint32_t at = 0;
+
+    return (call->resp->multi == MULTI_EMPTY || call->resp->multi == MULTI_QUEUED) &&
+           call->conn->edge->wall_ms >= call->resp->watch_expiry_ms &&
+           resp_queue_watched(call->resp, &at, &name, &revision);
+}
+
 /* Without any command, too, EXEC tells whether the watched keys have changed. */
 RESP_BUILD(resp_exec_build)
 {
@@ -138,6 +156,8 @@ RESP_BUILD(resp_exec_build)
 
     if (call->slot->resp.is_run)
         return resp_run(call);
+    if (multi_has_expired(call))
+        return RESP_DONE;
     if (call->resp->multi != MULTI_QUEUED &&
         (call->resp->multi != MULTI_EMPTY ||
          !resp_queue_watched(call->resp, &at, &name, &revision)))
@@ -181,6 +201,8 @@ RESP_RENDER(resp_exec)
         verdict = multi_hear(call, result);
     else if (multi == MULTI_NONE)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "EXEC without MULTI");
+    else if (multi_has_expired(call))
+        multi_put_none(call);
     else if (multi == MULTI_EMPTY)
         resp_put_count(call->out, 0);
     else

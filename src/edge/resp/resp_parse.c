@@ -16,6 +16,7 @@
 #define ELEMENT_SIZE_MIN 6u        /* bytes of one that is empty: $0 CR LF CR LF */
 #define SKIP_SIZE_MAX (512u << 20) /* bytes of one that is passed over: Redis takes no more */
 #define PARSE_NO_LENGTH "expected '$' and the length of an argument"
+#define PARSE_BAD_LENGTH "invalid bulk length"
 #define PARSE_TOO_LONG "a command is limited to 8 MiB: split it"
 
 bool resp_is_word(struct slice text, const char *word)
@@ -104,7 +105,8 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     if (status == STATUS_INCOMPLETE)
         return status;
     if (status != STATUS_OK || size < 0)
-        return parse_refuse(parser, PARSE_NO_LENGTH);
+        return parse_refuse(parser,
+                            bytes.data[parser->at] == '$' ? PARSE_BAD_LENGTH : PARSE_NO_LENGTH);
     if ((uint64_t)size > bounds->size && bounds->size < bounds->total)
         return parse_refuse(parser, "an argument is too long for an unauthenticated client");
     if (at > bounds->total || (uint64_t)size > bounds->total - at) {
@@ -174,7 +176,7 @@ enum status resp_parse_skip(struct resp_parser *parser, struct slice bytes)
         if (status != STATUS_OK || size < 0)
             return parse_refuse(parser, PARSE_NO_LENGTH);
         if (size > SKIP_SIZE_MAX)
-            return parse_refuse(parser, PARSE_TOO_LONG);
+            return parse_refuse(parser, PARSE_BAD_LENGTH ": " PARSE_TOO_LONG);
         parser->left = (size_t)size + 2;
     }
 }

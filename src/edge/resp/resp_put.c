@@ -97,6 +97,9 @@ void resp_put_fault(struct edge_out *out, const struct edge_fault *fault,
     case PROBLEM_OVERLOADED:
         EDGE_PUT(out, "-OVERLOADED ");
         break;
+    case PROBLEM_QUOTA_EXCEEDED:
+        EDGE_PUT(out, "-OOM command not allowed when used memory > 'maxmemory'. Quota: ");
+        break;
     case PROBLEM_QUORUM_TIMEOUT:
     case PROBLEM_QUORUM_UNREACHABLE:
         EDGE_PUT(out, "-NOQUORUM ");

@@ -179,8 +179,8 @@ static void drop_row_gone(struct node *node, const struct gc_round *round,
     sync_change(node->sync, round->partition, &item->fingerprint, &none);
     if (item->is_dead)
         sync_dead_add(node->sync, round->partition, -1);
-    else if (store_key_is_version(row_key))
-        node->above->version_collected(node, row_key, round->partition, item->bytes);
+    else
+        node->above->live_collected(node, row_key, round->partition, item->bytes, item->gone);
     node_quota_collected(node, round->partition, row_key, item->bytes, item->is_dead);
     node->keys -= node->keys > 0;
     node->bytes -= node->bytes > item->bytes ? item->bytes : node->bytes;
@@ -249,5 +249,6 @@ void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice
     next->before = item->fingerprint;
     next->had_before = true;
     next->had_bytes = item->bytes;
+    next->had_gone = item->gone;
     next->was_dead = item->is_dead;
 }

@@ -40,6 +40,7 @@ $(REDIS_ROOM)/hiredis: $(REDIS_HERE)/c/hiredis.c
 interop-redis: all $(REDIS_NEEDS) ## programs that sit on Redis, at redis-server and at peers; ONLY='rq limits': these
 	@.ci/deps redis-tools ruby-sidekiq
 	@BUILD=$(BUILD) $(REDIS_HERE)/programs.py $(ONLY)
+	@$(if $(ONLY),,BUILD=$(BUILD) $(REDIS_HERE)/cluster_mode.py)
 
 .PHONY: interop-redis-faults
 interop-redis-faults: all $(REDIS_ROOM)/python/done $(REDIS_ROOM)/node/done ## locks and job queues while peers are killed; TRIES, JOBS, WORKERS, QUEUE_JOBS

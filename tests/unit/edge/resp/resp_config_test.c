@@ -12,7 +12,7 @@ TEST(test_which_changes_are_told)
     assert_false(redis_reply(&client, &(struct result){.kind = OP_NOTIFY}));
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "CONFIG GET notify-*"));
-    redis_hears(&client, "*2\r\n$22\r\nnotify-keyspace-events\r\n$2\r\nEx\r\n");
+    redis_hears(&client, "*2\r\n$22\r\nnotify-keyspace-events\r\n$2\r\nxE\r\n");
     assert_false(redis_ask(&client, "CONFIG SET save 1"));
     assert_memory_equal(client_take(&client), "-ERR only maxmemory", 19);
     assert_false(redis_ask(&client, "CONFIG SET notify-keyspace-events En"));

@@ -290,3 +290,19 @@ TEST(test_watchers_of_an_absent_key_share_its_tombstone)
     redis_hears(&owner->client, "+OK\r\n");
     owner_close(owner);
 }
+
+/* Expiry does not change the revision until the key is written again. */
+TEST(test_EXEC_aborts_if_a_watched_key_has_expired)
+{
+    const struct result_value value = {.type = TYPE_VALUE, .expires_ms = CLIENT_WALL_MS + 10};
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "WATCH k"));
+    redis_reply(&client, &(struct result){
+                             .kind = OP_GET, .revision = 7, .value_count = 1, .values = &value});
+    edge_set_wall(client.edge, CLIENT_WALL_MS + 10);
+    assert_false(redis_ask_all(&client, "MULTI;GET other;EXEC"));
+    redis_hears(&client, "+OK\r\n+OK\r\n+QUEUED\r\n*-1\r\n");
+    client_close(&client);
+}

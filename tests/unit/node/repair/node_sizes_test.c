@@ -1,5 +1,5 @@
 /* node_sizes_test.c: what a peer holds of each namespace, through writes, stops and crashes. */
-#include "net.h"
+#include "gc_net.h"
 #include "repair/node_repair.h"
 
 /* Keys and bytes that a peer holds of a namespace; no keys: it is not listed. */
@@ -143,5 +143,34 @@ TEST(test_there_is_an_end_to_namespaces)
     put(net, "new", "k", "v"); /* there is a place, but it may be among the rest */
     assert_int_equal(held(node, "new", &bytes), 0);
     assert_int_equal(node->sizes->rest.keys, 3);
+    net_delete(net);
+}
+
+TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
+{
+    struct net *net = net_formed(2, 3);
+    uint64_t bytes, total_s;
+
+    for (unsigned i = 0; i < 3; i++) {
+        struct op op = net_op(OP_PUT, (const char *[]){"short", "long", "kept"}[i], "1");
+
+        op.ns = slice_text("a");
+        op.kv.ttl_ms = i == 0 ? 5000 : 1000000;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    put(net, "a", "kept", "2"); /* the same size, without the TTL */
+    assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 2);
+    for (unsigned i = 0; i < 2; i++)
+        gc_on(net, i);
+    net_run(net, 20000);
+    assert_int_equal(held(net->peers[1].node, "a", &bytes), 2);
+    assert_int_equal(net->peers[1].node->metrics.values[METRIC_KEYS_EXPIRED], 1);
+    for (unsigned is_crash = 0; is_crash < 2; is_crash++) {
+        (is_crash ? net_kill : stop)(net, 1);
+        net_boot(net, 1);
+        net_run(net, 4000);
+        assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 1);
+        assert_in_range(total_s, 960, 980);
+    }
     net_delete(net);
 }
