@@ -256,8 +256,10 @@ VM_WRAP(struct vm_value *, luaH_set,
         (lua_State * lua, struct vm_table *table, const struct vm_value *key))
 {
     const void *nodes = table->nodes;
-    struct vm_value *value = __real_luaH_set(lua, table, key);
+    struct vm_value *value;
 
+    vm_check_writable(lua, table);
+    value = __real_luaH_set(lua, table, key);
     cost_assignment(lua, table, nodes, value);
     if (table->nodes != nodes) /* a rehash counts the entries of the array part */
         script_work(cost_script(lua), (uint64_t)table->array_size / 8);
@@ -273,8 +275,10 @@ VM_WRAP(void, lua_rawgeti, (lua_State * lua, int at, int index))
 VM_WRAP(struct vm_value *, luaH_setnum, (lua_State * lua, struct vm_table *table, int index))
 {
     const void *nodes = table->nodes;
-    struct vm_value *value = __real_luaH_setnum(lua, table, index);
+    struct vm_value *value;
 
+    vm_check_writable(lua, table);
+    value = __real_luaH_setnum(lua, table, index);
     cost_assignment(lua, table, nodes, value);
     script_work(cost_script(lua), table->nodes == nodes ? 1 : 10);
     return value;

@@ -42,6 +42,8 @@ struct vm_table {
     int array_size;
 };
 
+#define VM_READONLY 0x80u /* in the marks of a table; Lua neither uses nor changes this bit */
+
 /* The beginning of Proto. */
 struct vm_prototype {
     void *next;
@@ -104,8 +106,16 @@ static inline struct vm_thread *vm_thread_of(lua_State *lua)
 
 /* Functions of liblua5.1.a that are not part of its API. */
 void *luaM_realloc_(lua_State *lua, void *old, size_t old_size, size_t size);
+void luaG_runerror(lua_State *lua, const char *format, ...);
 void luaS_resize(lua_State *lua, int bucket_count);
 const struct vm_value *luaH_get(const struct vm_table *table, const struct vm_value *key);
+
+/* Raises an error if scripts may not change the table. */
+static inline void vm_check_writable(lua_State *lua, const struct vm_table *table)
+{
+    if (table->marks & VM_READONLY)
+        luaG_runerror(lua, "Attempt to modify a readonly table");
+}
 
 /* The linker redirects calls of NAME to __wrap_NAME, which reaches the original as __real_NAME
  * (LUA_WRAPPED in the Makefile). */

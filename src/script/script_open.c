@@ -6,7 +6,7 @@
  * bits string.find, ..    a pattern takes the stack by its length; string.rep takes time by its
  * count coroutine.create   takes a step, for each coroutine begins to count anew math.random is as
  * random as the input */
-#include "script_room.h"
+#include "script_lua.h"
 #include <limits.h>
 #include <lua5.1/lualib.h>
 
@@ -241,9 +241,28 @@ static int open_clock(lua_State *lua)
     return 1;
 }
 
-static int open_readonly(lua_State *lua)
+/* --- read-only tables: the globals and the libraries */
+
+/* Sets whether the table on top of the stack is read-only. */
+static void open_protect(lua_State *lua, bool is_readonly)
 {
-    return luaL_error(lua, "Attempt to modify a readonly table");
+    struct vm_table *table = vm_thread_of(lua)->top[-1].object;
+
+    table->marks = (uint8_t)((table->marks & ~VM_READONLY) | (is_readonly ? VM_READONLY : 0));
+}
+
+static void open_protect_global(lua_State *lua, const char *name, bool is_readonly)
+{
+    lua_getglobal(lua, name);
+    open_protect(lua, is_readonly);
+    lua_pop(lua, 1);
+}
+
+static int open_setmetatable(lua_State *lua)
+{
+    if (lua_istable(lua, 1))
+        vm_check_writable(lua, lua_topointer(lua, 1));
+    return open_original(lua);
 }
 
 /* --- all of it */
@@ -264,6 +283,7 @@ static const struct open_row ROWS[] = {
     {"_G", "load", open_load, false},
     {"_G", "loadstring", open_loadstring, false},
     {"_G", "pcall", open_pcall, false},
+    {"_G", "setmetatable", open_setmetatable, true},
     {"_G", "tonumber", open_tonumber, true},
     {"_G", "unpack", open_unpack, false},
     {"coroutine", "create", open_coroutine, true},
@@ -349,9 +369,12 @@ static int open_missing(lua_State *lua)
     lua_getmetatable(lua, LUA_GLOBALSINDEX);
     lua_pushnil(lua);
     lua_setmetatable(lua, LUA_GLOBALSINDEX);
+    open_protect_global(lua, "_G", false);
     open_library(lua, &LIBRARIES[i]);
+    open_protect_global(lua, "_G", true);
     lua_setmetatable(lua, LUA_GLOBALSINDEX);
     lua_getglobal(lua, name);
+    open_protect(lua, true);
     return 1;
 }
 
@@ -374,13 +397,15 @@ static void open_list(lua_State *lua, const char *name, const struct slice *item
 static void open_guard_globals(lua_State *lua)
 {
     lua_pushvalue(lua, LUA_GLOBALSINDEX);
-    lua_createtable(lua, 0, 2);
+    lua_createtable(lua, 0, 1);
     lua_pushcfunction(lua, open_missing);
     lua_setfield(lua, -2, "__index");
-    lua_pushcfunction(lua, open_readonly);
-    lua_setfield(lua, -2, "__newindex");
+    open_protect(lua, true);
     lua_setmetatable(lua, -2);
     lua_pop(lua, 1);
+    for (unsigned i = 0; i < LIBRARY_COUNT; i++)
+        if (!LIBRARIES[i].is_late)
+            open_protect_global(lua, LIBRARIES[i].name, true);
 }
 
 /* What is the same for all scripts. */
