@@ -24,6 +24,8 @@
 #include "types.h"
 
 #define TXN_PARTS_MAX 10000u /* keys; a transaction is aborted if it holds a lock for 3 s */
+/* Keys of a script. With names of usual length, that many fill the 8 MiB of a request. */
+#define TXN_SCRIPT_PARTS_MAX 50000u
 
 /* One key of a transaction. If the conditions of all parts are true, each key applies the branch
  * `then`. Otherwise each applies `other`. */
@@ -73,6 +75,8 @@ uint8_t txn_record_replicas(struct slice ns);
 #define FILES_NAMESPACE "_files"
 /* Holds the audit log. It is not backed up, restored, listed or counted. */
 #define AUDIT_NAMESPACE "_audit"
+/* Holds loaded Redis scripts and SCAN cursors. It is not backed up, listed or counted either. */
+#define RESP_NAMESPACE "_resp"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
 /* The scheduled job NS/NAME is stored in the key NS/.cron/NAME. */
@@ -94,6 +98,33 @@ enum script_step {
     SCRIPT_COMMIT,
 };
 
+/* --- the queue of clients that wait to consume from a key (node_strong_queue.c) */
+
+/* A client's position in the queue. It travels among the steps of its requests, as a condition that
+ * is always true, so older peers ignore it. */
+struct txn_ticket {
+    uint64_t number; /* chosen by the key's proposer; lower ones are served first; 0: no ticket */
+    uint8_t flags;   /* TICKET_* bits */
+};
+#define TICKET_NEW ((uint64_t)INT64_MAX) /* the number of a client that has not waited yet */
+/* An edit answers STOP if an earlier client waits. A wait ends when no earlier client is left. */
+#define TICKET_DEFERS 1u
+#define TICKET_SHARES 2u    /* the client may be woken together with others of its peer */
+#define TICKET_RENEWS 4u    /* the client waits again if this wait times out */
+#define TXN_TICKET_SIZE 16u /* bytes of the step */
+
+/* txn_ticket_put appends the step. txn_ticket_find returns the highest ticket among steps. */
+void txn_ticket_put(struct writer *out, struct txn_ticket own);
+struct txn_ticket txn_ticket_find(struct slice steps);
+
+/* The reply to a wait with `will_take` is one of these (u8) | ticket u64. That of an older peer is
+ * empty. */
+enum txn_wait_outcome {
+    WAIT_WOKEN,
+    WAIT_NOT_NEEDED, /* the client was admitted as soon as it arrived */
+    WAIT_TIMED_OUT,
+};
+
 /* --- the messages of a coordinator to a participant, or to the record. Numbers are on the wire. */
 
 enum txn_step {
@@ -106,7 +137,7 @@ enum txn_step {
     TXN_ABORT,        /* To the record: abort, unless the transaction has committed. */
     /* Outside a transaction: respond when the key's revision differs from the one that `then`
      * tests, or after `wall_ms`. With `is_then`, also wait for a value, which the client will
-     * consume. */
+     * consume; a `wall_ms` of 0 then withdraws the earlier wait of the same name. */
     TXN_WAIT,
     TXN_STEPS,
 };

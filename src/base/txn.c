@@ -7,6 +7,7 @@
  *            | other
  *   branch   u8 (1: `then`; 2: a time follows) [| commit time u64] */
 #include "txn.h"
+#include "edit.h"
 
 #include "ensure.h"
 
@@ -50,9 +51,32 @@ uint32_t txn_count(struct slice request)
     uint32_t count = 0;
 
     while (txn_part_take(&in, &part))
-        if (part.ns.size == 0 || part.key.size == 0 || ++count > TXN_PARTS_MAX)
+        if (part.ns.size == 0 || part.key.size == 0 || ++count > TXN_SCRIPT_PARTS_MAX)
             return 0;
     return reader_is_done(&in) ? count : 0;
+}
+
+void txn_ticket_put(struct writer *out, struct txn_ticket own)
+{
+    edit_put(out, &(struct edit_step){.kind = EDIT_IF_REPLY,
+                                      .flags = EDIT_NX,
+                                      .number = (int64_t)own.number,
+                                      .text = slice_of(&own.flags, 1)});
+}
+
+struct txn_ticket txn_ticket_find(struct slice steps)
+{
+    struct reader in = reader_over(steps);
+    struct txn_ticket found = {0};
+
+    while (reader_left(&in) > 0 && !in.is_bad) {
+        struct edit_step step = edit_take(&in);
+
+        if (step.kind == EDIT_IF_REPLY && step.flags & EDIT_NX && step.text.size == 1 &&
+            step.number > (int64_t)found.number)
+            found = (struct txn_ticket){(uint64_t)step.number, step.text.data[0]};
+    }
+    return found;
 }
 
 void txn_answer_put(struct writer *out, struct slice answer)

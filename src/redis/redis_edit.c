@@ -41,7 +41,7 @@ bool redis_steps_only_read(struct slice steps)
 
         is_reading = step.kind == EDIT_GET || step.kind == EDIT_ROLLBACK ||
                      (step.kind >= EDIT_IF_TEXT && step.kind <= EDIT_IF_REVISION) ||
-                     step.kind == EDIT_CLOCK ||
+                     step.kind == EDIT_CLOCK || step.kind == EDIT_IF_REPLY ||
                      (step.kind == EDIT_CALL && !redis_call_writes(step.text));
     }
     return is_reading;

@@ -107,7 +107,15 @@ struct task_coord {
     bool is_quiet;        /* the change keeps the revision, as a lock or a lease renewal does */
     bool adds_data;       /* the change needs free disk space (node_strong_space.c) */
     instant parked_until; /* it waits for a change of the key until then; 0: it does not */
-    bool consumes;        /* and will remove the new data, so the next waiter is not woken */
+    struct task_wait {
+        uint64_t ticket;   /* as in struct txn_ticket */
+        uint64_t revision; /* at which the client found nothing */
+        struct dot name;   /* of its transaction */
+        uint8_t flags;     /* TICKET_* bits */
+        uint8_t outcome;   /* enum txn_wait_outcome, if `is_released` */
+        bool is_released;
+        bool is_legacy; /* it comes from an older peer, which sends no tickets */
+    } wait;             /* of a client that will consume the new data (node_strong_queue.c) */
     struct {
         bool is_known;
         uint64_t revision;
@@ -134,13 +142,26 @@ enum round_phase {
     ROUND_BLOCKED        /* all tasks wait for a lock or for a change */
 };
 
+/* The right of a woken client to consume from a key before others (node_strong_queue.c). */
+struct round_reservation {
+    uint64_t ticket; /* 0: there is no reservation */
+    struct dot name; /* of the client's wait */
+    instant until;
+    bool is_shared; /* as TICKET_SHARES */
+    bool is_used;   /* the client's request has arrived, so the next change ends the reservation */
+};
+
 /* The state of a Paxos round (strong/node_strong.h). Each of its tasks is in one of the lists. */
 struct task_round {
-    struct list waiting;    /* for the next version */
-    struct list batch;      /* applied to the version that is being proposed */
-    struct list blocked;    /* by the lock of a transaction */
-    struct list parked;     /* until the key changes */
-    struct dot lock_holder; /* the name of that transaction */
+    struct list waiting; /* for the next version */
+    struct list batch;   /* applied to the version that is being proposed */
+    struct list blocked; /* by the lock of a transaction */
+    struct list parked;  /* until the key changes */
+    struct list queue;   /* until they may consume from the key, sorted by ticket */
+    struct round_reservation reserved;
+    uint64_t last_ticket;   /* the highest that the queue has seen */
+    uint8_t misses;         /* consecutive reservations that have expired */
+    struct dot lock_holder; /* the name of the transaction that holds the lock */
     instant blocked_since;
     instant expiring_since; /* when the expiry in events_revision was proposed */
     enum round_phase phase;

@@ -319,19 +319,12 @@ void node_strong_unblock(struct node_task *round)
     }
 }
 
-void node_strong_unpark(struct node_task *round, bool is_all)
+void node_strong_unpark(struct node_task *round)
 {
-    bool has_consumer = false;
+    struct list *link;
 
-    list_for_each_safe (&round->round.parked, link) {
-        bool consumes = list_entry(link, struct node_task, in_load)->coord.consumes;
-
-        if (consumes && has_consumer && !is_all)
-            continue;
-        has_consumer |= consumes;
-        list_remove(link);
+    while ((link = list_pop_front(&round->round.parked)))
         list_push_back(&round->round.waiting, link);
-    }
 }
 
 /* Returns the next waiting task that no lock blocks. Blocked tasks are set aside. */
@@ -421,9 +414,14 @@ static bool apply_task(struct node *node, struct node_task *round, struct node_t
                        struct crdt_order *order, struct blob **shown)
 {
     struct crdt_object *object = &node->object_b;
+    struct slice body = task->op.kv.body;
+    uint64_t revision = order->revision;
+    bool is_written;
 
     if (!node_task_runs(task))
         return true; /* a repair rewrites the row */
+    if (node_queue_holds(node, round, task, object))
+        return false;
     if (node_participant_waits(node, task, object)) {
         list_remove(&task->in_load);
         list_push_back(&round->round.parked, &task->in_load);
@@ -440,11 +438,15 @@ static bool apply_task(struct node *node, struct node_task *round, struct node_t
         apply_get(node, round, task, object, *shown);
         return task->kind == TASK_RECORD; /* node_chunks_check relies on a write */
     }
-    if (!apply_one(node, task, object, order, round->round.version + 1))
+    task->op.kv.body = node_queue_screen(node, round, task, object);
+    is_written = apply_one(node, task, object, order, round->round.version + 1);
+    task->op.kv.body = body;
+    node_queue_applied(node, round, object, order->revision != revision);
+    if (!is_written)
         return false;
     round->round.version++;
     *shown = NULL;
-    node_strong_unpark(round, false);
+    node_strong_unpark(round);
     return true;
 }
 

@@ -95,7 +95,8 @@ bool node_strong_hand_over(struct node *node, struct node_task *round)
     if (slot)
         slot->entry_peer = entry_peer;
     if (!entry_peer || entry_peer != before || slot->moves > 0 ||
-        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.blocked))
+        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.blocked) ||
+        node_queue_deadline(node, round) != INSTANT_NEVER)
         return false;
     place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
     if (!node_forward_all_own(node, &owners) || place_owners_find(&owners, entry_peer) < 0)

@@ -60,8 +60,8 @@ void node_strong_reply(struct node *node, struct node_task *round,
                        const struct quorum_output *done);
 /* Puts the tasks that a lock has blocked at the front of the waiting tasks. */
 void node_strong_unblock(struct node_task *round);
-/* Wakes the tasks that wait for a change. Unless `is_all`, only one consumer is among them. */
-void node_strong_unpark(struct node_task *round, bool is_all);
+/* Wakes the tasks that wait for a change, except for those in the queue of consumers. */
+void node_strong_unpark(struct node_task *round);
 
 /* --- node_strong_edit.c, node_strong_table.c, node_strong_restore.c, node_strong_participant.c */
 
@@ -100,6 +100,24 @@ bool node_participant_blocks(struct node *node, struct node_task *task,
 /* Returns whether a task waits for a change of the key that has not happened yet. */
 bool node_participant_waits(struct node *node, struct node_task *task,
                             const struct crdt_object *object);
+
+/* --- node_strong_queue.c; `object` is the key's current value */
+
+/* Returns true if the task is the wait of a consumer, and has been taken out of the batch. The task
+ * returns to the waiting tasks when it is to be answered. */
+bool node_queue_holds(struct node *node, struct node_task *round, struct node_task *task,
+                      const struct crdt_object *object);
+/* Notes the ticket of a request that is about to be applied, and returns the body to apply. If the
+ * request must defer to a waiter, that body begins with a false condition. */
+struct slice node_queue_screen(struct node *node, struct node_task *round,
+                               const struct node_task *task, const struct crdt_object *object);
+/* Wakes the next waiters after a request has been applied. */
+void node_queue_applied(struct node *node, struct node_task *round,
+                        const struct crdt_object *object, bool has_changed);
+/* Returns when a wait or the reservation expires, or INSTANT_NEVER if there is neither. */
+instant node_queue_deadline(const struct node *node, const struct node_task *round);
+/* Moves the last waiter to the waiting tasks, so that the round reads the key again. */
+void node_queue_poll(struct node_task *round);
 
 /* --- node_strong_time.c */
 

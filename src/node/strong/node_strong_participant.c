@@ -123,15 +123,23 @@ bool node_participant_waits(struct node *node, struct node_task *task,
     struct reader in;
 
     if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN ||
-        !txn_message_take(task->op.kv.body, &message) || message.step != TXN_WAIT)
+        !txn_message_take(task->op.kv.body, &message) || message.step != TXN_WAIT ||
+        message.is_then)
         return false;
     in = reader_over(message.then);
     if (task->coord.parked_until == 0)
         task->coord.parked_until = node->now + INSTANT_MS(message.wall_ms);
-    task->coord.consumes = message.is_then;
-    return ((message.is_then && crdt_object_is_dead(object, node_wall_ms(node))) ||
-            edit_take(&in).number == (int64_t)(revision > 1 ? revision : 0)) &&
+    return edit_take(&in).number == (int64_t)(revision > 1 ? revision : 0) &&
            node->now < task->coord.parked_until;
+}
+
+static void key_end_wait(struct node *node, struct node_task *task)
+{
+    uint8_t bytes[1 + 8] = {task->coord.wait.outcome};
+
+    bytes_store_u64(bytes + 1, task->coord.wait.ticket);
+    key_respond(node, task, TXN_VALUE,
+                task->coord.wait.is_released ? slice_of(bytes, sizeof(bytes)) : SLICE_NONE);
 }
 
 /* --- the two branches of a part */
@@ -397,7 +405,7 @@ enum status node_participant_apply(struct node *node, struct node_task *task,
     } else if (message.step == TXN_TRY_LOCK || message.step == TXN_LOCK) {
         status = key_lock(node, task, object, order, &message);
     } else if (message.step == TXN_WAIT) {
-        key_respond(node, task, TXN_VALUE, SLICE_NONE);
+        key_end_wait(node, task);
         return STATUS_NOT_MODIFIED;
     } else if (message.step == TXN_READ) {
         return key_read(node, task, object, order, &message);

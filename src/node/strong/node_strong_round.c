@@ -28,6 +28,7 @@ static struct node_task *round_new(struct node *node, const struct node_task *ta
     list_init(&round->round.batch);
     list_init(&round->round.blocked);
     list_init(&round->round.parked);
+    list_init(&round->round.queue);
     round->hash_prefix = task->hash_prefix;
     if (map_put(&node->strong->rounds, strong_key(task, buffer), round) == STATUS_OK)
         return round;
@@ -74,6 +75,14 @@ void node_strong_prepare_record(struct node *node, struct slice ns, struct slice
         round_load(node, round);
 }
 
+/* Another peer proposes from now on, so no task may stay here to wait for a change. */
+static void round_unpark_all(struct node_task *round)
+{
+    node_strong_unpark(round);
+    while (!list_is_empty(&round->round.queue))
+        node_queue_poll(round);
+}
+
 void node_round_start(struct node *node, struct node_task *round)
 {
     struct place_owners owners;
@@ -89,7 +98,7 @@ void node_round_start(struct node *node, struct node_task *round)
         struct list left;
 
         node_strong_unblock(round);
-        node_strong_unpark(round, true);
+        round_unpark_all(round);
         list_take_all(&left, &round->round.waiting);
         round_end(node, round);
         while ((link = list_pop_front(&left))) {
@@ -123,7 +132,8 @@ void node_strong_resume(struct node *node, struct node_task *round)
     if (round->round.phase == ROUND_BLOCKED && !list_is_empty(&round->round.blocked))
         round->round.polls++;
     node_strong_unblock(round);
-    node_strong_unpark(round, true);
+    node_strong_unpark(round);
+    node_queue_poll(round);
     node_round_start(node, round);
 }
 
@@ -153,6 +163,7 @@ bool node_round_hand_back(struct node *node, struct node_task *round)
     list_init(&back);
     if (!node_round_take(node, round, round_returns, &back))
         return false;
+    round_unpark_all(round);
     while ((link = list_pop_front(&back))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 
@@ -215,7 +226,8 @@ static void round_end(struct node *node, struct node_task *round)
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
     ensure(list_is_empty(&round->round.waiting) && list_is_empty(&round->round.batch) &&
-           list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked));
+           list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked) &&
+           list_is_empty(&round->round.queue));
     node_notify_round(node, round, KEY_EVENT_LOST);
     (void)map_remove(&node->strong->rounds, strong_key(round, buffer));
     node_chunks_free(round);
@@ -225,14 +237,11 @@ static void round_end(struct node *node, struct node_task *round)
 /* Returns how long the round may sleep before a parked task times out. */
 static uint64_t round_park_time(const struct node *node, const struct node_task *round)
 {
-    uint64_t pause = PARKED_US;
+    instant until = instant_min(node->now + PARKED_US, node_queue_deadline(node, round));
 
-    list_for_each (&round->round.parked, link) {
-        instant until = list_entry(link, struct node_task, in_load)->coord.parked_until;
-
-        pause = until > node->now + pause ? pause : until > node->now ? until - node->now : 1;
-    }
-    return pause;
+    list_for_each (&round->round.parked, link)
+        until = instant_min(until, list_entry(link, struct node_task, in_load)->coord.parked_until);
+    return until > node->now ? until - node->now : 1;
 }
 
 void node_round_idle(struct node *node, struct node_task *round)
@@ -240,7 +249,8 @@ void node_round_idle(struct node *node, struct node_task *round)
     struct slice ns = effects_copy(node->fx, round->op.ns);
     struct slice key = effects_copy(node->fx, round->op.key);
     struct dot holder = round->round.lock_holder;
-    bool is_unused = list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked);
+    bool is_unused = list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked) &&
+                     node_queue_deadline(node, round) == INSTANT_NEVER;
     bool is_stuck =
         holder.stamp != 0 &&
         node_txn_is_stuck(node, &holder, is_unused ? 0 : node->now - round->round.blocked_since);

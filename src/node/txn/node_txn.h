@@ -41,6 +41,8 @@ void node_script_begin(struct node *node, struct node_task *task);
 /* Adds to the default timeout of a request the time for its `keys`, and for waiting behind the
  * transactions of other peers on a slow network. A timeout that the client has set stays. */
 void node_txn_add_time(struct node *node, struct node_task *task, uint32_t keys);
+/* Returns the time that the network adds while every peer commits one transaction on a key. */
+uint64_t node_txn_slack(struct node *node);
 /* The time of a client has run out. Returns true if it gets more: it uses the Redis protocol, which
  * has no timeouts, and either this peer has just stalled or the outcome `is_pending`. */
 bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending);

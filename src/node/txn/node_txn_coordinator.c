@@ -65,11 +65,16 @@ static void txn_start_ready(struct node *node)
 
 void node_txn_begin(struct node *node, struct node_task *task)
 {
+    uint32_t keys = txn_count(task->op.kv.body);
     enum status error = STATUS_OVERLOAD;
     struct node_txn *txn = NULL;
 
     if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
         error = STATUS_TOO_LARGE;
+    else if (keys > TXN_PARTS_MAX && !task->op.is_brief) /* only Redis scripts may have more */
+        error = STATUS_BAD;
+    else if (!node_txn_is_recoverable(node, keys))
+        error = STATUS_FOREIGN;
     else if (node_txn_has_capacity(node))
         txn = node_txn_new(node, node_txn_with_idempotency(node, task), &error);
     if (txn && task->op.kv.txn.is_optional && !node_txn_is_worthwhile(node, txn)) {
@@ -251,6 +256,24 @@ static void txn_decided(struct node *node, struct node_txn *txn, enum txn_respon
     }
 }
 
+/* The first key that responds ends the wait, and the client gets the rest of that response. */
+static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_key *key,
+                      struct reader *in)
+{
+    bool takes = txn->client && txn->client->op.kv.txn.will_take;
+
+    if (!txn->client)
+        return;
+    for (uint32_t i = 0; i < txn->count && node->txns->copies; i++)
+        node_copy_evict(node, txn->keys[i].part.ns, txn->keys[i].part.key);
+    node_task_answer(txn->client, read_slice(in, reader_left(in)), txn->name.stamp);
+    txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+    txn->in_flight++; /* a response that arrives at once must not free the transaction */
+    if (takes)
+        node_txn_withdraw(node, txn, key);
+    txn->in_flight--;
+}
+
 void node_txn_responded(struct node *node, struct node_task *child,
                         const struct node_outcome *outcome)
 {
@@ -287,18 +310,11 @@ void node_txn_responded(struct node *node, struct node_task *child,
         txn_run(node, txn);
         return;
     }
-    if (txn->phase == PHASE_WAIT) {
-        for (uint32_t i = 0; i < txn->count && node->txns->copies; i++)
-            node_copy_evict(node, txn->keys[i].part.ns, txn->keys[i].part.key);
-        if (txn->client)
-            node_task_answer(txn->client, SLICE_NONE, txn->name.stamp);
-        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
-        txn_run(node, txn);
-        return;
-    }
     in = reader_over(decoded.values[0].body);
     response = (enum txn_response)read_u8(&in);
-    if (txn->phase == PHASE_READ)
+    if (txn->phase == PHASE_WAIT)
+        txn_woken(node, txn, key, &in);
+    else if (txn->phase == PHASE_READ)
         txn_value_read(txn, key, &in, decoded.values[0].stamp);
     else if (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF)
         txn_locked(node, txn, key, response, &in);

@@ -181,6 +181,8 @@ void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phas
 /* Returns whether another message of the current phase should be sent now. */
 bool node_txn_can_send(const struct node *node, const struct node_txn *txn);
 void node_txn_send_next(struct node *node, struct node_txn *txn);
+/* One key has ended the wait of a consumer. Removes the consumer from the other keys' queues. */
+void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except);
 
 /* --- node_txn_state.c */
 
@@ -188,6 +190,8 @@ void node_txn_send_next(struct node *node, struct node_txn *txn);
 struct node_txns *node_txns(struct node *node);
 /* Returns whether a client may start a transaction. The last slots are reserved for recovery. */
 bool node_txn_has_capacity(const struct node *node);
+/* Returns whether every peer could recover a transaction of so many keys. */
+bool node_txn_is_recoverable(const struct node *node, uint32_t keys);
 /* Creates a transaction. Returns NULL and sets `error` to BAD or OVERLOAD if that fails. */
 struct node_txn *node_txn_new(struct node *node, struct slice request, enum status *error);
 /* Replaces the request by one with the same keys in sorted order. False: out of memory. */
@@ -197,7 +201,6 @@ void node_txn_free(struct node *node, struct node_txn *txn);
 struct node_txn *node_txn_find(const struct node *node, uint64_t number);
 /* Returns the time that the network adds to one transaction under contention. */
 uint64_t node_txn_latency(struct node *node);
-uint64_t node_txn_slack(struct node *node);
 /* Restarts the default timeout of a client that is making progress in a queue. */
 void node_txn_renew(struct node *node, struct node_task *task);
 /* Returns the contents of a commit record, from which any peer can apply the transaction. */
@@ -238,6 +241,8 @@ uint8_t node_txn_replicas(const struct node *node, struct slice request);
 /* Gives a transaction a new name. If it `will_commit`, the name is chosen so that the record has a
  * reachable quorum and this peer is its proposer, and the record's prepare phase begins. */
 void node_txn_name(struct node *node, struct node_txn *txn, bool will_commit);
+/* Returns whether the name is that of a transaction of more than TXN_PARTS_MAX keys. */
+bool node_txn_is_large(const struct dot *name);
 /* Returns the namespace and key of a transaction's record. The key is written to `key`. */
 struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME]);
 

@@ -4,6 +4,7 @@
  * record is. A plain name means the namespace `_txn`, which has the cluster's number of replicas.
  * A marked name has an odd timestamp, and its actor ends in NAME_MARK and a number of replicas: the
  * record is in `_txn1` to `_txn7`. Clocks issue odd timestamps only above one from the far future.
+ * The name of a large transaction is marked too, so that other peers wait longer for its locks.
  * To a peer that was downgraded, a marked name is an ordinary one, which it can abort safely. */
 #include "field.h"
 #include "node_txn_impl.h"
@@ -11,14 +12,21 @@
 #define NAME_SUFFIX UINT64_C(0xffff) /* the bits of the actor that a marked name replaces */
 #define NAME_MARK UINT64_C(0x5ad0)
 #define NAME_REPLICAS UINT64_C(7)
-#define NAME_TRIES 8u /* for each peer, to find a name whose record is well placed */
+#define NAME_LARGE UINT64_C(8) /* set if the transaction has more than TXN_PARTS_MAX keys */
+#define NAME_TRIES 8u          /* for each peer, to find a name whose record is well placed */
 #define NAME_PEERS_MAX 16u
 
 _Static_assert(REPLICAS_MAX <= NAME_REPLICAS, "a name holds a number of replicas");
 
 static bool name_is_marked(const struct dot *name)
 {
-    return name->stamp & 1 && (name->actor & NAME_SUFFIX & ~NAME_REPLICAS) == NAME_MARK;
+    return name->stamp & 1 &&
+           (name->actor & NAME_SUFFIX & ~(NAME_REPLICAS | NAME_LARGE)) == NAME_MARK;
+}
+
+bool node_txn_is_large(const struct dot *name)
+{
+    return name_is_marked(name) && name->actor & NAME_LARGE;
 }
 
 bool node_txn_is_from(const struct dot *name, uint64_t actor)
@@ -102,11 +110,12 @@ struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct sli
 static struct dot name_next(struct node *node, const struct node_txn *txn, uint8_t replicas)
 {
     uint64_t name_floor = txn->name_floor > node->named ? txn->name_floor : node->named;
+    uint64_t mark = replicas | (txn->count > TXN_PARTS_MAX ? NAME_LARGE : 0);
 
     node->named = crdt_clock_next(&node->clock, node->wall_ms, name_floor);
-    if (replicas == 0)
+    if (mark == 0)
         return (struct dot){node->actor, node->named};
-    return (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | replicas, node->named | 1};
+    return (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | mark, node->named | 1};
 }
 
 /* The coordinator does not seek to be an owner that the record's quorum cannot do without: its

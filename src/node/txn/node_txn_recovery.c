@@ -10,6 +10,7 @@
 #define LOCK_DEAD_US INSTANT_MS(100)   /* lock timeout if the coordinator is dead, */
 #define LOCK_REMOTE_US INSTANT_MS(500) /* if it may be in another cell, */
 #define LOCK_ALIVE_US INSTANT_S(3)     /* and if it is alive */
+#define LOCK_LARGE_US INSTANT_S(30)    /* added to that for a large transaction */
 #define LOCK_NOTE_US INSTANT_MS(40)    /* longer waits for a lock are remembered */
 #define LOCK_SLOT_US INSTANT_S(60)     /* slots change, so no collision is permanent */
 #define RECOVERIES_MAX 1024u           /* at one instant; the others are found again */
@@ -43,7 +44,8 @@ static void txn_mark_stuck(struct node *node, const struct dot *name)
  * is another actor. */
 static uint64_t txn_lock_timeout(struct node *node, const struct dot *name)
 {
-    uint64_t alive_us = LOCK_ALIVE_US + instant_min(node_txn_slack(node), LOCK_ALIVE_US);
+    uint64_t alive_us = LOCK_ALIVE_US + instant_min(node_txn_slack(node), LOCK_ALIVE_US) +
+                        (node_txn_is_large(name) ? LOCK_LARGE_US : 0);
 
     if (node_txn_is_from(name, node->actor)) {
         for (uint32_t i = 0; i < TXNS_MAX; i++)

@@ -323,7 +323,10 @@ static bool script_fits(struct node *node, const struct node_txn *holder, const 
         size += other->memory->size;
         keys += script_mark(other, mark);
     }
-    return size <= VALUE_SIZE_MAX - TXN_RECORD_FIXED && keys <= TXN_PARTS_MAX;
+    /* A script may exceed the usual limit, but a batch of smaller ones does not. */
+    return size <= VALUE_SIZE_MAX - TXN_RECORD_FIXED && keys <= TXN_SCRIPT_PARTS_MAX &&
+           (keys <= TXN_PARTS_MAX ||
+            (list_is_empty(others) && node_txn_is_recoverable(node, keys)));
 }
 
 static void script_commit(struct node *node, struct node_task *task)
@@ -349,7 +352,9 @@ static void script_commit(struct node *node, struct node_task *task)
         node_script_finish(node, script, false);
         return;
     }
-    status = fits ? script_apply(node, script) : STATUS_TOO_LARGE;
+    status = fits                                           ? script_apply(node, script)
+             : node_txn_is_recoverable(node, script->count) ? STATUS_TOO_LARGE
+                                                            : STATUS_FOREIGN;
     if (status != STATUS_OK) {
         node_script_free(script);
         node_script_fail(node, task, status, OUTCOME_NOT_STORED);

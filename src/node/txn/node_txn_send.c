@@ -132,3 +132,25 @@ void node_txn_send_next(struct node *node, struct node_txn *txn)
             txn->phase != PHASE_UNLOCK && txn->status == STATUS_OK)
             txn->status = STATUS_OVERLOAD;
 }
+
+void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except)
+{
+    const struct txn_message message = {
+        .step = TXN_WAIT, .name = txn->name, .is_then = true, .type = UPDATE_EDIT};
+    struct writer out = effects_writer(node->fx, TXN_MESSAGE_SIZE);
+    struct op op = {
+        .kind = OP_UPDATE, .kv.update = UPDATE_TXN, .kv.returns_value = true, .is_brief = true};
+    struct node_task *task;
+
+    txn_message_put(&out, &message);
+    op.kv.body = writer_done(&out);
+    for (uint32_t i = 0; i < txn->next && i < IN_FLIGHT_MAX; i++) {
+        op.ns = txn->keys[i].part.ns;
+        op.key = txn->keys[i].part.key;
+        if (&txn->keys[i] == except ||
+            !(task = node_own_task(node, &op, node->now + BACKGROUND_US)))
+            continue; /* the wait then times out */
+        task->is_cancelled = true;
+        node_task_begin(node, task);
+    }
+}

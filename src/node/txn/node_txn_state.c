@@ -113,8 +113,10 @@ struct node_txn *node_txn_find(const struct node *node, uint64_t number)
 
 uint64_t node_txn_latency(struct node *node)
 {
-    struct node_txns *txns = node->txns;
+    struct node_txns *txns = node_txns(node);
 
+    if (!txns)
+        return 0;
     if (node->now < txns->rtt_until)
         return TXN_RTTS * txns->rtt_us;
     txns->rtt_until = node->now + RTT_AGE_US;
@@ -130,7 +132,6 @@ uint64_t node_txn_latency(struct node *node)
     return TXN_RTTS * txns->rtt_us;
 }
 
-/* The network's part of the time in which every peer commits one transaction on a key. */
 uint64_t node_txn_slack(struct node *node)
 {
     uint32_t peers = swim_count(node->swim);
@@ -230,6 +231,13 @@ void node_txn_delete_record(struct node *node, const struct node_txn *txn)
 bool node_txn_has_capacity(const struct node *node)
 {
     return !node->txns || node->txns->count < TXNS_FOR_CLIENTS;
+}
+
+/* The versions of peers in other cells are not known. */
+bool node_txn_is_recoverable(const struct node *node, uint32_t keys)
+{
+    return keys <= TXN_PARTS_MAX ||
+           (node_cell_depth(node) == 0 && node_all_have(node, FEATURE_LARGE_TXN));
 }
 
 static uint64_t txn_hash(const struct txn_key *key)

@@ -14,10 +14,10 @@
 
 #include "node_txn_impl.h"
 
-#define COPIES_MAX (3 * TXN_PARTS_MAX) /* of a transaction, the next one, and a running script */
-#define COPIES_SIZE_MAX (64u << 20)    /* bytes of all */
-#define COPY_AGE_US INSTANT_S(10)      /* then it is loaded again, even if unchanged */
-#define COPY_WALL_MS 1u                /* a time at which no value has expired */
+#define COPIES_MAX (TXN_SCRIPT_PARTS_MAX + 2 * TXN_PARTS_MAX) /* a script and two transactions */
+#define COPIES_SIZE_MAX (64u << 20)                           /* bytes of all */
+#define COPY_AGE_US INSTANT_S(10) /* then it is loaded again, even if unchanged */
+#define COPY_WALL_MS 1u           /* a time at which no value has expired */
 
 struct working_copies *node_working_copies_new(struct node *node)
 {

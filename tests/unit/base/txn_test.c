@@ -36,15 +36,16 @@ TEST(test_parts_are_read_as_they_were_written)
 
 TEST(test_a_request_that_is_cut_off_has_no_parts)
 {
-    static uint8_t room[(TXN_PARTS_MAX + 1) * 64];
+    static uint8_t room[(TXN_SCRIPT_PARTS_MAX + 1) * 64];
     struct slice bytes = request(room, sizeof(room), 2);
 
     assert_int_equal(txn_count(bytes), 2);
     for (size_t size = 1; size < bytes.size; size++)
         assert_int_equal(txn_count(slice_of(bytes.data, size)), size == bytes.size / 2);
     assert_int_equal(txn_count(SLICE_NONE), 0);
-    assert_int_equal(txn_count(request(room, sizeof(room), TXN_PARTS_MAX)), TXN_PARTS_MAX);
-    assert_int_equal(txn_count(request(room, sizeof(room), TXN_PARTS_MAX + 1)), 0);
+    assert_int_equal(txn_count(request(room, sizeof(room), TXN_SCRIPT_PARTS_MAX)),
+                     TXN_SCRIPT_PARTS_MAX);
+    assert_int_equal(txn_count(request(room, sizeof(room), TXN_SCRIPT_PARTS_MAX + 1)), 0);
 }
 
 TEST(test_a_reply_has_an_answer_for_each_part)

@@ -1,0 +1,253 @@
+/* node_strong_queue.c: a FIFO queue of the clients that wait to consume from a key, kept in memory
+ * by the key's proposer (docs/internals/transactions.md#blocked-clients).
+ *
+ * Each waiter has a ticket (txn.h), which it keeps when it renews its wait. When the key has a
+ * value, the waiter with the lowest ticket gets a reservation and is woken. The next one is woken
+ * when that waiter has changed the key, waits again, or lets the reservation expire.
+ *
+ * The queue only schedules requests. If it is lost, waiters are served in another order. */
+#include "edit.h"
+#include "node_strong_impl.h"
+
+#define RESERVED_US INSTANT_MS(100) /* for a waiter to act, in a LAN */
+#define MISSES_MAX 8u
+#define TICKETS_PER_MS 1024u
+
+static struct node_task *queue_task(struct list *link)
+{
+    return list_entry(link, struct node_task, in_load);
+}
+
+static bool queue_is_empty_key(const struct node *node, const struct crdt_object *object)
+{
+    return crdt_object_is_dead(object, node_wall_ms(node));
+}
+
+/* Returns whether a waiter has not seen the key's value yet. Otherwise that value is of no use to
+ * it, for example because of its type. */
+static bool queue_wants(const struct task_wait *wait, const struct crdt_object *object)
+{
+    uint64_t stamp = crdt_object_stamp_max(object);
+
+    return wait->revision != (stamp > 1 ? stamp : 0);
+}
+
+/* Makes the round answer a waiter. */
+static void queue_release(struct node_task *round, struct node_task *task, uint8_t outcome)
+{
+    task->coord.wait.is_released = true;
+    task->coord.wait.outcome = outcome;
+    list_remove(&task->in_load);
+    list_push_back(&round->round.waiting, &task->in_load);
+}
+
+static void queue_reserve(struct node *node, struct node_task *round, const struct task_wait *wait)
+{
+    round->round.reserved = (struct round_reservation){
+        .ticket = wait->ticket,
+        .name = wait->name,
+        .until = node->now + RESERVED_US + node_txn_slack(node),
+        .is_shared = wait->flags & TICKET_SHARES,
+        /* The requests of an older peer carry no ticket, so the next change counts as its own. */
+        .is_used = wait->is_legacy};
+}
+
+/* Returns how many waiters may be woken. Waiters of clients that have disconnected never act, so
+ * the number grows fourfold with each reservation that expires after the first. */
+static uint32_t queue_allowance(const struct node *node, struct task_round *round, bool is_empty)
+{
+    if (round->reserved.ticket != 0 && node->now < round->reserved.until)
+        return 0;
+    if (round->reserved.ticket != 0 && round->misses < MISSES_MAX)
+        round->misses++;
+    if (is_empty)
+        round->misses = 0;
+    round->reserved.ticket = 0;
+    return round->misses > 1 ? 1u << 2 * (round->misses - 1) : 1;
+}
+
+/* Consecutive waiters from one peer share a reservation, so that the peer can batch them. */
+static bool queue_shares(const struct round_reservation *reserved, const struct task_wait *wait)
+{
+    return reserved->is_shared && wait->flags & TICKET_SHARES &&
+           node_txn_is_from(&wait->name, reserved->name.actor);
+}
+
+/* Releases the waiters whose time is up, or that may now try to consume. */
+static void queue_advance(struct node *node, struct node_task *round,
+                          const struct crdt_object *object)
+{
+    const struct round_reservation *reserved = &round->round.reserved;
+    bool is_empty = queue_is_empty_key(node, object), is_first = true;
+    uint32_t allowed = queue_allowance(node, &round->round, is_empty);
+
+    list_for_each_safe (&round->round.queue, link) {
+        struct node_task *task = queue_task(link);
+        struct task_wait *wait = &task->coord.wait;
+        bool is_next = is_first && allowed > 0;
+
+        if (is_empty) /* one new element must not wake them all */
+            wait->flags &= (uint8_t)~TICKET_SHARES;
+        if (wait->flags & TICKET_DEFERS && (is_empty || is_next)) {
+            queue_release(round, task, WAIT_WOKEN);
+        } else if (!is_empty && queue_wants(wait, object) &&
+                   (is_next || (is_first && queue_shares(reserved, wait)))) {
+            allowed -= is_next;
+            queue_reserve(node, round, wait);
+            queue_release(round, task, WAIT_WOKEN);
+        } else if (node->now >= task->coord.parked_until) {
+            if (is_next && wait->flags & TICKET_RENEWS) { /* it stays first until it is back */
+                allowed = 0;
+                queue_reserve(node, round, wait);
+            }
+            queue_release(round, task, WAIT_TIMED_OUT);
+        } else if (is_empty || queue_wants(wait, object)) {
+            is_first = false;
+        }
+    }
+}
+
+/* Withdraws the wait of a client that another key has woken. */
+static void queue_leave(struct node_task *round, const struct dot *name)
+{
+    struct round_reservation *reserved = &round->round.reserved;
+
+    if (reserved->name.stamp == name->stamp && reserved->name.actor == name->actor)
+        reserved->ticket = 0;
+    list_for_each_safe (&round->round.queue, link) {
+        const struct dot *other = &queue_task(link)->coord.wait.name;
+
+        if (other->stamp == name->stamp && other->actor == name->actor)
+            queue_release(round, queue_task(link), WAIT_TIMED_OUT);
+    }
+}
+
+/* Fills in task->coord.wait when a waiter arrives. A new ticket follows this peer's clock, so that
+ * it is roughly comparable with those of other proposers. */
+static void queue_admit(struct node *node, struct node_task *round, struct node_task *task,
+                        const struct txn_message *message)
+{
+    struct reader in = reader_over(message->then);
+    struct txn_ticket own = txn_ticket_find(message->then);
+    uint64_t *last = &round->round.last_ticket;
+
+    task->coord.parked_until = node->now + INSTANT_MS(message->wall_ms);
+    task->coord.wait = (struct task_wait){.ticket = own.number,
+                                          .name = message->name,
+                                          .revision = (uint64_t)edit_take(&in).number,
+                                          .flags = own.flags,
+                                          .is_legacy = own.number == 0};
+    if (own.number == 0 || own.number == TICKET_NEW) {
+        uint64_t now = node_wall_ms(node) * TICKETS_PER_MS;
+
+        task->coord.wait.ticket = now > *last ? now : *last + 1;
+    }
+    *last = task->coord.wait.ticket > *last ? task->coord.wait.ticket : *last;
+    if (round->round.reserved.ticket == own.number)
+        round->round.reserved.ticket = 0;
+}
+
+bool node_queue_holds(struct node *node, struct node_task *round, struct node_task *task,
+                      const struct crdt_object *object)
+{
+    bool is_arrival = task->coord.parked_until == 0;
+    struct list *before = round->round.queue.prev;
+    struct txn_message message;
+
+    if (!op_is_update(&task->op, UPDATE_TXN) || task->coord.wait.is_released ||
+        !txn_message_take(task->op.kv.body, &message) || message.step != TXN_WAIT ||
+        !message.is_then)
+        return false;
+    if (message.wall_ms == 0) {
+        queue_leave(round, &message.name);
+        return false;
+    }
+    if (is_arrival)
+        queue_admit(node, round, task, &message);
+    while (before != &round->round.queue &&
+           queue_task(before)->coord.wait.ticket > task->coord.wait.ticket)
+        before = before->prev;
+    list_remove(&task->in_load);
+    list_push_front(before, &task->in_load);
+    queue_advance(node, round, object);
+    if (is_arrival && task->coord.wait.is_released && task->coord.wait.outcome == WAIT_WOKEN)
+        task->coord.wait.outcome = WAIT_NOT_NEEDED;
+    return true;
+}
+
+/* Returns the lowest ticket that has a claim to the next element, or TICKET_NEW. */
+static uint64_t queue_first_claim(const struct node *node, const struct task_round *round,
+                                  const struct crdt_object *object)
+{
+    uint64_t first = round->reserved.ticket != 0 && node->now < round->reserved.until
+                         ? round->reserved.ticket
+                         : TICKET_NEW;
+
+    list_for_each (&round->queue, link) {
+        const struct task_wait *wait = &queue_task(link)->coord.wait;
+
+        if (!(wait->flags & TICKET_DEFERS) && queue_wants(wait, object))
+            return wait->ticket < first ? wait->ticket : first;
+    }
+    return first;
+}
+
+struct slice node_queue_screen(struct node *node, struct node_task *round,
+                               const struct node_task *task, const struct crdt_object *object)
+{
+    struct round_reservation *reserved = &round->round.reserved;
+    struct slice body = task->op.kv.body;
+    struct txn_message message = {.type = UPDATE_EDIT, .then = body};
+    struct txn_ticket own;
+    struct writer out;
+
+    if ((reserved->ticket == 0 && list_is_empty(&round->round.queue)) ||
+        !(op_is_update(&task->op, UPDATE_EDIT) ||
+          (op_is_update(&task->op, UPDATE_TXN) && txn_message_take(body, &message))) ||
+        message.type != UPDATE_EDIT || message.step == TXN_WAIT || queue_is_empty_key(node, object))
+        return body;
+    own = txn_ticket_find(message.then);
+    if (own.number != 0 && own.number <= reserved->ticket) {
+        reserved->is_used |= own.number == reserved->ticket;
+        round->round.misses = 0;
+    }
+    if (!op_is_update(&task->op, UPDATE_EDIT) || !(own.flags & TICKET_DEFERS) ||
+        own.number == reserved->ticket ||
+        own.number <= queue_first_claim(node, &round->round, object))
+        return body;
+    out = effects_writer(node->fx, EDIT_STEP_SIZE + body.size);
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION, .number = -1});
+    write_slice(&out, body);
+    return writer_done(&out);
+}
+
+void node_queue_applied(struct node *node, struct node_task *round,
+                        const struct crdt_object *object, bool has_changed)
+{
+    if (has_changed && round->round.reserved.is_used)
+        round->round.reserved.ticket = 0;
+    if (!list_is_empty(&round->round.queue))
+        queue_advance(node, round, object);
+}
+
+instant node_queue_deadline(const struct node *node, const struct node_task *round)
+{
+    const struct round_reservation *reserved = &round->round.reserved;
+    bool is_reserved = reserved->ticket != 0 &&
+                       (node->now < reserved->until || !list_is_empty(&round->round.queue));
+    instant first = is_reserved ? reserved->until : INSTANT_NEVER;
+
+    list_for_each (&round->round.queue, link)
+        first = instant_min(first, queue_task(link)->coord.parked_until);
+    return first;
+}
+
+void node_queue_poll(struct node_task *round)
+{
+    struct list *last = round->round.queue.prev;
+
+    if (last == &round->round.queue)
+        return;
+    list_remove(last);
+    list_push_front(&round->round.waiting, last);
+}
