@@ -13,6 +13,7 @@
 #define WRITE_WORK 1000u
 #define WRITES_MAX 30000u
 #define HLL_WORK 3000u /* of reading all registers of a HyperLogLog */
+#define ARITY_ERROR "-ERR wrong number of arguments\r\n" /* of redis_call_make */
 #define MEMORY_MAX (32u << 20)
 
 /* What a script may ask without a key. */
@@ -106,6 +107,10 @@ bool redis_script(struct redis_call *call)
             script_spend(script, redis_call_measure(call));
         else
             is_alone = script_here(call);
+        if (slice_equal(slice_of(call->reply->data, call->reply->size), slice_text(ARITY_ERROR))) {
+            call->reply->size = 0;
+            reply_error(call, "ERR Wrong number of args calling Redis command from script");
+        }
         script_keep_value(call);
         if (is_alone)
             state = script_resume(script, slice_of(call->reply->data, call->reply->size));

@@ -232,6 +232,7 @@ static bool edge_backup_includes(const struct result_item *row)
 {
     return !slice_equal(row->ns, slice_text(FILES_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(AUDIT_NAMESPACE)) &&
+           !slice_equal(row->ns, slice_text(RESP_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(CERTS_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(S3_KEYS_NAMESPACE));
 }

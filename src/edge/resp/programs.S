@@ -1,4 +1,4 @@
-/* programs.S: programs.lua as bytes of the program, for resp_program.c. */
+/* programs.S: programs.lua as bytes of the program, for resp_script.c. */
     .section .rodata
     .global resp_programs, resp_programs_end
     .hidden resp_programs, resp_programs_end

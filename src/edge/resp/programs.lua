@@ -1,4 +1,4 @@
--- Commands about several keys, made of those about one (resp_program.c). KEYS[1] is the command's
+-- Commands about several keys, made of those about one (resp_script.c). KEYS[1] is the command's
 -- name in lower case, KEYS[2] the version of the protocol, ARGV its arguments. All of it happens at
 -- one moment; after an error nothing of it does. redis.tell is redis.call, and then the end: the
 -- client gets the reply as it is; redis.list(n) wants n of them. nil is "no list", false "no
@@ -328,6 +328,14 @@ if KEYS[2] ~= '3' then return found end
 local map = {}
 for _, one in ipairs(found) do map[one[1]] = one[2] end
 return {map = map}
+
+--- keys scan
+local cursor, keys, uncertain, wanted = unpack(redis.call('LISTED', KEYS[1], unpack(ARGV)))
+for _, key in ipairs(uncertain) do
+  local found = redis.call('TYPE', key).ok
+  if found ~= 'none' and (wanted == '' or found == wanted:lower()) then keys[#keys + 1] = key end
+end
+return KEYS[1] == 'keys' and keys or {cursor, keys}
 
 --- exec
 local commands, at = {}, 1

@@ -142,6 +142,8 @@ RESP_BUILD(resp_exec_build)
         (call->resp->multi != MULTI_EMPTY ||
          !resp_queue_watched(call->resp, &at, &name, &revision)))
         return RESP_DONE;
+    if (resp_queue_is_mixed(call->resp) && resp_queue_prepare(call))
+        return RESP_OP;
     call->resp->multi = MULTI_MADE;
     call->slot->resp.is_run = resp_queue_is_mixed(call->resp);
     if (call->slot->resp.is_run)

@@ -264,6 +264,30 @@ bool resp_queue_input(struct resp_call *call, struct script_input *input)
     return queue->args != NULL;
 }
 
+bool resp_queue_prepare(struct resp_call *call)
+{
+    const struct buffer *words = &call->resp->queue->words;
+    struct reader in = reader_over(slice_of(words->data, words->size));
+
+    for (uint32_t index = 0; reader_left(&in) > 0; index++) {
+        uint32_t count = read_u32(&in);
+        struct slice args[2] = {{0}};
+        bool is_sha;
+
+        for (uint32_t i = 0; i < count; i++) {
+            struct slice word = read_slice(&in, read_u32(&in));
+
+            if (i < 2)
+                args[i] = word;
+        }
+        is_sha = resp_is_word(args[0], "evalsha") || resp_is_word(args[0], "evalsha_ro");
+        if ((is_sha || resp_is_word(args[0], "eval") || resp_is_word(args[0], "eval_ro")) &&
+            resp_shared_prepare(call, index, args[1], is_sha ? USE_EVALSHA : USE_EVAL))
+            return true;
+    }
+    return false;
+}
+
 bool resp_queue_watched(const struct resp *resp, uint32_t *at, struct slice *name,
                         uint64_t *revision)
 {

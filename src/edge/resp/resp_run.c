@@ -55,11 +55,12 @@ static bool run_watch(const struct resp_call *call, struct resp_run *run)
     return true;
 }
 
-/* Starts a pass of the script from its first line. */
+/* Starts a pass of the script from its first line. False: call->fault. */
 static bool run_start(struct resp_call *call, struct resp_run *run)
 {
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
     struct slice names[2];
+    bool has_memory = true;
 
     run->has_time = run->is_time_early = false;
     run->over = 0;
@@ -76,10 +77,10 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
     } else { /* EXEC: errors stand among the replies */
         input.text = resp_program_find(slice_text("exec"));
         input.is_builtin = true;
-        if (!resp_queue_input(call, &input) || !run_watch(call, run))
-            return false;
+        has_memory = resp_queue_input(call, &input) && run_watch(call, run);
     }
-    return run_push(call, run, &input);
+    return (has_memory && run_push(call, run, &input)) ||
+           resp_fault(call, PROBLEM_OVERLOADED, "no memory") == RESP_DONE;
 }
 
 /* Starts a new try, which reads all keys again. */
@@ -150,6 +151,68 @@ static void run_mark_step(const struct resp_call *call, struct resp_run *run, st
                                          : slice_text(call->command->name));
 }
 
+/* Returns whether XREAD or XREADGROUP has the option BLOCK. */
+static bool run_has_block(const struct resp_call *here)
+{
+    for (uint32_t i = 1; i < here->count && !resp_is_word(here->args[i], "streams"); i++) {
+        if (resp_is_word(here->args[i], "block"))
+            return true;
+        i += resp_is_word(here->args[i], "group") ? 2 : 0;
+    }
+    return false;
+}
+
+/* Returns whether a client's script may call a command, as in Redis 7.0. False: here->fault. */
+static bool run_may_call(struct resp_call *here, bool is_read_only)
+{
+    const struct resp_command *command = here->command;
+    const char *error = NULL;
+
+    if (!resp_may_in_script(here))
+        return false;
+    if (!command)
+        error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
+    else if (command->arity > 0 ? here->count != (uint32_t)command->arity
+                                : here->count < (uint32_t)-command->arity)
+        error = "Wrong number of args calling Redis command from script";
+    else if (command->build == resp_take || strcmp(command->name, "blmove") == 0 ||
+             strcmp(command->name, "brpoplpush") == 0)
+        error = "This Redis command is not allowed from script";
+    else if (is_read_only && command->render == resp_published)
+        error = "Write commands are not allowed from read-only scripts.";
+    else if (command->build == resp_xread && run_has_block(here))
+        return resp_fault(here, PROBLEM_BAD_REQUEST, command->name,
+                          " command is not allowed with BLOCK option from scripts") == RESP_DONE;
+    return !error || resp_fault(here, PROBLEM_BAD_REQUEST, error) == RESP_DONE;
+}
+
+/* A command of a script that names a key in args[at]. DONE: `reply` answers it. */
+static enum resp_verdict run_want_key(struct resp_call *call, struct resp_run *run, unsigned at,
+                                      struct slice *reply)
+{
+    struct script *top = run->stack[run->depth - 1];
+    uint32_t count;
+    const struct slice *args = script_call(top, &count);
+    struct slice name;
+
+    if (!resp_key_name(call, args[at], &name)) {
+        *reply = run_fault(call, run, NULL);
+        return RESP_DONE;
+    }
+    run->asked = resp_run_key(run, name);
+    run->step.size = 0;
+    if (run->asked == RUN_ALL ||
+        !redis_step_put(&run->step, EDIT_CALL, script_call_is_resp3(top), args, count)) {
+        run->is_too_large |= run->asked == RUN_ALL;
+        *reply = run_say(run, run->asked == RUN_ALL ? "-ERR " RUN_KEYS_ERROR "\r\n"
+                                                    : "-ERR the command is too large\r\n");
+        return RESP_DONE;
+    }
+    run->is_writing = redis_writes(args[0]);
+    run_mark_step(call, run, args[0]);
+    return resp_run_on_copy(run, reply);
+}
+
 /* A command of a script. DONE: `reply` answers it; OP: its owner does. */
 static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, struct slice *reply)
 {
@@ -158,14 +221,14 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     uint32_t count;
     const struct slice *args = script_call(top, &count);
     struct resp_call here = *call;
-    struct slice names[2], name;
+    struct slice names[2];
     unsigned at = redis_key_at(args[0]);
 
     here.args = args;
     here.count = count;
     here.command = resp_peer(call->conn->edge)->find_command(args[0]);
     input.is_read_only = script_is_read_only(top);
-    if (!run->are_ours[run->depth - 1] && !resp_may_in_script(&here)) {
+    if (!run->are_ours[run->depth - 1] && !run_may_call(&here, input.is_read_only)) {
         *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }
@@ -181,6 +244,12 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         *reply = SLICE_NONE;
         if (!run_push(call, run, &input))
             *reply = run_say(run, "-ERR not enough memory for this script\r\n");
+        return RESP_DONE;
+    }
+    if (run->are_ours[run->depth - 1] && slice_equal(args[0], slice_text("LISTED"))) {
+        if (resp_listing_begin(call, run) == RESP_OP)
+            return RESP_OP;
+        *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }
     if (script_is_read_only(top) && redis_writes(args[0])) {
@@ -200,23 +269,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
                                         "script\r\n");
         return RESP_DONE;
     }
-    if (!resp_key_name(call, args[at], &name)) {
-        *reply = run_fault(call, run, NULL);
-        return RESP_DONE;
-    }
-    run->asked = resp_run_key(run, name);
-    run->step.size = 0;
-    if (run->asked == RUN_ALL ||
-        !redis_step_put(&run->step, EDIT_CALL, input.is_resp3, args, count)) {
-        run->is_too_large |= run->asked == RUN_ALL;
-        *reply =
-            run_say(run, run->asked == RUN_ALL ? "-ERR a script may use at most 10,000 keys\r\n"
-                                               : "-ERR the command is too large\r\n");
-        return RESP_DONE;
-    }
-    run->is_writing = redis_writes(args[0]);
-    run_mark_step(call, run, args[0]);
-    return resp_run_on_copy(run, reply);
+    return run_want_key(call, run, at, reply);
 }
 
 /* A command that is made of others has failed: nothing of it is changed. */
@@ -228,6 +281,7 @@ static void run_undo(struct resp_run *run)
         resp_run_drop_copy(&run->keys[i]);
         run->keys[i].changes = run->keys[i].kept;
         run->keys[i].steps.size = run->keys[i].kept_size;
+        resp_run_recount(run, &run->keys[i]);
     }
 }
 
@@ -339,6 +393,20 @@ static bool run_complete(struct resp_call *call, struct resp_run *run)
     return false;
 }
 
+/* Builds the next op of a listing and returns true, or passes its reply to the script. */
+static bool run_list(struct resp_call *call, struct resp_run *run)
+{
+    const struct op blank = *call->op;
+    enum resp_verdict verdict = resp_listing_ask(call, run);
+
+    if (verdict == RESP_OP)
+        return true;
+    *call->op = blank;
+    run_on(call, run,
+           verdict == RESP_DONE ? resp_listing_reply(call, run) : run_fault(call, run, NULL));
+    return false;
+}
+
 /* What is to be asked next. */
 static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
 {
@@ -374,9 +442,23 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     return RESP_OP;
 }
 
+/* Runs until an op is needed or all is over. FAULT with `is_apart`: as for run_complete. */
+static enum resp_verdict run_continue(struct resp_call *call, struct resp_run *run)
+{
+    while (run_complete(call, run)) {
+        if (run->asked != RUN_LIST)
+            return run_ask(call, run);
+        if (run_list(call, run))
+            return RESP_OP;
+    }
+    run->is_apart = true;
+    return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+}
+
 RESP_BUILD(resp_run)
 {
     struct resp_run *run = resp_run_of(call);
+    enum resp_verdict verdict;
 
     if (run && run->is_settled && run->said.size == 0)
         return RESP_DONE;
@@ -394,21 +476,20 @@ RESP_BUILD(resp_run)
         if (!run || !run_begin(call, run))
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         run_on(call, run, SLICE_NONE);
+        resp_wait_first(call, run);
     } else if (run->asked == RUN_RESUME) {
         run_on(call, run, SLICE_NONE);
     }
-    if (run_complete(call, run)) {
-        enum resp_verdict verdict = run_ask(call, run);
-
-        if (verdict != RESP_FAULT || run->joined == 0 || run->asked == RUN_SAY)
-            return verdict;
-    }
+    verdict = run_continue(call, run);
+    if (verdict != RESP_FAULT || (run->joined == 0 && !run->is_apart) || run->asked == RUN_SAY)
+        return verdict;
     run->is_direct = true;
+    run->is_apart = false;
     resp_args(call);
     if (!run_begin(call, run))
-        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return RESP_FAULT;
     run_on(call, run, SLICE_NONE);
-    return run_ask(call, run);
+    return run_continue(call, run);
 }
 
 /* --- hearing */
@@ -430,7 +511,8 @@ static bool run_hear(struct resp_call *call, struct resp_run *run, const struct 
     if (run->fetch != FETCH_NONE)
         run_fetched(call, run, answer.text);
     else if (resp_run_note(run, key, answer.text))
-        run_on(call, run, answer.text);
+        run_on(call, run,
+               resp_wait_ignores(call, run, answer.text) ? slice_text("$-1\r\n") : answer.text);
     else
         return false;
     return true;
@@ -465,12 +547,9 @@ static bool run_is_patient(const struct resp_call *call, const struct resp_run *
             slice_equal(reply, slice_text("*-1\r\n")));
 }
 
-/* There may be something now, or somebody else was faster. Nothing is taken for a client that has
- * gone. */
+/* There may be something now, or somebody else was faster. */
 static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
 {
-    if (run->asked == RUN_WAIT && call->resp->is_ended)
-        return resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
     if (run->asked == RUN_ALL && run->joined == 0 && script_is_aborted(run->stack[0])) {
         edge_put_slice(call->out, script_reply(run->stack[0])); /* too slow to run again */
         return RESP_DONE;
@@ -501,9 +580,20 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
     if (run->asked == RUN_REST && run->tries % 4 == 3)
         run->is_direct = false;
     if (!run_begin(call, run))
-        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return RESP_FAULT;
     run_on(call, run, SLICE_NONE);
     return RESP_OP;
+}
+
+/* A wait has ended. Nothing is taken for a client that has gone meanwhile. */
+static enum resp_verdict run_woken(struct resp_call *call, struct resp_run *run,
+                                   const struct result *result)
+{
+    enum txn_wait_outcome outcome = resp_wait_hear(call, run, result);
+
+    if (call->resp->is_ended && outcome != WAIT_NOT_NEEDED)
+        return resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
+    return outcome == WAIT_TIMED_OUT ? RESP_OP : run_again(call, run);
 }
 
 /* Returns whether a try has changed nothing and failed for a reason that may pass. It is repeated
@@ -524,9 +614,9 @@ static bool run_was_busy(const struct resp_call *call, struct resp_run *run,
 static bool run_was_refused(const struct resp_run *run, const struct result *result)
 {
     return !run->is_direct && run->asked != RUN_WAIT && run->asked != RUN_REST &&
-           result->outcome != OUTCOME_UNKNOWN && result->status != STATUS_OK &&
-           result->status != STATUS_DEADLINE && result->status != STATUS_OVERLOAD &&
-           result->status != STATUS_UNREACHABLE;
+           run->asked != RUN_LIST && result->outcome != OUTCOME_UNKNOWN &&
+           result->status != STATUS_OK && result->status != STATUS_DEADLINE &&
+           result->status != STATUS_OVERLOAD && result->status != STATUS_UNREACHABLE;
 }
 
 /* A chunk that was not in memory is being read, so a short pause lets the working copy serve. */
@@ -539,6 +629,47 @@ static enum resp_verdict run_otherwise(struct resp_call *call, struct resp_run *
     }
     run->is_direct = true;
     return run_again(call, run);
+}
+
+/* Makes the fault of an op that has failed for good, also for the scripts that run with this one.
+ */
+static enum resp_verdict run_failed(struct resp_call *call, struct resp_run *run,
+                                    const struct result *result)
+{
+    if (result->status == STATUS_FOREIGN && run->key_count > TXN_PARTS_MAX)
+        (void)resp_fault(call, PROBLEM_TOO_LARGE,
+                         "a script may use at most 10,000 keys while a peer runs an older release, "
+                         "or if the cluster has cells");
+    else
+        (void)(run->asked == RUN_COUNT ? resp_published : resp_refused)(call, result);
+    if (run->asked == RUN_ALL)
+        resp_run_settle(call, run, run_fault(call, run, result));
+    return RESP_FAULT;
+}
+
+/* Takes the result of a question, a listing, a wait or the commit. `is_over` reports that the
+ * commit has succeeded; otherwise the verdict is that of the command. */
+static enum resp_verdict run_answered(struct resp_call *call, struct resp_run *run,
+                                      const struct result *result, bool *is_over)
+{
+    bool is_good = result->status == STATUS_OK && result->value_count > 0;
+
+    if (run->asked == RUN_LIST && result->status == STATUS_OK)
+        return resp_listing_hear(call, run, result);
+    if (run->asked == RUN_WAIT &&
+        (is_good || resp_wait_is_lost(run, result) || run_was_busy(call, run, result)))
+        return run_woken(call, run, result);
+    if (run->asked != RUN_WAIT && run_was_busy(call, run, result))
+        return run_again(call, run);
+    if (run_was_refused(run, result) && result->status != STATUS_FOREIGN)
+        return run_otherwise(call, run, result);
+    if (!is_good)
+        return run_failed(call, run, result);
+    if (run->asked == RUN_ALL) {
+        *is_over = run_has_changed(run, result);
+        return *is_over ? RESP_DONE : run_again(call, run);
+    }
+    return run->asked != RUN_REST && run_hear(call, run, result) ? RESP_OP : run_again(call, run);
 }
 
 RESP_RENDER(resp_ran)
@@ -564,23 +695,11 @@ RESP_RENDER(resp_ran)
     if (result && run->asked == RUN_SAY) {
         resp_run_published(run, result);
     } else if (result) {
-        bool is_end = run->asked == RUN_ALL;
+        bool is_over = false;
+        enum resp_verdict verdict = run_answered(call, run, result, &is_over);
 
-        if (resp_wait_is_lost(run, result) || run_was_busy(call, run, result))
-            return run_again(call, run);
-        if (run_was_refused(run, result))
-            return run_otherwise(call, run, result);
-        if (result->status != STATUS_OK || result->value_count == 0) {
-            (void)(run->asked == RUN_COUNT ? resp_published : resp_refused)(call, result);
-            if (is_end)
-                resp_run_settle(call, run, run_fault(call, run, result));
-            return RESP_FAULT;
-        }
-        if (run->asked == RUN_WAIT || run->asked == RUN_REST ||
-            (is_end ? !run_has_changed(run, result) : !run_hear(call, run, result)))
-            return run_again(call, run);
-        if (!is_end)
-            return RESP_OP;
+        if (!is_over)
+            return verdict;
     }
     resp_run_settle(call, run, SLICE_NONE);
     if (result && run->said_size < run->said.size) {
@@ -592,7 +711,7 @@ RESP_RENDER(resp_ran)
         return RESP_OP;
     }
     if (run->is_too_large) /* also where the script has caught the error */
-        return resp_fault(call, PROBLEM_TOO_LARGE, "a script may use at most 10,000 keys");
+        return resp_fault(call, PROBLEM_TOO_LARGE, RUN_KEYS_ERROR);
     reply =
         run->is_settled ? slice_of(run->reply.data, run->reply.size) : script_reply(run->stack[0]);
     if (reply.size == 0)

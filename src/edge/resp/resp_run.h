@@ -11,7 +11,6 @@
 
 #define RUN_DEPTH 3u      /* a script, the command that it calls, what that is made of */
 #define RUN_WAIT_MS 2000u /* then owners are asked again: one may have died */
-#define RUN_CHAINS 256u
 #define RUN_TRIES 116u
 #define DRAFT_TRIES 16u /* then owners are asked */
 #define COLD_TRIES 4u
@@ -24,10 +23,13 @@
 #define RUN_PAUSE (RUN_ALL - 4)  /* its time slice is over: the event loop runs next */
 #define RUN_RESUME (RUN_ALL - 5) /* the event loop has run */
 #define RUN_COUNT (RUN_ALL - 6)  /* a script's PUBLISH waits for the number of subscribers */
+#define RUN_LIST (RUN_ALL - 7)   /* a script's KEYS or SCAN waits for a page */
 #define RUN_SMALL (256u << 10)   /* bytes of memory with which a script is never refused */
 /* After so many a script no longer pauses, or writers of a busy key would always overtake it. */
 #define URGENT_LOSSES 3u
-#define RUN_ASK_WORK 300u /* units (script.h) of a command that the core answers */
+#define RUN_ASK_WORK 300u   /* units (script.h) of a command that the core answers */
+#define RUN_LIST_WORK 1000u /* of a page of a listing, besides one for each key */
+#define RUN_KEYS_ERROR "a script may use at most 50,000 keys"
 
 struct run_key {
     struct blob *name;
@@ -41,11 +43,22 @@ struct run_key {
     uint32_t kept_at;        /* of `pushes`: when these were noted */
     struct redis_copy *copy; /* owned; NULL: commands are questions (resp_run_copy.c) */
     size_t copied_size;      /* of `steps` when the copy was made */
+    size_t counted;          /* its share of `key_bytes` */
     bool has_no_copy;        /* and remain so */
 };
 
 /* The question that is out while a key is being copied. */
 enum run_fetch { FETCH_NONE, FETCH_DEFAULT_TTL, FETCH_TTL, FETCH_VALUE };
+
+/* The KEYS or SCAN that a script has called. The arrays hold the certain keys, then the others. */
+struct run_listing {
+    struct buffer keys[2]; /* as bulk strings */
+    uint32_t counts[2];
+    struct buffer after; /* the key after which the current page begins */
+    uint32_t examined;   /* keys in the pages so far */
+    uint64_t cursor;     /* to return */
+    bool is_complete;
+};
 
 struct resp_run {
     struct resp_run *next;
@@ -54,6 +67,7 @@ struct resp_run {
     uint32_t colds;     /* tries that ended because a chunk was not in memory */
     uint8_t busy;       /* tries that ended because nobody answered in time */
     bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
+    bool is_apart;      /* the scripts of this try cannot run together */
     bool is_too_large;  /* it is about too many keys, and changes none */
     bool has_time;      /* a script has called TIME in this pass */
     bool is_time_early; /* and a key was first read after that */
@@ -68,9 +82,10 @@ struct resp_run {
     uint32_t pushes;  /* scripts that have begun */
     uint32_t key_count, key_room, asked;
     struct run_key *keys;
-    uint16_t chains[RUN_CHAINS]; /* of keys, by the hash of their names: a place, and 1 */
-    bool is_writing;             /* the command that is out changes its key */
-    struct buffer step;          /* it */
+    uint16_t *chains;   /* `key_room` lists of keys, by the hash of their names: an index plus 1 */
+    size_t key_bytes;   /* of memory for the keys, as resp_run_recount has seen them */
+    bool is_writing;    /* the command that is out changes its key */
+    struct buffer step; /* it */
     enum run_fetch fetch;
     uint64_t expiry, default_expiry; /* wall ms: of the key that is being copied; of a new key */
     struct buffer here;              /* a reply that needed nobody */
@@ -83,9 +98,13 @@ struct resp_run {
     bool is_settled; /* it is one of such, and `reply` is the last word; empty: there was no memory
                       */
     struct buffer reply;
-    size_t said_size; /* of those that are out */
-    instant begun;    /* this try */
-    instant until;    /* it waits for something to be there; 0: it does not */
+    size_t said_size;         /* of those that are out */
+    instant begun;            /* this try */
+    instant until;            /* it waits for something to be there; 0: it does not */
+    struct txn_ticket ticket; /* of a blocking pop; with the flags for its next wait */
+    uint32_t contested;       /* the only key to wait for, if the ticket has flags */
+    bool has_slept;           /* it has waited for an empty key */
+    struct run_listing listing;
 };
 
 /* --- resp_run_state.c */
@@ -101,6 +120,12 @@ void resp_run_clear(struct resp_run *run);
 /* resp_run_rewind discards its scripts and their changes, but keeps the revisions that were read.
  */
 void resp_run_rewind(struct resp_run *run);
+/* resp_run_clear_listing frees what KEYS or SCAN has gathered. */
+void resp_run_clear_listing(struct resp_run *run);
+/* resp_run_recount updates `key_bytes` after the steps or the copy of a key have changed. */
+void resp_run_recount(struct resp_run *run, struct run_key *key);
+/* resp_run_find returns a key that the run has used, or NULL. */
+struct run_key *resp_run_find(const struct resp_run *run, struct slice name);
 /* resp_run_key is the place of a key, a new one if need be; RUN_ALL: no memory. */
 uint32_t resp_run_key(struct resp_run *run, struct slice name);
 
@@ -112,6 +137,8 @@ bool resp_run_put_question(const struct resp_run *run, const struct run_key *key
                            struct buffer *text);
 bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
                        const struct run_key *key, struct buffer *text);
+/* resp_run_put_ticket appends the step that carries a ticket. */
+bool resp_run_put_ticket(struct txn_ticket own, struct buffer *text);
 /* resp_run_ask_draft asks the command that is out, resp_run_end_drafts says that all is over. */
 enum resp_verdict resp_run_ask_draft(struct resp_call *call, struct resp_run *run);
 enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *run);
@@ -158,11 +185,32 @@ void resp_run_settle(const struct resp_call *call, const struct resp_run *run, s
 bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run);
 bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struct buffer *text);
 
+/* --- resp_scan.c: KEYS and SCAN in a script. FAULT: call->fault. */
+/* resp_listing_begin checks the arguments. OP: run->asked is RUN_LIST. */
+enum resp_verdict resp_listing_begin(struct resp_call *call, struct resp_run *run);
+/* resp_listing_ask builds the next op. DONE: resp_listing_reply has the reply for the script. */
+enum resp_verdict resp_listing_ask(struct resp_call *call, struct resp_run *run);
+struct slice resp_listing_reply(const struct resp_call *call, struct resp_run *run);
+/* resp_listing_hear takes a page, and returns OP. */
+enum resp_verdict resp_listing_hear(struct resp_call *call, struct resp_run *run,
+                                    const struct result *result);
+
 /* --- resp_wait.c */
 /* resp_wait_read notes how long a command waits; false: call->fault. resp_wait_ask makes an op that
  * is answered when one of the keys has changed. */
 bool resp_wait_read(struct resp_call *call, struct resp_run *run);
-enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *run, bool takes);
+enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bool takes);
+/* resp_wait_first makes a blocking command that is a script join the queue of its first key before
+ * it runs, so that it does not overtake waiting clients. */
+void resp_wait_first(const struct resp_call *call, struct resp_run *run);
+/* resp_wait_hear takes the result of a consumer's wait, and returns how the wait has ended.
+ * TIMED_OUT: the command has time left, and waits again. */
+enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_run *run,
+                                     const struct result *result);
+/* resp_wait_ignores returns whether the reply about a key counts as nil. A client that has blocked
+ * keeps waiting if its source gets a value of another type. */
+bool resp_wait_ignores(const struct resp_call *call, const struct resp_run *run,
+                       struct slice reply);
 /* Adds the key of call->op to those that the command will wait for. Returns OP or FAULT. */
 enum resp_verdict resp_wait_add_key(struct resp_call *call, struct resp_run *run);
 /* resp_wait_is_lost tells whether nobody has answered that. A look at the keys shows if it matters.

@@ -17,6 +17,15 @@ static bool run_put_step(struct buffer *text, struct edit_step step)
     return room != NULL;
 }
 
+bool resp_run_put_ticket(struct txn_ticket own, struct buffer *text)
+{
+    uint8_t bytes[TXN_TICKET_SIZE];
+    struct writer out = writer_over(bytes, sizeof bytes);
+
+    txn_ticket_put(&out, own);
+    return buffer_append(text, bytes, out.size);
+}
+
 /* What a key has been through, in front of what comes. */
 bool resp_run_put_key(const struct resp_run *run, const struct run_key *key, struct buffer *text)
 {
@@ -25,6 +34,8 @@ bool resp_run_put_key(const struct resp_run *run, const struct run_key *key, str
                                                   .number = (int64_t)key->revision})) &&
            run_put_step(text,
                         (struct edit_step){.kind = EDIT_CLOCK, .number = (int64_t)run->wall_ms}) &&
+           (run->ticket.number == 0 || (run->asked != RUN_WAIT && run->asked != RUN_ALL) ||
+            resp_run_put_ticket(run->ticket, text)) &&
            buffer_append(text, key->steps.data, key->steps.size);
 }
 

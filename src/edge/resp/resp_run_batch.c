@@ -53,6 +53,8 @@ static bool joined_add(struct resp_call *first, struct resp_run *run, run_reader
         next.command->scope != SCOPE_WRITE)
         return false;
     resp_args_at(&next, parser.count);
+    if (next.count > 1 && next.command->name[4] != 's' && resp_shared_is_due(first, next.args[1]))
+        return false;
     if (!take(&next, &input) || input.key_count == 1 ||
         !(next.slot = (struct resp_slot *)edge_ring_push(&conn->ring, &next.number)))
         return false;

@@ -34,6 +34,7 @@ bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply
         !buffer_append(&key->steps, run->step.data, run->step.size))
         return false;
     key->changes++;
+    resp_run_recount(run, key);
     copy_make_quiet(&key->steps, key->steps.size - run->step.size);
     return true;
 }
@@ -120,6 +121,7 @@ bool resp_run_fetched(struct resp_run *run, struct slice reply)
         key->copied_size = key->steps.size;
     }
     key->has_no_copy = !key->copy;
+    resp_run_recount(run, key);
     run->fetch = FETCH_NONE;
     return true;
 }
@@ -143,6 +145,7 @@ enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply)
         key->has_no_copy = true; /* too large: the question fails with the proper error */
     }
     resp_run_drop_copy(key);
+    resp_run_recount(run, key);
     script_spend(top, RUN_ASK_WORK + 2 * key->changes + key->steps.size / 256);
     if (!key->has_no_copy &&
         (key->changes >= COPY_CHANGES || (key->changes > 1 && key->steps.size > COPY_STEPS_SIZE)))

@@ -11,6 +11,26 @@ void resp_run_drop_copy(struct run_key *key)
     key->copy = NULL;
 }
 
+void resp_run_recount(struct resp_run *run, struct run_key *key)
+{
+    size_t size = sizeof *key + key->name->size + key->steps.size + redis_copy_size(key->copy);
+
+    run->key_bytes += size - key->counted;
+    key->counted = size;
+}
+
+void resp_run_clear_listing(struct resp_run *run)
+{
+    struct run_listing *listing = &run->listing;
+
+    buffer_close(&listing->keys[0]);
+    buffer_close(&listing->keys[1]);
+    buffer_close(&listing->after);
+    *listing = (struct run_listing){0};
+    listing->keys[0].max = listing->keys[1].max = VALUE_SIZE_MAX;
+    listing->after.max = KEY_SIZE_MAX;
+}
+
 void resp_run_rewind(struct resp_run *run)
 {
     while (run->depth > 0)
@@ -20,7 +40,9 @@ void resp_run_rewind(struct resp_run *run)
         resp_run_drop_copy(&run->keys[i]);
         run->keys[i].changes = 0;
         run->keys[i].steps.size = 0;
+        resp_run_recount(run, &run->keys[i]);
     }
+    resp_run_clear_listing(run);
 }
 
 void resp_run_clear(struct resp_run *run)
@@ -31,9 +53,11 @@ void resp_run_clear(struct resp_run *run)
         buffer_close(&run->keys[i].steps);
     }
     free(run->keys);
+    free(run->chains);
     run->keys = NULL;
+    run->chains = NULL;
     run->key_count = run->key_room = 0;
-    memset(run->chains, 0, sizeof run->chains);
+    run->key_bytes = 0;
 }
 
 static void run_delete(struct resp_run *run)
@@ -61,12 +85,10 @@ size_t resp_run_held(const struct resp *resp)
     size_t held = 0;
 
     for (const struct resp_run *run = resp->runs; run; run = run->next) {
-        held += run->step.size + run->said.size + run->reply.size;
+        held += run->step.size + run->said.size + run->reply.size + run->key_bytes +
+                run->listing.keys[0].size + run->listing.keys[1].size;
         for (uint32_t i = 0; i < run->depth; i++)
             held += script_size(run->stack[i]);
-        for (uint32_t i = 0; i < run->key_count; i++)
-            held += sizeof *run->keys + run->keys[i].name->size + run->keys[i].steps.size +
-                    redis_copy_size(run->keys[i].copy);
     }
     return held;
 }
@@ -123,28 +145,62 @@ void resp_run_end(struct resp_call *call)
     run_delete(run);
 }
 
+static uint16_t *run_chain(const struct resp_run *run, struct slice name)
+{
+    return &run->chains[hash_xxh64(0, name.data, name.size) % run->key_room];
+}
+
+struct run_key *resp_run_find(const struct resp_run *run, struct slice name)
+{
+    for (uint16_t at = run->key_count ? *run_chain(run, name) : 0; at > 0;
+         at = run->keys[at - 1].next)
+        if (slice_equal(blob_slice(run->keys[at - 1].name), name))
+            return &run->keys[at - 1];
+    return NULL;
+}
+
+static void run_link(struct resp_run *run, uint32_t index)
+{
+    uint16_t *chain = run_chain(run, blob_slice(run->keys[index].name));
+
+    _Static_assert(TXN_SCRIPT_PARTS_MAX < UINT16_MAX, "a chain holds an index plus 1");
+    run->keys[index].next = *chain;
+    *chain = (uint16_t)(index + 1);
+}
+
+/* Doubles the capacity for keys, and rehashes them. False: out of memory. */
+static bool run_grow(struct resp_run *run)
+{
+    uint32_t capacity = 2 * run->key_room + 4;
+    struct run_key *keys = realloc(run->keys, capacity * sizeof *keys);
+    uint16_t *chains = keys ? calloc(capacity, sizeof *chains) : NULL;
+
+    run->keys = keys ? keys : run->keys;
+    if (!chains)
+        return false;
+    free(run->chains);
+    run->chains = chains;
+    run->key_room = capacity;
+    for (uint32_t i = 0; i < run->key_count; i++)
+        run_link(run, i);
+    return true;
+}
+
 uint32_t resp_run_key(struct resp_run *run, struct slice name)
 {
-    uint16_t *chain = &run->chains[hash_xxh64(0, name.data, name.size) % RUN_CHAINS];
-    struct run_key *key;
+    struct run_key *key = resp_run_find(run, name);
 
-    for (uint16_t at = *chain; at > 0; at = run->keys[at - 1].next)
-        if (slice_equal(blob_slice(run->keys[at - 1].name), name))
-            return at - 1u;
-    if (run->key_count == TXN_PARTS_MAX)
+    if (key)
+        return (uint32_t)(key - run->keys);
+    if (run->key_count == TXN_SCRIPT_PARTS_MAX ||
+        (run->key_count == run->key_room && !run_grow(run)))
         return RUN_ALL;
-    if (run->key_count == run->key_room) {
-        key = realloc(run->keys, (2 * run->key_room + 4) * sizeof *key);
-        if (!key)
-            return RUN_ALL;
-        run->keys = key;
-        run->key_room = 2 * run->key_room + 4;
-    }
     key = &run->keys[run->key_count];
-    *key = (struct run_key){.name = blob_copy(name), .next = *chain};
+    *key = (struct run_key){.name = blob_copy(name)};
     if (!key->name)
         return RUN_ALL;
     buffer_init(&key->steps, VALUE_SIZE_MAX);
-    *chain = (uint16_t)++run->key_count;
-    return run->key_count - 1;
+    resp_run_recount(run, key);
+    run_link(run, run->key_count);
+    return run->key_count++;
 }

@@ -1,16 +1,15 @@
-/* resp_scan.c: walking over keys. The core lists them in byte order behind a key; a cursor of Redis
- * is a number. So the peer remembers cursors that it gave out and the keys they stand for;
- * one that it does not know is refused, because a walk that silently ended early would be worse. */
+/* resp_scan.c: KEYS, SCAN and DBSIZE, from clients and from scripts. The core lists keys in byte
+ * order after a given key. A Redis cursor is a number, which resp_shared.c maps to that key. An
+ * unknown cursor is refused, because a scan that silently ended early would be worse. */
 #include "txn.h"
 #include "redis.h"
 #include <strings.h>
 #include <stdlib.h>
 #include "keyname.h"
-#include "resp.h"
+#include "resp_run.h"
 
 #define COUNT_DEFAULT 100u /* each page asks every owner: ten, as with Redis, would be slow */
 #define COUNT_MAX 1000u
-#define CURSORS_SHARE (RESP_CURSORS_MAX / 8) /* that a client keeps when room is short */
 
 /* What every match begins with. */
 static struct slice scan_prefix(struct slice pattern)
@@ -22,90 +21,29 @@ static struct slice scan_prefix(struct slice pattern)
     return slice_of(pattern.data, size);
 }
 
-/* --- cursors */
-
-static struct edge_cursor *scan_recall(struct edge *edge, int64_t number)
-{
-    for (unsigned i = 0; i < RESP_CURSORS_MAX && number != 0; i++)
-        if (resp_peer(edge)->cursors[i].number == (uint64_t)number)
-            return &resp_peer(edge)->cursors[i];
-    return NULL;
-}
-
-/* How well a cursor can be done without: best one that was spent, then one of a client with more
- * than its share. */
-static unsigned scan_spareness(const struct edge *edge, const struct edge_cursor *cursor)
-{
-    unsigned held = 0;
-
-    for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
-        held += resp_peer(edge)->cursors[i].client == cursor->client;
-    return 2u * cursor->is_spent + (held > CURSORS_SHARE);
-}
-
-/* A free place, or the oldest of those that are missed least. */
-static struct edge_cursor *scan_place(struct edge *edge)
-{
-    struct edge_cursor *best = resp_peer(edge)->cursors;
-    unsigned most = 0;
-
-    if (resp_peer(edge)->cursor_count < RESP_CURSORS_MAX)
-        return &resp_peer(edge)->cursors[resp_peer(edge)->cursor_count];
-    for (struct edge_cursor *at = resp_peer(edge)->cursors;
-         at < resp_peer(edge)->cursors + RESP_CURSORS_MAX; at++) {
-        unsigned spareness = scan_spareness(edge, at);
-
-        if (spareness > most || (spareness == most && at->turn < best->turn)) {
-            most = spareness;
-            best = at;
-        }
-    }
-    return best;
-}
-
-/* Keeps the key behind which a walk goes on; 0: no memory. */
-static uint64_t scan_remember(const struct resp_call *call, struct slice key)
-{
-    struct edge *edge = call->conn->edge;
-    struct edge_cursor *cursor = scan_place(edge);
-
-    buffer_clear(&cursor->key, EDGE_KEEP_MAX);
-    cursor->key.max = KEY_SIZE_MAX;
-    cursor->number = prng_next(&edge->prng) >> 11 | 1; /* 53 bits: some clients know no more */
-    cursor->client = call->resp->number;
-    cursor->turn = resp_peer(edge)->cursor_count++;
-    cursor->is_spent = false;
-    return buffer_append(&cursor->key, key.data, key.size) ? cursor->number : 0;
-}
-
-/* The cursor of a command has got its page. It is good while there is room. */
-static void scan_spend(const struct resp_call *call)
-{
-    int64_t number;
-    struct edge_cursor *cursor =
-        resp_integer(call->args[1], &number) ? scan_recall(call->conn->edge, number) : NULL;
-
-    if (cursor)
-        cursor->is_spent = true;
-}
-
 /* --- SCAN cursor [MATCH pattern] [COUNT count] [TYPE type], KEYS pattern */
 
 /* Which keys are wanted, and how many are looked at for an answer. */
 struct scan_wish {
     struct slice match, type; /* empty: any */
     int64_t count;
+    uint64_t cursor; /* of SCAN */
 };
 
 static bool scan_read(struct resp_call *call, struct scan_wish *wish)
 {
     struct resp_options options = {.match = call->args[1]}; /* of KEYS */
     bool is_scan = call->command->build == resp_scan;
+    int64_t cursor = 0;
 
+    if (is_scan && !resp_integer(call->args[1], &cursor))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "invalid cursor") == RESP_DONE;
     if (is_scan && !resp_options(call, 2, OPTION_MATCH | OPTION_COUNT | OPTION_TYPE, &options))
         return false;
-    *wish =
-        (struct scan_wish){.match = options.match, .type = options.type, .count = COUNT_DEFAULT};
+    *wish = (struct scan_wish){.match = options.match,
+                               .type = options.type,
+                               .count = COUNT_DEFAULT,
+                               .cursor = (uint64_t)cursor};
     if ((options.has & OPTION_COUNT) && !resp_number(call, options.count, &wish->count))
         return false;
     if (is_scan && !(options.has & OPTION_MATCH))
@@ -154,26 +92,40 @@ static enum resp_verdict scan_build(struct resp_call *call, const struct scan_wi
     return RESP_OP;
 }
 
+/* Makes the fault of a cursor that could not be fetched. */
+static enum resp_verdict scan_no_cursor(struct resp_call *call, enum status status)
+{
+    return status == STATUS_MISSING
+               ? resp_fault(call, PROBLEM_BAD_REQUEST,
+                            "the cursor is unknown or has expired: start again with cursor 0")
+               : resp_fault(call, PROBLEM_OVERLOADED,
+                            "the cursor could not be looked up: ", status_text(status));
+}
+
+/* Makes call->op the page of a SCAN, or the lookup of its cursor. */
+static enum resp_verdict scan_build_page(struct resp_call *call, const struct scan_wish *wish)
+{
+    enum status status = resp_shared_cursor_key(call, wish->cursor, &call->op->list.after);
+
+    if (status == STATUS_COLD) {
+        resp_shared_fetch_cursor(call, wish->cursor);
+        return RESP_OP;
+    }
+    if (status != STATUS_OK)
+        return scan_no_cursor(call, status);
+    return scan_build(call, wish, wish->count < COUNT_MAX ? (uint32_t)wish->count : COUNT_MAX);
+}
+
 RESP_BUILD(resp_scan)
 {
-    const struct edge_cursor *cursor;
+    const struct edge_resp_work *work = &call->slot->resp;
     struct scan_wish wish;
-    int64_t number;
 
-    if (call->slot->resp.step > 0)
-        return resp_kind_ask(call);
-    if (!resp_integer(call->args[1], &number))
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "invalid cursor");
-    if (!scan_read(call, &wish))
-        return RESP_FAULT;
-    cursor = scan_recall(call->conn->edge, number);
-    if (cursor)
-        call->op->list.after = slice_of(cursor->key.data, cursor->key.size);
-    else if (number != 0)
-        return resp_fault(
-            call, PROBLEM_BAD_REQUEST,
-            "the cursor has expired or belongs to another peer: start again with cursor 0");
-    return scan_build(call, &wish, wish.count < COUNT_MAX ? (uint32_t)wish.count : COUNT_MAX);
+    if (work->step == 0)
+        return scan_read(call, &wish) ? scan_build_page(call, &wish) : RESP_FAULT;
+    if (resp_shared_store_cursor(call, (uint64_t)work->number))
+        return RESP_OP;
+    return call->slot->base.text.size > work->size ? resp_kind_ask(call) : RESP_DONE;
 }
 
 /* Takes in a page: the keys that are wanted, then questions about those that may be. */
@@ -201,11 +153,10 @@ static bool scan_take(struct resp_call *call, const struct scan_wish *wish,
         if (resp_kind_is_vague(wish->type, &result->list.items[i]) &&
             scan_fits(&pattern, result->list.items[i].key))
             is_good = resp_kind_add(call, result->list.items[i].key);
-    scan_spend(call);
     if (is_good && result->list.is_truncated && result->list.item_count > 0) {
         struct slice last = result->list.items[result->list.item_count - 1].key;
 
-        work->number = (int64_t)scan_remember(call, last);
+        work->number = (int64_t)resp_shared_cursor(call, last);
         is_good = work->number != 0;
     }
     return is_good;
@@ -220,18 +171,18 @@ RESP_RENDER(resp_scanned)
     struct edge_out out;
     bool is_good;
 
-    if (result->status != STATUS_OK)
+    if (result && result->status != STATUS_OK)
         return resp_refused(call, result);
     resp_args(call);
     if (!scan_read(call, &wish))
         return RESP_FAULT;
     if (work->step == 0 && !scan_take(call, &wish, result))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    if (work->step == 0 && call->slot->base.text.size > work->size)
+    if (work->step == 0 && (work->number != 0 || call->slot->base.text.size > work->size))
         return RESP_OP;
     buffer_init(&more, EDGE_REPLY_MAX);
     edge_out_begin(&out, &more, 256);
-    is_good = work->step == 0 || resp_kind_hear(call, result, wish.type, &out);
+    is_good = work->step == 0 || !result || resp_kind_hear(call, result, wish.type, &out);
     if (edge_out_end(&out, 0) && is_good) {
         resp_put_count(call->out, 2);
         resp_put_text(call->out, edge_text_number(number, (uint64_t)work->number));
@@ -240,7 +191,7 @@ RESP_RENDER(resp_scanned)
         edge_put(call->out, more.data, more.size);
     }
     buffer_close(&more);
-    return is_good && !out.is_full ? RESP_DONE : resp_refused(call, result);
+    return (is_good && !out.is_full) || !result ? RESP_DONE : resp_refused(call, result);
 }
 
 /* Where the next page of a walk begins stands behind what is gathered of its answer. */
@@ -317,6 +268,151 @@ RESP_RENDER(resp_keys)
     resp_put_count(call->out, (size_t)work->number);
     edge_put(call->out, text->data, text->size);
     return RESP_DONE;
+}
+
+/* --- KEYS and SCAN in scripts (docs/internals/scripts.md#listing-keys). Their program calls
+ * `LISTED keys|scan argument ...`, which replies [cursor, keys, uncertain keys, type]. The program
+ * checks the uncertain keys itself: those that the script has written, and those of a vague type.
+ */
+
+/* Returns the script's call of KEYS or SCAN as a command of its own. */
+static struct resp_call listing_call(const struct resp_call *call, const struct resp_run *run)
+{
+    struct resp_call own = *call;
+
+    own.args = script_call(run->stack[run->depth - 1], &own.count) + 1;
+    own.count--;
+    own.command = resp_peer(call->conn->edge)->find_command(own.args[0]);
+    return own;
+}
+
+static bool listing_add(struct run_listing *listing, bool is_uncertain, struct slice name)
+{
+    struct edge_out out;
+
+    listing->counts[is_uncertain]++;
+    edge_out_begin(&out, &listing->keys[is_uncertain], REPLY_ROOM);
+    scan_put(&out, name);
+    return edge_out_end(&out, 0);
+}
+
+/* Adds the keys of a page, and the script's written keys that belong to its range. */
+static bool listing_take(struct resp_run *run, const struct scan_wish *wish,
+                         const struct result *result, struct slice last)
+{
+    struct run_listing *listing = &run->listing;
+    struct slice after = slice_of(listing->after.data, listing->after.size);
+    struct glob pattern;
+    bool is_good = true;
+
+    glob_read(&pattern, wish->match);
+    for (uint32_t i = 0; i < result->list.item_count && is_good; i++) {
+        const struct result_item *item = &result->list.items[i];
+        const struct run_key *own = resp_run_find(run, item->key);
+        bool is_vague = resp_kind_is_vague(wish->type, item) && scan_fits(&pattern, item->key);
+
+        if ((!own || own->changes == 0) && (is_vague || scan_wants(wish, &pattern, item)))
+            is_good = listing_add(listing, is_vague, item->key);
+    }
+    for (uint32_t i = 0; i < run->key_count && is_good; i++) {
+        struct slice name = blob_slice(run->keys[i].name);
+
+        if (run->keys[i].changes > 0 && slice_compare(name, after) > 0 &&
+            (last.size == 0 || slice_compare(name, last) <= 0) && scan_fits(&pattern, name))
+            is_good = listing_add(listing, true, name);
+    }
+    return is_good;
+}
+
+static bool listing_set_after(struct run_listing *listing, struct slice key)
+{
+    listing->after.size = 0;
+    return key.size == 0 || buffer_append(&listing->after, key.data, key.size);
+}
+
+enum resp_verdict resp_listing_begin(struct resp_call *call, struct resp_run *run)
+{
+    struct resp_call own = listing_call(call, run);
+    struct scan_wish wish;
+
+    resp_run_clear_listing(run);
+    if (own.count < 2 || (own.command->build != resp_scan && own.count > 2))
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "Wrong number of args calling Redis command from script");
+    run->asked = RUN_LIST;
+    return scan_read(&own, &wish) ? RESP_OP : RESP_FAULT;
+}
+
+enum resp_verdict resp_listing_ask(struct resp_call *call, struct resp_run *run)
+{
+    struct run_listing *listing = &run->listing;
+    struct resp_call own = listing_call(call, run);
+    struct scan_wish wish;
+
+    if (listing->is_complete)
+        return resp_shared_store_cursor(call, listing->cursor) ? RESP_OP : RESP_DONE;
+    if (!scan_read(&own, &wish))
+        return RESP_FAULT;
+    if (own.command->build == resp_scan) {
+        enum resp_verdict verdict = scan_build_page(&own, &wish);
+
+        if (verdict == RESP_OP && call->op->kind == OP_LIST &&
+            !listing_set_after(listing, call->op->list.after))
+            return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return verdict;
+    }
+    if (listing->examined >= LIST_SNAPSHOT_MAX)
+        return scan_too_many(call);
+    call->op->list.after = slice_of(listing->after.data, listing->after.size);
+    return scan_build(&own, &wish, LIST_LIMIT_MAX);
+}
+
+enum resp_verdict resp_listing_hear(struct resp_call *call, struct resp_run *run,
+                                    const struct result *result)
+{
+    struct run_listing *listing = &run->listing;
+    struct resp_call own = listing_call(call, run);
+    uint32_t count = result->list.item_count;
+    struct slice last =
+        result->list.is_truncated && count > 0 ? result->list.items[count - 1].key : SLICE_NONE;
+    struct scan_wish wish;
+
+    if (!scan_read(&own, &wish))
+        return RESP_FAULT;
+    script_spend(run->stack[0], RUN_LIST_WORK + count + run->key_count);
+    if (!listing_take(run, &wish, result, last))
+        return resp_too_large(call);
+    listing->examined += count;
+    listing->is_complete = last.size == 0 || own.command->build == resp_scan;
+    if (last.size > 0 && listing->is_complete)
+        listing->cursor = resp_shared_cursor(call, last);
+    return last.size == 0 ||
+                   (listing->is_complete ? listing->cursor != 0 : listing_set_after(listing, last))
+               ? RESP_OP
+               : resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+}
+
+struct slice resp_listing_reply(const struct resp_call *call, struct resp_run *run)
+{
+    const struct run_listing *listing = &run->listing;
+    struct resp_call own = listing_call(call, run);
+    struct scan_wish wish = {0};
+    char number[EDGE_NUMBER_TEXT];
+    struct edge_out out;
+
+    (void)scan_read(&own, &wish);
+    run->here.size = 0;
+    edge_out_begin(&out, &run->here, REPLY_ROOM);
+    resp_put_count(&out, 4);
+    resp_put_text(&out, edge_text_number(number, listing->cursor));
+    for (unsigned i = 0; i < 2; i++) {
+        resp_put_count(&out, listing->counts[i]);
+        edge_put(&out, listing->keys[i].data, listing->keys[i].size);
+    }
+    resp_put_bulk(&out, wish.type);
+    resp_run_clear_listing(run);
+    return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
+                                 : slice_text("-ERR a listing in a script is limited to 8 MiB\r\n");
 }
 
 /* --- DBSIZE */

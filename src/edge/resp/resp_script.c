@@ -1,122 +1,158 @@
 /* resp_script.c: EVAL and its kind. A script about one key is run by its owner, as one change
  * (redis_script.c); any other, or one that asks for more than it said, here (resp_run.c).
  *
- * Clients name a script by the SHA-1 of its text. That is remembered when the text has come, so a
- * client may have to send it again to another peer: NOSCRIPT tells it to. */
+ * A client sends the text of a script, or names a cached one by its SHA-1 (resp_shared.c). The
+ * scripts that implement commands are in programs.lua, each between a line `--- name name ...` and
+ * the next such line. */
 #include "blob.h"
 #include "redis.h"
 #include "resp.h"
 #include "script.h"
 
-#define TEXTS_MAX (EDGE_BUDGET / 8) /* bytes of all cached texts */
+/* --- built-in scripts */
 
-/* --- those that are known */
+extern const char resp_programs[], resp_programs_end[];
 
-static void script_hex(const uint8_t sha[SHA1_SIZE], char text[2 * SHA1_SIZE + 1])
+#define MARK "\n---"
+
+/* Tells whether a line of names has this one. */
+static bool program_is_named(struct slice line, struct slice name)
 {
-    for (unsigned i = 0; i < 2 * SHA1_SIZE; i++)
-        text[i] = "0123456789abcdef"[sha[i / 2] >> (i % 2 ? 0 : 4) & 15];
-    text[2 * SHA1_SIZE] = 0;
+    size_t at = 0;
+
+    while (at < line.size) {
+        const uint8_t *end = memchr(line.data + at, ' ', line.size - at);
+        size_t size = end ? (size_t)(end - line.data) - at : line.size - at;
+
+        if (slice_equal(slice_of(line.data + at, size), name))
+            return true;
+        at += size + 1;
+    }
+    return false;
 }
 
-static struct edge_script *script_named(struct edge *edge, struct slice name)
+struct slice resp_program_find(struct slice name)
 {
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < resp_peer(edge)->script_next; i++)
-        if (resp_peer(edge)->scripts[i].text && resp_is_word(name, resp_peer(edge)->scripts[i].sha))
-            return &resp_peer(edge)->scripts[i];
-    return NULL;
+    struct slice all = slice_of(resp_programs, (size_t)(resp_programs_end - resp_programs));
+    const uint8_t *end = all.data + all.size;
+    const uint8_t *mark = memmem(all.data, all.size, MARK, sizeof MARK - 1);
+
+    while (mark) {
+        const uint8_t *names = mark + sizeof MARK - 1;
+        const uint8_t *text = memchr(names, '\n', (size_t)(end - names));
+
+        mark = memmem(text, (size_t)(end - text), MARK, sizeof MARK - 1);
+        if (program_is_named(slice_of(names, (size_t)(text - names)), name))
+            return slice_of(text, (size_t)((mark ? mark : end) - text));
+    }
+    return SLICE_NONE;
 }
 
-static void script_evict(struct edge *edge, struct edge_script *script)
+bool resp_program_input(const struct resp_call *call, struct slice names[2],
+                        struct script_input *input)
 {
-    if (!script->text)
-        return;
-    resp_peer(edge)->script_bytes -= script->text->size;
-    edge_hold(edge, script->text->size, 0);
-    blob_drop(&script->text);
+    const struct resp_command *command = call->command;
+
+    if (!command || (redis_key_at(call->args[0]) > 0 && call->count == 2))
+        return false; /* DEL of one key is what DEL of many is made of */
+    names[0] = slice_text(command->name);
+    names[1] = slice_text(input->is_resp3 ? "3" : "2");
+    input->text = resp_program_find(names[0]);
+    input->is_builtin = true;
+    input->keys = names;
+    input->key_count = 2;
+    input->args = call->args + 1;
+    input->arg_count = call->count - 1;
+    return input->text.size > 0;
 }
 
-static struct edge_script *script_largest(struct edge *edge)
-{
-    struct edge_script *largest = resp_peer(edge)->scripts;
-
-    for (unsigned i = 1; i < RESP_SCRIPTS_MAX; i++)
-        if (resp_peer(edge)->scripts[i].text &&
-            (!largest->text || resp_peer(edge)->scripts[i].text->size > largest->text->size))
-            largest = &resp_peer(edge)->scripts[i];
-    return largest;
-}
-
-/* Caches a text in place of the oldest. If memory is short it evicts the largest, so that huge
- * texts do not displace ordinary scripts. */
-static struct edge_script *script_learn(struct edge *edge, struct slice text)
-{
-    struct edge_script *place =
-        &resp_peer(edge)->scripts[resp_peer(edge)->script_next % RESP_SCRIPTS_MAX];
-    uint8_t sha[SHA1_SIZE];
-
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < resp_peer(edge)->script_next; i++)
-        if (resp_peer(edge)->scripts[i].text &&
-            slice_equal(blob_slice(resp_peer(edge)->scripts[i].text), text))
-            return &resp_peer(edge)->scripts[i];
-    script_evict(edge, place);
-    while (resp_peer(edge)->script_bytes > 0 &&
-           resp_peer(edge)->script_bytes + text.size > TEXTS_MAX)
-        script_evict(edge, script_largest(edge));
-    *place = (struct edge_script){.text = blob_copy(text)};
-    resp_peer(edge)->script_bytes += text.size;
-    edge_hold(edge, 0, text.size);
-    hash_sha1(text, sha);
-    script_hex(sha, place->sha);
-    resp_peer(edge)->script_next++;
-    return place;
-}
+/* --- SCRIPT LOAD text, SCRIPT EXISTS sha ..., SCRIPT FLUSH [ASYNC|SYNC] */
 
 void resp_scripts_close(struct edge *edge)
 {
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
-        script_evict(edge, &resp_peer(edge)->scripts[i]);
+    resp_shared_close(edge);
     script_code_cache_delete(resp_peer(edge)->texts);
     resp_peer(edge)->texts = NULL;
 }
 
-/* Compiles a text without running it, and caches it if it is valid. */
-static enum resp_verdict script_load(struct resp_call *call)
+/* Compiles the text without running it. Returns NULL if memory runs out. */
+static struct script *script_compile(const struct resp_call *call)
 {
     static const struct script_limits bounds = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
-    const struct script_input input = {.text = call->args[2]};
-    struct script *script = script_new(&input, &bounds);
 
-    if (!script)
-        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    if (script_reply(script).size == 0)
-        resp_put_text(call->out, script_learn(call->conn->edge, call->args[2])->sha);
-    else
-        edge_put_slice(call->out, script_reply(script));
-    script_delete(script);
-    return RESP_DONE;
+    return script_new(&(struct script_input){.text = call->args[2]}, &bounds);
 }
 
-/* SCRIPT LOAD text, SCRIPT EXISTS sha ..., SCRIPT FLUSH [ASYNC|SYNC] */
+static bool script_is_load(const struct resp_call *call)
+{
+    return resp_is_word(call->args[1], "load") && call->count == 3;
+}
+
+static bool script_is_exists(const struct resp_call *call)
+{
+    return resp_is_word(call->args[1], "exists") && call->count > 2;
+}
+
+static bool script_is_flush(const struct resp_call *call)
+{
+    return resp_is_word(call->args[1], "flush") &&
+           (call->count == 2 || (call->count == 3 && (resp_is_word(call->args[2], "async") ||
+                                                      resp_is_word(call->args[2], "sync"))));
+}
+
+/* For LOAD, resp.number is 1 once the text has compiled. */
+RESP_BUILD(resp_script_build)
+{
+    struct edge_resp_work *work = &call->slot->resp;
+
+    if (script_is_load(call) && work->number == 0) {
+        struct script *script = script_compile(call);
+
+        work->number = script && script_reply(script).size == 0;
+        script_delete(script);
+    }
+    if (work->number != 0 && resp_shared_prepare(call, 0, call->args[2], USE_LOAD))
+        return RESP_OP;
+    for (uint32_t i = work->shared.next; script_is_exists(call) && i + 2 < call->count; i++)
+        if (resp_shared_prepare(call, i, call->args[i + 2], USE_EXISTS))
+            return RESP_OP;
+    return script_is_flush(call) && resp_shared_flush(call) ? RESP_OP : RESP_DONE;
+}
+
+static enum resp_verdict script_put_load_error(struct resp_call *call)
+{
+    struct script *script = script_compile(call);
+    bool has_error = script && script_reply(script).size > 0;
+
+    if (has_error)
+        edge_put_slice(call->out, script_reply(script));
+    script_delete(script);
+    return has_error ? RESP_DONE : resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+}
+
 RESP_RENDER(resp_script)
 {
     struct edge *edge = call->conn->edge;
+    enum status status = call->slot->resp.shared.status;
 
     (void)result;
-    if (resp_is_word(call->args[1], "load") && call->count == 3) {
-        return script_load(call);
-    } else if (resp_is_word(call->args[1], "exists") && call->count > 2) {
+    if (script_is_load(call)) {
+        if (call->slot->resp.number == 0)
+            return script_put_load_error(call);
+        resp_put_text(call->out, resp_shared_learn(edge, call->args[2])->sha);
+    } else if (script_is_exists(call)) {
         resp_put_count(call->out, call->count - 2);
         for (uint32_t i = 2; i < call->count; i++)
-            resp_put_number(call->out, script_named(edge, call->args[i]) != NULL);
-    } else if (resp_is_word(call->args[1], "flush") && call->count <= 3) {
-        if (call->count == 3 && !resp_is_word(call->args[2], "async") &&
-            !resp_is_word(call->args[2], "sync"))
-            return resp_fault(call, PROBLEM_BAD_REQUEST,
-                              "SCRIPT FLUSH only support SYNC|ASYNC option");
-        resp_scripts_close(edge);
-        resp_peer(edge)->script_next = 0;
+            resp_put_number(call->out, resp_shared_find(edge, call->args[i]) != NULL);
+    } else if (script_is_flush(call)) {
+        if (status != STATUS_OK)
+            return resp_fault(call, PROBLEM_OVERLOADED,
+                              "the flush could not be stored for all peers: ", status_text(status));
+        script_code_cache_delete(resp_peer(edge)->texts);
+        resp_peer(edge)->texts = NULL;
         EDGE_PUT(call->out, "+OK\r\n");
+    } else if (resp_is_word(call->args[1], "flush") && call->count == 3) {
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "SCRIPT FLUSH only support SYNC|ASYNC option");
     } else {
         return resp_no_word(call);
     }
@@ -130,7 +166,7 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
 {
     bool is_named = call->command->name[4] == 's';
     struct edge *edge = call->conn->edge;
-    const struct edge_script *known;
+    const struct shared_script *known;
     int64_t keys;
 
     if (call->count < 3)
@@ -142,7 +178,7 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
                           keys < 0
                               ? "Number of keys can't be negative"
                               : "Number of keys can't be greater than number of args") == RESP_DONE;
-    known = (is_named ? script_named : script_learn)(edge, call->args[1]);
+    known = (is_named ? resp_shared_find : resp_shared_learn)(edge, call->args[1]);
     if (!known)
         return resp_fault(call, PROBLEM_NOT_FOUND,
                           "-NOSCRIPT No matching script. Please use EVAL.") == RESP_DONE;
@@ -175,6 +211,10 @@ RESP_BUILD(resp_eval)
 
     if (call->slot->resp.is_run)
         return resp_run(call);
+    if (resp_is_ordered(call) &&
+        resp_shared_prepare(call, 0, call->args[1],
+                            call->command->name[4] == 's' ? USE_EVALSHA : USE_EVAL))
+        return RESP_OP;
     if (!resp_script_input(call, &input))
         return RESP_FAULT;
     if (!resp_is_ordered(call))

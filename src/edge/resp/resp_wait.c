@@ -1,7 +1,7 @@
 /* resp_wait.c: commands that wait until there is something to take. BLPOP and its kind ask one key
  * after the other; when all are empty the peer is told as soon as one of them changes. The owner
- * wakes one of those who wait for each change, the one that has waited longest: what he leaves
- * wakes the next. Taking is a change of its own, so nothing is taken for a client that has gone. */
+ * wakes the waiting clients in order of arrival (docs/internals/transactions.md#blocked-clients).
+ * Taking is a change of its own, so nothing is taken for a client that has gone. */
 #include "resp_run.h"
 
 /* --- waiting */
@@ -34,27 +34,72 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
         return false;
     }
     run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
+    run->ticket.number = TICKET_NEW;
     return true;
+}
+
+/* A move always waits for a reservation, because concurrent moves at different peers would
+ * conflict, and the peer nearest to the list would win every time. */
+void resp_wait_first(const struct resp_call *call, struct resp_run *run)
+{
+    if (run->ticket.number == 0 || run->asked >= run->key_count || call->resp->is_ended)
+        return;
+    run->contested = run->asked;
+    run->ticket.flags = TICKET_SHARES;
+    if (strstr(call->command->name, "mpop") && !resp_is_word(call->args[2], "1"))
+        run->ticket.flags = TICKET_DEFERS; /* it must not sleep before it has seen all its keys */
+    run->asked = RUN_WAIT;
+}
+
+enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_run *run,
+                                     const struct result *result)
+{
+    bool is_answered = result->status == STATUS_OK && result->value_count > 0;
+    struct reader in = reader_over(is_answered ? result->values[0].body : SLICE_NONE);
+    uint8_t outcome = read_u8(&in);
+    uint64_t number = read_u64(&in);
+
+    if (run->ticket.number == TICKET_NEW && number != 0)
+        run->ticket.number = number;
+    if (outcome == WAIT_TIMED_OUT && run->until > call->conn->now)
+        return WAIT_TIMED_OUT;
+    run->has_slept |= run->ticket.flags == 0 ||
+                      (run->ticket.flags == TICKET_SHARES && outcome != WAIT_NOT_NEEDED);
+    run->ticket.flags = 0;
+    return outcome == WAIT_NOT_NEEDED ? WAIT_NOT_NEEDED : WAIT_WOKEN;
+}
+
+bool resp_wait_ignores(const struct resp_call *call, const struct resp_run *run, struct slice reply)
+{
+    const char *name = call->command->name;
+    bool is_destination = run->asked > 0 && (strstr(name, "lmove") || strstr(name, "poplpush"));
+
+    return run->has_slept && !is_destination && strcmp(name, "xreadgroup") != 0 &&
+           slice_has_prefix(reply, slice_text("-WRONGTYPE"));
 }
 
 enum resp_verdict resp_wait_add_key(struct resp_call *call, struct resp_run *run)
 {
-    if (resp_run_key(run, call->op->key) != RUN_ALL)
-        return RESP_OP;
-    return run->key_count == TXN_PARTS_MAX
+    if (resp_run_key(run, call->op->key) == RUN_ALL)
+        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    return run->key_count > TXN_PARTS_MAX
                ? resp_fault(call, PROBLEM_TOO_LARGE, "a command may wait for at most 10,000 keys")
-               : resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+               : RESP_OP;
 }
 
-enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *run, bool takes)
+enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bool takes)
 {
     struct buffer *text = &call->slot->base.text;
     uint64_t left = run->until > call->conn->now ? run->until - call->conn->now : 0;
+    uint8_t flags = run->ticket.flags;
     bool is_good = true;
 
     call->slot->is_patient = true;
+    run->ticket.flags |= left >= INSTANT_MS(RUN_WAIT_MS) ? TICKET_RENEWS : 0;
     for (uint32_t i = 0; i < run->key_count && is_good; i++)
-        is_good = resp_run_put_part(call, run, &run->keys[i], text);
+        if (flags == 0 || i == run->contested)
+            is_good = resp_run_put_part(call, run, &run->keys[i], text);
+    run->ticket.flags = flags;
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(call, slice_of(text->data, text->size));
@@ -123,6 +168,7 @@ RESP_BUILD(resp_take)
     struct resp_run *run = resp_run_of(call);
     struct buffer *text = &call->slot->base.text;
     struct slice args[2] = {slice_text(call->command->name + 1)};
+    struct txn_ticket own;
 
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
@@ -145,7 +191,12 @@ RESP_BUILD(resp_take)
     args[1] = call->args[1 + run->asked];
     if (!resp_key(call, args[1]) || resp_wait_add_key(call, run) != RESP_OP)
         return RESP_FAULT;
-    if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, 2))
+    /* The last attempt does not defer, so that a list with elements never times a client out. */
+    own = (struct txn_ticket){run->ticket.number,
+                              run->until > call->conn->now && !call->resp->is_ended ? TICKET_DEFERS
+                                                                                    : 0};
+    if (!resp_run_put_ticket(own, text) ||
+        !redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, 2))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
@@ -186,10 +237,32 @@ static struct slice take_hear(struct resp_call *call, struct resp_run *run,
 {
     struct run_key *met = take_key(call, run, call->args[1 + run->asked]);
     struct reader in = reader_over(result->values[0].body);
+    struct slice reply = edit_take_answer(&in).text;
 
     met->revision = result->revision > 1 ? result->revision : 0;
     met->is_seen = true;
-    return edit_take_answer(&in).text;
+    return resp_wait_ignores(call, run, reply) ? slice_text("$-1\r\n") : reply;
+}
+
+/* An earlier client waits for the key that was asked, so this one queues behind it. A client that
+ * has already waited for an empty key keeps its claim to a reservation. */
+static enum resp_verdict take_defer(struct resp_call *call, struct resp_run *run)
+{
+    struct run_key *key = take_key(call, run, call->args[1 + run->asked]);
+
+    key->revision = UINT64_MAX;
+    key->is_seen = true;
+    run->contested = (uint32_t)(key - run->keys);
+    run->ticket.flags = (uint8_t)(run->has_slept ? 0 : TICKET_DEFERS);
+    run->asked = RUN_WAIT;
+    return RESP_OP;
+}
+
+static bool take_must_defer(const struct result *result)
+{
+    struct reader in = reader_over(result->values[0].body);
+
+    return edit_take_answer(&in).kind == ANSWER_STOP;
 }
 
 /* Returns whether the transaction timed out on locks and changed nothing. It is retried twice. */
@@ -207,6 +280,11 @@ RESP_RENDER(resp_taken)
     if (resp_wait_has_failed(run, result) && !take_was_busy(call, run, result))
         return resp_refused(call, result);
     resp_args(call);
+    if (run->asked == RUN_WAIT && resp_wait_hear(call, run, result) == WAIT_TIMED_OUT &&
+        !call->resp->is_ended)
+        return RESP_OP;
+    if (run->asked != RUN_WAIT && !call->resp->group && take_must_defer(result))
+        return take_defer(call, run);
     if (call->resp->group) {
         const struct slice *replies = resp_group_replies(call->resp, result);
 

@@ -3,8 +3,10 @@
 #ifndef GOSSAMER_TESTS_RESP_CLIENT_H
 #define GOSSAMER_TESTS_RESP_CLIENT_H
 
+#include "conn/edge_conn.h"
 #include "edge_client.h"
 #include "edit.h"
+#include "txn.h"
 
 static inline void redis_open_with(struct client *client, const char *token,
                                    const struct tokens *tokens)
@@ -37,6 +39,21 @@ static inline size_t redis_spell(char *text, size_t size, const char *words)
     return at;
 }
 
+/* Takes the next op. Those in RESP_NAMESPACE are answered here: reads find nothing, and writes
+ * succeed. resp_shared_test.c tests them. */
+static inline bool redis_next(struct client *client)
+{
+    while (edge_conn_next(client->conn, &client->op, &client->slot)) {
+        struct result result = {.kind = client->op.kind,
+                                .status = client->op.kind == OP_GET ? STATUS_MISSING : STATUS_OK};
+
+        if (!slice_equal(client->op.ns, slice_text(RESP_NAMESPACE)))
+            return true;
+        edge_conn_reply(client->conn, client->slot, client->conn->now, &result);
+    }
+    return false;
+}
+
 /* Sends one command; true when it became an op: client->op and client->slot. */
 static inline bool redis_ask(struct client *client, const char *words)
 {
@@ -44,7 +61,7 @@ static inline bool redis_ask(struct client *client, const char *words)
     size_t size = redis_spell(text, sizeof text, words);
 
     assert_int_equal(edge_conn_receive(client->conn, 0, slice_of(text, size)), STATUS_OK);
-    return edge_conn_next(client->conn, &client->op, &client->slot);
+    return redis_next(client);
 }
 
 /* Answers the op at hand with a status, as a core that has done its work. True when another one
@@ -52,7 +69,7 @@ static inline bool redis_ask(struct client *client, const char *words)
 static inline bool redis_reply(struct client *client, const struct result *result)
 {
     edge_conn_reply(client->conn, client->slot, 0, result);
-    return edge_conn_next(client->conn, &client->op, &client->slot);
+    return redis_next(client);
 }
 
 /* A client whose keys have one order. */

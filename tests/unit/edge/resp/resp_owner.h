@@ -9,7 +9,7 @@
 #include "resp_client.h"
 #include "txn.h"
 
-#define OWNER_KEYS (2 * TXN_PARTS_MAX)
+#define OWNER_KEYS (2 * TXN_SCRIPT_PARTS_MAX)
 
 struct owner {
     struct client client;
@@ -22,7 +22,7 @@ struct owner {
     unsigned ops;    /* that commands have cost */
     unsigned pauses; /* of scripts; they do not count as ops */
     size_t used;
-    uint8_t room[16u << 20]; /* what values point into */
+    uint8_t room[64u << 20]; /* what values point into */
 };
 
 static void *owner_room(void *context, size_t size)
@@ -106,7 +106,7 @@ static inline bool owner_holds(struct slice answers)
 /* All parts, or none of them. */
 static inline struct slice owner_txn(struct owner *owner, struct slice request)
 {
-    size_t size = 1u << 16;
+    size_t size = (1u << 16) + request.size;
     struct writer out = writer_over(owner_room(owner, size), size);
     struct crdt_object before;
     bool holds = true;
@@ -179,7 +179,7 @@ static inline bool owner_answer(struct owner *owner)
     if (object)
         result.revision = crdt_object_stamp_max(object);
     edge_conn_reply(owner->client.conn, owner->client.slot, owner->now, &result);
-    return edge_conn_next(owner->client.conn, &owner->client.op, &owner->client.slot);
+    return redis_next(&owner->client);
 }
 
 /* Another client runs a command, in words, between two ops of this one. */
@@ -211,7 +211,7 @@ static inline bool redis_ask_all(struct client *client, const char *lines)
         size += redis_spell(text + size, sizeof text - size, words);
     }
     assert_int_equal(edge_conn_receive(client->conn, 0, slice_of(text, size)), STATUS_OK);
-    return edge_conn_next(client->conn, &client->op, &client->slot);
+    return redis_next(client);
 }
 
 /* Sends a command and returns the reply. */

@@ -90,7 +90,7 @@ TEST(test_an_element_moves_while_its_lists_change)
         (void)owner_ask(owner, "LPUSH a 1 2");
         assert_true(redis_ask(client, "LMOVE a b RIGHT LEFT"));
         edge_conn_reply(client->conn, client->slot, owner->now, &no_draft);
-        assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+        assert_true(redis_next(client));
         do
             if (client->op.kv.is_multi_row && !client->op.wait_ms && (commits++ == 0 || i < 2))
                 other_does(owner, cases[i][0], cases[i][1], "1");
@@ -112,7 +112,7 @@ TEST(test_a_script_that_loses_without_working_copies_returns_to_them)
     assert_true(
         redis_ask(client, "EVAL redis.call('LPUSH','a',1)~return~redis.call('INCR','b') 0"));
     edge_conn_reply(client->conn, client->slot, owner->now, &no_draft);
-    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    assert_true(redis_next(client));
     do
         if (client->op.kv.is_multi_row && !client->op.wait_ms &&
             client->op.kv.txn.script == SCRIPT_NONE) {
@@ -129,12 +129,12 @@ TEST(test_a_refusal_looks_at_few_keys)
 {
     struct owner *owner = owner_open();
 
-    assert_true(redis_ask(&owner->client, "EVAL for~i=0,10000~do~redis.call('GET',i)end 0"));
+    assert_true(redis_ask(&owner->client, "EVAL for~i=0,50000~do~redis.call('GET',i)end 0"));
     while (owner->client.op.kv.txn.script != SCRIPT_COMMIT)
         assert_true(owner_answer(owner));
     assert_in_range(parts_of(&owner->client.op), 1, 100);
     assert_false(owner_answer(owner));
-    assert_non_null(strstr(client_take(&owner->client), "10,000 keys"));
+    assert_non_null(strstr(client_take(&owner->client), "50,000 keys"));
     owner_close(owner);
 }
 
@@ -187,7 +187,7 @@ TEST(test_a_blocking_move_outlasts_timeouts)
     assert_true(redis_ask(&owner->client, "BRPOPLPUSH a b 0"));
     for (unsigned i = 0; i < 6; i++) {
         edge_conn_reply(owner->client.conn, owner->client.slot, owner->now, &late);
-        assert_true(edge_conn_next(owner->client.conn, &owner->client.op, &owner->client.slot));
+        assert_true(redis_next(&owner->client));
     }
     while (owner_answer(owner))
         continue;

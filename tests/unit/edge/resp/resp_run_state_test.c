@@ -8,9 +8,10 @@ TEST(test_each_key_has_one_place)
     char name[16];
 
     for (unsigned turn = 0; turn < 2; turn++)
-        for (uint32_t i = 0; i <= TXN_PARTS_MAX; i++) {
+        for (uint32_t i = 0; i <= TXN_SCRIPT_PARTS_MAX; i++) {
             (void)snprintf(name, sizeof name, "k%u", i);
-            assert_int_equal(resp_run_key(run, slice_text(name)), i < TXN_PARTS_MAX ? i : RUN_ALL);
+            assert_int_equal(resp_run_key(run, slice_text(name)),
+                             i < TXN_SCRIPT_PARTS_MAX ? i : RUN_ALL);
         }
     resp_run_clear(run);
     assert_int_equal(resp_run_key(run, slice_text("k7")), 0);

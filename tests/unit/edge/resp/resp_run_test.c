@@ -74,14 +74,14 @@ TEST(test_others_may_be_faster)
 /* Nothing is changed then, also where the script goes on. */
 TEST(test_a_script_about_too_many_keys)
 {
-    static const char error[] = "-ERR a script may use at most 10,000 keys\r\n";
+    static const char error[] = "-ERR a script may use at most 50,000 keys\r\n";
     struct owner *owner = owner_open();
 
-    owner_says(owner, "EVAL for~i=1,10001~do~redis.call('SET','k'..i,1)end 2 a b", error);
+    owner_says(owner, "EVAL for~i=1,50001~do~redis.call('SET','k'..i,1)end 2 a b", error);
     owner_says(owner, "EXISTS k1", ":0\r\n");
-    owner_says(owner, "EVAL for~i=1,10001~do~redis.pcall('SET','k'..i,1)end 2 a b", error);
+    owner_says(owner, "EVAL for~i=1,50001~do~redis.pcall('SET','k'..i,1)end 2 a b", error);
     owner_says(owner, "EXISTS k1", ":0\r\n");
-    owner_says(owner, "EVAL for~i=1,10000~do~redis.call('SET','k'..i,1)end 2 a b", "$-1\r\n");
+    owner_says(owner, "EVAL for~i=1,12000~do~redis.call('SET','k'..i,1)end 2 a b", "$-1\r\n");
     owner_says(owner, "EXISTS k1", ":1\r\n");
     owner_close(owner);
 }

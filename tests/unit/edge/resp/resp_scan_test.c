@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include "bounds.h"
 #include "resp/resp.h"
-#include "resp_client.h"
+#include "resp_owner.h"
 
 TEST(test_a_cursor_stands_for_a_key)
 {
@@ -113,40 +113,63 @@ TEST(test_a_long_walk_ends_with_its_client)
     client_close(&client);
 }
 
-/* Asks for a page that is not the last one, and returns the cursor behind it. */
-static unsigned long long scan_page(struct client *client, unsigned long long cursor)
+/* Runs a command in a namespace that lists the keys a, b and x, one on each page. */
+static const char *ask_listed(struct owner *owner, const char *words)
 {
-    struct result_item item = {.key = slice_text("k")};
-    struct result page = {
-        .kind = OP_LIST, .list.item_count = 1, .list.items = &item, .list.is_truncated = true};
-    char line[80];
+    static const char *const keys[] = {"a", "b", "x"};
+    struct client *client = &owner->client;
+    bool is_open = redis_ask(client, words);
 
-    snprintf(line, sizeof line, "SCAN %llu", cursor);
-    assert_true(redis_ask(client, line));
-    assert_false(redis_reply(client, &page));
-    assert_int_equal(sscanf(client_take(client), "*2\r\n$%*u\r\n%llu", &cursor), 1);
-    return cursor;
+    while (is_open) {
+        struct result_item item = {.value.type = TYPE_VALUE};
+        struct result page = {.kind = OP_LIST, .list.item_count = 1, .list.items = &item};
+        unsigned at = 0;
+
+        while (client->op.kind == OP_LIST &&
+               slice_compare(slice_text(keys[at]), client->op.list.after) <= 0)
+            at++;
+        item.key = slice_text(keys[at]);
+        page.list.is_truncated = at < 2;
+        is_open = client->op.kind == OP_LIST ? redis_reply(client, &page) : owner_answer(owner);
+    }
+    return client_take(client);
 }
 
-/* To cursors a client is its number. */
-TEST(test_walks_of_one_client_leave_the_cursors_of_others)
-{
-    struct client client;
-    unsigned long long mine, again, theirs = 0;
+#define CHANGE "EVAL redis.call('del','a')redis.call('set','b',2)redis.call('rpush','c',1)"
+#define SCAN_ALL(options)                                                                          \
+    "local~c,t='0',''repeat~local~r=redis.call('scan',c" options ")"                               \
+    "c,t=r[1],t..table.concat(r[2])until~c=='0'return~t 0"
 
-    redis_open(&client);
-    again = scan_page(&client, 0);
-    mine = scan_page(&client, again);
-    resp_of(client.conn)->number++;
-    for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) /* one long walk */
-        theirs = scan_page(&client, theirs);
-    (void)scan_page(&client, again);                    /* as after an answer that was lost */
-    for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) /* many that are given up */
-        theirs = scan_page(&client, 0);
-    for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) { /* a connection for each page */
-        resp_of(client.conn)->number++;
-        theirs = scan_page(&client, theirs);
+TEST(test_a_listing_in_a_script_shows_its_own_writes_once)
+{
+    static const struct {
+        const char *words, *reply;
+    } rows[] = {
+        {CHANGE "return~redis.call('keys','*') 0", "*3\r\n$1\r\nx\r\n$1\r\nb\r\n$1\r\nc\r\n"},
+        {CHANGE "return~redis.call('keys','[ac]') 0", "*1\r\n$1\r\nc\r\n"},
+        {CHANGE SCAN_ALL(""), "$3\r\nbxc\r\n"},
+        {CHANGE SCAN_ALL(",'type','LIST'"), "$1\r\nc\r\n"},
+        {"EVAL return~redis.call('keys') 0", "-ERR Wrong number of args"},
+        {"EVAL return~redis.call('scan','x') 0", "-ERR invalid cursor"},
+        {"EVAL return~redis.call('LISTED','keys','*') 0", "-ERR "},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct owner *owner = owner_open();
+
+        owner_other(owner, "set a 1");
+        assert_has(ask_listed(owner, rows[i].words), rows[i].reply);
+        owner_close(owner);
     }
-    (void)scan_page(&client, mine);
-    client_close(&client);
+}
+
+TEST(test_keys_in_multi)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "MULTI", "+OK\r\n");
+    owner_says(owner, "DEL a", "+QUEUED\r\n");
+    owner_says(owner, "KEYS [ab]", "+QUEUED\r\n");
+    assert_string_equal(ask_listed(owner, "EXEC"), "*2\r\n:0\r\n*1\r\n$1\r\nb\r\n");
+    owner_close(owner);
 }

@@ -196,3 +196,29 @@ TEST(test_a_script_about_one_key_names_more_in_a_command)
     owner_says(owner, "EVAL return~redis.call('unlink','a','b') 1 a", ":0\r\n");
     owner_close(owner);
 }
+
+TEST(test_what_a_script_may_not_do)
+{
+    static const struct {
+        const char *words, *error;
+    } rows[] = {
+        {"EVAL redis.call('blpop','k',0) 0", "not allowed from script"},
+        {"EVAL redis.call('blmove','k','j','left','left',0) 1 k", "not allowed from script"},
+        {"EVAL redis.call('xread','block',0,'streams','s','$') 0", "not allowed with BLOCK"},
+        {"EVAL_RO redis.call('publish','c','m') 0", "not allowed from read-only scripts"},
+        {"EVAL redis.call('nothing','k') 1 k", "Unknown Redis command"},
+        {"EVAL redis.call('get','k','k') 0", "Wrong number of args"},
+        {"EVAL redis.call('get','k','k') 1 k", "Wrong number of args"},
+        {"EVAL setmetatable(_G,{}) 0", "readonly table"},
+        {"EVAL getmetatable(_G).__index={} 0", "readonly table"},
+        {"EVAL redis=1 0", "readonly table"},
+        {"EVAL rawset(redis,'call',1) 0", "readonly table"},
+        {"EVAL collectgarbage()cjson.encode=1 0", "readonly table"},
+        {"EVAL local~b=bit~table.insert(_G,b) 0", "readonly table"},
+    };
+    struct owner *owner = owner_open();
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        assert_has(owner_ask(owner, rows[i].words), rows[i].error);
+    owner_close(owner);
+}

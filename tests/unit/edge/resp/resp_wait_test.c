@@ -150,3 +150,26 @@ TEST(test_a_later_list_is_popped_only_while_the_earlier_ones_are_empty)
     owner_says(owner, "BZPOPMIN none z 0", "*3\r\n$1\r\nz\r\n$1\r\nm\r\n$1\r\n1\r\n");
     owner_close(owner);
 }
+
+TEST(test_a_blocked_client_ignores_a_source_of_another_type)
+{
+    static const char *const commands[] = {"BLPOP k 0", "BLMOVE k j LEFT LEFT 0",
+                                           "BLMPOP 0 2 k j LEFT"};
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        struct owner *owner = owner_open();
+
+        assert_true(redis_ask(&owner->client, commands[i]));
+        for (unsigned waits = 0; waits < 4;) {
+            if (owner->client.op.wait_ms > 0 && ++waits == 2)
+                owner_other(owner, "set k text");
+            assert_true(owner_answer(owner));
+        }
+        owner_other(owner, "del k");
+        owner_other(owner, "rpush k element");
+        while (owner_answer(owner)) {
+        }
+        assert_has(client_take(&owner->client), "element");
+        owner_close(owner);
+    }
+}

@@ -1,0 +1,100 @@
+/* resp_shared.h: loaded scripts and SCAN cursors, which must work at every peer (resp_shared.c).
+ *
+ * A function here that returns true has built call->op, and its caller returns RESP_OP. The result
+ * goes to resp_shared_hear, and the command's build function then runs again with the same step. */
+#ifndef GOSSAMER_EDGE_RESP_RESP_SHARED_H
+#define GOSSAMER_EDGE_RESP_RESP_SHARED_H
+
+#include "conn/edge_conn.h"
+#include "hash.h"
+
+#define SHARED_KEY_SIZE 72u /* bytes of the longest key in RESP_NAMESPACE, and a zero */
+
+/* A script that this peer has cached. */
+struct shared_script {
+    char sha[2 * SHA1_SIZE + 1]; /* in hex */
+    struct blob *text;           /* NULL: the entry is free */
+    bool is_stored;              /* other peers can find it */
+    instant store_at;            /* its next use after this time stores it again */
+};
+
+/* A SCAN cursor that this peer has cached. */
+struct shared_cursor {
+    uint64_t number;   /* 0: the entry is free */
+    struct buffer key; /* the scan continues after this key */
+    instant store_at;  /* as for a script */
+};
+
+/* The caches of a peer. Both are rings, in which a new entry replaces the oldest. */
+struct resp_shared {
+    struct shared_script scripts[RESP_SCRIPTS_MAX];
+    unsigned script_next;
+    size_t script_bytes; /* of the texts, which count in the memory budget */
+    uint64_t generation; /* of the cached scripts; each SCRIPT FLUSH starts a new one */
+    instant check_at;    /* when the generation is read again */
+    size_t stored_bytes; /* of the scripts that this peer has stored since the budget was reset */
+    instant reset_at;    /* when that budget is reset next */
+    struct shared_cursor cursors[RESP_CURSORS_MAX];
+    unsigned cursor_next;
+    char key[SHARED_KEY_SIZE]; /* of the op that was built last */
+    uint8_t value[8];          /* the same for a generation */
+};
+
+/* The op that a command has in flight in RESP_NAMESPACE. */
+enum shared_op {
+    SHARED_NONE,
+    SHARED_PEEK_GENERATION, /* at one replica */
+    SHARED_GET_GENERATION,
+    SHARED_PUT_GENERATION,
+    SHARED_GET_SCRIPT,
+    SHARED_PUT_SCRIPT,
+    SHARED_GET_CURSOR,
+    SHARED_PUT_CURSOR,
+};
+
+/* The progress of one command. */
+struct shared_work {
+    uint8_t op, last_op; /* enum shared_op: in flight; answered last */
+    bool is_checked;     /* the generation has been read from a quorum */
+    bool is_doubtful;    /* one replica has reported another generation */
+    enum status status;  /* of `last_op` */
+    uint32_t next;       /* the scripts with a lower index are prepared */
+    uint64_t subject;    /* of the op: a cursor, a generation, or the hash of a SHA-1 */
+};
+
+/* How a command names a script. */
+enum shared_use { USE_EVALSHA, USE_EVAL, USE_EXISTS, USE_LOAD };
+
+struct resp_call;
+
+/* Takes the result of an op that a function of this header has built. */
+void resp_shared_hear(struct resp_call *call, const struct result *result);
+/* Frees the cached scripts and cursors. */
+void resp_shared_close(struct edge *edge);
+
+/* Returns the cached script with this SHA-1, or NULL. */
+struct shared_script *resp_shared_find(struct edge *edge, struct slice sha);
+/* Returns the cached script with this text, which is added if necessary. */
+struct shared_script *resp_shared_learn(struct edge *edge, struct slice text);
+/* Fetches the script with the SHA-1 `word` from other peers, or stores the text `word` for them.
+ * The scripts of one command must have increasing indexes. */
+bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice word,
+                         enum shared_use use);
+/* Returns whether resp_shared_prepare would have to store this text. */
+bool resp_shared_is_due(const struct resp_call *call, struct slice text);
+/* Makes all peers forget their scripts. When it returns false, the command's `status` says whether
+ * that has succeeded. */
+bool resp_shared_flush(struct resp_call *call);
+
+/* Returns the cursor that continues a scan after `key`, or 0 if memory runs out. */
+uint64_t resp_shared_cursor(struct resp_call *call, struct slice key);
+/* Stores such a cursor for other peers, unless it is 0 or has been stored lately. */
+bool resp_shared_store_cursor(struct resp_call *call, uint64_t number);
+/* Returns OK and the key of a cursor, valid until the next cursor is cached. COLD: call
+ * resp_shared_fetch_cursor first. Any other status is the result of that fetch. */
+enum status resp_shared_cursor_key(const struct resp_call *call, uint64_t number,
+                                   struct slice *key);
+/* Builds the op that fetches a cursor. */
+void resp_shared_fetch_cursor(struct resp_call *call, uint64_t number);
+
+#endif
