@@ -667,7 +667,9 @@ static enum resp_verdict run_answered(struct resp_call *call, struct resp_run *r
         return run_failed(call, run, result);
     if (run->asked == RUN_ALL) {
         *is_over = run_has_changed(run, result);
-        return *is_over ? RESP_DONE : run_again(call, run);
+        if (*is_over)
+            return RESP_DONE;
+        return resp_wait_requeue(call, run) ? RESP_OP : run_again(call, run);
     }
     return run->asked != RUN_REST && run_hear(call, run, result) ? RESP_OP : run_again(call, run);
 }

@@ -102,8 +102,9 @@ struct resp_run {
     instant begun;            /* this try */
     instant until;            /* it waits for something to be there; 0: it does not */
     struct txn_ticket ticket; /* of a blocking pop; with the flags for its next wait */
-    uint32_t contested;       /* the only key to wait for, if the ticket has flags */
-    bool has_slept;           /* it has waited for an empty key */
+    bool is_contested;        /* it waits only for the key `contested` */
+    uint32_t contested;
+    bool has_slept; /* it has waited for an empty key */
     struct run_listing listing;
 };
 
@@ -203,6 +204,9 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bo
 /* resp_wait_first makes a blocking command that is a script join the queue of its first key before
  * it runs, so that it does not overtake waiting clients. */
 void resp_wait_first(const struct resp_call *call, struct resp_run *run);
+/* resp_wait_requeue makes a move that has lost its element to another client wait for a reservation
+ * of its own. False: the command is no such move. */
+bool resp_wait_requeue(const struct resp_call *call, struct resp_run *run);
 /* resp_wait_hear takes the result of a consumer's wait, and returns how the wait has ended.
  * TIMED_OUT: the command has time left, and waits again. */
 enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_run *run,

@@ -182,7 +182,7 @@ bool resp_shared_flush(struct resp_call *call)
 
     if (work->last_op == SHARED_PUT_GENERATION)
         return false;
-    work->subject = prng_next(&call->conn->edge->prng) | 1;
+    work->subject = shared->generation + (prng_next(&call->conn->edge->prng) | 1);
     bytes_store_u64(shared->value, work->subject);
     shared_name_generation(shared);
     return shared_put(call, SHARED_PUT_GENERATION, slice_of(shared->value, sizeof shared->value),

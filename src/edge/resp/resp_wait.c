@@ -44,11 +44,24 @@ void resp_wait_first(const struct resp_call *call, struct resp_run *run)
 {
     if (run->ticket.number == 0 || run->asked >= run->key_count || call->resp->is_ended)
         return;
+    run->is_contested = true;
     run->contested = run->asked;
     run->ticket.flags = TICKET_SHARES;
     if (strstr(call->command->name, "mpop") && !resp_is_word(call->args[2], "1"))
         run->ticket.flags = TICKET_DEFERS; /* it must not sleep before it has seen all its keys */
     run->asked = RUN_WAIT;
+}
+
+bool resp_wait_requeue(const struct resp_call *call, struct resp_run *run)
+{
+    if (run->ticket.number == 0 || !run->is_direct || run->asked != RUN_ALL ||
+        run->until <= call->conn->now || call->resp->is_ended || !resp_run_is_move(call, run))
+        return false;
+    run->keys[0].revision = UINT64_MAX;
+    run->is_contested = true;
+    run->contested = 0;
+    run->asked = RUN_WAIT;
+    return true;
 }
 
 enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_run *run,
@@ -66,6 +79,7 @@ enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_r
     run->has_slept |= run->ticket.flags == 0 ||
                       (run->ticket.flags == TICKET_SHARES && outcome != WAIT_NOT_NEEDED);
     run->ticket.flags = 0;
+    run->is_contested = false;
     return outcome == WAIT_NOT_NEEDED ? WAIT_NOT_NEEDED : WAIT_WOKEN;
 }
 
@@ -97,7 +111,7 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bo
     call->slot->is_patient = true;
     run->ticket.flags |= left >= INSTANT_MS(RUN_WAIT_MS) ? TICKET_RENEWS : 0;
     for (uint32_t i = 0; i < run->key_count && is_good; i++)
-        if (flags == 0 || i == run->contested)
+        if (!run->is_contested || i == run->contested)
             is_good = resp_run_put_part(call, run, &run->keys[i], text);
     run->ticket.flags = flags;
     if (!is_good)
@@ -253,6 +267,7 @@ static enum resp_verdict take_defer(struct resp_call *call, struct resp_run *run
     key->revision = UINT64_MAX;
     key->is_seen = true;
     run->contested = (uint32_t)(key - run->keys);
+    run->is_contested = !run->has_slept;
     run->ticket.flags = (uint8_t)(run->has_slept ? 0 : TICKET_DEFERS);
     run->asked = RUN_WAIT;
     return RESP_OP;

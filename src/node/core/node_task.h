@@ -114,8 +114,9 @@ struct task_coord {
         uint8_t flags;     /* TICKET_* bits */
         uint8_t outcome;   /* enum txn_wait_outcome, if `is_released` */
         bool is_released;
-        bool is_legacy; /* it comes from an older peer, which sends no tickets */
-    } wait;             /* of a client that will consume the new data (node_strong_queue.c) */
+        bool has_waited; /* it was not released on arrival */
+        bool is_legacy;  /* it comes from an older peer, which sends no tickets */
+    } wait;              /* of a client that will consume the new data (node_strong_queue.c) */
     struct {
         bool is_known;
         uint64_t revision;
@@ -148,8 +149,11 @@ struct round_reservation {
     struct dot name; /* of the client's wait */
     instant until;
     bool is_shared; /* as TICKET_SHARES */
+    bool is_open;   /* its holder has deferred, and later clients need not defer to it */
     bool is_used;   /* the client's request has arrived, so the next change ends the reservation */
 };
+
+#define ROUND_RENEWALS 4u /* the lowest tickets; later waiters are back before these are served */
 
 /* The state of a Paxos round (strong/node_strong.h). Each of its tasks is in one of the lists. */
 struct task_round {
@@ -159,6 +163,10 @@ struct task_round {
     struct list parked;  /* until the key changes */
     struct list queue;   /* until they may consume from the key, sorted by ticket */
     struct round_reservation reserved;
+    struct round_renewal {
+        uint64_t ticket, name; /* of a waiter that has timed out; the timestamp of its name */
+        instant until;         /* for which it keeps its position */
+    } renewals[ROUND_RENEWALS];
     uint64_t last_ticket;   /* the highest that the queue has seen */
     uint8_t misses;         /* consecutive reservations that have expired */
     struct dot lock_holder; /* the name of the transaction that holds the lock */

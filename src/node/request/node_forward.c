@@ -107,6 +107,12 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
         return 0;
     if (task->op.kv.is_exclusive)
         return node->self;
+    struct txn_message message;
+
+    /* A queue of blocked clients must not move, so it is always at the first owner. */
+    if (op_is_update(&task->op, UPDATE_TXN) && txn_message_take(task->op.kv.body, &message) &&
+        message.step == TXN_WAIT && message.is_then)
+        return 0;
     return node_forward_all_own(node, owners) ? node->above->proposer(node, task) : 0;
 }
 

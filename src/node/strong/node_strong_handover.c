@@ -47,14 +47,19 @@ void node_strong_note_proposer(struct node *node, const struct node_task *task, 
     slot->peer = peer;
 }
 
-/* Competing proposers preempt each other until one is left alone for a whole attempt. Slow disks
- * make attempts long, and each attempt slows them further. So the backoff grows with that time. */
-uint64_t node_strong_contended(struct node *node, const struct node_task *round)
+void node_strong_pin(struct node *node, const struct node_task *round)
 {
     struct strong_proposer *slot = handover_slot(node, round);
 
     if (slot)
         slot->moves = MOVES_MAX;
+}
+
+/* Competing proposers preempt each other until one is left alone for a whole attempt. Slow disks
+ * make attempts long, and each attempt slows them further. So the backoff grows with that time. */
+uint64_t node_strong_contended(struct node *node, const struct node_task *round)
+{
+    node_strong_pin(node, round);
     return round->round.tries * (node->now - round->started);
 }
 
@@ -95,8 +100,7 @@ bool node_strong_hand_over(struct node *node, struct node_task *round)
     if (slot)
         slot->entry_peer = entry_peer;
     if (!entry_peer || entry_peer != before || slot->moves > 0 ||
-        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.blocked) ||
-        node_queue_deadline(node, round) != INSTANT_NEVER)
+        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.blocked))
         return false;
     place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
     if (!node_forward_all_own(node, &owners) || place_owners_find(&owners, entry_peer) < 0)

@@ -199,6 +199,8 @@ uint64_t node_strong_contended(struct node *node, const struct node_task *round)
 /* Notes that this peer's version was chosen, and decides whether to hand the ballot over to the
  * peer that forwarded all changes of the batch. That peer learns of it from the replies. */
 bool node_strong_hand_over(struct node *node, struct node_task *round);
+/* Ends handovers of the round's key: its first owner proposes from now on. */
+void node_strong_pin(struct node *node, const struct node_task *round);
 
 /* --- node_strong_state.c */
 

@@ -36,7 +36,8 @@ static bool queue_wants(const struct task_wait *wait, const struct crdt_object *
 static void queue_release(struct node_task *round, struct node_task *task, uint8_t outcome)
 {
     task->coord.wait.is_released = true;
-    task->coord.wait.outcome = outcome;
+    task->coord.wait.outcome =
+        outcome == WAIT_WOKEN && !task->coord.wait.has_waited ? WAIT_NOT_NEEDED : outcome;
     list_remove(&task->in_load);
     list_push_back(&round->round.waiting, &task->in_load);
 }
@@ -48,8 +49,41 @@ static void queue_reserve(struct node *node, struct node_task *round, const stru
         .name = wait->name,
         .until = node->now + RESERVED_US + node_txn_slack(node),
         .is_shared = wait->flags & TICKET_SHARES,
+        .is_open = wait->flags & TICKET_DEFERS,
         /* The requests of an older peer carry no ticket, so the next change counts as its own. */
         .is_used = wait->is_legacy};
+}
+
+/* Keeps the position of a waiter until its next wait arrives. */
+static void queue_expect(struct node *node, struct task_round *round, uint64_t number,
+                         uint64_t name)
+{
+    struct round_renewal *last = round->renewals;
+
+    for (unsigned i = 1; i < ROUND_RENEWALS && last->until > node->now; i++)
+        if (round->renewals[i].until <= node->now || round->renewals[i].ticket > last->ticket)
+            last = &round->renewals[i];
+    if (last->until <= node->now || last->ticket > number)
+        *last =
+            (struct round_renewal){number, name, node->now + RESERVED_US + node_txn_slack(node)};
+}
+
+static void queue_note_return(struct task_round *round, uint64_t number)
+{
+    for (unsigned i = 0; i < ROUND_RENEWALS; i++)
+        if (round->renewals[i].ticket == number)
+            round->renewals[i].until = 0;
+}
+
+/* Returns the lowest ticket of such waiters, or TICKET_NEW. */
+static uint64_t queue_first_expected(const struct node *node, const struct task_round *round)
+{
+    uint64_t first = TICKET_NEW;
+
+    for (unsigned i = 0; i < ROUND_RENEWALS; i++)
+        if (round->renewals[i].until > node->now && round->renewals[i].ticket < first)
+            first = round->renewals[i].ticket;
+    return first;
 }
 
 /* Returns how many waiters may be woken. Waiters of clients that have disconnected never act, so
@@ -66,9 +100,12 @@ static uint32_t queue_allowance(const struct node *node, struct task_round *roun
     return round->misses > 1 ? 1u << 2 * (round->misses - 1) : 1;
 }
 
-/* Consecutive waiters from one peer share a reservation, so that the peer can batch them. */
+/* Consecutive waiters from one peer share a reservation, so that the peer can batch them. So do
+ * consecutive waiters that have deferred, whose pops cannot conflict. */
 static bool queue_shares(const struct round_reservation *reserved, const struct task_wait *wait)
 {
+    if (wait->flags & TICKET_DEFERS)
+        return reserved->is_open;
     return reserved->is_shared && wait->flags & TICKET_SHARES &&
            node_txn_is_from(&wait->name, reserved->name.actor);
 }
@@ -79,47 +116,65 @@ static void queue_advance(struct node *node, struct node_task *round,
 {
     const struct round_reservation *reserved = &round->round.reserved;
     bool is_empty = queue_is_empty_key(node, object), is_first = true;
+    uint64_t expected = queue_first_expected(node, &round->round);
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
 
     list_for_each_safe (&round->round.queue, link) {
         struct node_task *task = queue_task(link);
         struct task_wait *wait = &task->coord.wait;
-        bool is_next = is_first && allowed > 0;
+        bool is_next;
 
+        is_first &= wait->ticket <= expected;
+        is_next = is_first && allowed > 0;
         if (is_empty) /* one new element must not wake them all */
             wait->flags &= (uint8_t)~TICKET_SHARES;
-        if (wait->flags & TICKET_DEFERS && (is_empty || is_next)) {
+        if (wait->flags & TICKET_DEFERS && is_empty) {
+            if (wait->has_waited) /* it will find nothing, and wait again */
+                queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
             queue_release(round, task, WAIT_WOKEN);
-        } else if (!is_empty && queue_wants(wait, object) &&
+        } else if (!is_empty && (wait->flags & TICKET_DEFERS || queue_wants(wait, object)) &&
                    (is_next || (is_first && queue_shares(reserved, wait)))) {
             allowed -= is_next;
             queue_reserve(node, round, wait);
             queue_release(round, task, WAIT_WOKEN);
         } else if (node->now >= task->coord.parked_until) {
-            if (is_next && wait->flags & TICKET_RENEWS) { /* it stays first until it is back */
-                allowed = 0;
-                queue_reserve(node, round, wait);
+            if (wait->flags & TICKET_RENEWS) {
+                queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
+                is_first = false;
             }
             queue_release(round, task, WAIT_TIMED_OUT);
         } else if (is_empty || queue_wants(wait, object)) {
+            wait->has_waited = true;
             is_first = false;
         }
     }
 }
 
-/* Withdraws the wait of a client that another key has woken. */
-static void queue_leave(struct node_task *round, const struct dot *name)
+/* Withdraws a wait that has ended at another key. If it has timed out there, the message has the
+ * ticket with which the client will wait again. */
+static void queue_leave(struct node *node, struct node_task *round,
+                        const struct txn_message *message)
 {
     struct round_reservation *reserved = &round->round.reserved;
+    uint64_t number = txn_ticket_find(message->then).number;
+    const struct dot *name = &message->name;
+    bool is_back = false;
 
     if (reserved->name.stamp == name->stamp && reserved->name.actor == name->actor)
         reserved->ticket = 0;
+    for (unsigned i = 0; i < ROUND_RENEWALS; i++)
+        if (round->round.renewals[i].name == name->stamp)
+            round->round.renewals[i].until = 0;
     list_for_each_safe (&round->round.queue, link) {
-        const struct dot *other = &queue_task(link)->coord.wait.name;
+        const struct task_wait *wait = &queue_task(link)->coord.wait;
 
-        if (other->stamp == name->stamp && other->actor == name->actor)
+        if (wait->name.stamp == name->stamp && wait->name.actor == name->actor)
             queue_release(round, queue_task(link), WAIT_TIMED_OUT);
+        else
+            is_back |= wait->ticket == number;
     }
+    if (number != 0 && !is_back && number != reserved->ticket)
+        queue_expect(node, &round->round, number, name->stamp);
 }
 
 /* Fills in task->coord.wait when a waiter arrives. A new ticket follows this peer's clock, so that
@@ -131,6 +186,7 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
     struct txn_ticket own = txn_ticket_find(message->then);
     uint64_t *last = &round->round.last_ticket;
 
+    node_strong_pin(node, round);
     task->coord.parked_until = node->now + INSTANT_MS(message->wall_ms);
     task->coord.wait = (struct task_wait){.ticket = own.number,
                                           .name = message->name,
@@ -145,12 +201,12 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
     *last = task->coord.wait.ticket > *last ? task->coord.wait.ticket : *last;
     if (round->round.reserved.ticket == own.number)
         round->round.reserved.ticket = 0;
+    queue_note_return(&round->round, own.number);
 }
 
 bool node_queue_holds(struct node *node, struct node_task *round, struct node_task *task,
                       const struct crdt_object *object)
 {
-    bool is_arrival = task->coord.parked_until == 0;
     struct list *before = round->round.queue.prev;
     struct txn_message message;
 
@@ -159,10 +215,10 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
         !message.is_then)
         return false;
     if (message.wall_ms == 0) {
-        queue_leave(round, &message.name);
+        queue_leave(node, round, &message);
         return false;
     }
-    if (is_arrival)
+    if (task->coord.parked_until == 0)
         queue_admit(node, round, task, &message);
     while (before != &round->round.queue &&
            queue_task(before)->coord.wait.ticket > task->coord.wait.ticket)
@@ -170,8 +226,6 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
     list_remove(&task->in_load);
     list_push_front(before, &task->in_load);
     queue_advance(node, round, object);
-    if (is_arrival && task->coord.wait.is_released && task->coord.wait.outcome == WAIT_WOKEN)
-        task->coord.wait.outcome = WAIT_NOT_NEEDED;
     return true;
 }
 
@@ -179,10 +233,11 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
 static uint64_t queue_first_claim(const struct node *node, const struct task_round *round,
                                   const struct crdt_object *object)
 {
-    uint64_t first = round->reserved.ticket != 0 && node->now < round->reserved.until
-                         ? round->reserved.ticket
-                         : TICKET_NEW;
+    uint64_t first = queue_first_expected(node, round);
 
+    if (round->reserved.ticket != 0 && node->now < round->reserved.until &&
+        !round->reserved.is_open && round->reserved.ticket < first)
+        first = round->reserved.ticket;
     list_for_each (&round->queue, link) {
         const struct task_wait *wait = &queue_task(link)->coord.wait;
 
@@ -201,12 +256,15 @@ struct slice node_queue_screen(struct node *node, struct node_task *round,
     struct txn_ticket own;
     struct writer out;
 
-    if ((reserved->ticket == 0 && list_is_empty(&round->round.queue)) ||
+    if ((reserved->ticket == 0 && list_is_empty(&round->round.queue) &&
+         queue_first_expected(node, &round->round) == TICKET_NEW) ||
         !(op_is_update(&task->op, UPDATE_EDIT) ||
           (op_is_update(&task->op, UPDATE_TXN) && txn_message_take(body, &message))) ||
         message.type != UPDATE_EDIT || message.step == TXN_WAIT || queue_is_empty_key(node, object))
         return body;
     own = txn_ticket_find(message.then);
+    if (own.number <= queue_first_claim(node, &round->round, object))
+        queue_note_return(&round->round, own.number);
     if (own.number != 0 && own.number <= reserved->ticket) {
         reserved->is_used |= own.number == reserved->ticket;
         round->round.misses = 0;
@@ -237,6 +295,9 @@ instant node_queue_deadline(const struct node *node, const struct node_task *rou
                        (node->now < reserved->until || !list_is_empty(&round->round.queue));
     instant first = is_reserved ? reserved->until : INSTANT_NEVER;
 
+    for (unsigned i = 0; i < ROUND_RENEWALS; i++)
+        if (round->round.renewals[i].until > node->now)
+            first = instant_min(first, round->round.renewals[i].until);
     list_for_each (&round->round.queue, link)
         first = instant_min(first, queue_task(link)->coord.parked_until);
     return first;

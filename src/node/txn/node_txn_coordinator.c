@@ -261,6 +261,9 @@ static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_
                       struct reader *in)
 {
     bool takes = txn->client && txn->client->op.kv.txn.will_take;
+    struct reader reply = *in;
+    bool renews =
+        read_u8(&reply) == WAIT_TIMED_OUT && txn_ticket_find(key->part.then).flags & TICKET_RENEWS;
 
     if (!txn->client)
         return;
@@ -270,7 +273,7 @@ static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_
     txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
     txn->in_flight++; /* a response that arrives at once must not free the transaction */
     if (takes)
-        node_txn_withdraw(node, txn, key);
+        node_txn_withdraw(node, txn, key, renews ? read_u64(&reply) : 0);
     txn->in_flight--;
 }
 

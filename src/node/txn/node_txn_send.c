@@ -133,15 +133,19 @@ void node_txn_send_next(struct node *node, struct node_txn *txn)
             txn->status = STATUS_OVERLOAD;
 }
 
-void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except)
+void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except,
+                       uint64_t number)
 {
-    const struct txn_message message = {
+    struct txn_message message = {
         .step = TXN_WAIT, .name = txn->name, .is_then = true, .type = UPDATE_EDIT};
-    struct writer out = effects_writer(node->fx, TXN_MESSAGE_SIZE);
+    struct writer steps = effects_writer(node->fx, TXN_TICKET_SIZE);
+    struct writer out = effects_writer(node->fx, TXN_MESSAGE_SIZE + TXN_TICKET_SIZE);
     struct op op = {
         .kind = OP_UPDATE, .kv.update = UPDATE_TXN, .kv.returns_value = true, .is_brief = true};
     struct node_task *task;
 
+    txn_ticket_put(&steps, (struct txn_ticket){.number = number});
+    message.then = writer_done(&steps);
     txn_message_put(&out, &message);
     op.kv.body = writer_done(&out);
     for (uint32_t i = 0; i < txn->next && i < IN_FLIGHT_MAX; i++) {

@@ -24,11 +24,12 @@ static void assert_run(struct script_code_cache *texts, const char *text, const 
 
 TEST(test_a_script_leaves_nothing_to_the_next)
 {
-    static const char LOOK[] = "return {string.n == nil, math.abs(-1), #ARGV, type(redis.call)}";
+    static const char LOOK[] =
+        "return {getmetatable('').n == nil, math.abs(-1), #ARGV, type(redis.call)}";
     struct script_code_cache *texts = script_code_cache_new(1u << 20);
 
     for (unsigned i = 0; i < 3; i++) {
-        assert_run(texts, "string.n = 5 math.abs = 1 redis.call = 1 ARGV[2] = 1 return string.n",
+        assert_run(texts, "getmetatable('').n = 5 ARGV[2] = math.pi return getmetatable('').n",
                    ":5\r\n");
         assert_run(texts, LOOK, "*4\r\n:1\r\n:1\r\n:1\r\n$8\r\nfunction\r\n");
         assert_run(texts, "", "$-1\r\n");

@@ -79,7 +79,7 @@ TEST(test_exec_comes_before_what_follows)
 
 TEST(test_one_command_that_is_refused_refuses_all)
 {
-    static const char *const others[] = {"KEYS *", "NO", "SET k", "SELECT x", "DISCARD now"};
+    static const char *const others[] = {"DBSIZE", "NO", "SET k", "SELECT x", "DISCARD now"};
     struct owner *owner = owner_open();
 
     for (unsigned i = 0; i < sizeof others / sizeof others[0]; i++) {
