@@ -38,7 +38,7 @@ $(REDIS_ROOM)/hiredis: $(REDIS_HERE)/c/hiredis.c
 
 .PHONY: interop-redis interop-redis-py
 interop-redis: all $(REDIS_NEEDS) ## programs that sit on Redis, at redis-server and at peers; ONLY='rq limits': these
-	@.ci/deps redis-tools ruby-sidekiq
+	@.ci/deps redis-tools ruby-sidekiq php-cli php-redis php-symfony-cache
 	@BUILD=$(BUILD) $(REDIS_HERE)/programs.py $(ONLY)
 
 .PHONY: interop-redis-faults
