@@ -285,6 +285,8 @@ bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice wo
     known = is_sha ? resp_shared_find(edge, word) : shared_find_text(shared_of(edge), word);
     stores = (known || !is_sha) &&
              shared_must_store(call, known, known ? known->text->size : word.size, use);
+    if (use == USE_EVAL && !stores)
+        return false; /* it has its text, so a flush does not concern it */
     if (shared_check(call, stores || (is_sha && !known) || use == USE_EXISTS || use == USE_LOAD))
         return true;
     work->next = index + 1;
