@@ -151,41 +151,6 @@ static void run_mark_step(const struct resp_call *call, struct resp_run *run, st
                                          : slice_text(call->command->name));
 }
 
-/* Returns whether XREAD or XREADGROUP has the option BLOCK. */
-static bool run_has_block(const struct resp_call *here)
-{
-    for (uint32_t i = 1; i < here->count && !resp_is_word(here->args[i], "streams"); i++) {
-        if (resp_is_word(here->args[i], "block"))
-            return true;
-        i += resp_is_word(here->args[i], "group") ? 2 : 0;
-    }
-    return false;
-}
-
-/* Returns whether a client's script may call a command, as in Redis 7.0. False: here->fault. */
-static bool run_may_call(struct resp_call *here, bool is_read_only)
-{
-    const struct resp_command *command = here->command;
-    const char *error = NULL;
-
-    if (!resp_may_in_script(here))
-        return false;
-    if (!command)
-        error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
-    else if (command->arity > 0 ? here->count != (uint32_t)command->arity
-                                : here->count < (uint32_t)-command->arity)
-        error = "Wrong number of args calling Redis command from script";
-    else if (command->build == resp_take || strcmp(command->name, "blmove") == 0 ||
-             strcmp(command->name, "brpoplpush") == 0)
-        error = "This Redis command is not allowed from script";
-    else if (is_read_only && command->render == resp_published)
-        error = "Write commands are not allowed from read-only scripts.";
-    else if (command->build == resp_xread && run_has_block(here))
-        return resp_fault(here, PROBLEM_BAD_REQUEST, command->name,
-                          " command is not allowed with BLOCK option from scripts") == RESP_DONE;
-    return !error || resp_fault(here, PROBLEM_BAD_REQUEST, error) == RESP_DONE;
-}
-
 /* A command of a script that names a key in args[at]. DONE: `reply` answers it. */
 static enum resp_verdict run_want_key(struct resp_call *call, struct resp_run *run, unsigned at,
                                       struct slice *reply)
@@ -228,7 +193,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     here.count = count;
     here.command = resp_peer(call->conn->edge)->find_command(args[0]);
     input.is_read_only = script_is_read_only(top);
-    if (!run->are_ours[run->depth - 1] && !run_may_call(&here, input.is_read_only)) {
+    if (!run->are_ours[run->depth - 1] && !resp_script_may_call(&here, input.is_read_only)) {
         *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }

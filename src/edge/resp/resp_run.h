@@ -186,6 +186,11 @@ void resp_run_settle(const struct resp_call *call, const struct resp_run *run, s
 bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run);
 bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struct buffer *text);
 
+/* --- resp_script.c */
+/* resp_script_may_call returns whether a client's script may call a command, as in Redis 7.0.
+ * False: here->fault. */
+bool resp_script_may_call(struct resp_call *here, bool is_read_only);
+
 /* --- resp_scan.c: KEYS and SCAN in a script. FAULT: call->fault. */
 /* resp_listing_begin checks the arguments. OP: run->asked is RUN_LIST. */
 enum resp_verdict resp_listing_begin(struct resp_call *call, struct resp_run *run);

@@ -489,7 +489,9 @@ static struct slice kind_questions(const struct resp_call *call)
 
 enum resp_verdict resp_kind_ask(struct resp_call *call)
 {
-    resp_edit_ask(call, kind_questions(call));
+    call->op->kind = OP_UPDATE;
+    call->op->kv.body = kind_questions(call);
+    call->op->kv.returns_value = true;
     call->op->kv.update = UPDATE_TXN;
     call->op->kv.is_multi_row = true;
     return RESP_OP;

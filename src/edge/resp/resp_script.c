@@ -6,7 +6,7 @@
  * the next such line. */
 #include "blob.h"
 #include "redis.h"
-#include "resp.h"
+#include "resp_run.h"
 #include "script.h"
 
 /* --- built-in scripts */
@@ -160,6 +160,40 @@ RESP_RENDER(resp_script)
 }
 
 /* --- carrying them out */
+
+/* Returns whether XREAD or XREADGROUP has the option BLOCK. */
+static bool script_has_block(const struct resp_call *here)
+{
+    for (uint32_t i = 1; i < here->count && !resp_is_word(here->args[i], "streams"); i++) {
+        if (resp_is_word(here->args[i], "block"))
+            return true;
+        i += resp_is_word(here->args[i], "group") ? 2 : 0;
+    }
+    return false;
+}
+
+bool resp_script_may_call(struct resp_call *here, bool is_read_only)
+{
+    const struct resp_command *command = here->command;
+    const char *error = NULL;
+
+    if (!resp_may_in_script(here))
+        return false;
+    if (!command)
+        error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
+    else if (command->arity > 0 ? here->count != (uint32_t)command->arity
+                                : here->count < (uint32_t)-command->arity)
+        error = "Wrong number of args calling Redis command from script";
+    else if (command->build == resp_take || strcmp(command->name, "blmove") == 0 ||
+             strcmp(command->name, "brpoplpush") == 0)
+        error = "This Redis command is not allowed from script";
+    else if (is_read_only && command->render == resp_published)
+        error = "Write commands are not allowed from read-only scripts.";
+    else if (command->build == resp_xread && script_has_block(here))
+        return resp_fault(here, PROBLEM_BAD_REQUEST, command->name,
+                          " command is not allowed with BLOCK option from scripts") == RESP_DONE;
+    return !error || resp_fault(here, PROBLEM_BAD_REQUEST, error) == RESP_DONE;
+}
 
 /* EVAL text number-of-keys key ... argument ... */
 bool resp_script_input(struct resp_call *call, struct script_input *input)
