@@ -5,7 +5,11 @@
 
 #define PIECE_LEAST 32768u    /* bytes of entries that one call looks at, if there are so many */
 #define PIECE_MOST (1u << 20) /* and whatever its COUNT is */
-#define CURSOR_BOX_BITS 16u   /* 53 in all: some clients hold cursors in doubles */
+/* A call returns at most PAGE_EXTRA entries more than its COUNT or PAGE_LEAST. Scripts pass a page
+ * of COUNT 5000 to Lua's unpack, which takes fewer than 8,000 values. */
+#define PAGE_LEAST 5000u
+#define PAGE_EXTRA 2000u
+#define CURSOR_BOX_BITS 16u /* 53 in all: some clients hold cursors in doubles */
 #define CURSOR_SIZE_BITS 8u
 #define CURSOR_HASH_BITS 29u
 #define CURSOR_PREFIX_MAX ((1u << CURSOR_SIZE_BITS) - 1)
@@ -84,22 +88,26 @@ static bool pick_is_in(const struct redis_seq *seq, uint32_t box, uint64_t curso
 }
 
 /* Returns how many entries from `at` on a call covers: those before the box `end`, and those in it
- * up to the first that shares the fewest bytes with its predecessor. Sets `cursor` to that one. */
+ * up to the first that shares the fewest bytes with its predecessor. Sets `cursor` to that one.
+ * After `enough` entries, it looks for such an entry without waiting for that box. */
 static uint64_t pick_stop(const struct redis_seq *seq, struct redis_at at, uint32_t end,
-                          uint64_t *cursor)
+                          uint64_t enough, uint64_t *cursor)
 {
     struct slice before = SLICE_NONE;
     size_t shortest = SIZE_MAX;
     uint64_t count = 0, stop = 0;
 
     *cursor = 0;
-    for (; redis_seq_read(seq, &at) && (at.box <= end || stop == 0); redis_seq_next(seq, &at)) {
+    for (;
+         redis_seq_read(seq, &at) && ((at.box <= end && count <= enough + PAGE_EXTRA) || stop == 0);
+         redis_seq_next(seq, &at)) {
+        bool may_stop = at.box >= end || count >= enough;
         size_t same = 0;
 
-        while (at.box >= end && same < before.size && same < at.key.size &&
+        while (may_stop && same < before.size && same < at.key.size &&
                before.data[same] == at.key.data[same])
             same++;
-        if (at.box >= end && count > 0 && same < shortest) {
+        if (may_stop && count > 0 && same < shortest) {
             shortest = same;
             stop = count;
             *cursor = pick_cursor_of(at.box, at.key, same < CURSOR_PREFIX_MAX ? same + 1 : 0);
@@ -157,7 +165,8 @@ void redis_scan(struct redis_call *call, enum redis_type type,
         size += seq->boxes[end].size;
         looks += seq->boxes[end].count;
     }
-    covered = pick_stop(seq, from, end, &cursor);
+    covered =
+        pick_stop(seq, from, end, wanted > PAGE_LEAST ? (uint64_t)wanted : PAGE_LEAST, &cursor);
     at = from;
     for (uint64_t i = 0; i < covered && redis_seq_read(seq, &at); i++, redis_seq_next(seq, &at))
         count += glob_matches(match, at.key);

@@ -103,3 +103,30 @@ TEST(test_the_scan_continues_when_the_next_member_goes)
     for (unsigned i = 0; i < MEMBERS; i++)
         assert_int_equal(met[i], !is_gone[i]);
 }
+
+TEST(test_a_page_of_count_5000_fits_into_unpack)
+{
+    unsigned long long cursor = 0;
+    unsigned total = 0;
+    char line[64];
+
+    call_new();
+    for (unsigned i = 0; i < 49000; i++) {
+        (void)snprintf(line, sizeof line, "SADD k e:%u", i);
+        call_queue(line);
+    }
+    (void)call_exec();
+    do {
+        unsigned count = 0;
+        const char *at;
+
+        (void)snprintf(line, sizeof line, "SSCAN k %llu COUNT 5000", cursor);
+        at = call(line);
+        cursor = strtoull(strchr(at + 3, ' '), NULL, 10);
+        while ((at = strchr(at + 1, ':')))
+            count++;
+        assert_in_range(count, 1, 7000);
+        total += count;
+    } while (cursor > 0);
+    assert_int_equal(total, 49000);
+}
