@@ -88,7 +88,7 @@ static enum resp_verdict scan_build(struct resp_call *call, const struct scan_wi
         return RESP_FAULT;
     call->op->kind = OP_LIST;
     call->op->list.limit = limit;
-    call->op->list.marks_empty = !resp_is_ordered(call);
+    call->op->list.marks_empty = !edge_is_strong(call->conn->edge, call->op->ns);
     return RESP_OP;
 }
 
@@ -421,7 +421,7 @@ RESP_BUILD(resp_size_build)
 {
     call->op->kind = OP_LIST;
     call->op->list.limit = LIST_LIMIT_MAX;
-    call->op->list.marks_empty = !resp_is_ordered(call);
+    call->op->list.marks_empty = !edge_is_strong(call->conn->edge, call->op->ns);
     call->op->list.after = scan_after(call);
     call->op->list.is_snapshot = call->op->list.is_count = call->slot->resp.step == 0;
     return RESP_OP;
