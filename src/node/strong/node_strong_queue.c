@@ -10,6 +10,7 @@
 #include "node_strong_impl.h"
 
 #define RESERVED_US INSTANT_MS(100) /* for a waiter to act, in a LAN */
+#define BACKLOG_SIZE 512u           /* bytes of a list from which waiters may share a reservation */
 #define MISSES_MAX 8u
 #define TICKETS_PER_MS 1024u
 
@@ -116,6 +117,8 @@ static void queue_advance(struct node *node, struct node_task *round,
 {
     const struct round_reservation *reserved = &round->round.reserved;
     bool is_empty = queue_is_empty_key(node, object), is_first = true;
+    bool has_backlog = !is_empty && (object->values[0].body.size >= BACKLOG_SIZE ||
+                                     node_value_has_chunks(node, object));
     uint64_t expected = queue_first_expected(node, &round->round);
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
 
@@ -126,7 +129,7 @@ static void queue_advance(struct node *node, struct node_task *round,
 
         is_first &= wait->ticket <= expected;
         is_next = is_first && allowed > 0;
-        if (is_empty) /* one new element must not wake them all */
+        if (!has_backlog) /* they would race for the few elements */
             wait->flags &= (uint8_t)~TICKET_SHARES;
         if (wait->flags & TICKET_DEFERS && is_empty) {
             if (wait->has_waited) /* it will find nothing, and wait again */
