@@ -77,7 +77,7 @@ struct self_record {
     uint16_t http_port;
     struct label name, host, zone;
     struct slice tags; /* a decoded record: in the bytes it was read from */
-    uint32_t features; /* FEATURE_*; bits 16-31 reserved */
+    uint32_t features; /* FEATURE_*; bits 17-31 reserved */
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
 #define FEATURE_LABELS 1u             /* reads placement records with labels to come: gos-place-5 */
@@ -101,10 +101,11 @@ struct self_record {
 #define FEATURE_WITNESS 32768u               /* answers WITNESS */
 #define FEATURE_PORTABLE_HLL FEATURE_WITNESS /* adds to portable HyperLogLogs; same release */
 #define FEATURE_COPIES FEATURE_WITNESS       /* reads META_COPY; same release */
-#define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u                         /* its disk takes no new values */
-#define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */
-#define SELF_LOST_ROWS 8u                    /* it may have lost rows that have no other replica */
+#define FEATURE_LARGE_TXN 65536u /* recovers transactions of more than TXN_PARTS_MAX keys */
+#define SELF_LEFT 1u             /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u             /* its disk takes no new values */
+#define SELF_NO_RESERVE 4u       /* its disk takes no repairs either */
+#define SELF_LOST_ROWS 8u        /* it may have lost rows that have no other replica */
 
 enum place_state {
     PLACE_JOINING = 1,

@@ -125,6 +125,8 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
                                            "-OVERLOADED",
                                            "-LOADING",
                                            "-EXECABORT",
+                                           "-NOSCRIPT", /* sim_edge_script.c judges these two */
+                                           "-ERR the cursor is unknown",
                                            "-ERR this peer is not a replica of the partition",
                                            "-ERR the disk is full",
                                            "-ERR Protocol error: timed out", /* after a pause */

@@ -168,6 +168,9 @@ static void trips_measure(struct front *front, const struct trips_row *row, uint
     for (uint32_t i = 0; i < TRIPS_SAMPLES && !sim->failure[0]; i++, number++) {
         uint32_t peer = i % sim->node_count, count;
 
+        /* The first use of a script at a peer also stores it for the others. */
+        if (i < sim->node_count && strncmp(row->request, "EVAL ", 5) == 0)
+            (void)trips_count(front, peer, row->request, number + 1000000);
         if (row->before)
             (void)trips_count(front, i / 3 % sim->node_count, row->before, number);
         for (unsigned again = 0; row->is_repeating && again < 2; again++)

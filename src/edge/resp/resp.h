@@ -10,6 +10,7 @@
 #include "hash.h"
 #include "list.h"
 #include "resp_parse.h"
+#include "resp_shared.h"
 
 /* How a command is one answer. ONE: it is one op, or none. The others are an op for each part, a
  * run of arguments; what the parts say is added up, listed, or nothing but that all went well. */
@@ -70,25 +71,10 @@ struct resp_atomic {
     bool has_written; /* a part of a write has succeeded */
 };
 
-/* Where a walk over keys goes on. */
-struct edge_cursor {
-    uint64_t number;   /* 0: free */
-    struct buffer key; /* behind this one */
-    uint64_t client;   /* that got it */
-    uint64_t turn;     /* cursors that were given before it */
-    bool is_spent;     /* its page has been answered */
-};
-
 /* A command that took long (resp_slow.c). */
 struct edge_slow {
     uint64_t number, wall_ms, took_us;
     struct buffer text; /* its arguments, the client's address and name, as a reply has them */
-};
-
-/* A script whose SHA-1 a client may name (resp_script.c). */
-struct edge_script {
-    char sha[2 * SHA1_SIZE + 1]; /* in hex */
-    struct blob *text;           /* NULL: free */
 };
 
 /* The counters of INFO, which CONFIG RESETSTAT clears (resp_info.c). */
@@ -114,12 +100,8 @@ struct resp_peer {
         *args; /* owned; scratch for config.args_max arguments; NULL until a client connects */
     struct list redis; /* the clients, the oldest first (resp_clients.c) */
     uint64_t resp_clients, resp_counts[RESP_COMMANDS_MAX]; /* that ever came; commands by row */
-    struct edge_cursor cursors[RESP_CURSORS_MAX];          /* of SCAN */
-    uint64_t cursor_count;                                 /* that were ever given */
     struct buffer samples[RESP_SAMPLES];                   /* where RANDOMKEY continues */
-    struct edge_script scripts[RESP_SCRIPTS_MAX];          /* the newest ones */
-    unsigned script_next;
-    size_t script_bytes;                  /* of their texts, which count in the memory budget */
+    struct resp_shared shared;
     struct script_code_cache *texts;      /* those that have run, in Lua's own form */
     struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
     uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
@@ -158,6 +140,7 @@ struct edge_resp_work {
     bool is_edit;         /* its owner carries it out (resp_edit.c) */
     bool is_typed;        /* which it cannot, for the key holds a type that Redis does not have */
     uint32_t place;       /* in the op of another command, 0: it has its own */
+    struct shared_work shared;
 };
 
 /* A command in flight, or a part of one. */
@@ -258,7 +241,7 @@ const struct resp_command *resp_command_find(struct slice name);
 const char *resp_subcommands(const struct resp_command *command);
 /* resp_counts_put appends how often each command came, as Prometheus text. */
 void resp_counts_put(struct edge_out *out, const struct edge *edge);
-/* resp_scripts_close forgets the texts of scripts. */
+/* resp_scripts_close frees the cached scripts and cursors. */
 void resp_scripts_close(struct edge *edge);
 /* resp_slow_close forgets the commands that took long. */
 void resp_slow_close(struct edge *edge);
@@ -479,6 +462,8 @@ bool resp_queue_watches_elsewhere(
     const struct resp *resp); /* in a namespace that is not selected */
 bool resp_queue_watched(const struct resp *resp, uint32_t *at, struct slice *name,
                         uint64_t *revision);
+/* resp_queue_prepare calls resp_shared_prepare for the queued scripts; true: it has built an op. */
+bool resp_queue_prepare(struct resp_call *call);
 /* resp_queue_ask makes call->op of all; false: call->fault. */
 bool resp_queue_ask(struct resp_call *call);
 /* resp_queue_hear takes the answers; false: a watched key has changed, and nothing is done.
@@ -494,7 +479,6 @@ void resp_forget_all(struct resp *resp);
 /* resp_script_input says what an EVAL runs, and with what; false: call->fault. */
 bool resp_script_input(struct resp_call *call, struct script_input *input);
 
-/* --- resp_program.c */
 /* resp_program_find returns the script of a command; resp_program_input does the same for commands
  * that are made of others; input->is_resp3 is said. `names` are kept until the script has begun. */
 struct slice resp_program_find(struct slice name);
@@ -684,6 +668,7 @@ RESP_RENDER(resp_xreaded);
 /* resp_script.c */
 RESP_BUILD(resp_eval);
 RESP_RENDER(resp_evaled);
+RESP_BUILD(resp_script_build);
 RESP_RENDER(resp_script);
 RESP_RENDER(resp_exec);
 RESP_RENDER(resp_discard);

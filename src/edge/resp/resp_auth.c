@@ -156,6 +156,7 @@ bool resp_reaches(struct resp_call *call)
     /* Any client with a token needs the addresses of the peers to fail over.
      * FLUSHALL also lists the databases that the token does not cover, but shows no key of them. */
     if (op->kind == OP_PAUSE || op->kind == OP_MEMBERS ||
+        call->slot->resp.shared.op != SHARED_NONE ||
         (op->kind == OP_SPACE_GET && strcmp(call->command->name, "config") == 0) ||
         (op->kind == OP_LIST && strcmp(call->command->name, "flushall") == 0))
         return true;

@@ -198,6 +198,11 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
 
     conn->ring.open--;
     conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
+    if (call.slot->resp.shared.op != SHARED_NONE) {
+        resp_shared_hear(&call, result);
+        resp_again(&call);
+        return;
+    }
     if (!resp_of(conn)->group && resp_of(conn)->atomic.way != WAY_SIZES &&
         (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
         resp_hear(&call, result);
@@ -779,8 +784,6 @@ static void resp_stop(struct edge *edge)
     resp_scripts_close(edge);
     resp_slow_close(edge);
     free(resp_peer(edge)->args);
-    for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
-        buffer_close(&resp_peer(edge)->cursors[i].key);
     for (unsigned i = 0; i < RESP_SAMPLES; i++)
         buffer_close(&resp_peer(edge)->samples[i]);
 }
