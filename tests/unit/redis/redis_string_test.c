@@ -52,7 +52,7 @@ TEST(test_decimal_numbers)
         {"1", "1e-05", "$7 1.00001"}, {"1", "0.000000000000000006", "$19 1.00000000000000001"},
         {"-1.5", "1.5", "$1 0"},      {"99999999999999999999", "1", "$21 100000000000000000000"},
     };
-    static const char *const none[] = {"''", ".", "e5", "1e", "nan", "inf", "1e30", "1.2.3"};
+    static const char *const none[] = {"''", ".", "e5", "1e", "nan", "1e30", "1.2.3"};
     char command[64];
 
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -66,6 +66,7 @@ TEST(test_decimal_numbers)
         (void)snprintf(command, sizeof command, "incrbyfloat k %s", none[i]);
         SAYS(command, NO_FLOAT);
     }
+    SAYS("incrbyfloat k inf", "-ERR increment would produce NaN or Infinity");
 }
 
 TEST(test_parts)

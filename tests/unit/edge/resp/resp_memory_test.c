@@ -20,7 +20,8 @@ TEST(test_the_peak_is_never_below)
 
     redis_open(&client);
     client.conn->edge->config.memory = memory_late;
-    assert_false(redis_ask(&client, "INFO memory"));
+    assert_true(redis_ask(&client, "INFO memory"));
+    redis_reply(&client, &(struct result){.kind = OP_SPACE_LIST});
     assert_non_null(strstr(client_take(&client), "\r\nused_memory_peak:3145728\r\n"));
     client_close(&client);
 }
@@ -41,7 +42,8 @@ TEST(test_memory_of_the_peer)
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "MEMORY foo"));
     assert_memory_equal(client_take(&client), "-ERR unknown subcommand", 23);
-    assert_false(redis_ask(&client, "INFO memory"));
+    assert_true(redis_ask(&client, "INFO memory"));
+    redis_reply(&client, &(struct result){.kind = OP_SPACE_LIST});
     text = client_take(&client);
     assert_non_null(strstr(text, "\r\nused_memory:3145728\r\nused_memory_human:3.00M\r\n"));
     assert_non_null(strstr(text, "\r\nused_memory_peak_human:5.00M\r\n"));
