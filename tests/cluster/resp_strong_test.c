@@ -183,7 +183,7 @@ TEST(test_scripts_find_all_of_large_values)
 
 TEST(test_keys_move_between_databases)
 {
-    static const char body[] = "{\"conflict\":\"strong\"}";
+    static const char body[] = "{\"conflict\":\"strong\",\"ttl\":\"1h\"}";
     struct client_request request = {"PUT", "/v1/namespaces/db1",
                                      "Content-Type: application/json\r\n", body, sizeof body - 1};
     static const struct step steps[] = {{"RPUSH moved a b", ":2\r\n"},
@@ -197,6 +197,7 @@ TEST(test_keys_move_between_databases)
                                         {"GET moved", "$4\r\ntext\r\n"},
                                         {"SELECT 1", "+OK\r\n"},
                                         {"GET copied", "$4\r\ntext\r\n"},
+                                        {"TTL copied", ":-1\r\n"},
                                         {"LRANGE moved 0 -1", "*2\r\n$1\r\na\r\n$1\r\nb\r\n"},
                                         {"EXPIRETIME moved", ":9000000000\r\n"}};
     int fd = redis_connect(ports[0]);

@@ -256,6 +256,9 @@ static bool transfer_put_part(struct resp_call *call, struct slice ns, struct ed
     buffer_init(&steps, VALUE_SIZE_MAX);
     is_good = buffer_append(&steps, bytes, out.size) &&
               redis_step_put(&steps, EDIT_CALL, false, args, count);
+    if (count > 2 && slice_equal(args[2], slice_text("0"))) /* RESTORE applies the default TTL */
+        is_good = is_good && redis_step_put(&steps, EDIT_CALL, false,
+                                            (struct slice[]){slice_text("persist"), args[1]}, 2);
     part.then = slice_of(steps.data, steps.size);
     out = buffer_writer(text, txn_part_size(&part));
     is_good = is_good && out.data;
