@@ -60,7 +60,7 @@ struct evictor {
     struct evict_index index;
     uint32_t cursor;       /* the slot at which the next sample begins */
     uint64_t *pinned;      /* owned: the bytes of protected keys in each partition */
-    uint64_t pinned_total; /* in the cell: the last sum, plus the writes admitted here since */
+    uint64_t pinned_total; /* in the cell, at the last sum */
     bool has_sum;
     uint64_t summed, summed_part; /* the last sum of the cell, and this peer's bytes in it */
     instant retry_at;             /* no key is chosen before this */
@@ -128,9 +128,6 @@ void node_evict_uses_received(struct node *node, struct node_quota *quota, struc
 /* Returns whether the policy allows the eviction of a key that holds `object`. */
 bool node_evict_allows(const struct node *node, const struct evictor *evictor, struct slice key,
                        const struct crdt_object *object);
-/* Counts a write that adds `bytes`, and after which the row `name` holds `object`. */
-void node_evict_admitted(const struct node *node, struct evictor *evictor, struct slice name,
-                         const struct crdt_object *object, uint64_t bytes);
 
 /* --- node_evict.c */
 

@@ -3,16 +3,16 @@
 #include "files.h"
 #include "node_quota_impl.h"
 
-/* Returns whether a value has the metadata of a file. That of a closed Paxos row is not readable.
- */
-static bool policy_is_file(const struct crdt_value *value)
+/* Returns whether a value has the metadata of a file or of a Consul lock. That of a closed Paxos
+ * row is not readable. */
+static bool policy_is_protected(const struct crdt_value *value)
 {
     struct reader in = reader_over(value->meta);
 
     while (value->actor != CRDT_ORDER_ACTOR && reader_left(&in) > 0 && !in.is_bad) {
         uint8_t tag = read_u8(&in);
 
-        if (tag > META_CREATED && tag <= META_DESCRIPTION)
+        if ((tag > META_CREATED && tag <= META_DESCRIPTION) || tag == META_LOCK)
             return true;
         (void)read_slice(&in, read_u16(&in));
     }
@@ -42,7 +42,7 @@ bool node_evict_allows(const struct node *node, const struct evictor *evictor, s
 
         if (value->kind == CRDT_TOMBSTONE || value->kind == CRDT_END)
             continue;
-        if (value->kind == CRDT_TABLE || policy_is_file(value) ||
+        if (value->kind == CRDT_TABLE || policy_is_protected(value) ||
             (needs_ttl && crdt_value_expires(object, value) == 0))
             return false;
         has_value = true;
@@ -69,14 +69,4 @@ bool node_evict_permits_row(const struct node *node, struct slice row_key,
 
     return quota && quota->evictor && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
            node_evict_allows(node, quota->evictor, key, object);
-}
-
-void node_evict_admitted(const struct node *node, struct evictor *evictor, struct slice name,
-                         const struct crdt_object *object, uint64_t bytes)
-{
-    /* An element is evicted with its set or map, and those cannot have a TTL. */
-    bool is_pinned = store_name_is_element(name) ? evictor->policy == EVICTION_TTL_ONLY
-                                                 : !node_evict_allows(node, evictor, name, object);
-
-    evictor->pinned_total += is_pinned ? bytes : 0;
 }

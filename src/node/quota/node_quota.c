@@ -239,8 +239,6 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
         after = before + (data_after - data);
     if (task->kind != TASK_RECORD && data_after > data && !quota_fits(node, quota, after - before))
         return STATUS_QUOTA;
-    if (quota->evictor && task->kind != TASK_RECORD && data_after > data)
-        node_evict_admitted(node, quota->evictor, task->op.key, object, after - before);
     /* Until the sum is made again: others hear of it then. */
     quota->used = quota->used + after > before ? quota->used + after - before : 0;
     return STATUS_OK;

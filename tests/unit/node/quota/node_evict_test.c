@@ -126,6 +126,33 @@ TEST(test_keys_without_a_ttl_stay_and_can_fill_the_namespace)
     net_delete(net);
 }
 
+TEST(test_a_key_that_lacks_a_ttl_only_briefly_fills_nothing)
+{
+    struct net *net = cache_new(1, EVICTION_TTL_ONLY, CONFLICT_STRONG);
+    static const uint8_t body[QUOTA / 4];
+    struct op put = {.kind = OP_PUT, .ns = slice_text("n"), .key = slice_text("k")};
+    struct op erase = {.kind = OP_DELETE, .ns = put.ns, .key = put.key};
+
+    put.kv.body = slice_of(body, sizeof(body));
+    for (unsigned i = 0; i < 20; i++) {
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_key_with_a_consul_lock_is_protected)
+{
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
+    struct op held = net_op(OP_PUT, "leader", "v");
+
+    held.kv.meta = slice_of((const uint8_t[]){META_LOCK, 0, 1, 'x'}, 4);
+    assert_int_equal(net_do(net, 0, &held)->status, STATUS_OK);
+    cache_fill(net, 0, 100);
+    assert_int_equal(net_value(net, 0, "leader")->status, STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_a_set_is_evicted_with_all_its_members)
 {
     struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
