@@ -319,8 +319,6 @@ void node_evict_tick(struct node *node, struct node_quota *quota)
     struct evictor *evictor = quota->evictor;
     uint64_t excess;
 
-    evictor->is_active =
-        node_all_have(node, FEATURE_EVICT) && !node_history_is_set(node, node_evict_ns(evictor));
     if (evictor->use_count > 0 && node->now >= evictor->uses_due)
         node_evict_uses_send(node, quota);
     else if (evictor->use_count > 0)

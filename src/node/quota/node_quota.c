@@ -130,6 +130,13 @@ void node_quota_tick(struct node *node)
 
     ensure(quotas && quotas->count > 0);
     heap_set(&node->timers, &quotas->timer.in_timers, node->now + INSTANT_S(1));
+    for (uint32_t i = 0; i < quotas->count; i++) {
+        struct evictor *evictor = quotas->items[i].evictor;
+
+        if (evictor) /* also while this peer counts its rows, because the others evict meanwhile */
+            evictor->is_active = node_all_have(node, FEATURE_EVICT) &&
+                                 !node_history_is_set(node, node_evict_ns(evictor));
+    }
     if (!node_is_counted(node) || node_move_prepares(node, &quotas->timer))
         return;
     node_quota_count(node);

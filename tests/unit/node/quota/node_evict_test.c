@@ -216,6 +216,17 @@ TEST(test_stored_keys_are_found_even_if_the_index_is_too_small)
     net_delete(net);
 }
 
+TEST(test_a_peer_that_still_counts_its_rows_refuses_no_write)
+{
+    struct net *net = net_formed(1, 3);
+    struct op op = settings_op(EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+
+    net->peers[0].node->unknown_count++; /* as after a restart */
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    cache_fill(net, 0, 100);
+    net_delete(net);
+}
+
 TEST(test_history_and_older_peers_rule_out_eviction)
 {
     struct net *net = net_formed(2, 3);
