@@ -123,7 +123,7 @@ static int convert_made(struct convert *convert, const json_t *item,
     if (reply.status == 412)
         convert_count_one(convert, &convert->there);
     else if (reply.status == 413)
-        convert_leave(convert, item, "it exceeds the maximum value size");
+        convert_leave(convert, item, "it exceeds the maximum value size, http.value_max");
     else if (reply.status >= 400)
         code = cli_problem(convert->cli, &reply);
     else
