@@ -34,7 +34,8 @@ struct node_channels {
     uint32_t delayed_count; /* of them */
     struct map recent;      /* digest of a strong key -> its last events (node_notify_order.c) */
     struct list receivers;  /* other peers that want this peer's events */
-    bool is_ticking;        /* keyspace events have subscribers, and the timer is set */
+    bool is_ticking;        /* keyspace events or tracking have subscribers, and the timer is set */
+    uint32_t tick_count;
     struct node_timer timer;
     struct map streams;   /* id -> the last messages of a publishing process (node_witness.c) */
     uint64_t published;   /* the number of this process's last message */

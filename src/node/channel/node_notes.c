@@ -16,6 +16,7 @@
 #define NOTES_KEYS_MAX (8u * WATCH_KEYS_MAX) /* changed keys that may wait for their events */
 
 #define NOTES_TICK_US INSTANT_S(1)
+#define NOTES_FLUSH_TICKS 5u
 #define NOTES_CHANNELS (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)
 
 static const struct {
@@ -94,10 +95,12 @@ static void notes_update(struct node *node)
     struct node_channels *channels = node->channels;
     uint8_t buffer[NODE_NOTES_MAX * (1 + NS_SIZE_MAX)];
     struct writer wanted = writer_over(buffer, sizeof(buffer));
+    bool ticks = false;
 
     for (uint32_t i = 0; i < channels->note_count; i++) {
         struct node_note *note = &channels->notes[i];
 
+        ticks |= note->is_keys;
         if (note->is_keys)
             continue;
         if (!notes_watch(node, note))
@@ -107,10 +110,11 @@ static void notes_update(struct node *node)
         write_u8(&wanted, note->ns_size);
         write_slice(&wanted, notes_ns(note));
     }
-    if (wanted.size == 0 || !channels->is_ticking)
+    ticks |= wanted.size > 0;
+    if (!ticks || !channels->is_ticking)
         heap_set(&node->timers, &channels->timer.in_timers,
-                 wanted.size > 0 ? node->now + NOTES_TICK_US : INSTANT_NEVER);
-    channels->is_ticking = wanted.size > 0;
+                 ticks ? node->now + NOTES_TICK_US : INSTANT_NEVER);
+    channels->is_ticking = ticks;
     node_notify_request(node, channels->has_streams ? writer_done(&wanted) : SLICE_NONE,
                         notes_classes(channels));
 }
@@ -125,8 +129,29 @@ static void notes_choose(struct node *node)
     node->channels->has_streams = has_streams;
 }
 
+/* Garbage collection reports expired keys, but pauses while a replica is down. Tracking clients
+ * then discard everything regularly, so that they do not keep serving such a key. */
+static void notes_flush_tracking(struct node *node)
+{
+    bool is_degraded = false;
+
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        is_degraded |= place_is_in_base(record->state) && id8 != node->self &&
+                       !node_peer_is_reachable(node, id8);
+    }
+    for (uint32_t i = 0; is_degraded && i < node->channels->note_count; i++)
+        if (node->channels->notes[i].is_keys)
+            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&node->channels->notes[i]),
+                                   SLICE_NONE);
+}
+
 void node_notes_tick(struct node *node)
 {
+    if (node->place && ++node->channels->tick_count % NOTES_FLUSH_TICKS == 0)
+        notes_flush_tracking(node);
     notes_choose(node);
     node->channels->is_ticking = false;
     notes_update(node);
@@ -190,7 +215,10 @@ bool node_notes_keys(struct node *node, struct slice ns)
 {
     static const struct node_note wanted = {.is_keys = true};
 
-    return notes_begin(node, &wanted, ns);
+    if (!notes_begin(node, &wanted, ns))
+        return false;
+    notes_update(node);
+    return true;
 }
 
 void node_notes_rest(struct node *node)

@@ -224,7 +224,26 @@ TEST(test_an_isolated_peer_invalidates_tracked_keys)
     for (unsigned i = 1; i < 3; i++)
         net->cut[0][i] = net->cut[i][0] = true;
     net_run(net, 10000);
-    assert_int_equal(channel_heard(net, listener, "n", ""), 2);
+    assert_true(channel_heard(net, listener, "n", "") >= 2);
+    net_delete(net);
+}
+
+TEST(test_tracking_is_flushed_while_expiry_is_not_reported)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SUBSCRIBE,
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = LISTEN_KEYS,
+                    .subscribe.subscriber = 1,
+                    .ns = slice_text("n"),
+                    .subscribe.names = channel_name("n")};
+    ticket listener = net_ask(net, 0, &op);
+
+    net_run(net, 20000);
+    assert_int_equal(channel_heard(net, listener, "n", ""), 1); /* when the watch went live */
+    net_kill(net, 2);
+    net_run(net, 30000);
+    assert_in_range(channel_heard(net, listener, "n", ""), 5, 8);
     net_delete(net);
 }
 
