@@ -177,7 +177,6 @@ struct resp {
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
     bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
     bool has_queued_write;           /* since MULTI */
-    bool probes_cluster;             /* its library uses cluster mode wherever CLUSTER works */
     uint64_t watch_expiry_ms;        /* the earliest expiry of a watched key; UINT64_MAX: none */
     uint32_t queued;                 /* commands since MULTI */
     uint32_t patterns;               /* those of `listens` that are patterns */
@@ -342,10 +341,10 @@ static inline bool resp_is_blocked(const struct resp *resp)
     return resp->is_paused ||
            (edge_ring_count(ring) > 0 && resp_slot_at(ring, ring->head)->is_patient);
 }
-/* resp_cluster_is returns whether the setting resp.cluster has this value. */
-static inline bool resp_cluster_is(const struct edge *edge, const char *value)
+/* resp_is_cluster returns whether the peer presents itself as a node of a Redis Cluster. */
+static inline bool resp_is_cluster(const struct edge *edge)
 {
-    return slice_equal(edge_setting_text(edge, "resp.cluster"), slice_text(value));
+    return slice_equal(edge_setting_text(edge, "resp.cluster"), slice_text("true"));
 }
 /* resp_memory_now tells how much memory the peer has. */
 struct edge_memory resp_memory_now(const struct resp_call *call);

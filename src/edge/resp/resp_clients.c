@@ -405,14 +405,6 @@ static enum resp_verdict clients_unpause(struct resp_call *call)
 
 #define NAME_MAX_SIZE 1024u
 
-/* These libraries switch to cluster mode if CLUSTER commands work, and then reject SELECT and
- * commands whose keys have different slots. They give their names before they try. */
-static void client_note_library(struct resp *resp, struct slice name)
-{
-    resp->probes_cluster |= resp_is_word(name, "rueidis") || resp_is_word(name, "valkey") ||
-                            (name.size > 0 && memmem(name.data, name.size, "SE.Redis", 8));
-}
-
 bool resp_client_name(struct resp_call *call, struct slice name)
 {
     char *copy = NULL;
@@ -430,7 +422,6 @@ bool resp_client_name(struct resp_call *call, struct slice name)
     }
     if (copy)
         memcpy(copy, name.data, name.size);
-    client_note_library(call->resp, name);
     free(call->resp->name);
     call->resp->name = copy;
     return true;
@@ -473,8 +464,6 @@ static enum resp_verdict client_nod(struct resp_call *call)
 
 static enum resp_verdict client_set_info(struct resp_call *call)
 {
-    if (resp_is_word(call->args[2], "lib-name"))
-        client_note_library(call->resp, call->args[3]);
     client_put_ok(call);
     return RESP_DONE;
 }

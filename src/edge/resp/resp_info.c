@@ -133,7 +133,7 @@ static void info_server(struct edge_out *out, const struct resp_call *call)
     (void)snprintf(run_id, sizeof run_id, "%016llx%024llx", (unsigned long long)config->id8,
                    (unsigned long long)edge->born_ms);
     EDGE_PUT(out, "# Server\r\nredis_version:" REDIS_VERSION "\r\nredis_mode:");
-    edge_put_text(out, resp_cluster_is(edge, "always") ? "cluster" : "standalone");
+    edge_put_text(out, resp_is_cluster(edge) ? "cluster" : "standalone");
     EDGE_PUT(out, "\r\nrun_id:");
     edge_put_text(out, run_id);
     EDGE_PUT(out, "\r\narch_bits:64\r\ngossamer_version:");
@@ -375,7 +375,7 @@ RESP_RENDER(resp_info)
     if (info_has(call, "errorstats"))
         info_errors(&out, &resp_peer(call->conn->edge)->stats);
     if (info_has(call, "cluster"))
-        edge_put_text(&out, resp_cluster_is(call->conn->edge, "always")
+        edge_put_text(&out, resp_is_cluster(call->conn->edge)
                                 ? "# Cluster\r\ncluster_enabled:1\r\n\r\n"
                                 : "# Cluster\r\ncluster_enabled:0\r\n\r\n");
     if (result && result->status == STATUS_OK && info_has(call, "keyspace"))

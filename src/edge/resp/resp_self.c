@@ -136,8 +136,7 @@ RESP_RENDER(resp_hello)
     resp_put_text(call->out, "id");
     resp_put_number(call->out, (int64_t)call->resp->number);
     resp_put_text(call->out, "mode");
-    resp_put_text(call->out,
-                  resp_cluster_is(call->conn->edge, "always") ? "cluster" : "standalone");
+    resp_put_text(call->out, resp_is_cluster(call->conn->edge) ? "cluster" : "standalone");
     resp_put_text(call->out, "role");
     resp_put_text(call->out, "master");
     resp_put_text(call->out, "modules");

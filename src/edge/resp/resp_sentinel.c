@@ -441,8 +441,8 @@ static void cluster_info(struct resp_call *call, const struct result *result)
                    "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
                    "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:%u\r\n"
                    "cluster_size:1\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n"
-                   "cluster_enabled:%d\r\n",
-                   1 + sentinel_count(result), resp_cluster_is(call->conn->edge, "always"));
+                   "cluster_enabled:1\r\n",
+                   1 + sentinel_count(result));
     resp_put_text(call->out, text);
 }
 
@@ -490,10 +490,7 @@ static const struct sentinel_word *cluster_find(const struct resp_call *call)
 /* Returns whether this client is to see a server without cluster support. */
 static bool cluster_is_hidden(const struct resp_call *call)
 {
-    const struct edge *edge = call->conn->edge;
-
-    return call->resp->base.local.family == 0 || resp_cluster_is(edge, "never") ||
-           (call->resp->probes_cluster && !resp_cluster_is(edge, "always"));
+    return call->resp->base.local.family == 0 || !resp_is_cluster(call->conn->edge);
 }
 
 RESP_BUILD(resp_cluster_build)
@@ -530,6 +527,7 @@ RESP_RENDER(resp_cluster)
     else
         return resp_fault(
             call, PROBLEM_BAD_REQUEST,
-            "This instance has cluster support disabled: every peer serves every key");
+            "This instance has cluster support disabled: every peer serves every key. Set "
+            "resp.cluster for clients in cluster mode");
     return RESP_DONE;
 }

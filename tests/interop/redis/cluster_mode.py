@@ -47,7 +47,7 @@ def cli(port: str, *words: str) -> str:
 
 
 def main() -> int:
-    with cluster() as peers:
+    with cluster("--set", "resp.cluster=true") as peers:
         ports = [peer.split(":")[1] for peer in peers]
         results = {
             name: survives(words, i + 1, ports[i])

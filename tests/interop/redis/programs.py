@@ -145,7 +145,7 @@ def free_base() -> int:
 
 
 @contextmanager
-def cluster() -> Iterator[list[str]]:
+def cluster(*flags: str) -> Iterator[list[str]]:
     """Three new peers; yields where each listens for Redis clients."""
     base = free_base()
     run = ROOM / f"run-{os.getpid()}"
@@ -157,7 +157,7 @@ def cluster() -> Iterator[list[str]]:
 
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended"))  # so that the peers end, too
     try:
-        script("cluster-scripts/up", str(PEERS))
+        script("cluster-scripts/up", str(PEERS), *(["--", *flags] if flags else []))
         yield [f"127.0.0.1:{base + 2001 + i}" for i in range(PEERS)]
     finally:
         script("cluster-scripts/down")

@@ -121,9 +121,13 @@ TEST(test_what_is_refused)
 
 TEST(test_cluster_clients_see_one_shard_of_the_live_peers)
 {
+    static const char *const on[] = {"true"};
+    static const struct edge_setting setting = {.key = "resp.cluster", .items = on, .count = 1};
     struct client client;
 
     open_at(&client, NULL, &HERE);
+    client.conn->edge->config.settings = &setting;
+    client.conn->edge->config.setting_count = 1;
     assert_string_equal(
         ask(&client, "CLUSTER SLOTS"),
         "*1\r\n*4\r\n:0\r\n:16383\r\n"
@@ -142,12 +146,11 @@ TEST(test_cluster_clients_see_one_shard_of_the_live_peers)
     client_close(&client);
 }
 
-TEST(test_a_library_that_probes_for_a_cluster_finds_none)
+TEST(test_a_library_that_probes_for_a_cluster_finds_none_by_default)
 {
     struct client client;
 
     open_at(&client, NULL, &HERE);
-    assert_string_equal(ask(&client, "CLIENT SETINFO LIB-NAME rueidis"), "+OK\r\n");
     assert_has(ask(&client, "CLUSTER SLOTS"), "cluster support disabled");
     client_close(&client);
 }
