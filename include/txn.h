@@ -115,6 +115,7 @@ struct txn_ticket {
 #define TICKET_DEFERS 1u
 #define TICKET_SHARES 2u    /* the client may be woken together with others of its peer */
 #define TICKET_RENEWS 4u    /* the client waits again if this wait times out */
+#define TICKET_LEAVES 8u    /* a wait only gives up the ticket's claims, and ends at once */
 #define TXN_TICKET_SIZE 16u /* bytes of the step */
 
 /* txn_ticket_put appends the step. txn_ticket_find returns the highest ticket among steps. */
@@ -127,6 +128,7 @@ enum txn_wait_outcome {
     WAIT_WOKEN,
     WAIT_NOT_NEEDED, /* the client was admitted as soon as it arrived */
     WAIT_TIMED_OUT,
+    WAIT_QUEUED, /* it waited for other clients, but the key always had a value */
 };
 
 /* --- the messages of a coordinator to a participant, or to the record. Numbers are on the wire. */

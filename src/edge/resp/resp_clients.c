@@ -345,7 +345,8 @@ static enum resp_verdict resp_clients_unblock(struct resp_call *call)
         run = blocked.slot->is_patient ? resp_run_of(&blocked) : NULL;
     }
     /* A client that is checking its keys may be taking an element, so its outcome comes first. */
-    if (run && (run->asked != RUN_WAIT || blocked.slot->base.state != SLOT_OPEN))
+    if (run && (run->asked != RUN_WAIT || run->ticket.flags == TICKET_LEAVES ||
+                blocked.slot->base.state != SLOT_OPEN))
         return call->conn->now - call->slot->asked < UNBLOCK_WAIT_US
                    ? RESP_OP
                    : resp_fault(call, PROBLEM_OVERLOADED,

@@ -6,7 +6,7 @@
  * commands can run as one op (resp_batch.c, resp_run_batch.c). */
 #include "ensure.h"
 #include "hash.h"
-#include "resp.h"
+#include "resp_run.h"
 #include <stdlib.h>
 
 #define STRANGER_ARGS 10u   /* of a client that has yet to show a token: HELLO 3 AUTH ... */
@@ -136,6 +136,11 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
 
     edge_reply_begin(conn, call->number, &answer, resp_room(result));
     call->out = &answer.out;
+    if (call->resp->runs && resp_wait_has_left(call)) { /* even if that op has failed */
+        resp_finish(call, &answer, RESP_DONE, NULL);
+        call->out = NULL;
+        return;
+    }
     if (resp_join(call) == JOIN_LIST && !call->slot->part)
         resp_put_count(call->out, 1);
     if (verdict != RESP_FAULT && call->resp->batch && !call->slot->part)
@@ -152,6 +157,8 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && resp_is_alone(conn))
         verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
+    if (verdict == RESP_DONE && call->resp->runs && !answer.out.is_full)
+        verdict = resp_wait_leave(call, resp_reply_text(&answer));
     if (verdict == RESP_FAULT && call->fault->problem == PROBLEM_NOT_READY &&
         call->fault->detail[0] != '-') /* client libraries retry after this prefix */
         (void)resp_fault(call, PROBLEM_NOT_READY,

@@ -104,7 +104,8 @@ struct resp_run {
     struct txn_ticket ticket; /* of a blocking pop; with the flags for its next wait */
     bool is_contested;        /* it waits only for the key `contested` */
     uint32_t contested;
-    bool has_slept; /* it has waited for an empty key */
+    bool has_slept;  /* it has waited for an empty key */
+    bool has_claims; /* it was woken from a wait for several keys, which may keep its position */
     struct run_listing listing;
 };
 
@@ -216,6 +217,11 @@ bool resp_wait_requeue(const struct resp_call *call, struct resp_run *run);
  * TIMED_OUT: the command has time left, and waits again. */
 enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_run *run,
                                      const struct result *result);
+/* resp_wait_leave is called with the final reply of a command. OP: the command first gives up the
+ * claims that it has not used, and run->reply keeps the reply meanwhile. Otherwise DONE. */
+enum resp_verdict resp_wait_leave(struct resp_call *call, struct slice reply);
+/* resp_wait_has_left writes that reply and returns true, if the command has kept one. */
+bool resp_wait_has_left(struct resp_call *call);
 /* resp_wait_ignores returns whether the reply about a key counts as nil. A client that has blocked
  * keeps waiting if its source gets a value of another type. */
 bool resp_wait_ignores(const struct resp_call *call, const struct resp_run *run,

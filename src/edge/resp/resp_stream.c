@@ -101,13 +101,15 @@ static enum resp_verdict stream_learn(struct resp_call *call, const struct strea
                                       const struct slice *reply)
 {
     struct buffer before = call->slot->base.body; /* the arguments may be stored in it */
-    bool is_good;
+    bool is_good, is_blocked = true;              /* no stream can have an entry for it yet */
 
     for (uint32_t at = ask->first + ask->keys; at < call->count; at++) {
         const uint8_t *line;
 
-        if (!resp_is_word(call->args[at], "$"))
+        if (!resp_is_word(call->args[at], "$")) {
+            is_blocked = false;
             continue;
+        }
         line = memchr(reply->data, '\n', reply->size);
         if (reply->data[0] != '$' || !line) {
             edge_put(call->out, reply->data, reply->size);
@@ -117,6 +119,7 @@ static enum resp_verdict stream_learn(struct resp_call *call, const struct strea
             slice_of(line + 1, reply->size - 3 - (size_t)(line - reply->data));
         reply++;
     }
+    call->slot->is_patient = is_blocked;
     buffer_init(&call->slot->base.body, RESP_COMMAND_MAX);
     is_good = resp_keep(call);
     buffer_close(&before);

@@ -18,6 +18,7 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
     if (call->command->build == resp_xread) {
         if (resp_stream_waits(call, &us))
             run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
+        run->has_slept = call->slot->is_patient; /* it blocked when it resolved `$` */
         return true;
     }
     for (size_t i = 0; i < sizeof last / sizeof last[0]; i++)
@@ -74,13 +75,54 @@ enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_r
 
     if (run->ticket.number == TICKET_NEW && number != 0)
         run->ticket.number = number;
+    run->has_slept |=
+        run->ticket.flags == 0 || (run->ticket.flags == TICKET_SHARES &&
+                                   (outcome == WAIT_WOKEN || outcome == WAIT_TIMED_OUT));
+    run->has_claims |= outcome != WAIT_TIMED_OUT && !run->is_contested && run->key_count > 1;
     if (outcome == WAIT_TIMED_OUT && run->until > call->conn->now)
         return WAIT_TIMED_OUT;
-    run->has_slept |= run->ticket.flags == 0 ||
-                      (run->ticket.flags == TICKET_SHARES && outcome != WAIT_NOT_NEEDED);
     run->ticket.flags = 0;
     run->is_contested = false;
     return outcome == WAIT_NOT_NEEDED ? WAIT_NOT_NEEDED : WAIT_WOKEN;
+}
+
+enum resp_verdict resp_wait_leave(struct resp_call *call, struct slice reply)
+{
+    struct resp_run *run = resp_run_of(call);
+    const char *name = call->command->name;
+    uint32_t first = strstr(name, "mpop") ? 3 : 1;
+    int64_t count = 1; /* a move waits only for its source */
+    struct slice key;
+
+    if (!run || run->ticket.number == 0 || run->ticket.number == TICKET_NEW ||
+        !(run->has_claims || slice_has_prefix(reply, slice_text("-"))))
+        return RESP_DONE;
+    resp_args(call);
+    if (call->command->build == resp_take)
+        count = call->count - 2;
+    else if (first == 3 && !resp_number(call, call->args[2], &count))
+        return RESP_DONE;
+    resp_run_clear(run);
+    for (uint32_t i = 0; i < count && first + i < call->count; i++)
+        if (resp_key_name(call, call->args[first + i], &key))
+            (void)resp_run_key(run, key);
+    run->reply.size = 0;
+    if (!buffer_append(&run->reply, reply.data, reply.size))
+        return RESP_DONE; /* the claims then expire */
+    run->ticket.flags = TICKET_LEAVES;
+    run->is_contested = run->is_settled = false;
+    run->asked = RUN_WAIT;
+    return RESP_OP;
+}
+
+bool resp_wait_has_left(struct resp_call *call)
+{
+    const struct resp_run *run = resp_run_of(call);
+
+    if (!run || run->ticket.flags != TICKET_LEAVES)
+        return false;
+    edge_put(call->out, run->reply.data, run->reply.size);
+    return true;
 }
 
 bool resp_wait_ignores(const struct resp_call *call, const struct resp_run *run, struct slice reply)
@@ -108,7 +150,7 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bo
     uint8_t flags = run->ticket.flags;
     bool is_good = true;
 
-    call->slot->is_patient = true;
+    call->slot->is_patient |= !(flags & (TICKET_DEFERS | TICKET_LEAVES));
     run->ticket.flags |= left >= INSTANT_MS(RUN_WAIT_MS) ? TICKET_RENEWS : 0;
     for (uint32_t i = 0; i < run->key_count && is_good; i++)
         if (!run->is_contested || i == run->contested)

@@ -112,11 +112,10 @@ struct task_coord {
         uint64_t revision; /* at which the client found nothing */
         struct dot name;   /* of its transaction */
         uint8_t flags;     /* TICKET_* bits */
-        uint8_t outcome;   /* enum txn_wait_outcome, if `is_released` */
+        uint8_t outcome;   /* enum txn_wait_outcome, if it were woken now */
         bool is_released;
-        bool has_waited; /* it was not released on arrival */
-        bool is_legacy;  /* it comes from an older peer, which sends no tickets */
-    } wait;              /* of a client that will consume the new data (node_strong_queue.c) */
+        bool is_legacy; /* it comes from an older peer, which sends no tickets */
+    } wait;             /* of a client that will consume the new data (node_strong_queue.c) */
     struct {
         bool is_known;
         uint64_t revision;

@@ -37,8 +37,7 @@ static bool queue_wants(const struct task_wait *wait, const struct crdt_object *
 static void queue_release(struct node_task *round, struct node_task *task, uint8_t outcome)
 {
     task->coord.wait.is_released = true;
-    task->coord.wait.outcome =
-        outcome == WAIT_WOKEN && !task->coord.wait.has_waited ? WAIT_NOT_NEEDED : outcome;
+    task->coord.wait.outcome = outcome;
     list_remove(&task->in_load);
     list_push_back(&round->round.waiting, &task->in_load);
 }
@@ -132,14 +131,14 @@ static void queue_advance(struct node *node, struct node_task *round,
         if (!has_backlog) /* they would race for the few elements */
             wait->flags &= (uint8_t)~TICKET_SHARES;
         if (wait->flags & TICKET_DEFERS && is_empty) {
-            if (wait->has_waited) /* it will find nothing, and wait again */
+            if (wait->outcome != WAIT_NOT_NEEDED) /* it will find nothing, and wait again */
                 queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
-            queue_release(round, task, WAIT_WOKEN);
+            queue_release(round, task, wait->outcome);
         } else if (!is_empty && (wait->flags & TICKET_DEFERS || queue_wants(wait, object)) &&
                    (is_next || (is_first && queue_shares(reserved, wait)))) {
             allowed -= is_next;
             queue_reserve(node, round, wait);
-            queue_release(round, task, WAIT_WOKEN);
+            queue_release(round, task, wait->outcome);
         } else if (node->now >= task->coord.parked_until) {
             if (wait->flags & TICKET_RENEWS) {
                 queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
@@ -147,22 +146,29 @@ static void queue_advance(struct node *node, struct node_task *round,
             }
             queue_release(round, task, WAIT_TIMED_OUT);
         } else if (is_empty || queue_wants(wait, object)) {
-            wait->has_waited = true;
+            wait->outcome = is_empty || wait->outcome == WAIT_WOKEN ? WAIT_WOKEN : WAIT_QUEUED;
             is_first = false;
         }
     }
 }
 
-/* Withdraws a wait that has ended at another key. If it has timed out there, the message has the
- * ticket with which the client will wait again. */
+/* Withdraws a wait that has ended at another key. The client keeps its position if it will wait
+ * again, or if it may pop from this key, which has a value or may get one from a transaction. With
+ * TICKET_LEAVES, its command has finished and all its claims end. */
 static void queue_leave(struct node *node, struct node_task *round,
-                        const struct txn_message *message)
+                        const struct txn_message *message, bool is_empty)
 {
     struct round_reservation *reserved = &round->round.reserved;
-    uint64_t number = txn_ticket_find(message->then).number;
+    struct txn_ticket own = txn_ticket_find(message->then);
     const struct dot *name = &message->name;
-    bool is_back = false;
+    bool keeps = own.flags & TICKET_RENEWS || !is_empty || round->round.lock_holder.stamp != 0;
 
+    if (own.flags & TICKET_LEAVES) {
+        if (reserved->ticket == own.number)
+            reserved->ticket = round->round.misses = 0;
+        queue_note_return(&round->round, own.number);
+        return;
+    }
     if (reserved->name.stamp == name->stamp && reserved->name.actor == name->actor)
         reserved->ticket = 0;
     for (unsigned i = 0; i < ROUND_RENEWALS; i++)
@@ -174,10 +180,10 @@ static void queue_leave(struct node *node, struct node_task *round,
         if (wait->name.stamp == name->stamp && wait->name.actor == name->actor)
             queue_release(round, queue_task(link), WAIT_TIMED_OUT);
         else
-            is_back |= wait->ticket == number;
+            keeps &= wait->ticket != own.number;
     }
-    if (number != 0 && !is_back && number != reserved->ticket)
-        queue_expect(node, &round->round, number, name->stamp);
+    if (own.number != 0 && keeps && own.number != reserved->ticket)
+        queue_expect(node, &round->round, own.number, name->stamp);
 }
 
 /* Fills in task->coord.wait when a waiter arrives. A new ticket follows this peer's clock, so that
@@ -195,6 +201,7 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
                                           .name = message->name,
                                           .revision = (uint64_t)edit_take(&in).number,
                                           .flags = own.flags,
+                                          .outcome = WAIT_NOT_NEEDED,
                                           .is_legacy = own.number == 0};
     if (own.number == 0 || own.number == TICKET_NEW) {
         uint64_t now = node_wall_ms(node) * TICKETS_PER_MS;
@@ -218,7 +225,7 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
         !message.is_then)
         return false;
     if (message.wall_ms == 0) {
-        queue_leave(node, round, &message);
+        queue_leave(node, round, &message, queue_is_empty_key(node, object));
         return false;
     }
     if (task->coord.parked_until == 0)
@@ -266,8 +273,12 @@ struct slice node_queue_screen(struct node *node, struct node_task *round,
         message.type != UPDATE_EDIT || message.step == TXN_WAIT || queue_is_empty_key(node, object))
         return body;
     own = txn_ticket_find(message.then);
-    if (own.number <= queue_first_claim(node, &round->round, object))
+    if (own.number != TICKET_NEW && own.number <= queue_first_claim(node, &round->round, object)) {
+        /* This request may only read or lock the key, so the claim lasts until the key changes. */
+        if (reserved->ticket == 0 && own.number == queue_first_expected(node, &round->round))
+            queue_reserve(node, round, &(struct task_wait){.ticket = own.number});
         queue_note_return(&round->round, own.number);
+    }
     if (own.number != 0 && own.number <= reserved->ticket) {
         reserved->is_used |= own.number == reserved->ticket;
         round->round.misses = 0;

@@ -63,6 +63,21 @@ static void txn_start_ready(struct node *node)
     node->txns->is_starting = false;
 }
 
+/* Starts a wait. One that only gives up a client's claims is answered at once. */
+static void txn_wait(struct node *node, struct node_txn *txn)
+{
+    struct txn_ticket own = txn_ticket_find(txn->keys[0].part.then);
+
+    txn_start(node, txn, false);
+    if (txn->client->op.kv.txn.will_take && own.flags & TICKET_LEAVES) {
+        txn->next = txn->count;
+        node_txn_withdraw(node, txn, NULL, own);
+        node_task_answer(txn->client, SLICE_NONE, txn->name.stamp);
+        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+    }
+    node_txn_enter(node, txn, PHASE_WAIT);
+}
+
 void node_txn_begin(struct node *node, struct node_task *task)
 {
     uint32_t keys = txn_count(task->op.kv.body);
@@ -94,13 +109,14 @@ void node_txn_begin(struct node *node, struct node_task *task)
     txn->writer = task->op.writer;
     txn->is_delete = task->op.kv.txn.is_drop;
     txn->is_optional = task->op.kv.txn.is_optional;
-    if (task->op.wait_ms || node_txn_is_read_only(node, txn)) {
-        txn_start(node, txn, false);
-        node_txn_enter(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_READ);
-        return;
+    if (task->op.wait_ms) {
+        txn_wait(node, txn);
+    } else if (node_txn_is_read_only(node, txn)) {
+        node_txn_start_read(node, txn);
+    } else {
+        node_txn_enqueue(node, txn);
+        txn_start_ready(node);
     }
-    node_txn_enqueue(node, txn);
-    txn_start_ready(node);
 }
 
 void node_txn_start(struct node *node, struct node_txn *txn)
@@ -262,8 +278,9 @@ static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_
 {
     bool takes = txn->client && txn->client->op.kv.txn.will_take;
     struct reader reply = *in;
-    bool renews =
-        read_u8(&reply) == WAIT_TIMED_OUT && txn_ticket_find(key->part.then).flags & TICKET_RENEWS;
+    bool is_woken = read_u8(&reply) != WAIT_TIMED_OUT;
+    bool renews = !is_woken && txn_ticket_find(key->part.then).flags & TICKET_RENEWS;
+    struct txn_ticket own = {is_woken || renews ? read_u64(&reply) : 0, renews ? TICKET_RENEWS : 0};
 
     if (!txn->client)
         return;
@@ -273,7 +290,7 @@ static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_
     txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
     txn->in_flight++; /* a response that arrives at once must not free the transaction */
     if (takes)
-        node_txn_withdraw(node, txn, key, renews ? read_u64(&reply) : 0);
+        node_txn_withdraw(node, txn, key, own);
     txn->in_flight--;
 }
 

@@ -181,10 +181,10 @@ void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phas
 /* Returns whether another message of the current phase should be sent now. */
 bool node_txn_can_send(const struct node *node, const struct node_txn *txn);
 void node_txn_send_next(struct node *node, struct node_txn *txn);
-/* One key has ended the wait of a consumer. Removes the consumer from the other keys' queues.
- * Unless its ticket `number` is 0, they keep its position, because it will wait again. */
+/* Removes a consumer from the queues of all keys but `except`, which may be NULL. The keys may keep
+ * the position of its ticket, unless the number is 0 (node_strong_queue.c). */
 void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except,
-                       uint64_t number);
+                       struct txn_ticket own);
 
 /* --- node_txn_state.c */
 

@@ -134,7 +134,7 @@ void node_txn_send_next(struct node *node, struct node_txn *txn)
 }
 
 void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except,
-                       uint64_t number)
+                       struct txn_ticket own)
 {
     struct txn_message message = {
         .step = TXN_WAIT, .name = txn->name, .is_then = true, .type = UPDATE_EDIT};
@@ -144,7 +144,7 @@ void node_txn_withdraw(struct node *node, const struct node_txn *txn, const stru
         .kind = OP_UPDATE, .kv.update = UPDATE_TXN, .kv.returns_value = true, .is_brief = true};
     struct node_task *task;
 
-    txn_ticket_put(&steps, (struct txn_ticket){.number = number});
+    txn_ticket_put(&steps, own);
     message.then = writer_done(&steps);
     txn_message_put(&out, &message);
     op.kv.body = writer_done(&out);

@@ -173,3 +173,87 @@ TEST(test_a_blocked_client_ignores_a_source_of_another_type)
         owner_close(owner);
     }
 }
+
+TEST(test_XREAD_is_blocked_once_it_has_the_last_ids)
+{
+    static const char *const commands[] = {"XREAD BLOCK 0 STREAMS s $",
+                                           "XREAD BLOCK 0 STREAMS s t $ $",
+                                           "XREAD BLOCK 0 STREAMS t s $ 0"};
+
+    for (unsigned i = 0; i < 3; i++) {
+        struct owner *owner = owner_open();
+        bool is_open;
+
+        assert_true(redis_ask(&owner->client, commands[i]));
+        assert_true(owner_answer(owner));
+        owner_other(owner, "set s text");
+        while ((is_open = owner_answer(owner)) && !owner->client.op.wait_ms)
+            continue;
+        owner_other(owner, "del s");
+        owner_other(owner, "xadd s 1-1 field value");
+        while (is_open)
+            is_open = owner_answer(owner);
+        assert_has(client_take(&owner->client), i < 2 ? "field" : "-WRONGTYPE");
+        owner_close(owner);
+    }
+}
+
+/* Answers the ops of a command up to its next wait, and returns the ticket of that wait. */
+static struct txn_ticket next_wait(struct owner *owner)
+{
+    struct txn_part part;
+    struct reader in;
+
+    while (!owner->client.op.wait_ms)
+        assert_true(owner_answer(owner));
+    in = reader_over(owner->client.op.kv.body);
+    assert_true(txn_part_take(&in, &part));
+    return txn_ticket_find(part.then);
+}
+
+/* Ends that wait as a proposer does, with the ticket 7. */
+static void end_wait(struct owner *owner, enum txn_wait_outcome outcome)
+{
+    uint8_t bytes[1 + 8] = {(uint8_t)outcome};
+    struct result_value value = {.type = TYPE_VALUE, .body = slice_of(bytes, sizeof bytes)};
+
+    bytes_store_u64(bytes + 1, 7);
+    assert_true(redis_reply(
+        &owner->client, &(struct result){.kind = OP_UPDATE, .value_count = 1, .values = &value}));
+}
+
+TEST(test_a_failed_command_gives_up_its_reservation)
+{
+    struct owner *owner = owner_open();
+
+    owner_other(owner, "set k text");
+    assert_true(redis_ask(&owner->client, "BLMOVE k j LEFT LEFT 0"));
+    (void)next_wait(owner);
+    end_wait(owner, WAIT_QUEUED);
+    assert_true(next_wait(owner).flags & TICKET_LEAVES);
+    assert_false(owner_answer(owner));
+    assert_has(client_take(&owner->client), "-WRONGTYPE");
+    owner_close(owner);
+}
+
+TEST(test_an_element_is_delivered_even_if_the_claims_cannot_be_given_up)
+{
+    static const char *const commands[] = {"BLPOP a b c 0", "BLMPOP 0 3 a b c LEFT"};
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct owner *owner = owner_open();
+        struct txn_ticket own;
+
+        assert_true(redis_ask(&owner->client, commands[i]));
+        while (next_wait(owner).flags & TICKET_DEFERS)
+            end_wait(owner, WAIT_NOT_NEEDED);
+        owner_other(owner, "rpush a element");
+        end_wait(owner, WAIT_WOKEN);
+        own = next_wait(owner);
+        assert_true(own.number == 7 && own.flags & TICKET_LEAVES);
+        assert_int_equal(txn_count(owner->client.op.kv.body), 3);
+        assert_false(redis_reply(&owner->client, &(struct result){.status = STATUS_OVERLOAD}));
+        assert_has(client_take(&owner->client), "element");
+        owner_close(owner);
+    }
+}
