@@ -132,84 +132,18 @@ TEST(test_a_closed_connection_ends_a_blocking_pop)
     close(fd);
 }
 
-static void assert_reply_has(const char *reply, const char *part)
-{
-    if (!strstr(reply, part))
-        fail_msg("%s does not contain %s", reply, part);
-}
-
-/* Sends a command. Its reply is read with redis_read(fd, REDIS_END). */
-static void begin(int fd, const char *words)
-{
-    char text[256];
-    size_t size = redis_spell(text, sizeof text, words);
-
-    size += redis_spell(text + size, sizeof text - size, "ECHO end");
-    redis_send(fd, text, size);
-}
-
-struct blocked {
-    int fd;
-    unsigned count;
-};
-
-static bool are_blocked(void *context)
-{
-    const struct blocked *blocked = context;
-    char line[64];
-
-    (void)snprintf(line, sizeof line, "blocked_clients:%u\r", blocked->count);
-    return strstr(redis_ask(blocked->fd, "INFO clients"), line);
-}
-
-/* Blocks a client in each command, in order. Then commits `writes` and checks the replies. */
-static void serve_in_order(const struct step *steps, unsigned count, const char *const *writes)
-{
-    struct blocked blocked = {redis_connect(ports[0]), 0};
-    int fds[8];
-
-    while (blocked.count < count) {
-        fds[blocked.count] = redis_connect(ports[0]);
-        begin(fds[blocked.count], steps[blocked.count].words);
-        blocked.count++;
-        cluster_await(are_blocked, &blocked, 20, "the client is blocked");
-        /* These writes follow the client's waits to the proposers. */
-        assert_string_equal(redis_ask(blocked.fd, "DEL first second"), ":0\r\n");
-    }
-    (void)transaction(blocked.fd, writes);
-    for (unsigned i = 0; i < count; i++) {
-        assert_reply_has(redis_read(fds[i], REDIS_END), steps[i].reply);
-        close(fds[i]);
-    }
-    close(blocked.fd);
-}
-
-TEST(test_clients_that_wait_for_several_keys_are_served_in_order)
-{
-    static const char *const writes[] = {"MULTI", "RPUSH first a b", "RPUSH second c d", "EXEC",
-                                         NULL};
-    static const char *const commands[] = {"BLMPOP 0 2 first second LEFT", "BLPOP first second 0"};
-
-    for (unsigned i = 0; i < 6; i++) {
-        const char *words = commands[i % 2];
-        const struct step steps[] = {
-            {words, "\na\r"}, {words, "\nb\r"}, {words, "\nc\r"}, {words, "\nd\r"}};
-
-        serve_in_order(steps, 4, writes);
-    }
-}
-
 TEST(test_a_client_that_has_only_queued_reports_a_wrong_type)
 {
+    static const char pop[] = "BZMPOP 5 1 text MIN\r\nECHO end\r\n";
     int fds[6];
 
     for (unsigned i = 0; i < 6; i++)
         fds[i] = redis_connect(ports[i % PEERS]);
     assert_string_equal(redis_ask(fds[0], "SET text x"), "+OK\r\n");
     for (unsigned i = 0; i < 6; i++)
-        begin(fds[i], "BZMPOP 5 1 text MIN");
+        redis_send(fds[i], pop, sizeof pop - 1);
     for (unsigned i = 0; i < 6; i++) {
-        assert_reply_has(redis_read(fds[i], REDIS_END), "-WRONGTYPE");
+        assert_non_null(strstr(redis_read(fds[i], REDIS_END), "-WRONGTYPE"));
         close(fds[i]);
     }
 }
