@@ -132,6 +132,22 @@ TEST(test_a_closed_connection_ends_a_blocking_pop)
     close(fd);
 }
 
+TEST(test_a_client_that_has_only_queued_reports_a_wrong_type)
+{
+    static const char pop[] = "BZMPOP 5 1 text MIN\r\nECHO end\r\n";
+    int fds[6];
+
+    for (unsigned i = 0; i < 6; i++)
+        fds[i] = redis_connect(ports[i % PEERS]);
+    assert_string_equal(redis_ask(fds[0], "SET text x"), "+OK\r\n");
+    for (unsigned i = 0; i < 6; i++)
+        redis_send(fds[i], pop, sizeof pop - 1);
+    for (unsigned i = 0; i < 6; i++) {
+        assert_non_null(strstr(redis_read(fds[i], REDIS_END), "-WRONGTYPE"));
+        close(fds[i]);
+    }
+}
+
 TEST(test_transactions)
 {
     static const char *const one[] = {"WATCH k other", "MULTI", "INCR k",
