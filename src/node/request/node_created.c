@@ -34,6 +34,19 @@ static struct slice created_lock(struct slice meta)
     return SLICE_NONE;
 }
 
+struct slice node_created_holder(const struct crdt_value *value)
+{
+    static const uint8_t none[16];
+    struct reader in = reader_over(created_lock(value->meta));
+    struct slice session;
+
+    (void)read_slice(&in, 3 + 1); /* the tag, the length and `deletes` */
+    session = read_slice(&in, sizeof none);
+    return value->kind != CRDT_VALUE || in.is_bad || memcmp(session.data, none, sizeof none) == 0
+               ? SLICE_NONE
+               : session;
+}
+
 void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new)
 {
     struct slice before = old->meta, meta = new->meta, lock;

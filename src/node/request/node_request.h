@@ -51,6 +51,8 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
 /* Adds the creation of the key to the metadata of `new`, which replaces the live value `old`, if
  * either has META_CREATED. It also keeps the key's META_LOCK (node_created.c). */
 void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new);
+/* Returns the Consul session that holds the lock on a value, or an empty slice. */
+struct slice node_created_holder(const struct crdt_value *value);
 /* Applies the task's write to `object`. Returns STATUS_OK, or the reason for refusing it. */
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object);
 /* quorum has counted. `done` lives in the arena of this step. */

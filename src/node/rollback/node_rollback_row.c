@@ -1,6 +1,7 @@
 /* node_rollback_row.c: compares the past row of a key with its present row. A rollback gives values
  * new dots, and chunks new names, so those do not count. */
 #include "node_rollback_impl.h"
+#include "request/node_request.h"
 #include "table.h"
 
 /* Decodes a row into what a client sees now. */
@@ -44,7 +45,8 @@ bool rollback_row_read(struct node *node, struct slice bytes, struct rollback_ro
     row->value = object->values[winner];
     row->is_live = true;
     row->is_collection = (crdt_object_types(object) & CRDT_ROOT_TYPES) != 0;
-    row->is_held_lock = row->value.kind == CRDT_TABLE && table_is_lock(row->value.body);
+    row->is_held_lock = row->value.kind == CRDT_TABLE ? table_is_lock(row->value.body)
+                                                      : node_created_holder(&row->value).size > 0;
     return true;
 }
 

@@ -26,6 +26,12 @@ static const char *archived_refusal(const struct op *op, const struct crdt_value
         return value->kind == CRDT_TOMBSTONE ? SAVED_SAME : NULL;
     if (present->kind == CRDT_TABLE && table_is_lock(present->body))
         return SAVED_KEPT;
+    /* A Consul lock keeps its holder, unless that holder was itself restored from an older backup.
+     */
+    if (!slice_equal(node_created_holder(present), node_created_holder(value)) &&
+        (crdt_order_origin(order) == order->revision ||
+         crdt_order_origin(order) > op->kv.archived.revision))
+        return SAVED_KEPT;
     if (op->kv.archived.replaces)
         return NULL;
     if (crdt_order_origin(order) == op->kv.archived.revision ||

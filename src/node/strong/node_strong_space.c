@@ -16,8 +16,8 @@ static uint64_t space_weight(const struct node *node, const struct crdt_value *v
                                                              : value->body.size;
 }
 
-/* Returns whether a change stores new data. Deleting, removing elements and setting a time to live
- * do not; replacing a value by another of the same size does. */
+/* Returns whether a change stores new data. Deleting, removing elements, setting a time to live and
+ * releasing a lock do not; replacing a value by another of the same size does. */
 static bool space_adds_data(const struct node *node, const struct crdt_object *before,
                             const struct crdt_object *after)
 {
@@ -27,10 +27,21 @@ static bool space_adds_data(const struct node *node, const struct crdt_object *b
         return false;
     if (before->value_count == 0 || old->kind == CRDT_TOMBSTONE)
         return true;
-    if (new->kind == CRDT_TABLE) /* leases are renewed and revoked without a change of size */
+    /* Leases are renewed and revoked, and Consul's locks released, without a change of size. */
+    if (new->kind == CRDT_TABLE ||
+        (node_created_holder(old).size > 0 && node_created_holder(new).size == 0))
         return space_weight(node, new) > space_weight(node, old);
     return space_weight(node, new) >= space_weight(node, old) &&
            !(slice_equal(new->body, old->body) && slice_equal(new->meta, old->meta));
+}
+
+/* Returns whether a row only records a removal: that of a file, whose content is in another
+ * namespace, or that of a Consul lock, which starts a lock delay (consul_lease.c). */
+static bool space_is_exempt(const struct op *op)
+{
+    return slice_equal(op->ns, slice_text(FILES_NAMESPACE)) ||
+           (slice_equal(op->ns, slice_text(SESSIONS_NAMESPACE)) &&
+            slice_has_prefix(op->key, slice_text("delay/")));
 }
 
 /* Returns whether gossip reports so many full replicas that the others are no majority. */
@@ -63,9 +74,7 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
                                const struct crdt_object *before, const struct crdt_object *after)
 {
     const struct task_round *round = &node_strong_round(node, task)->round;
-    /* Deleting a file writes a record. The content of files is in other namespaces. */
-    bool adds_data = space_adds_data(node, before, after) &&
-                     !slice_equal(task->op.ns, slice_text(FILES_NAMESPACE));
+    bool adds_data = space_adds_data(node, before, after) && !space_is_exempt(&task->op);
     bool is_retained = node_history_is_set(node, task->op.ns) && !node_op_is_purge(&task->op) &&
                        !crdt_object_is_dead(before, 0);
     enum status status = STATUS_OK;

@@ -49,3 +49,23 @@ TEST(test_a_time_outside_the_history_is_refused)
     assert_int_equal(roll_back(net, "other", now, false), STATUS_NO_HISTORY);
     net_delete(net);
 }
+
+TEST(test_a_key_that_a_consul_session_holds_is_skipped)
+{
+    struct net *net = history_net();
+    uint8_t meta[3 + 23] = {META_LOCK, [4] = 1};
+    struct writer length = writer_over(meta + 1, 2);
+    struct op op = {.kind = OP_PUT,
+                    .ns = slice_text("strong"),
+                    .key = slice_text("a/lock"),
+                    .kv = {.body = slice_text("held"), .meta = slice_of(meta, sizeof meta)}};
+    uint64_t then;
+
+    write_u16(&length, 23);
+    history_put(net, "strong", "a/lock", "free");
+    then = history_moment(net);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(roll_back(net, "strong", then, false), STATUS_OK);
+    assert_string_equal(history_do(net, OP_GET, "strong", "a/lock", 0)->bodies[0], "held");
+    net_delete(net);
+}

@@ -1,6 +1,7 @@
 /* node_strong_space_test.c: strong keys on full disks. */
 #include "gc_net.h"
 #include "list_net.h"
+#include "txn.h"
 
 static void restart_all(struct net *net)
 {
@@ -138,5 +139,40 @@ TEST(test_competing_reads_on_full_disks_never_report_a_storage_failure)
         assert_int_not_equal(net->peers[0].status, STATUS_UNKNOWN_OUTCOME);
         assert_int_not_equal(net->peers[2].status, STATUS_UNKNOWN_OUTCOME);
     }
+    net_delete(net);
+}
+
+/* Returns a write of a value that has Consul's lock, held by a session unless that is 0. */
+static struct op locked_put(const char *value, uint8_t session)
+{
+    static uint8_t meta[3 + 23] = {META_LOCK};
+    struct op op = strong_op(OP_PUT, value);
+    struct writer out = writer_over(meta + 1, 2);
+
+    write_u16(&out, 23);
+    meta[4] = session;
+    op.kv.meta = slice_of(meta, sizeof meta);
+    return op;
+}
+
+TEST(test_a_consul_lock_is_released_on_full_disks)
+{
+    struct net *net = strong_net(3);
+    struct op op = locked_put("a", 1);
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    set_full(net, 3, true);
+    op = locked_put("larger", 0);
+    is_refused(net, 0, &op);
+    op = locked_put("b", 0);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    op = locked_put("b", 2);
+    is_refused(net, 2, &op);
+    op = strong_op(OP_PUT, "a");
+    op.ns = slice_text(SESSIONS_NAMESPACE);
+    op.key = slice_text("session/1");
+    is_refused(net, 0, &op);
+    op.key = slice_text("delay/1");
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
 }
