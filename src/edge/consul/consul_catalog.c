@@ -89,17 +89,8 @@ void consul_service_reply(struct edge_answer *answer, const struct result *resul
 
 void consul_nodes_reply(struct edge_answer *answer, const struct result *result)
 {
-    uint32_t at = 0;
-    uint64_t home;
-    json_t *body;
-
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
-    while ((home = consul_home_next(answer->edge, &at)))
-        if (consul_home_matches(answer, home))
-            consul_keep(answer, body, consul_node(answer->edge, home));
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    if (!consul_has_failed(answer, result))
+        consul_reply(answer, consul_index(answer, SLICE_NONE), consul_nodes(answer));
 }
 
 /* {"Node": {..}, "Services": {"web-1": {..}}}, or null for an unknown node, as in Consul. */

@@ -91,6 +91,8 @@ void consul_keep(const struct edge_answer *answer, json_t *into, json_t *row);
  * if that is wanted. */
 typedef json_t *consul_make(const struct edge *edge, const struct catalog_instance *instance);
 json_t *consul_rows(const struct edge_answer *answer, consul_make *make);
+/* consul_nodes makes the list of nodes, sorted by distance if that is requested, then by name. */
+json_t *consul_nodes(const struct edge_answer *answer);
 /* consul_services_of makes an object of the instances registered at a peer, by their IDs. */
 json_t *consul_services_of(const struct edge_answer *answer, uint64_t id8);
 /* consul_index tells the last change of a service, of a name that is empty: of any. */

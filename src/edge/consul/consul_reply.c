@@ -142,6 +142,46 @@ json_t *consul_rows(const struct edge_answer *answer, consul_make *make)
     return rows;
 }
 
+struct node_row {
+    uint32_t distance;
+    json_t *node;
+};
+
+static int node_row_compare(const void *a, const void *b)
+{
+    const struct node_row *one = a, *other = b;
+    const char *name = json_string_value(json_object_get(one->node, "Node"));
+    const char *other_name = json_string_value(json_object_get(other->node, "Node"));
+
+    if (one->distance != other->distance)
+        return one->distance > other->distance ? 1 : -1;
+    return strcmp(name ? name : "", other_name ? other_name : "");
+}
+
+json_t *consul_nodes(const struct edge_answer *answer)
+{
+    uint64_t home, near = near_id(answer, consul_ask_of(answer->slot)->near);
+    uint32_t at = 0, count = 0;
+    struct node_row *found;
+    json_t *rows;
+
+    while (consul_home_next(answer->edge, &at))
+        count++;
+    found = calloc(count + 1, sizeof *found);
+    rows = found ? json_array() : NULL; /* without memory the connection is closed */
+    at = count = 0;
+    while (found && (home = consul_home_next(answer->edge, &at)))
+        if (consul_home_matches(answer, home))
+            found[count++] = (struct node_row){near_distance(&answer->edge->config, near, home),
+                                               consul_node(answer->edge, home)};
+    if (count > 1)
+        qsort(found, count, sizeof *found, node_row_compare);
+    for (uint32_t i = 0; i < count; i++)
+        consul_keep(answer, rows, found[i].node);
+    free(found);
+    return rows;
+}
+
 json_t *consul_services_of(const struct edge_answer *answer, uint64_t id8)
 {
     const struct catalog *catalog = answer->edge->config.catalog;

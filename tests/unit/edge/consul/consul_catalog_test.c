@@ -41,6 +41,10 @@ TEST(test_the_catalog)
     json_decref(json);
     json = consul_get(&consul, "/v1/catalog/nodes");
     assert_int_equal(json_array_size(json), 2);
+    assert_text(json, "0.Node", "peer-1");
+    json_decref(json);
+    json = consul_get(&consul, "/v1/catalog/nodes?near=peer-2");
+    assert_text(json, "0.Node", "peer-2");
     json_decref(json);
     json = consul_get(&consul, "/v1/catalog/node/peer-2");
     assert_text(json, "Node.Node", "peer-2");
