@@ -175,6 +175,68 @@ TEST(test_expiry_wakes_a_blocking_query_and_spares_later_writes)
     expect("PUT /v1/session/renew/$1", "", 404, "");
 }
 
+static bool is_gone(void *line)
+{
+    return strstr(expect(line, "", 200, ""), "[]");
+}
+
+/* There are more keys than one transaction releases. */
+TEST(test_a_listing_and_a_deletion_start_the_lock_delays_of_an_expired_session)
+{
+    static char body[16384];
+    size_t size = 0;
+
+    create(1, "{'TTL':'1s','LockDelay':'60s'}");
+    create(2, "");
+    for (unsigned i = 0; i < 100; i++)
+        size += (size_t)snprintf(body + size, sizeof body - size,
+                                 "%c{\"KV\":{\"Verb\":\"lock\",\"Key\":\"%s/%02u\","
+                                 "\"Session\":\"%s\"}}]",
+                                 i ? ',' : '[', i < 90 ? "listed" : "deleted", i, ids[1]) -
+                1;
+    assert_int_equal(client_put(&consuls[0], "/v1/txn", body, NULL).status, 200);
+    cluster_await(is_gone, "GET /v1/session/info/$1", 10, "the end of the session");
+    assert_null(strstr(expect("GET /v1/kv/listed/?recurse", "", 200, "listed/89"), "Session"));
+    put("PUT /v1/kv/listed/01?acquire=$2", false);
+    put("PUT /v1/kv/listed/89?acquire=$2", false);
+    put("DELETE /v1/kv/deleted/?recurse", true);
+    expect("GET /v1/kv/deleted/?keys", "", 404, "");
+    put("PUT /v1/kv/deleted/99?acquire=$2", false);
+}
+
+/* Runs `gossamer` at the first peer, and returns its exit status. */
+static int run_tool(const char *const words[4])
+{
+    char path[256], addr[32], log[256];
+    const char *argv[8] = {path, "--addr", addr, words[0], words[1], words[2], words[3]};
+
+    snprintf(path, sizeof path, "%s/gossamer", getenv("BUILD") ? getenv("BUILD") : "build");
+    snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
+    snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
+    return proc_wait(proc_start((char *const *)(uintptr_t)argv, log), 60000);
+}
+
+TEST(test_a_restore_does_not_move_locks)
+{
+    char file[256];
+
+    snprintf(file, sizeof file, "%s/backup", cluster.directory);
+    create(1, "");
+    create(2, "");
+    put("PUT /v1/kv/moved?acquire=$1", true);
+    put("PUT /v1/kv/freed?acquire=$1", true);
+    put("PUT /v1/kv/same?acquire=$1", true);
+    assert_int_equal(run_tool((const char *[4]){"backup", file}), 0);
+    put("PUT /v1/kv/moved?release=$1", true);
+    put("PUT /v1/kv/moved?acquire=$2", true);
+    put("PUT /v1/kv/freed?release=$1", true);
+    expect("PUT /v1/kv/same", "later", 200, "true");
+    (void)run_tool((const char *[4]){"restore", file, "--replace", "--yes"});
+    expect("GET /v1/kv/same", "", 200, "'Value':'dg==','Session':'$1'");
+    expect("GET /v1/kv/moved", "", 200, "'Session':'$2'");
+    expect("GET /v1/kv/freed", "", 200, "'Value':'dg==','Create");
+}
+
 TEST(test_a_critical_check_ends_a_session)
 {
     next = 0;

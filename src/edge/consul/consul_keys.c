@@ -1,7 +1,12 @@
 /* consul_keys.c: the state and the steps that all requests for keys and sessions have in common. */
 #include "consul_impl.h"
 
-#define POLL_MS 1000u /* between two checks of the sessions on which a blocking query depends */
+#include "hash.h"
+
+/* The time between two checks of the sessions on which a blocking query depends. */
+#define POLL_MS 1000u
+#define POLL_STEP_MS 125u
+#define POLL_MAX_MS 30000u
 
 static void keys_close(void *route_data)
 {
@@ -82,14 +87,30 @@ bool consul_keys_refuse(struct edge_answer *answer, const struct result *result)
     return true;
 }
 
+/* A query that finds a session ended changes its keys, and so wakes all equal queries. Therefore
+ * only the first few in each second poll soon. The others take over if those clients leave. */
+static uint32_t keys_poll_ms(const struct consul_ask *ask)
+{
+    struct consul_memory *memory = ask->keys.edge->states[LISTENER_CONSUL];
+    uint64_t hash = hash_xxh64(ask->index, ask->name.data, ask->name.size);
+    uint64_t tag = hash + ask->keys.edge->wall_ms / 1000;
+    struct consul_poll *poll = &memory->polls[hash % CONSUL_POLLS_MAX];
+
+    if (poll->tag != tag)
+        *poll = (struct consul_poll){.tag = tag};
+    poll->count += poll->count < POLL_MAX_MS / POLL_STEP_MS;
+    return poll->count * POLL_STEP_MS > POLL_MS ? poll->count * POLL_STEP_MS : POLL_MS;
+}
+
 uint32_t consul_wait_ms(struct flow *flow, bool polls)
 {
     struct consul_ask *ask = consul_ask_of(flow->context);
     uint64_t elapsed_ms = flow->elapsed / INSTANT_MS(1);
     uint32_t left_ms = elapsed_ms < ask->wait_ms ? ask->wait_ms - (uint32_t)elapsed_ms : 1;
+    uint32_t poll_ms = polls ? keys_poll_ms(ask) : left_ms;
 
-    if (polls && left_ms > POLL_MS)
-        return POLL_MS;
+    if (poll_ms < left_ms)
+        return poll_ms;
     ask->keys.turn = TURN_LAST;
     return left_ms;
 }

@@ -7,14 +7,24 @@
 #include "http/edge_http.h"
 #include "txn.h"
 
-/* The index that this peer last returned for a listing of Consul's keys (consul_list.c). An array
- * of them is the state of the listener. */
+/* The index that this peer last returned for a listing of Consul's keys (consul_list.c). */
 #define EDGE_LISTINGS_MAX 32768u /* five times NODE_WAITS_MAX, so that hardly any is evicted */
 #define EDGE_LISTINGS_WAYS 16u   /* entries in which a prefix may be stored */
 struct edge_listing {
     uint64_t name, content; /* hashes of the prefix, and of the keys with their entity tags */
     uint64_t index;
     uint64_t used_ms; /* wall clock time of the last request; 0: the entry is free */
+};
+
+/* The state of the listener. */
+#define CONSUL_POLLS_MAX 4096u
+struct consul_memory {
+    struct edge_listing listings[EDGE_LISTINGS_MAX];
+    /* Counts the equal blocking queries that have begun to wait in this second (consul_wait_ms). */
+    struct consul_poll {
+        uint64_t tag; /* a hash of the query, plus the second */
+        uint32_t count;
+    } polls[CONSUL_POLLS_MAX];
 };
 
 /* The low bits of a key's index, below the time: jq and JavaScript keep 53 bits of a number. */
@@ -63,13 +73,16 @@ struct consul_session {
 /* The held keys that a request has seen (consul_holder.c). */
 struct consul_holders {
     flow_step *done;
-    struct buffer keys; /* n x (session | length u16 | key) */
-    size_t at;          /* the offset of the next one to check */
-    struct slice key;   /* the one that is being checked */
-    uint32_t delay_ms;  /* what is left of the lock delay of its session */
-    unsigned attempts;  /* to release it */
-    bool has_ended;     /* the last check has found a session that has ended */
-    bool is_optional;   /* a stale read continues if the check fails */
+    struct buffer
+        keys;          /* n x (session | revision u64 | length u16 | metadata | length u16 | key) */
+    size_t at, next;   /* the offsets of the one that is being checked, and of the next one */
+    size_t batches_at; /* the keys before this offset are read again, and released one by one */
+    struct slice key;  /* the one that is being checked */
+    uint32_t delay_ms; /* what is left of the lock delay of its session */
+    unsigned attempts; /* to release it */
+    bool has_ended;    /* the last check has found a session that has ended */
+    bool has_old_peer; /* SESSIONS_NAMESPACE has refused a request */
+    bool is_optional;  /* a stale read continues if the check fails */
 };
 
 /* A blocking query answers as soon as it has read again after its last wait. */
@@ -99,6 +112,7 @@ struct consul_keys {
     uint64_t previous;          /* `print` of the previous pass over the keys */
     uint32_t listed, counted;   /* the keys of this pass, and those of a snapshot before it */
     unsigned repeats;           /* passes before this one */
+    unsigned wakeups;           /* events that have ended a wait */
     bool is_full;               /* it has no place in one answer */
     size_t last_size;
     uint8_t last[KEY_SIZE_MAX + 1]; /* the last key that was listed */
@@ -120,7 +134,8 @@ bool consul_fail(struct flow *flow, enum edge_problem problem, const char *detai
 /* consul_keys_refuse answers with that problem and returns true, if there is one. */
 bool consul_keys_refuse(struct edge_answer *answer, const struct result *result);
 /* consul_wait_ms returns the time for the next wait of a blocking query. The end of a session
- * changes no key by itself, so a query that `polls` for one waits a second at a time. */
+ * changes no key by itself, so a query that `polls` for one waits a second at a time, or longer if
+ * other queries poll for the same. */
 uint32_t consul_wait_ms(struct flow *flow, bool polls);
 /* consul_get_op returns a linearizable read. */
 struct op consul_get_op(const struct consul_keys *keys, struct slice ns, struct slice key);
@@ -226,9 +241,10 @@ void consul_delay_start(struct consul_keys *keys, struct slice key, uint32_t ms)
 void consul_delay_require(struct consul_keys *keys, struct slice key, uint64_t revision);
 
 /* --- consul_holder.c */
-/* consul_holder_add adds a key to `keys->holders`. consul_holder_note does so, and returns true,
- * if the value names a session. */
-void consul_holder_add(struct consul_keys *keys, const struct consul_id *id, struct slice key);
+/* consul_holder_add adds a key to `keys->holders`; `value` is NULL if the key was not read.
+ * consul_holder_note does so, and returns true, if the value names a session. */
+void consul_holder_add(struct consul_keys *keys, const struct consul_id *id, struct slice key,
+                       const struct result_value *value);
 bool consul_holder_note(struct consul_keys *keys, struct slice key,
                         const struct result_value *value);
 /* consul_holders_check releases or deletes each of those keys whose session has ended. `done` must

@@ -6,7 +6,7 @@
  *                       '--> it is not: answer
  *   PUT ?cas=N      read --> it is N --> write If-Match: etag --> true, or false
  *                       '--> it is not: false
- *   DELETE ?recurse lock the prefix --> delete its keys --> release the lock
+ *   DELETE ?recurse lock the prefix --> list its keys --> delete them --> release the lock
  *
  * If a read finds the key held by a session, that session is checked first (consul_holder.c). In a
  * strong namespace, every write therefore begins with a read. `acquire` and `release` are
@@ -275,21 +275,73 @@ enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
     return VERDICT_OP;
 }
 
+static bool kv_tree_erased(struct flow *flow, const struct result *result)
+{
+    const struct op *tree = &consul_keys_of(flow)->read;
+    struct op op = consul_lock(tree->ns, tree->key, tree->lock);
+
+    return result->status == STATUS_OK && op.lock != 0 && consul_next(flow, &op, NULL);
+}
+
+static bool kv_tree_erase(struct flow *flow)
+{
+    const struct op *tree = &consul_keys_of(flow)->read;
+    struct op op = {.kind = OP_ERASE,
+                    .awaits_job = true, /* its end is what counts */
+                    .lock = tree->lock,
+                    .ns = tree->ns,
+                    .erase.prefix = tree->key};
+
+    return consul_next(flow, &op, kv_tree_erased);
+}
+
+static flow_step kv_tree_listed;
+
+static bool kv_tree_page(struct flow *flow)
+{
+    const struct consul_keys *keys = consul_keys_of(flow);
+    struct op op = {.kind = OP_LIST,
+                    .lock = keys->read.lock,
+                    .ns = keys->read.ns,
+                    .list = {.prefix = keys->read.key,
+                             .after = slice_of(keys->last, keys->last_size),
+                             .limit = LIST_LIMIT_DEFAULT}};
+
+    return consul_next(flow, &op, kv_tree_listed);
+}
+
+static bool kv_tree_checked(struct flow *flow, const struct result *result)
+{
+    (void)result;
+    return consul_keys_of(flow)->last_size > 0 ? kv_tree_page(flow) : kv_tree_erase(flow);
+}
+
+/* The keys of ended sessions are released before the deletion, so that their lock delays start. */
+static bool kv_tree_listed(struct flow *flow, const struct result *result)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+
+    if (result->status != STATUS_OK)
+        return false;
+    keys->last_size = keys->holders.keys.size = 0;
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
+        const struct result_item *item = &result->list.items[i];
+
+        (void)consul_holder_note(keys, item->key, &item->value);
+        if (result->list.is_truncated && item->key.size <= KEY_SIZE_MAX)
+            memcpy(keys->last, item->key.data, keys->last_size = item->key.size);
+    }
+    return consul_holders_check(flow, kv_tree_checked);
+}
+
 static bool kv_delete_tree(struct flow *flow, const struct result *result)
 {
-    const struct op *tree = &consul_ask_of(flow->context)->keys.read;
-    struct op op = consul_lock(tree->ns, tree->key, flow->op.lock);
+    struct consul_keys *keys = consul_keys_of(flow);
 
-    if (flow->op.kind == OP_ERASE)
-        return result->status == STATUS_OK && op.lock != 0 && flow_continue(flow, &op);
-    if (op.lock != 0 || consul_lock_has_failed(result))
+    if (consul_lock_has_failed(result))
         return false;
-    op = (struct op){.kind = OP_ERASE,
-                     .awaits_job = true, /* its end is what counts */
-                     .lock = result->status == STATUS_OK ? result->lock : 0,
-                     .ns = tree->ns,
-                     .erase.prefix = tree->key};
-    return flow_continue(flow, &op);
+    keys->read.lock = result->status == STATUS_OK ? result->lock : 0;
+    return edge_is_strong(keys->edge, keys->read.ns) ? kv_tree_page(flow) : kv_tree_erase(flow);
 }
 
 enum edge_verdict consul_kv_delete(struct edge_call *call)

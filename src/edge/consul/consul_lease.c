@@ -174,7 +174,13 @@ bool consul_lease_renew(struct flow *flow, flow_step *done)
     return lease_send(flow, &request, slice_text(keys->session.name), lease_changed);
 }
 
-bool consul_lease_end(struct flow *flow, flow_step *done)
+static bool lease_ended(struct flow *flow, const struct result *result)
+{
+    lease_forget(&consul_keys_of(flow)->session);
+    return lease_changed(flow, result);
+}
+
+static bool lease_end(struct flow *flow, flow_step *step)
 {
     struct consul_keys *keys = consul_keys_of(flow);
     struct table_range all = {slice_text(ENTRY_KEY), slice_of("", 1)}; /* keys and record */
@@ -185,10 +191,21 @@ bool consul_lease_end(struct flow *flow, flow_step *done)
     table_build_op(&request, &(struct table_op){.kind = TABLE_DELETE, .range = all});
     table_build_op(&request, &(struct table_op){.kind = TABLE_REVOKE, .lease = LEASE_SESSION});
     lease_put_delay(&request, consul_record_lock(keys->session.record).delay_ms);
-    lease_forget(&keys->session);
     keys->session.has_delay = true;
-    keys->session.done = done;
-    return lease_send(flow, &request, slice_text(keys->session.name), lease_changed);
+    return lease_send(flow, &request, slice_text(keys->session.name), step);
+}
+
+bool consul_lease_end(struct flow *flow, flow_step *done)
+{
+    consul_keys_of(flow)->session.done = done;
+    return lease_end(flow, lease_ended);
+}
+
+/* While a peer is older, a failed check cannot end a session, so the session keeps its keys. */
+static bool lease_failed(struct flow *flow, const struct result *result)
+{
+    return result->status == STATUS_FOREIGN ? consul_keys_of(flow)->session.done(flow, result)
+                                            : lease_ended(flow, result);
 }
 
 /* Takes the record, with its indexes, from the table of a session. */
@@ -206,7 +223,7 @@ static bool lease_decode(struct consul_keys *keys, struct slice value)
         json_t *shown;
 
         if (session->notes_keys && slice_has_prefix(entry->name, slice_text(ENTRY_KEY)))
-            consul_holder_add(keys, &session->id, entry->value);
+            consul_holder_add(keys, &session->id, entry->value, NULL);
         if (!slice_equal(entry->name, slice_text(ENTRY_RECORD)))
             continue;
         session->record = json_loadb((const char *)entry->value.data, entry->value.size, 0, NULL);
@@ -232,7 +249,7 @@ static bool lease_found(struct flow *flow, const struct result *result)
         result->values[0].type == TYPE_TABLE && !lease_decode(keys, result->values[0].body))
         return consul_fail(flow, PROBLEM_INTERNAL, "the record of a session cannot be decoded");
     if (session->record && consul_record_has_failed(keys->edge, session->record))
-        return consul_lease_end(flow, session->done);
+        return lease_end(flow, lease_failed);
     return session->done(flow, result);
 }
 

@@ -15,6 +15,7 @@
 #include "hash.h"
 
 #define REPEATS_MAX 3u  /* passes before the lock is taken */
+#define WAKEUPS_MAX 8u  /* a query returns after so many events, even if nothing has changed */
 #define AFTER_LARGE 32u /* keys of the page after a large value, which is likely to be cut too */
 #define UNCOUNTED UINT32_MAX /* a cluster with cells or older peers cannot count at one instant */
 
@@ -44,8 +45,9 @@ static struct edge_listing *list_entry_of(struct edge *edge, const struct op *re
 {
     uint64_t name = hash_xxh64(hash_xxh64(0, read->ns.data, read->ns.size), read->list.prefix.data,
                                read->list.prefix.size);
-    struct edge_listing *all = edge->states[LISTENER_CONSUL];
-    struct edge_listing *listings = all + name % (EDGE_LISTINGS_MAX - EDGE_LISTINGS_WAYS);
+    struct consul_memory *memory = edge->states[LISTENER_CONSUL];
+    struct edge_listing *listings =
+        memory->listings + name % (EDGE_LISTINGS_MAX - EDGE_LISTINGS_WAYS);
     struct edge_listing *oldest = listings;
 
     for (size_t i = 0; i < EDGE_LISTINGS_WAYS; i++) {
@@ -226,7 +228,9 @@ static bool list_waited(struct flow *flow, const struct result *result)
         keys->cursor = result->watch.cursor.stamp != 0 ? result->watch.cursor : keys->cursor;
         return consul_holders_check(flow, list_polled);
     }
-    keys->turn = TURN_LAST;
+    /* A slow replica may report a change that the client has already seen. */
+    if (result->watch.event != WATCH_BEAT)
+        keys->turn = ++keys->wakeups < WAKEUPS_MAX ? TURN_READ : TURN_LAST;
     keys->is_settled = false;
     return list_restart(flow);
 }

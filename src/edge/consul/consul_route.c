@@ -63,6 +63,5 @@ static const struct edge_route routes[] = {
 
 const struct edge_routes consul_routes = {.routes = routes,
                                           .count = sizeof routes / sizeof routes[0],
-                                          .state_size =
-                                              sizeof(struct edge_listing[EDGE_LISTINGS_MAX]),
+                                          .state_size = sizeof(struct consul_memory),
                                           .page = "docs/reference/consul.md"};

@@ -224,6 +224,68 @@ TEST_ANEW(test_the_cluster_decides_the_namespace)
     assert_slice(consul.client.op.ns, "consul-kv");
 }
 
+/* Fails the current op; true if a further op came out of it. */
+static bool failed(enum status status)
+{
+    client_reply(&consul.client, &(struct result){.kind = consul.client.op.kind, .status = status});
+    return edge_conn_next(consul.client.conn, &consul.client.op, &consul.client.slot);
+}
+
+static struct result_value held_value(void)
+{
+    static uint8_t meta[CONSUL_META_MAX];
+    struct result_value value = consul_value("v", 7);
+
+    value.revision = 1 << 16;
+    value.meta =
+        consul_entry_meta(&(struct consul_entry){.lock = {{{1}}, 1, 0, false}}, true, meta);
+    return value;
+}
+
+TEST_ANEW(test_a_key_of_an_ended_session_is_released_beside_an_older_peer)
+{
+    struct result_value value = held_value();
+    const struct op *op = &consul.client.op;
+
+    is_strong = true;
+    consul.client.edge->config.consul_ns = "consul-kv";
+    consul.client.edge->config.ordered = ordered;
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a", ""));
+    assert_true(found(&value));
+    assert_slice(op->ns, SESSIONS_NAMESPACE);
+    assert_true(found(NULL));
+    assert_int_equal(op->kv.update, UPDATE_TXN);
+    assert_true(failed(STATUS_FOREIGN));
+    assert_true(found(&value));
+    assert_int_equal(op->kind, OP_PUT);
+    assert_int_equal(op->condition, CONDITION_MATCH);
+    assert_int_equal(op->etags[0], 7);
+    assert_slice(op->kv.body, "v");
+    value.meta = op->kv.meta;
+    assert_int_equal(consul_entry_of(&value).lock.session.bytes[0], 0);
+    assert_int_equal(consul_entry_of(&value).lock.index, 1);
+}
+
+TEST_ANEW(test_few_of_many_equal_queries_poll_every_second)
+{
+    struct result_value value = held_value();
+    unsigned soon = 0;
+
+    for (unsigned i = 0; i < 300; i++) {
+        assert_true(client_ask(&consul.client, "GET /v1/kv/a?index=4096", ""));
+        assert_true(found(&value) && found(&value));
+        assert_in_range(consul.client.op.wait_ms, 1000, 30000);
+        soon += consul.client.op.wait_ms == 1000;
+        assert_false(failed(STATUS_OVERLOAD));
+        (void)client_take(&consul.client);
+    }
+    assert_int_equal(soon, 8);
+    edge_set_wall(consul.client.edge, CLIENT_WALL_MS + 1000);
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a?index=4096", ""));
+    assert_true(found(&value) && found(&value));
+    assert_int_equal(consul.client.op.wait_ms, 1000);
+}
+
 TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)
 {
     static const char *const lines[] = {"DELETE /v1/kv/a?recurse&cas=7", "DELETE /v1/kv/a?ns=team",

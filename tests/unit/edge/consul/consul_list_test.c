@@ -106,4 +106,25 @@ TEST(test_the_index_of_a_listing_rises_with_every_change)
     assert_true(index_of(1, index) > index);
 }
 
+static bool watched(enum watch_event event)
+{
+    assert_int_equal(consul.client.op.kind, OP_WATCH);
+    client_reply(&consul.client, &(struct result){.kind = OP_WATCH, .watch.event = event});
+    return edge_conn_next(consul.client.conn, &consul.client.op, &consul.client.slot);
+}
+
+TEST(test_a_late_event_does_not_end_a_blocking_query)
+{
+    char line[128];
+
+    (void)snprintf(line, sizeof line, "GET /v1/kv/a?recurse&index=%llu", index_of(2, 0));
+    assert_true(client_ask(&consul.client, line, ""));
+    assert_true(listed(2, false));
+    assert_true(watched(WATCH_PUT));
+    assert_true(listed(2, false));
+    assert_true(watched(WATCH_BEAT)); /* the wait has timed out */
+    assert_false(listed(2, false));
+    assert_has(client_take(&consul.client), "HTTP/1.1 200 ");
+}
+
 TEST_FILE(setup, teardown);
