@@ -105,7 +105,7 @@ struct resp_run {
     bool is_contested;        /* it waits only for the key `contested` */
     uint32_t contested;
     bool has_slept;  /* it has waited for an empty key */
-    bool has_claims; /* it was woken from a wait for several keys, which may keep its position */
+    bool has_claims; /* it was woken, and may pop from another key than the one that woke it */
     struct run_listing listing;
 };
 

@@ -78,7 +78,7 @@ enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_r
     run->has_slept |=
         run->ticket.flags == 0 || (run->ticket.flags == TICKET_SHARES &&
                                    (outcome == WAIT_WOKEN || outcome == WAIT_TIMED_OUT));
-    run->has_claims |= outcome != WAIT_TIMED_OUT && !run->is_contested && run->key_count > 1;
+    run->has_claims |= outcome != WAIT_TIMED_OUT && run->key_count > 1;
     if (outcome == WAIT_TIMED_OUT && run->until > call->conn->now)
         return WAIT_TIMED_OUT;
     run->ticket.flags = 0;

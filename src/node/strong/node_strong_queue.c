@@ -24,6 +24,13 @@ static bool queue_is_empty_key(const struct node *node, const struct crdt_object
     return crdt_object_is_dead(object, node_wall_ms(node));
 }
 
+/* Returns whether a list is so long that several clients can pop without racing for an element. */
+static bool queue_has_backlog(struct node *node, const struct crdt_object *object)
+{
+    return !queue_is_empty_key(node, object) &&
+           (object->values[0].body.size >= BACKLOG_SIZE || node_value_has_chunks(node, object));
+}
+
 /* Returns whether a waiter has not seen the key's value yet. Otherwise that value is of no use to
  * it, for example because of its type. */
 static bool queue_wants(const struct task_wait *wait, const struct crdt_object *object)
@@ -116,8 +123,7 @@ static void queue_advance(struct node *node, struct node_task *round,
 {
     const struct round_reservation *reserved = &round->round.reserved;
     bool is_empty = queue_is_empty_key(node, object), is_first = true;
-    bool has_backlog = !is_empty && (object->values[0].body.size >= BACKLOG_SIZE ||
-                                     node_value_has_chunks(node, object));
+    bool has_backlog = queue_has_backlog(node, object);
     uint64_t expected = queue_first_expected(node, &round->round);
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
 
@@ -138,6 +144,7 @@ static void queue_advance(struct node *node, struct node_task *round,
                    (is_next || (is_first && queue_shares(reserved, wait)))) {
             allowed -= is_next;
             queue_reserve(node, round, wait);
+            round->round.reserved.is_open &= has_backlog;
             queue_release(round, task, wait->outcome);
         } else if (node->now >= task->coord.parked_until) {
             if (wait->flags & TICKET_RENEWS) {
@@ -240,7 +247,7 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
 }
 
 /* Returns the lowest ticket that has a claim to the next element, or TICKET_NEW. */
-static uint64_t queue_first_claim(const struct node *node, const struct task_round *round,
+static uint64_t queue_first_claim(struct node *node, const struct task_round *round,
                                   const struct crdt_object *object)
 {
     uint64_t first = queue_first_expected(node, round);
@@ -251,7 +258,8 @@ static uint64_t queue_first_claim(const struct node *node, const struct task_rou
     list_for_each (&round->queue, link) {
         const struct task_wait *wait = &queue_task(link)->coord.wait;
 
-        if (!(wait->flags & TICKET_DEFERS) && queue_wants(wait, object))
+        if (!(wait->flags & TICKET_DEFERS && queue_has_backlog(node, object)) &&
+            queue_wants(wait, object))
             return wait->ticket < first ? wait->ticket : first;
     }
     return first;

@@ -92,3 +92,14 @@ TEST(test_clients_that_leave_are_followed_one_by_one)
     }
     net_delete(net);
 }
+
+TEST(test_clients_that_defer_do_not_race_for_a_short_value)
+{
+    struct net *net = strong_net(3);
+
+    assert_int_equal(fill(net, "a"), 0);
+    assert_int_equal(wait_for(net, "a", 1, TICKET_DEFERS), 1);
+    assert_int_equal(wait_for(net, "a", 2, TICKET_DEFERS), 0);
+    assert_int_equal(leave(net, "a", 1), 1);
+    net_delete(net);
+}
