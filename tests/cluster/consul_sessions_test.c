@@ -74,6 +74,12 @@ static const char *expect(const char *line, const char *body, unsigned status, c
     return reply.body;
 }
 
+static void expect_first(const char *line, const char *body, unsigned status, const char *part)
+{
+    next = 0;
+    expect(line, body, status, part);
+}
+
 static void put(const char *line, bool is_done)
 {
     (void)expect(line, "v", 200, is_done ? "true" : "false");
@@ -175,18 +181,16 @@ TEST(test_expiry_wakes_a_blocking_query_and_spares_later_writes)
     expect("PUT /v1/session/renew/$1", "", 404, "");
 }
 
-static bool is_gone(void *line)
-{
-    return strstr(expect(line, "", 200, ""), "[]");
-}
-
 /* There are more keys than one transaction releases. */
-TEST(test_a_listing_and_a_deletion_start_the_lock_delays_of_an_expired_session)
+TEST(test_a_listing_and_a_deletion_start_the_lock_delays_of_an_ended_session)
 {
     static char body[16384];
     size_t size = 0;
 
-    create(1, "{'TTL':'1s','LockDelay':'60s'}");
+    expect_first("PUT /v1/agent/check/register", "{'Name':'gate','TTL':'1h','Status':'passing'}",
+                 200, "");
+    next = 0;
+    create(1, "{'NodeChecks':['gate'],'LockDelay':'60s'}");
     create(2, "");
     for (unsigned i = 0; i < 100; i++)
         size += (size_t)snprintf(body + size, sizeof body - size,
@@ -195,7 +199,8 @@ TEST(test_a_listing_and_a_deletion_start_the_lock_delays_of_an_expired_session)
                                  i ? ',' : '[', i < 90 ? "listed" : "deleted", i, ids[1]) -
                 1;
     assert_int_equal(client_put(&consuls[0], "/v1/txn", body, NULL).status, 200);
-    cluster_await(is_gone, "GET /v1/session/info/$1", 10, "the end of the session");
+    expect_first("PUT /v1/agent/check/deregister/gate", "", 200, "");
+    expect_first("GET /v1/session/info/$1", "", 200, "[]");
     assert_null(strstr(expect("GET /v1/kv/listed/?recurse", "", 200, "listed/89"), "Session"));
     put("PUT /v1/kv/listed/01?acquire=$2", false);
     put("PUT /v1/kv/listed/89?acquire=$2", false);
@@ -325,12 +330,6 @@ static void make_token(const char *body, char header[160])
     snprintf(header, 160, "Authorization: Bearer %s\r\n",
              json_string_value(json_object_get(token, "token")));
     json_decref(token);
-}
-
-static void expect_first(const char *line, const char *body, unsigned status, const char *part)
-{
-    next = 0;
-    expect(line, body, status, part);
 }
 
 /* This is the last test, because the cluster requires tokens from now on. */
