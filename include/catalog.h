@@ -250,6 +250,7 @@ struct catalog_peer {
     uint64_t id8;
     struct label name;
     struct address address; /* others reach it there */
+    uint64_t changed_ms;    /* wall clock time at which another of these fields last changed */
     bool is_alive;
     bool is_scaler; /* it calls somebody when a service needs more instances, or fewer */
 };

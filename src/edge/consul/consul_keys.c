@@ -5,7 +5,8 @@
 
 /* The time between two checks of the sessions on which a blocking query depends. */
 #define POLL_MS 1000u
-#define POLL_STEP_MS 125u
+#define POLL_STEP_MS 125u   /* for each equal query */
+#define POLL_SESSION_MS 10u /* for each session that a check reads */
 #define POLL_MAX_MS 30000u
 
 static void keys_close(void *route_data)
@@ -95,11 +96,14 @@ static uint32_t keys_poll_ms(const struct consul_ask *ask)
     uint64_t hash = hash_xxh64(ask->index, ask->name.data, ask->name.size);
     uint64_t tag = hash + ask->keys.edge->wall_ms / 1000;
     struct consul_poll *poll = &memory->polls[hash % CONSUL_POLLS_MAX];
+    uint64_t ms = (uint64_t)ask->keys.session_reads * POLL_SESSION_MS;
 
     if (poll->tag != tag)
         *poll = (struct consul_poll){.tag = tag};
-    poll->count += poll->count < POLL_MAX_MS / POLL_STEP_MS;
-    return poll->count * POLL_STEP_MS > POLL_MS ? poll->count * POLL_STEP_MS : POLL_MS;
+    poll->count++;
+    if (ms < (uint64_t)poll->count * POLL_STEP_MS)
+        ms = (uint64_t)poll->count * POLL_STEP_MS;
+    return ms < POLL_MS ? POLL_MS : ms < POLL_MAX_MS ? (uint32_t)ms : POLL_MAX_MS;
 }
 
 uint32_t consul_wait_ms(struct flow *flow, bool polls)
@@ -109,6 +113,7 @@ uint32_t consul_wait_ms(struct flow *flow, bool polls)
     uint32_t left_ms = elapsed_ms < ask->wait_ms ? ask->wait_ms - (uint32_t)elapsed_ms : 1;
     uint32_t poll_ms = polls ? keys_poll_ms(ask) : left_ms;
 
+    ask->keys.session_reads = 0;
     if (poll_ms < left_ms)
         return poll_ms;
     ask->keys.turn = TURN_LAST;

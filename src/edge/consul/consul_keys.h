@@ -99,7 +99,8 @@ struct consul_keys {
     struct buffer request; /* the body of flow.op */
     struct consul_session session;
     struct consul_holders holders;
-    bool is_settled; /* the holders of what is being read have just been checked */
+    uint32_t session_reads; /* since the last wait */
+    bool is_settled;        /* the holders of what is being read have just been checked */
     /* One key. */
     flow_step *resume; /* handles the result of `read` */
     struct op write;
@@ -135,7 +136,7 @@ bool consul_fail(struct flow *flow, enum edge_problem problem, const char *detai
 bool consul_keys_refuse(struct edge_answer *answer, const struct result *result);
 /* consul_wait_ms returns the time for the next wait of a blocking query. The end of a session
  * changes no key by itself, so a query that `polls` for one waits a second at a time, or longer if
- * other queries poll for the same. */
+ * other queries poll for the same, or if it has read many sessions. */
 uint32_t consul_wait_ms(struct flow *flow, bool polls);
 /* consul_get_op returns a linearizable read. */
 struct op consul_get_op(const struct consul_keys *keys, struct slice ns, struct slice key);

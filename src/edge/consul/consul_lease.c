@@ -261,6 +261,7 @@ bool consul_lease_read(struct flow *flow, const struct consul_id *id, flow_step 
         consul_get_op(keys, slice_text(SESSIONS_NAMESPACE), lease_session_name(id, session->name));
 
     lease_forget(session);
+    keys->session_reads++;
     session->id = *id;
     session->has_delay = false;
     session->done = done;

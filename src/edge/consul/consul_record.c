@@ -89,20 +89,28 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
     return RECORD_PASSING;
 }
 
-/* A peer that was cut off considers the others dead for a moment after it can reach them again. */
-static bool record_sees_majority(const struct catalog *catalog)
-{
-    uint32_t alive = 0;
-
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
-        alive += catalog_peer_at(catalog, i)->is_alive;
-    return 2 * alive > catalog_peer_count(catalog);
-}
-
 /* A time far in the future comes from a wrong clock, and must not keep a session alive. */
 static bool record_is_recent(const struct edge *edge, uint64_t wall_ms, uint64_t span_ms)
 {
     return edge->wall_ms < wall_ms + span_ms && wall_ms < edge->wall_ms + span_ms;
+}
+
+/* Returns whether this peer can rely on what it knows about the node `id8`. A peer that was cut off
+ * considers the others dead, and spreads that view for a moment after it can reach them again. */
+static bool record_is_settled(const struct edge *edge, uint64_t id8)
+{
+    const struct catalog *catalog = edge->config.catalog;
+    uint32_t alive = 0;
+
+    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
+
+        if ((peer->is_alive || peer->id8 == id8) &&
+            record_is_recent(edge, peer->changed_ms, SPREAD_MS))
+            return false;
+        alive += peer->is_alive;
+    }
+    return 2 * alive > catalog_peer_count(catalog);
 }
 
 bool consul_record_has_failed(const struct edge *edge, const json_t *record)
@@ -114,7 +122,7 @@ bool consul_record_has_failed(const struct edge *edge, const json_t *record)
     return consul_record_number(record, "peer") == edge->config.id8 ||
            (!record_is_recent(edge, consul_record_number(record, "created_ms"), SPREAD_MS) &&
             !record_is_recent(edge, edge->born_ms, STARTED_MS) &&
-            record_sees_majority(edge->config.catalog));
+            record_is_settled(edge, consul_record_number(record, "peer")));
 }
 
 /* --- the body of session/create */

@@ -234,7 +234,8 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
 void node_services_member(struct node *node, uint64_t id8)
 {
     const struct swim_view *view = swim_find(node->swim, id8);
-    struct catalog_peer peer = {.id8 = id8, .name = node_peer_name(node, id8)};
+    struct catalog_peer peer = {
+        .id8 = id8, .name = node_peer_name(node, id8), .changed_ms = node_wall_ms(node)};
 
     if (view) {
         peer.address = view->address;

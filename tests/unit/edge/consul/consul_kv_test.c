@@ -286,6 +286,32 @@ TEST_ANEW(test_few_of_many_equal_queries_poll_every_second)
     assert_int_equal(consul.client.op.wait_ms, 1000);
 }
 
+static void meet(uint64_t id8, bool is_alive, uint64_t changed_ms)
+{
+    struct catalog_peer peer = {.id8 = id8, .is_alive = is_alive, .changed_ms = changed_ms};
+
+    assert_true(catalog_meet(consul.catalog, &peer));
+}
+
+TEST_ANEW(test_a_session_survives_a_short_rumor_that_its_node_is_dead)
+{
+    struct edge *edge = consul.client.edge;
+    json_t *record = json_pack("{s:{s:[s]},s:I}", "session", "NodeChecks", "serfHealth", "peer",
+                               (json_int_t)OTHER);
+    uint64_t now = CLIENT_WALL_MS + 60000;
+
+    meet(3, true, 0);
+    meet(OTHER, false, now);
+    edge_set_wall(edge, now + 1000);
+    assert_false(consul_record_has_failed(edge, record));
+    edge_set_wall(edge, now + 3000);
+    assert_true(consul_record_has_failed(edge, record));
+    meet(4, true, now + 3000); /* it may be this peer that was cut off */
+    meet(5, true, now + 3000);
+    assert_false(consul_record_has_failed(edge, record));
+    json_decref(record);
+}
+
 TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)
 {
     static const char *const lines[] = {"DELETE /v1/kv/a?recurse&cas=7", "DELETE /v1/kv/a?ns=team",

@@ -1,5 +1,6 @@
 /* consul_list_test.c: keys with a prefix, page by page, and waited for. */
 #include "consul_client.h"
+#include "consul/consul_keys.h"
 
 static struct consul consul;
 
@@ -125,6 +126,56 @@ TEST(test_a_late_event_does_not_end_a_blocking_query)
     assert_true(watched(WATCH_BEAT)); /* the wait has timed out */
     assert_false(listed(2, false));
     assert_has(client_take(&consul.client), "HTTP/1.1 200 ");
+}
+
+static bool is_strong(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return true;
+}
+
+static bool answered(const struct result *result)
+{
+    client_reply(&consul.client, result);
+    return edge_conn_next(consul.client.conn, &consul.client.op, &consul.client.slot);
+}
+
+/* Each of 200 keys is held by another session. */
+TEST(test_a_query_that_reads_many_sessions_polls_less_often)
+{
+    static struct result_item items[200];
+    static uint8_t metas[200][CONSUL_META_MAX];
+    static struct table table = {.entry_count = 1};
+    struct result page = {.kind = OP_LIST, .list = {.items = items, .item_count = 200}};
+    struct result_value session = {.type = TYPE_TABLE};
+    uint8_t bytes[256];
+    struct writer out = writer_over(bytes, sizeof bytes);
+    char line[128];
+
+    for (uint8_t i = 0; i < 200; i++) {
+        items[i] = (struct result_item){.key = slice_text("m"), .value = consul_value("v", i)};
+        items[i].value.meta =
+            consul_entry_meta(&(struct consul_entry){.lock.session = {{1, i}}}, true, metas[i]);
+    }
+    table.entries[0].created = table.entries[0].changed = 1;
+    table.entries[0].version = 1;
+    table.entries[0].name = slice_text("record");
+    table.entries[0].value = slice_text("{\"session\":{}}");
+    table_write(&table, &out);
+    session.body = writer_done(&out);
+    assert_true(client_ask(&consul.client, "GET /v1/kv/m?recurse", ""));
+    assert_false(answered(&page));
+    (void)snprintf(line, sizeof line, "GET /v1/kv/m?recurse&index=%llu",
+                   strtoull(strstr(client_take(&consul.client), "-Index: ") + 8, NULL, 10));
+    consul.client.edge->config.ordered = is_strong;
+    assert_true(client_ask(&consul.client, line, ""));
+    assert_true(answered(&page));
+    for (unsigned i = 0; i < 200; i++)
+        assert_true(
+            answered(&(struct result){.kind = OP_GET, .value_count = 1, .values = &session}));
+    assert_int_equal(consul.client.op.kind, OP_WATCH);
+    assert_int_equal(consul.client.op.wait_ms, 2000);
 }
 
 TEST_FILE(setup, teardown);
