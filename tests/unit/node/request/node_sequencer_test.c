@@ -61,6 +61,24 @@ TEST(test_a_retry_fails_if_the_row_has_gained_the_write_of_another_actor)
     net_delete(net);
 }
 
+TEST(test_a_peer_with_a_new_actor_counts_as_another_sequencer)
+{
+    static uint8_t buffers[2][CRDT_UPDATE_ROOM];
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+    struct crdt_object *row = &node->object_a, *written = &node->object_b;
+    struct node_task put = {.kind = TASK_PUT, .origin = 7, .sequenced = {1, CRDT_COUNTER}};
+
+    crdt_object_clear(row);
+    crdt_object_clear(written);
+    add_total(row, (struct dot){1, 10}, buffers[0]);
+    assert_true(node_sequencer_admits(node, &put, written, row));
+    put.sequenced.actor = 2;
+    add_total(written, (struct dot){2, 11}, buffers[1]);
+    assert_false(node_sequencer_admits(node, &put, row, written));
+    net_delete(net);
+}
+
 /* The add starts at each moment of the delete, and both go through each peer. */
 TEST(test_a_member_that_survives_a_delete_has_a_root_when_both_have_returned)
 {
