@@ -347,6 +347,8 @@ void node_delete(struct node *node)
 {
     if (!node)
         return;
+    while (node->timers.count > 0) /* some are freed below, before others are removed */
+        heap_remove(&node->timers, node->timers.nodes[node->timers.count - 1]);
     if (node->timers.nodes)
         rooms_release(node);
     node_watches_delete(node);
