@@ -322,8 +322,15 @@ FIXTURE(find_servers)
     int failure = find_tool(state);
 
     if (copy_ports[0] == 0) {
+        char listen[48];
+        /* Its limit is lower than the source's, so that it refuses some elements. */
+        const char *const target[] = {
+            "--set", listen, "--set", "resp.namespace=to", "--set", "http.value_max=1MiB", NULL};
+
         copy_ports[0] = redis_start(cluster_add(), "resp.namespace=from");
-        copy_ports[1] = redis_start(cluster_add(), "resp.namespace=to");
+        copy_ports[1] = proc_port();
+        snprintf(listen, sizeof listen, "resp.listen=127.0.0.1:%u", copy_ports[1]);
+        peer_start_with(cluster_add(), target);
         cluster_await_full(5);
         expect("gossamer namespaces set from conflict=strong && gossamer namespaces set to "
                "conflict=strong",

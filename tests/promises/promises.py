@@ -205,7 +205,7 @@ def metrics(peer: Peer) -> Iterator[str]:
 
 
 def redis(peer: Peer) -> Iterator[str]:
-    for name in re.findall(rb"\*6\r\n\$\d+\r\n([a-z]+)\r\n", peer.redis("COMMAND")):
+    for name in re.findall(rb"\*(?:6|10)\r\n\$\d+\r\n([a-z]+)\r\n", peer.redis("COMMAND")):
         yield name.decode()
 
 
