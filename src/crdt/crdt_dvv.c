@@ -351,8 +351,7 @@ static void dvv_discard_all(struct crdt_object *object)
         object->entries[i].value_first = object->entries[i].value_count = 0;
 }
 
-/* The place of an actor's entry, made if there is none. NULL: no room. */
-static struct crdt_entry *dvv_entry_of(struct crdt_object *object, uint64_t actor)
+struct crdt_entry *crdt_entry_of(struct crdt_object *object, uint64_t actor)
 {
     struct crdt_entry *entry = object->entries, *end = entry + object->entry_count;
 
@@ -376,7 +375,7 @@ static struct crdt_entry *dvv_entry_of(struct crdt_object *object, uint64_t acto
  * wrote before: seen goes up to the new dot, and what was gone below needs no mention. */
 static enum status dvv_append(struct crdt_object *object, const struct crdt_value *value)
 {
-    struct crdt_entry *entry = dvv_entry_of(object, value->actor), *end;
+    struct crdt_entry *entry = crdt_entry_of(object, value->actor), *end;
     uint16_t place, known;
 
     if (!entry || object->value_count == OBJECT_VALUES_MAX)

@@ -65,4 +65,7 @@ bool crdt_counter_is_deleted(const struct crdt_object *object, const struct crdt
 enum status crdt_counter_join(const struct crdt_object *object, const struct crdt_context *which,
                               struct writer *body);
 
+/* Returns the entry of an actor, which is added if necessary. NULL: there is no space. */
+struct crdt_entry *crdt_entry_of(struct crdt_object *object, uint64_t actor);
+
 #endif

@@ -463,12 +463,6 @@ static enum resp_verdict client_nod(struct resp_call *call)
     return RESP_DONE;
 }
 
-static enum resp_verdict client_set_info(struct resp_call *call)
-{
-    client_put_ok(call);
-    return RESP_DONE;
-}
-
 /* REPLY ON | OFF | SKIP. Only ON has a reply. */
 static enum resp_verdict client_reply(struct resp_call *call)
 {
@@ -573,7 +567,7 @@ static const struct client_word {
                     {"no-touch", 3, 3, client_nod},
                     {"pause", 3, 4, clients_pause},
                     {"reply", 3, 3, client_reply},
-                    {"setinfo", 4, 4, client_set_info},
+                    {"setinfo", 4, 4, client_nod},
                     {"setname", 3, 3, client_set_name},
                     {"tracking", 3, UINT32_MAX, client_tracking},
                     {"trackinginfo", 2, 2, client_tracking_info},
