@@ -8,6 +8,7 @@
 
 #include "cli_chain.h"
 #include "cli_room.h"
+#include "crdt.h"
 #include "files.h"
 
 /* cli_ask_patiently repeats a request after temporary failures, at one address after the other, and
@@ -142,6 +143,22 @@ int cli_restore_records_renew(struct cli_restore_records *records, bool is_force
 int cli_restore_records_displace(struct cli_restore_records *records, const struct row *manifest);
 int cli_restore_records_release(struct cli_restore_records *records);
 void cli_restore_records_close(struct cli_restore_records *records);
+
+/* cli_row_key returns the key in the name of a row, without the path of an element or chunk. */
+struct slice cli_row_key(struct slice name);
+
+/* What an archive holds that works only in its own cluster (cli_restore_seeded.c). */
+struct cli_seeded {
+    struct buffer sketches;    /* packed rows: HyperLogLogs of older versions */
+    uint64_t retries_until_ms; /* when the last idempotency key expires */
+};
+void cli_seeded_open(struct cli_seeded *seeded);
+/* cli_seeded_note examines a row, whose object is decoded in `object`. */
+void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crdt_object *object);
+/* cli_seeded_report warns about those rows unless the archive's `header` names this cluster. */
+void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli,
+                       const json_t *header);
+void cli_seeded_close(struct cli_seeded *seeded);
 
 /* The large files of an archive that is being restored (cli_restore_files.c). */
 struct cli_restored_files {

@@ -33,7 +33,7 @@ struct restore {
     json_t *namespaces;
     uint64_t selected, live; /* rows; of them those with a value */
     uint64_t deletions;      /* selected rows for which restore_is_deletion is true */
-    struct buffer seeded; /* packed rows: HyperLogLogs that hash with the seed of their cluster */
+    struct cli_seeded seeded;
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
     struct cli_restored_files files;
@@ -51,7 +51,7 @@ struct restore {
 
 /* --- selecting rows */
 
-static struct slice restore_key(struct slice name)
+struct slice cli_row_key(struct slice name)
 {
     return slice_of(name.data, strnlen((const char *)name.data, name.size));
 }
@@ -61,8 +61,8 @@ static bool restore_selects(const struct restore *restore, const struct row *row
     if (restore->ns[0] && !slice_equal(row->ns, slice_text(restore->ns)))
         return false;
     return restore->name.size == 0 ||
-           (restore->is_prefix ? slice_has_prefix(restore_key(row->name), restore->name)
-                               : slice_equal(restore_key(row->name), restore->name));
+           (restore->is_prefix ? slice_has_prefix(cli_row_key(row->name), restore->name)
+                               : slice_equal(cli_row_key(row->name), restore->name));
 }
 
 /* Returns whether a row is a tombstone or has expired, so that it can only delete a client's value.
@@ -70,7 +70,7 @@ static bool restore_selects(const struct restore *restore, const struct row *row
 static bool restore_is_deletion(const struct row *row)
 {
     static struct crdt_object object;
-    size_t path = restore_key(row->name).size + 1;
+    size_t path = cli_row_key(row->name).size + 1;
 
     return !txn_is_record(row->ns) && (row->name.size <= path || row->name.data[path] != 0) &&
            crdt_object_decode(row->object, &object) == STATUS_OK &&
@@ -122,7 +122,7 @@ static int restore_select(struct restore *restore)
 static void restore_note_large(struct restore *restore, const struct row *row, json_t *state)
 {
     char buffer[CLI_FULL_NAME_MAX];
-    struct slice name = cli_full_name(row->ns, restore_key(row->name), buffer);
+    struct slice name = cli_full_name(row->ns, cli_row_key(row->name), buffer);
 
     (void)json_object_setn_new_nocheck(restore->large, (const char *)name.data, name.size, state);
 }
@@ -140,25 +140,6 @@ static void restore_survey_settings(struct restore *restore, struct slice bytes)
             (void)json_object_set_new(restore->namespaces, name, json_true());
     }
     json_decref(list);
-}
-
-static void restore_note_seeded(struct restore *restore, struct row row,
-                                const struct crdt_object *object)
-{
-    struct crdt_hll hll;
-    struct writer out;
-
-    if (!(crdt_object_types(object) & 1u << CRDT_HLL))
-        return;
-    crdt_hll_of_object(&hll, object);
-    if (crdt_hll_is_portable(&hll))
-        return;
-    row.object.size = 1; /* only the name is needed, but an object is never empty */
-    out = buffer_writer(&restore->seeded, row_size(&row));
-    if (!out.data)
-        return;
-    row_write(&out, &row);
-    restore->seeded.size += out.size;
 }
 
 static void restore_survey(void *context, enum archive_kind kind, struct slice bytes)
@@ -187,9 +168,9 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
             continue; /* the cluster will refuse it */
         /* Chunks and idempotency records have a second zero byte after the key. */
         restore->live += !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000) &&
-                         (row.name.size <= restore_key(row.name).size + 1 ||
-                          row.name.data[restore_key(row.name).size + 1] != 0);
-        restore_note_seeded(restore, row, &object);
+                         (row.name.size <= cli_row_key(row.name).size + 1 ||
+                          row.name.data[cli_row_key(row.name).size + 1] != 0);
+        cli_seeded_note(&restore->seeded, row, &object);
         if (cli_large_body(row.object).size > 0)
             restore_note_large(restore, &row,
                                json_integer((json_int_t)crdt_order_revision(&object)));
@@ -288,9 +269,9 @@ static void restore_count_kept(struct restore *restore, const struct row *row)
 {
     char name[CLI_URL_MAX];
     struct writer out = writer_over(name, sizeof(name));
-    json_t *key = json_stringn((const char *)row->name.data, restore_key(row->name).size);
+    json_t *key = json_stringn((const char *)row->name.data, cli_row_key(row->name).size);
 
-    cli_escape(&out, restore_key(row->name), true);
+    cli_escape(&out, cli_row_key(row->name), true);
     key = json_pack("{s:s%, s:o}", "namespace", (const char *)row->ns.data, row->ns.size, "key",
                     key ? key : json_stringn(name, out.size));
     restore->kept++;
@@ -304,7 +285,7 @@ static int restore_decide_large(struct restore *restore, const struct row *row, 
 {
     struct cli_reply reply;
     struct row root;
-    int code = cli_row_read(restore->cli, row->ns, restore_key(row->name), &reply, &root);
+    int code = cli_row_read(restore->cli, row->ns, cli_row_key(row->name), &reply, &root);
     uint64_t origin = cli_file_row_of(&root).origin;
 
     cli_reply_close(&reply);
@@ -318,7 +299,7 @@ static int restore_decide_large(struct restore *restore, const struct row *row, 
 static int restore_wants_large(struct restore *restore, const struct row *row, bool *is_wanted)
 {
     char buffer[CLI_FULL_NAME_MAX];
-    struct slice name = cli_full_name(row->ns, restore_key(row->name), buffer);
+    struct slice name = cli_full_name(row->ns, cli_row_key(row->name), buffer);
     const json_t *state = json_object_getn(restore->large, (const char *)name.data, name.size);
     int code = CLI_DONE;
 
@@ -488,28 +469,6 @@ static void restore_report_kept(const struct restore *restore)
           stderr);
 }
 
-static void restore_report_seeded(const struct restore *restore, const json_t *header)
-{
-    struct reader in = reader_over(slice_of(restore->seeded.data, restore->seeded.size));
-    json_t *self = cli_ask_peer(restore->cli, "", "/v1/self");
-    const char *id = json_object_get(header, "founding_id") ? "founding_id" : "cluster_id";
-    bool is_same = json_equal(json_object_get(self, id), json_object_get(header, id));
-
-    json_decref(self);
-    if (is_same)
-        return;
-    fputs("warning: an older version created these HyperLogLogs in another cluster. Their counts "
-          "are correct, but an element that is added again counts twice. Delete and rebuild those "
-          "that still receive elements:\n",
-          stderr);
-    for (struct row row; row_read(&in, &row) == STATUS_OK;) {
-        fprintf(stderr, "  %.*s/", (int)row.ns.size, (const char *)row.ns.data);
-        cli_plain(stderr, restore_key(row.name), false);
-        fputs(restore_key(row.name).size < row.name.size ? " (a field of this map)\n" : "\n",
-              stderr);
-    }
-}
-
 static int restore_report(const struct restore *restore)
 {
     const struct cli *cli = restore->cli;
@@ -560,7 +519,7 @@ int cli_restore(struct cli *cli)
     cli_restored_files_open(&restore.files, cli);
     restore.kept_keys = json_array();
     buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
-    buffer_init(&restore.seeded, ARCHIVE_BLOCK_MAX);
+    cli_seeded_open(&restore.seeded);
     buffer_init(&restore.markers, SIZE_MAX);
     code = restore_select(&restore);
     if (code == CLI_DONE)
@@ -576,11 +535,11 @@ int cli_restore(struct cli *cli)
                 (unsigned long long)restore.done.rows);
     if (code == CLI_DONE)
         code = restore_report(&restore);
-    if (restore.done.rows > restore.unchanged && restore.seeded.size > 0)
-        restore_report_seeded(&restore, restore.source.header);
+    if (restore.done.rows > restore.unchanged)
+        cli_seeded_report(&restore.seeded, cli, restore.source.header);
     json_decref(restore.source.header);
     buffer_close(&restore.request);
-    buffer_close(&restore.seeded);
+    cli_seeded_close(&restore.seeded);
     buffer_close(&restore.markers);
     json_decref(restore.kept_keys);
     json_decref(restore.large);

@@ -67,10 +67,13 @@ static void receive(int fd, struct slice rows)
     stub_json(fd, "200 OK", shared->is_older ? "{}" : "{\"kept\":0}");
 }
 
+static uint64_t row_expires_ms;
+
 /* Appends a row of namespace "large" with one value. */
 static void put_row(struct writer *rows, struct slice key, enum crdt_kind kind, struct slice body)
 {
-    const struct crdt_value value = {.kind = kind, .body = body, .body_size = (uint32_t)body.size};
+    const struct crdt_value value = {
+        .kind = kind, .body = body, .body_size = (uint32_t)body.size, .expires = row_expires_ms};
     static struct crdt_object object;
     uint8_t bytes[1000], meta[META_SIZE_MAX];
     struct writer out = writer_over(bytes, sizeof(bytes));
@@ -129,6 +132,30 @@ TEST(test_a_sketch_with_the_seed_of_another_cluster_is_reported)
         assert_int_equal(told.code, CLI_DONE);
         assert_string_equal(received_keys(), "h ");
         assert_int_equal(strstr(told.err, "elements:\n  large/h\n") == NULL, is_portable);
+        stub_close(&stub);
+        stub_restored = NULL;
+        unlink(name);
+    }
+}
+
+TEST(test_an_idempotency_key_of_another_cluster_is_reported_until_it_expires)
+{
+    for (unsigned is_live = 0; is_live < 2; is_live++) {
+        uint8_t bytes[1000];
+        struct writer rows = writer_over(bytes, sizeof(bytes));
+        struct stub stub;
+        struct told told;
+
+        row_expires_ms = is_live ? UINT64_C(4102444800000) : 1000;
+        put_row(&rows, slice_of("k\0\0I0123456789abcdef", 20), CRDT_VALUE, slice_text("v"));
+        row_expires_ms = 0;
+        archive_of(writer_done(&rows));
+        stub_restored = receive;
+        stub_open(&stub);
+        tool(&told, "restore", name, "--addr", stub.addr, NULL);
+        assert_string_equal(received_keys(), "k ");
+        assert_int_equal(strstr(told.err, "Idempotency-Key") != NULL, is_live);
+        assert_int_equal(strstr(told.err, "Until 2100-01-01T00:00:00.000Z") != NULL, is_live);
         stub_close(&stub);
         stub_restored = NULL;
         unlink(name);
