@@ -277,6 +277,8 @@ static void model_note_write(struct past_world *world, const struct past_actor *
     if (write->etag != version->value.etag)
         return; /* an eventual write was applied twice */
     write->time_ms = ms;
+    if (world->sim->plan.skew && write->begun < world->on_at[PAST_NAMES[walker->key].space])
+        return; /* a write from before the history has the time of an HLC, which may be far ahead */
     /* If the HLC is ahead when history is turned on, the history begins that much later. */
     if (ms + error < past_ms(write->begun) ||
         (ms > past_ms(write->done) + error && since != 0 && ms > since))
