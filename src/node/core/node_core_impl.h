@@ -52,8 +52,13 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
 bool node_retain_is_returning(struct node *node, const struct node_task *task);
 void node_retain_check(struct node *node, struct node_task *task, enum status status,
                        struct slice root);
-/* Notes that a retained row is being written. */
-void node_retain_written(struct node *node, struct slice name);
+/* Updates node_history's `newest` after a write of `next`, which is NULL if the write has failed.
+ */
+void node_retain_written(struct node *node, const struct node_task *task,
+                         const struct crdt_object *next, bool is_retained);
+/* Queues one row like node_write_object, but retains nothing (node_store.c). */
+enum status node_write_row(struct node *node, struct node_task *task, struct slice bytes,
+                           const struct crdt_object *object, const struct hash16 *before);
 void node_retain_changed(struct node *node, struct slice row_key);
 
 /* node_send.c */

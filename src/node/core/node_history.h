@@ -64,9 +64,10 @@ struct node_history {
     uint64_t floor, floor_saved;
     uint64_t floor_written, floor_ticket; /* of the write in flight */
     uint32_t changes[HISTORY_SLOTS];      /* counts the changes of retained rows, by hash */
-    /* The latest time of a retained row that was written after `newest_since`, by the hash of its
-     * head's name. Owned; NULL until a version is retained. */
+    /* A retained row is older than its head, or its time is at most `newest_since` or the entry of
+     * `newest` for the hash of its head's name. Owned; NULL until a version is retained. */
     uint64_t *newest, newest_since;
+    uint64_t newest_of_all; /* the largest entry */
 };
 
 /* One version of a head, as a retained row stores it. */

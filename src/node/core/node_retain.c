@@ -36,14 +36,32 @@ void node_retain_changed(struct node *node, struct slice row_key)
         ++*retain_changes(node, row_key);
 }
 
-void node_retain_written(struct node *node, struct slice name)
+static void retain_note(struct node *node, uint64_t head_hash, uint64_t time)
 {
-    uint64_t *newest, head_hash, time;
+    uint64_t *newest = &node->history.newest[head_hash % HISTORY_HEAD_SLOTS];
 
-    if (!node->history.newest || !node_version_locate(name, &head_hash, &time))
-        return;
-    newest = &node->history.newest[head_hash % HISTORY_HEAD_SLOTS];
     *newest = *newest > time ? *newest : time;
+    node->history.newest_of_all =
+        node->history.newest_of_all > time ? node->history.newest_of_all : time;
+}
+
+/* An ordinary overwrite leaves a head that is newer than the row it retains, so it notes nothing.
+ * A missing or damaged head may have been newer than `next`. */
+void node_retain_written(struct node *node, const struct node_task *task,
+                         const struct crdt_object *next, bool is_retained)
+{
+    uint64_t time = task->old.retained ? task->old.retained->version.time : 0, head_hash;
+    uint64_t next_time = next ? crdt_object_time(next) : time;
+    struct slice name = task->op.key;
+
+    if (store_name_is_version(name)) {
+        if (node_version_locate(name, &head_hash, &time))
+            retain_note(node, head_hash, time);
+    } else if (time == 0 ? node_history_is_on(node, task->op.ns)
+                         : next_time < time || time > node->clock.last ||
+                               (next_time == time && is_retained)) {
+        retain_note(node, hash_xxh64(0, name.data, name.size), time ? time : node->clock.last);
+    }
 }
 
 static bool retain_may_exist(struct node *node, struct slice head, uint64_t time)
@@ -55,7 +73,8 @@ static bool retain_may_exist(struct node *node, struct slice head, uint64_t time
         history->newest_since = node_stamp(node);
     }
     return !history->newest || time <= history->newest_since || time > node->clock.last ||
-           time <= history->newest[hash_xxh64(0, head.data, head.size) % HISTORY_HEAD_SLOTS];
+           (time <= history->newest_of_all &&
+            time <= history->newest[hash_xxh64(0, head.data, head.size) % HISTORY_HEAD_SLOTS]);
 }
 
 /* A damaged row counts as absent, like any that a write replaces. */
@@ -211,7 +230,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     writer.old.size = known->size;
     retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
                  old->version.until);
-    return node_write_object(node, &writer, bytes, &row, &known->fingerprint);
+    return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }
 
 void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,

@@ -173,8 +173,8 @@ static void write_rows(const struct node_write *write, const struct node_task *t
         rows[i].may_use_reserve = rows[0].may_use_reserve;
 }
 
-static enum status write_object(struct node *node, struct node_task *task, struct slice bytes,
-                                const struct crdt_object *object, const struct hash16 *before)
+enum status node_write_row(struct node *node, struct node_task *task, struct slice bytes,
+                           const struct crdt_object *object, const struct hash16 *before)
 {
     SCRATCH uint8_t key[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
@@ -204,8 +204,6 @@ static enum status write_object(struct node *node, struct node_task *task, struc
     effects_hold_blob(node->fx, record);
     write->record = blob_take(record);
     write->task = task->id;
-    if (store_key_is_version(row_key))
-        node_retain_written(node, task->op.key);
     write->is_quiet = write_is_quiet(task, object, is_queued);
     write->before = *before;
     row_key = blob_slice(write->row_key);
@@ -225,9 +223,11 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
                                ? node_retain(node, task, bytes, object)
                                : STATUS_NOT_MODIFIED;
     enum status status = retained == STATUS_OK || retained == STATUS_NOT_MODIFIED
-                             ? write_object(node, task, bytes, object, before)
+                             ? node_write_row(node, task, bytes, object, before)
                              : retained;
 
+    if (node->history.newest && !write_is_promise(task))
+        node_retain_written(node, task, status == STATUS_OK ? object : NULL, retained == STATUS_OK);
     task->old.retained = NULL;
     if (retained == STATUS_OK && status == STATUS_OK)
         node_atomic_join(node, first, false);

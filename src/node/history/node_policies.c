@@ -224,8 +224,10 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         is_changed |= node_policy_mark(policy, other->marks[i]);
     policy_trim(policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
-    if (policy->keep_ms > 0 && !was_on)
-        node->hlc_limit_ms = 0; /* the next tick stores a lower one */
+    if (policy->keep_ms > 0 && !was_on) {
+        node->hlc_limit_ms = 0;                        /* the next tick stores a lower one */
+        node->history.newest_since = node->clock.last; /* heads have changed unobserved */
+    }
     if (was_on && (policy->keep_ms == 0 || policy->horizon > horizon))
         node_gc_release_history(node, node_policy_is_backup(policy)
                                           ? UINT64_MAX

@@ -2,7 +2,7 @@
 #ifndef TEST_NODE_HISTORY_NET_H
 #define TEST_NODE_HISTORY_NET_H
 
-#include "net.h"
+#include "gc_net.h"
 
 static const char *const HISTORY_SPACES[] = {"strong", "eventual"};
 
@@ -50,6 +50,28 @@ NET_MAYBE uint64_t history_moment(struct net *net)
     time = op_time_of(net->peers[0].node->wall_ms);
     net_run(net, 200);
     return time;
+}
+
+/* Copies a row of the first peer. */
+NET_MAYBE struct blob *history_row(struct net *net, const char *ns, struct slice name)
+{
+    const struct store ports = store_memory_ports(net->peers[0].memory);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row, key = node_row_key(net->peers[0].node, slice_text(ns), name, buffer);
+    struct store_pin pin = {0};
+    struct blob *head;
+
+    net_run(net, 100);
+    assert_int_equal(ports.get(ports.context, STORE_OBJ, key, &pin), STATUS_OK);
+    assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
+    head = blob_copy(row);
+    ports.release(ports.context, &pin);
+    return head;
+}
+
+NET_MAYBE struct blob *history_head(struct net *net, const char *ns)
+{
+    return history_row(net, ns, slice_text("k"));
 }
 
 #endif

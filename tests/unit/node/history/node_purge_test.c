@@ -2,28 +2,6 @@
 #include "gc_net.h"
 #include "history_net.h"
 
-/* Copies a row of the first peer. */
-static struct blob *row_of(struct net *net, const char *ns, struct slice name)
-{
-    const struct store ports = store_memory_ports(net->peers[0].memory);
-    uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row, key = node_row_key(net->peers[0].node, slice_text(ns), name, buffer);
-    struct store_pin pin = {0};
-    struct blob *head;
-
-    net_run(net, 100);
-    assert_int_equal(ports.get(ports.context, STORE_OBJ, key, &pin), STATUS_OK);
-    assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
-    head = blob_copy(row);
-    ports.release(ports.context, &pin);
-    return head;
-}
-
-static struct blob *head_of(struct net *net, const char *ns)
-{
-    return row_of(net, ns, slice_text("k"));
-}
-
 TEST(test_a_purge_removes_the_past_of_one_key)
 {
     struct net *net = history_net();
@@ -57,7 +35,7 @@ TEST(test_a_key_remembers_its_purge_through_later_writes)
         uint64_t secret;
 
         history_put(net, ns, "k", "secret");
-        head = head_of(net, ns);
+        head = history_head(net, ns);
         assert_int_equal(crdt_object_decode(blob_slice(head), &object), STATUS_OK);
         assert_int_equal(crdt_object_last_purge(&object), 0);
         secret = i == 0 ? crdt_order_revision(&object) : crdt_object_time(&object);
@@ -65,7 +43,7 @@ TEST(test_a_key_remembers_its_purge_through_later_writes)
         assert_int_equal(history_do(net, OP_PURGE, ns, "k", 0)->status, STATUS_OK);
         history_put(net, ns, "k", "again");
         history_put(net, ns, "k", "and again");
-        head = head_of(net, ns);
+        head = history_head(net, ns);
         assert_int_equal(crdt_object_decode(blob_slice(head), &object), STATUS_OK);
         assert_true(crdt_object_last_purge(&object) > secret);
         blob_drop(&head);
@@ -83,14 +61,14 @@ TEST(test_a_purged_version_from_a_former_replica_is_recognized)
     struct blob *head;
 
     history_put(net, "eventual", "k", "secret");
-    head = head_of(net, "eventual");
+    head = history_head(net, "eventual");
     history_put(net, "eventual", "k", "later");
     assert_true(node_version_of(node, blob_slice(head), &version));
     merge.op.key = node_version_name(slice_text("k"), &version, name);
-    merge.object = row_of(net, "eventual", merge.op.key);
+    merge.object = history_row(net, "eventual", merge.op.key);
     for (unsigned is_purged = 0; is_purged < 2; is_purged++) {
         blob_drop(&head);
-        head = head_of(net, "eventual");
+        head = history_head(net, "eventual");
         node_retain_check(node, &merge, STATUS_OK, blob_slice(head));
         assert_int_equal(merge.old.returning, is_purged ? RETURNING_PURGED : RETURNING_KEPT);
         assert_int_equal(history_do(net, OP_PURGE, "eventual", "k", 0)->status, STATUS_OK);
