@@ -176,12 +176,15 @@ static void lane_read(struct node *node, struct sql_run *run, struct sql_lane *l
 }
 
 /* Returns how many consecutive partitions a lane may read. A scan continues until its page is full,
- * so they should hold several pages. A partial result must know which partitions it lacks. */
+ * so they should hold several pages, but every lane should have work. A partial result must know
+ * which partitions it lacks. */
 static uint64_t lane_span(const struct node *node, const struct sql_run *run)
 {
+    uint64_t count = run->gathering.count;
+
     return run->op.at == 0 || run->op.sql.is_partial
                ? 1
-               : 1 + (uint64_t)SPAN_BYTES * run->gathering.count / (node->bytes + 1);
+               : 1 + instant_min(SPAN_BYTES * count / (node->bytes + 1), count / SQL_LANES);
 }
 
 /* Gives a free lane the next key or partitions, if there are any. */
