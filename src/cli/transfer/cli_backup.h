@@ -124,6 +124,20 @@ void cli_large_read_chunk(struct cli_large *large, struct slice ns, struct slice
 
 /* --- restores. The functions that return an int return an exit code. */
 
+/* cli_strong_object encodes a plain value as the row of a strong key, with a revision below that of
+ * any write. It returns an empty slice if there is no memory. */
+struct crdt_value;
+struct slice cli_strong_object(struct buffer *buffer, struct crdt_value value);
+
+/* Values that `namespaces convert` copies with a backup and a restore (cli_convert_rows.c). */
+struct cli_converted {
+    const char *from, *to; /* namespaces */
+    size_t size_min;       /* of the values to copy; 0: those with hidden metadata */
+    unsigned long copied;
+    bool is_forbidden; /* the token lacks the scope `admin`, so nothing was copied */
+};
+int cli_convert_rows(const struct cli *cli, struct cli_converted *job);
+
 /* The records that a restore writes for the collector (cli_restore_records.c). */
 struct cli_restore_records {
     const struct cli *cli;

@@ -2,7 +2,7 @@
  * it, where all of their commands work. A key is read in the one and made in the other by one
  * change, if there is none yet. So the same command goes on after a break, and what clients have
  * changed in the new namespace meanwhile stays. The old one stays as it is. */
-#include "cli_room.h"
+#include "cli_backup.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -23,6 +23,7 @@ struct convert {
     pthread_cond_t has_slot;
     unsigned in_flight, limit, accepted; /* requests */
     unsigned long done, copied, there;   /* keys: looked at; copied now; made before */
+    struct cli_converted rows;           /* the values that a PUT cannot copy */
     json_t *left;                        /* {"key", "why"} each: what stays behind */
     const json_t *items;                 /* of the present page */
     size_t next;                         /* of them */
@@ -111,6 +112,18 @@ static void convert_count_one(struct convert *convert, unsigned long *counter)
     pthread_mutex_unlock(&convert->lock);
 }
 
+/* Leaves a value that exceeds http.value_max to cli_convert_rows. False: that cannot copy it. */
+static bool convert_defer(struct convert *convert, const struct cli_request *request)
+{
+    if (convert->rows.is_forbidden || strcmp(request->method, "PUT") != 0)
+        return false;
+    pthread_mutex_lock(&convert->lock);
+    if (convert->rows.size_min == 0 || request->body.size < convert->rows.size_min)
+        convert->rows.size_min = request->body.size;
+    pthread_mutex_unlock(&convert->lock);
+    return true;
+}
+
 /* What became of a write. */
 static int convert_made(struct convert *convert, const json_t *item,
                         const struct cli_request *request)
@@ -120,7 +133,7 @@ static int convert_made(struct convert *convert, const json_t *item,
 
     if (code != CLI_DONE)
         return code;
-    if (reply.status == 412)
+    if (reply.status == 412 || (reply.status == 413 && convert_defer(convert, request)))
         convert_count_one(convert, &convert->there);
     else if (reply.status == 413)
         convert_leave(convert, item, "it exceeds the maximum value size, http.value_max");
@@ -156,13 +169,16 @@ static void convert_life(struct writer *out, const json_t *item)
 }
 
 static int convert_put(struct convert *convert, const json_t *item, struct slice body,
-                       const char *type)
+                       const struct cli_reply *read)
 {
     char path[CLI_URL_MAX];
     struct writer out = convert_path(path, "kv", convert->to, item);
-    struct cli_request request = {
-        .method = "PUT", .path = path, .body = body, .type = type, .is_new = true};
+    struct cli_request request = {.method = "PUT", .path = path, .body = body, .is_new = true};
 
+    if (read) {
+        request.type = read->type[0] ? read->type : NULL;
+        request.fields = read->kept;
+    }
     convert_life(&out, item);
     path[out.size] = 0;
     return convert_made(convert, item, &request);
@@ -181,8 +197,7 @@ static int convert_value(struct convert *convert, const json_t *item)
     else if (code == CLI_DONE && reply.status >= 400 && reply.status != 404) /* 404: it has gone */
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && reply.status < 300)
-        code = convert_put(convert, item, slice_of(reply.body.data, reply.body.size),
-                           reply.type[0] ? reply.type : NULL);
+        code = convert_put(convert, item, slice_of(reply.body.data, reply.body.size), &reply);
     cli_reply_close(&reply);
     return code;
 }
@@ -379,6 +394,25 @@ static int convert_keys(struct convert *convert)
     return code;
 }
 
+/* Values with flags come first, because a PUT would copy them without. convert_keys counts the keys
+ * of both passes over the rows as already existing. */
+static int convert_all(struct convert *convert)
+{
+    struct cli_converted *rows = &convert->rows;
+    int code = cli_convert_rows(convert->cli, rows);
+
+    if (rows->is_forbidden)
+        fprintf(stderr, "warning: Consul's flags are not copied, because the token lacks the scope "
+                        "admin\n");
+    if (code == CLI_DONE)
+        code = convert_keys(convert);
+    if (code == CLI_DONE && rows->size_min > 0)
+        code = cli_convert_rows(convert->cli, rows);
+    convert->copied += rows->copied;
+    convert->there -= rows->copied < convert->there ? rows->copied : convert->there;
+    return code;
+}
+
 /* --- before and after */
 
 /* How many keys there are, near enough for a bar. */
@@ -469,6 +503,7 @@ int cli_space_convert(struct cli *cli)
     struct convert convert = {.cli = cli,
                               .from = cli->arguments[0],
                               .to = cli->arguments[1],
+                              .rows = {.from = cli->arguments[0], .to = cli->arguments[1]},
                               .lock = PTHREAD_MUTEX_INITIALIZER,
                               .has_slot = PTHREAD_COND_INITIALIZER,
                               .limit = WORKERS,
@@ -486,7 +521,7 @@ int cli_space_convert(struct cli *cli)
         code = convert_space(&convert);
     if (code == CLI_DONE) {
         cli_bar_begin(&convert.bar, "convert", convert_count(&convert));
-        code = convert_keys(&convert);
+        code = convert_all(&convert);
         cli_bar_show(&convert.bar, convert.done, true);
         if (code == CLI_DONE)
             code = convert_tell(&convert);

@@ -22,15 +22,15 @@ void cli_restore_records_close(struct cli_restore_records *records)
     buffer_close(&records->garbage);
 }
 
-/* Encodes the row of a strong key. It returns nothing if there is no memory. */
-static struct slice record_object(struct buffer *buffer, struct slice body)
+struct slice cli_strong_object(struct buffer *buffer, struct crdt_value value)
 {
     static struct crdt_object object;
-    struct crdt_value value = {.kind = CRDT_VALUE, .body = body, .body_size = (uint32_t)body.size};
     struct crdt_order order = {.revision = 2}; /* 1 marks a key that was not yet strong */
     uint8_t meta[META_SIZE_MAX];
     struct writer out;
 
+    value.kind = CRDT_VALUE;
+    value.body_size = (uint32_t)value.body.size;
     crdt_object_clear(&object);
     if (crdt_object_write(&object, NULL, CRDT_SHOWN_ACTOR, order.revision, &value) != STATUS_OK)
         return SLICE_NONE;
@@ -49,7 +49,8 @@ static int record_append(struct buffer *rows, bool is_garbage, const struct row 
     bool is_appended;
 
     record.name = file_record_key(key, is_garbage, manifest->ns, extents);
-    record.object = record_object(&object, file_record_value(&value, manifest->name, extents));
+    record.object = cli_strong_object(
+        &object, (struct crdt_value){.body = file_record_value(&value, manifest->name, extents)});
     is_appended = record.object.size > 0 && cli_rows_append(rows, &record);
     buffer_close(&value);
     buffer_close(&object);

@@ -1,0 +1,116 @@
+/* cli_convert_rows.c: the part of `namespaces convert` that the key-value API cannot do, because it
+ * hides Consul's flags and limits the size of a value. This reads the rows of the source as a
+ * backup does, and restores the selected ones into the target. The restore leaves existing keys
+ * alone. */
+#include "cli_backup.h"
+#include "crdt.h"
+#include "keyname.h"
+#include "rows.h"
+
+/* Returns whether a value has metadata of Consul or of a file, which the key-value API hides. */
+static bool converted_has_hidden(struct slice meta)
+{
+    for (struct reader in = reader_over(meta); reader_left(&in) > 0 && !in.is_bad;) {
+        if (read_u8(&in) > META_CREATED)
+            return true;
+        (void)read_slice(&in, read_u16(&in));
+    }
+    return false;
+}
+
+/* Decodes the value that a GET would return. False: the row is not to be copied. */
+static bool converted_select(const struct cli_converted *job, const struct row *row,
+                             struct crdt_value *value)
+{
+    static struct crdt_object object;
+    static struct crdt_order order;
+    const struct crdt_value *winner;
+    uint8_t key[KEY_SIZE_MAX];
+    uint16_t at;
+
+    if (memchr(row->name.data, 0, row->name.size) || keyname_key(row->name, key).size == 0 ||
+        crdt_object_decode(row->object, &object) != STATUS_OK)
+        return false;
+    if (crdt_order_is_closed(&object))
+        crdt_order_open(&object, &order);
+    if (crdt_object_types(&object) != 1u << CRDT_VALUE || !crdt_object_winner(&object, &at))
+        return false;
+    winner = &object.values[at];
+    *value = (struct crdt_value){
+        .body = winner->body, .meta = crdt_copy_meta(winner), .expires = winner->expires};
+    return job->size_min > 0 ? value->body.size >= job->size_min
+                             : converted_has_hidden(value->meta);
+}
+
+static int converted_restore(const struct cli *cli, struct cli_converted *job, struct buffer *rows)
+{
+    struct cli_request request = {.method = "POST",
+                                  .path = "/v1/restore?timeout=30s",
+                                  .type = "application/vnd.gossamer.rows",
+                                  .body = slice_of(rows->data, rows->size)};
+    struct cli_reply reply;
+    int code = cli_ask_patiently(cli, &request, &reply);
+    json_t *json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+
+    /* An older peer skips some absent keys, and reports them as unchanged. */
+    if (code == CLI_DONE && !json_object_get(json, "kept"))
+        code = cli_fail(CLI_CONFLICT, "upgrade all peers, then run the command again",
+                        "the peer is too old to copy Consul's flags or large strings");
+    if (code == CLI_DONE)
+        job->copied += (unsigned long)(json_integer_value(json_object_get(json, "rows")) -
+                                       json_integer_value(json_object_get(json, "unchanged")));
+    json_decref(json);
+    cli_reply_close(&reply);
+    rows->size = 0;
+    return code;
+}
+
+static int converted_page(const struct cli *cli, struct cli_converted *job, struct slice page)
+{
+    struct buffer rows = {.max = SIZE_MAX}, object = {.max = SIZE_MAX};
+    struct reader in = reader_over(page);
+    int code = CLI_DONE;
+    struct crdt_value value;
+    struct row row;
+
+    while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK) {
+        if (!converted_select(job, &row, &value))
+            continue;
+        row.ns = slice_text(job->to);
+        row.object = cli_strong_object(&object, value);
+        if (rows.size > 0 && rows.size + row_size(&row) > SCAN_BYTES_MAX)
+            code = converted_restore(cli, job, &rows);
+        if (code == CLI_DONE && (row.object.size == 0 || !cli_rows_append(&rows, &row)))
+            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    }
+    if (code == CLI_DONE && rows.size > 0)
+        code = converted_restore(cli, job, &rows);
+    buffer_close(&rows);
+    buffer_close(&object);
+    return code;
+}
+
+int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
+{
+    char next[CLI_NEXT_MAX] = "", path[CLI_URL_MAX];
+    struct cli_request request = {.method = "POST", .path = path, .expected = 403};
+    int code;
+
+    do {
+        struct writer out = writer_over(path, sizeof path - 1);
+        struct cli_reply reply;
+
+        write_slice(&out, slice_text("/v1/backup?timeout=30s&ns="));
+        cli_escape(&out, slice_text(job->from), false);
+        write_slice(&out, slice_text(next[0] ? "&after=" : ""));
+        cli_escape(&out, slice_text(next), false);
+        path[out.size] = 0;
+        code = cli_ask_patiently(cli, &request, &reply);
+        job->is_forbidden = reply.status == 403;
+        if (code == CLI_DONE && !job->is_forbidden)
+            code = converted_page(cli, job, slice_of(reply.body.data, reply.body.size));
+        snprintf(next, sizeof next, "%s", reply.next);
+        cli_reply_close(&reply);
+    } while (code == CLI_DONE && next[0]);
+    return code;
+}
