@@ -120,6 +120,7 @@ static void watch_expire(struct node *node, struct node_watch *watch)
 void node_watch_sweep(struct node *node, bool must_ask)
 {
     struct node_watches *watches = node->watches;
+    bool is_full;
 
     watches->must_ask |= must_ask;
     if (node->now < watch_sweep_from(watches)) {
@@ -130,7 +131,9 @@ void node_watch_sweep(struct node *node, bool must_ask)
         if (watches->must_ask)
             node_watch_ask(node);
         watches->must_ask = false;
-        node_watch_judge(node);
+        is_full = watches->count <= SWEEP_FREE || node->now >= watches->judged_at + TICK_US / 2;
+        watches->judged_at = is_full ? node->now : watches->judged_at;
+        node_watch_judge(node, is_full);
         for (uint32_t i = 0; i < watches->count; i++)
             watch_expire(node, watches->items[i]);
     }

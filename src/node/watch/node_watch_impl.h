@@ -40,7 +40,7 @@ void node_watch_each(struct node *node, struct slice ns, struct slice key, node_
 struct slice node_watch_wanted(struct node *node);
 
 /* node_watch_judge.c */
-void node_watch_judge(struct node *node);
+void node_watch_judge(struct node *node, bool is_full);
 
 /* node_watch_key.c */
 uint64_t node_watch_hash(const struct node *node, struct slice name);

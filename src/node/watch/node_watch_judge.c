@@ -210,9 +210,14 @@ static void watch_judge(struct node *node, struct node_watch *watch)
     node_watch_queue(node, watch);
 }
 
-/* Something about those we hear has changed. */
-void node_watch_judge(struct node *node)
+/* Judges the watchers after a change. Unless `is_full`, it skips the waiting GETs that are live:
+ * for those, a later judgment only delays the read that makes up for lost notifications. */
+void node_watch_judge(struct node *node, bool is_full)
 {
-    for (uint32_t i = 0; i < node->watches->count; i++)
-        watch_judge(node, node->watches->items[i]);
+    for (uint32_t i = 0; i < node->watches->count; i++) {
+        struct node_watch *watch = node->watches->items[i];
+
+        if (is_full || watch->op.kind != OP_GET || !watch->turn || watch->unsure)
+            watch_judge(node, watch);
+    }
 }

@@ -122,6 +122,7 @@ struct node_watches {
     instant read_at; /* when to continue with the queues; 0: the timer is not needed for them */
     /* node_watch.c */
     instant swept_at;                /* of the last pass over all watchers */
+    instant judged_at;               /* the last pass that has judged every watcher */
     instant sweep_at;                /* when the next one is needed; 0: none is */
     instant second_at;               /* when the work of each second is due */
     bool must_ask;                   /* the next pass sends WATCH to the other peers */
