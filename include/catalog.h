@@ -250,7 +250,7 @@ struct catalog_peer {
     uint64_t id8;
     struct label name;
     struct address address; /* others reach it there */
-    uint64_t changed_ms;    /* wall clock time at which another of these fields last changed */
+    uint64_t incarnation;   /* of its membership record */
     bool is_alive;
     bool is_scaler; /* it calls somebody when a service needs more instances, or fewer */
 };
@@ -350,6 +350,9 @@ enum health catalog_health(const struct catalog *catalog, const struct catalog_i
 enum health catalog_check_health(const struct catalog *catalog,
                                  const struct catalog_instance *instance,
                                  const struct service_check *check, struct slice *output);
+/* catalog_reported returns the timestamp of the last report from an instance's home about its
+ * checks, or 0. For an external node, that is the timestamp of the registration. */
+uint64_t catalog_reported(const struct catalog *catalog, const struct catalog_instance *instance);
 /* catalog_said fills in what one of its checkers said last, as catalog_hear takes it; false: so
  * many have not spoken. */
 bool catalog_said(const struct catalog_instance *instance, unsigned index,

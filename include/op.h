@@ -188,10 +188,22 @@ enum meta_tag {
     /* The tags from 6 to 14 belong to files.h. */
     META_DESCRIPTION = 15, /* of the body, for files.h; an edit of the body removes it */
     META_FLAGS = 16,       /* Consul's Flags, a u64 */
-    /* Consul's lock on a strong key. Later writes keep it until the key is deleted or expires:
+    /* Consul's lock on a strong key. Later writes keep it, and a held key does not expire:
      * deletes u8 | session 16 bytes, zero if none | lock delay in ms u16 | LockIndex u32 */
     META_LOCK = 17,
 };
+
+/* Values of a strong key's fence (struct op_kv) that belong to no fencing token. An older proposer
+ * would drop META_LOCK, but it rejects a write that has no fence if the key has FENCE_HELD. A write
+ * that is safe there names the fence that the key is to have afterwards. */
+#define FENCE_HELD ((struct dot){.actor = 0, .stamp = 1})
+#define FENCE_FREE ((struct dot){.actor = 2, .stamp = 1})
+/* op_is_token returns whether a fence is a fencing token. */
+static inline bool op_is_token(const struct dot *fence)
+{
+    return fence->stamp != 0 && fence->actor != FENCE_HELD.actor &&
+           fence->actor != FENCE_FREE.actor;
+}
 
 /* --- requests */
 
@@ -398,6 +410,10 @@ enum service_step {
     SERVICE_LOAD,  /* reports `load_percent` */
     SERVICE_ROUTE, /* stores `record` as the proxy route `id` */
     SERVICE_WAIT,  /* waits until the service `name` has changed since `known_change` */
+    /* Asks whether the peer `home` has died at the incarnation `known_change` or a later one.
+     * MISSING: a majority has confirmed that. PRECONDITION: this peer has no reason to think so.
+     * OK, after a short wait: the answer is not known yet. */
+    SERVICE_CONFIRM,
 };
 
 struct op_service {

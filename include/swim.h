@@ -123,6 +123,8 @@ void swim_refused(struct swim *swim, instant now, const struct address *address)
 /* swim_doubt: a connection to the member broke, which an end of its process would explain. It is
  * probed out of turn, at most once a period. */
 void swim_doubt(struct swim *swim, instant now, uint64_t id8);
+/* swim_probe_again pings a dead member out of turn, so that it can refute its death. */
+void swim_probe_again(struct swim *swim, instant now, uint64_t id8);
 /* swim_expire does what is due: probes, suspicions, gossip. stamp_now dates declarations. */
 void swim_expire(struct swim *swim, instant now, uint64_t stamp_now);
 /* swim_deadline tells when swim_expire is next due, INSTANT_NEVER before swim_start. */

@@ -87,6 +87,7 @@ bool catalog_meet(struct catalog *catalog, const struct catalog_peer *peer)
                 (catalog->peer_count++ - at) * sizeof(*catalog->peers));
         catalog->peers[at] = (struct catalog_peer){.id8 = peer->id8};
     }
+    catalog->peers[at].incarnation = peer->incarnation;
     if (catalog->peers[at].is_alive == peer->is_alive &&
         catalog->peers[at].is_scaler == peer->is_scaler &&
         label_equal(&catalog->peers[at].name, &peer->name) &&
@@ -233,6 +234,14 @@ bool catalog_said(const struct catalog_instance *instance, unsigned index,
                                     .stamp = entry->said[index].stamp,
                                     .states = blob_slice(entry->said[index].states)};
     return true;
+}
+
+uint64_t catalog_reported(const struct catalog *catalog, const struct catalog_instance *instance)
+{
+    const struct catalog_word *word =
+        word_find((const struct catalog_entry *)instance, instance->home);
+
+    return catalog_external(catalog, instance->home) ? instance->stamp : word ? word->stamp : 0;
 }
 
 /* What a word (NULL: none) says of a check; false: nothing. */

@@ -172,6 +172,8 @@ static void ask_service(struct node *node, const struct op *op, ticket asker)
 {
     if (op->service.step == SERVICE_WAIT)
         node_service_wait(node, op, asker);
+    else if (op->service.step == SERVICE_CONFIRM)
+        node_death_confirm(node, op, asker);
     else
         ask_task(node, op, asker, node_services_begin);
 }

@@ -131,6 +131,7 @@ static void fact_swim(struct node *node, const struct swim_output *fact)
         node->incarnation_kept = fact->incarnation;
         node_persist_soon(node);
         node_persist(node); /* at once: a start behind it would be taken for an old recording */
+        node_services_member(node, node->self);
         break;
     case SWIM_TABLE:
         if (fact->is_reply)
@@ -145,6 +146,7 @@ static void fact_swim(struct node *node, const struct swim_output *fact)
     case SWIM_REFUTED:
         metric_add(&node->metrics, METRIC_REFUTATIONS, 1);
         node_trace(node, TRACE_REFUTED, fact->from, fact->incarnation, 0);
+        node_services_member(node, node->self);
         break;
     case SWIM_DROPPED:
         node_gone_member(node, fact->id8, fact->bytes);

@@ -126,6 +126,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_keys_asked(node, peer, frame, &message->keys);
     else if (message->kind == MESSAGE_CENSUS)
         node_census_message(node, peer, frame, &message->census);
+    else if (message->kind == MESSAGE_MESH && message->mesh.about == MESH_DEATH)
+        node_death_message(node, peer, &message->mesh);
     else if (message->kind == MESSAGE_MESH)
         node_mesh_message(node, peer, frame, &message->mesh);
     else if (message->kind == MESSAGE_SWEPT_ASK || message->kind == MESSAGE_SWEPT)

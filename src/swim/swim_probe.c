@@ -124,19 +124,27 @@ void swim_probe_period(struct swim *swim, instant now)
     swim_probe_dead(swim, now);
 }
 
+void swim_probe_again(struct swim *swim, instant now, uint64_t id8)
+{
+    uint32_t slot = swim_slot(swim, id8);
+    struct swim_probe *probe = slot != SWIM_NONE && swim->members[slot].rank == RANK_DEAD
+                                   ? probe_open(swim, now, slot, PROBE_DEAD)
+                                   : NULL;
+
+    if (probe)
+        probe->due = now + swim->numbers->timeout_high_us;
+}
+
 /* One dead member, in turn: what keeps two halves of a torn network from forgetting each other. */
 void swim_probe_dead(struct swim *swim, instant now)
 {
     swim->dead_probe_at = now + swim->numbers->dead_probe_us;
     for (uint32_t i = 0; i < swim->count && !swim->is_left; i++) {
         uint32_t slot = swim->order[swim->dead_at++ % swim->count];
-        struct swim_probe *probe;
 
         if (swim->members[slot].rank != RANK_DEAD)
             continue;
-        probe = probe_open(swim, now, slot, PROBE_DEAD);
-        if (probe)
-            probe->due = now + swim->numbers->timeout_high_us;
+        swim_probe_again(swim, now, swim->members[slot].id8);
         return;
     }
 }

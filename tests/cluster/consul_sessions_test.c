@@ -242,6 +242,62 @@ TEST(test_a_restore_does_not_move_locks)
     expect("GET /v1/kv/freed", "", 200, "'Value':'dg==','Create");
 }
 
+static bool expires(const char *key)
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "/v1/kv/consul-kv?prefix=%s", key);
+    return strstr(client_get(&cluster.peers[0].client, path).body, "\"expires\":\"");
+}
+
+static bool has_default_ttl(void *unused)
+{
+    bool has_ttl = true;
+
+    (void)unused;
+    for (unsigned i = 0; i < PEERS; i++) {
+        put("PUT /v1/kv/mortal", true);
+        has_ttl &= expires("mortal");
+    }
+    return has_ttl;
+}
+
+TEST(test_a_held_key_does_not_expire)
+{
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "set", "consul-kv", "ttl=1h"}), 0);
+    cluster_await(has_default_ttl, NULL, 10, "the namespace's TTL");
+    create(1, "");
+    put("PUT /v1/kv/mortal?acquire=$1", true);
+    put("PUT /v1/kv/created?acquire=$1", true);
+    assert_false(expires("mortal") || expires("created"));
+    put("PUT /v1/kv/mortal", true);
+    assert_false(expires("mortal"));
+    put("PUT /v1/kv/mortal?release=$1", true);
+    put("PUT /v1/session/destroy/$1", true);
+    assert_true(expires("mortal") && expires("created"));
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "set", "consul-kv", "ttl=none"}), 0);
+}
+
+TEST(test_convert_copies_flags_and_large_strings)
+{
+    static char body[2u << 20];
+    struct client *client = &cluster.peers[0].client;
+    struct client_request large = {"POST", "/v1/redis/consul-kv/copied/large", NULL, body, 0};
+
+    large.body_size = (size_t)snprintf(body, sizeof body, "{\"do\":[[\"SET\",\"%01500000d\"]]}", 0);
+    assert_int_equal(client_ask(client, &large).status, 200);
+    put("PUT /v1/kv/copied/flagged?flags=5", true);
+    put("PUT /v1/kv/copied/changed?flags=5", true);
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "convert", "consul-kv", "copy"}), 0);
+    put("DELETE /v1/kv/copied/?recurse", true);
+    put("PUT /v1/kv/copied/changed?flags=6", true);
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "convert", "copy", "consul-kv"}), 0);
+    expect("GET /v1/kv/copied/flagged", "", 200, "'Flags':5,'Value':'dg=='");
+    expect("GET /v1/kv/copied/changed", "", 200, "'Flags':6");
+    expect("GET /v1/kv/copied/?keys", "", 200, "copied/large");
+    put("DELETE /v1/kv/copied/?recurse", true);
+}
+
 TEST(test_a_critical_check_ends_a_session)
 {
     next = 0;

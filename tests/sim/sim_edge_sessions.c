@@ -6,11 +6,17 @@
  *   CL2  a session exists, and keeps its key, for twice the TTL from its last renewal
  *   CL3  a transaction with check-session fails for a client that does not hold the key, and the
  *       keys of a transaction change together
+ *   CL4  CL2 also holds for a session with passing checks, when another peer than its node rejoins
  *   F9  the key of a client that has disappeared becomes free
+ *
+ * With every fourth seed, each session depends on its node and on a service, and the only fault is
+ * that the last peer is cut off until it considers the others dead.
  *
  * A holder counts from when it sent its request, and may rely on the lock until the lock delay
  * after the end of its session is over. */
 #include "sim_edge.h"
+
+#include "catalog.h"
 
 #define KEY "/v1/kv/mutex"
 #define LIFE_US INSTANT_S(2)
@@ -22,6 +28,7 @@ struct sessions_client {
     enum sessions_phase phase;
     char id[40];
     uint64_t delay_us;
+    uint32_t node;        /* the peer at which the session was created */
     bool has_check;       /* the failure of a peer may end the session at any time */
     bool may_hold;        /* an attempt to acquire the key had no definite result */
     instant alive_until;  /* the session cannot end before */
@@ -33,6 +40,11 @@ struct sessions_state {
     struct sessions_client clients[FRONT_CLIENTS_MAX];
     uint32_t serial;
 };
+
+static bool sessions_has_rejoins(uint64_t seed)
+{
+    return seed % 4 == 3;
+}
 
 static struct sessions_client *sessions_of(struct front_client *client)
 {
@@ -74,9 +86,11 @@ static void sessions_rely(struct front_client *client)
 
 static void sessions_lost(struct front_client *client, const char *what)
 {
+    struct sim *sim = client->front->sim;
+
     if (sessions_is_alive(client))
-        sim_fail(client->front->sim, "CL2: client-%u lost its %s before the TTL was over",
-                 client->rank, what);
+        sim_fail(sim, "%s: client-%u lost its %s before the TTL was over",
+                 sessions_has_rejoins(sim->seed) ? "CL4" : "CL2", client->rank, what);
     sessions_abandon(sessions_of(client));
 }
 
@@ -117,10 +131,10 @@ static void sessions_on_acquire(struct front_client *client, uint32_t tag,
     struct sessions_client *own = sessions_of(client);
 
     (void)tag;
-    if (reply->outcome != FRONT_DONE) {
-        own->may_hold = true;
-    } else if (strstr(reply->body, "invalid session")) {
+    if (strstr(reply->body, "invalid session")) {
         sessions_lost(client, "session");
+    } else if (reply->outcome != FRONT_DONE) {
+        own->may_hold = true;
     } else if (reply->status == 200 && !json_is_false(reply->value)) {
         own->phase = PHASE_HOLDING;
         client->successes++;
@@ -189,7 +203,27 @@ static void sessions_on_pair(struct front_client *client, uint32_t tag,
                  client->rank, reply->body);
 }
 
+/* Unlike FRONT_IGNORE, this keeps the connection after an error. */
+static void sessions_on_info(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    (void)client;
+    (void)tag;
+    (void)reply;
+}
+
 /* --- requests */
+
+/* Registers the client's service, makes its check pass, and adds that check to `session`. */
+static void sessions_register(struct front_client *client, char *session)
+{
+    char body[FRONT_TEXT_SIZE] = "";
+
+    front_add(body, "{\"Name\":\"s%u\",\"Check\":{\"TTL\":\"1h\"}}", client->rank);
+    front_http(client, FRONT_IGNORE, body, "PUT /v1/agent/service/register");
+    front_http(client, FRONT_IGNORE, "", "PUT /v1/agent/check/pass/service:s%u", client->rank);
+    front_add(session, ",\"ServiceChecks\":[{\"ID\":\"service:s%u\"}]", client->rank);
+}
 
 /* The client takes a new session when nothing is promised to the old one any more. */
 static void sessions_create(struct front_client *client)
@@ -198,17 +232,24 @@ static void sessions_create(struct front_client *client)
     struct sessions_client *own = sessions_of(client);
     struct prng *rng = &client->front->rng;
     uint32_t delay_ms = delays_ms[prng_below(rng, FRONT_COUNT(delays_ms))];
+    const struct sim *sim = client->front->sim;
     char body[FRONT_TEXT_SIZE] = "";
 
-    if (own->relies_until > client->front->sim->now) {
+    if (own->relies_until > sim->now) {
         client->rest_until = own->relies_until;
         return;
     }
     own->delay_us = INSTANT_MS(delay_ms);
-    own->has_check = client->rank == 5;
-    front_add(body, "{\"TTL\":\"1s\",\"LockDelay\":\"%ums\",\"Behavior\":\"%s\"%s}", delay_ms,
-              prng_chance(rng, 1, 2) ? "release" : "delete",
-              own->has_check ? "" : ",\"Checks\":[]");
+    own->node = client->peer;
+    own->has_check =
+        sessions_has_rejoins(sim->seed) ? own->node == sim->node_count - 1 : client->rank == 5;
+    front_add(body, "{\"TTL\":\"1s\",\"LockDelay\":\"%ums\",\"Behavior\":\"%s\"", delay_ms,
+              prng_chance(rng, 1, 2) ? "release" : "delete");
+    if (sessions_has_rejoins(sim->seed))
+        sessions_register(client, body);
+    else if (!own->has_check)
+        front_add(body, ",\"Checks\":[]");
+    front_add(body, "}");
     front_http(client, FRONT_ON(sessions_on_create, 0), body, "PUT /v1/session/create");
 }
 
@@ -251,6 +292,11 @@ static void sessions_leave(struct front_client *client, uint64_t how)
     if (how == 5)
         return;
     own->relies_until = instant_min(own->relies_until, sessions_delay_end(own, now));
+    if (how == 6 && sessions_has_rejoins(client->front->sim->seed) && client->peer == own->node) {
+        front_http(client, FRONT_IGNORE, "", "PUT /v1/agent/check/fail/service:s%u", client->rank);
+        client->rest_until = now + INSTANT_S(2);
+        return;
+    }
     front_http(client, FRONT_IGNORE, "", "PUT /v1/session/destroy/%s", own->id);
 }
 
@@ -259,8 +305,20 @@ static void sessions_next(struct front_client *client)
     static const char pair[] = "[{\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"pair/0\"}},"
                                "{\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"pair/1\"}}]";
     struct sessions_client *own = sessions_of(client);
+    const struct sim *sim = client->front->sim;
     uint64_t how = prng_below(&client->front->rng, 16);
 
+    if (sessions_has_rejoins(sim->seed) && client->peer == sim->node_count - 1 && how > 0) {
+        /* Makes the rejoining peer judge a session of another client, also between bursts. */
+        const struct sessions_state *state = client->state;
+        const struct sessions_client *other = &state->clients[how % client->front->client_count];
+
+        front_http(client, FRONT_ON(sessions_on_info, 0), "", "GET /v1/session/info/%s",
+                   other->id[0] ? other->id : "none");
+        client->rest_until = sim->now + INSTANT_MS(50);
+        client->step = 1;
+        return;
+    }
     if (own->phase == PHASE_NONE)
         sessions_create(client);
     else if (how >= 14)
@@ -293,6 +351,38 @@ static void sessions_draw(uint64_t seed, struct sim_plan *plan)
 {
     front_draw(seed, plan);
     plan->safety_s = 12;
+    if (!sessions_has_rejoins(seed))
+        return;
+    plan->peers = plan->hosts = 3 + (uint32_t)(seed / 4 % 2);
+    plan->replicas = 3;
+    plan->network = PROFILE_LOCAL;
+    plan->delay_min_us = 200;
+    plan->loss = plan->corrupt = plan->reset = plan->slow = plan->sync_fail = plan->elastic = 0;
+    plan->is_calm = false;
+    plan->fault_every_ms = 1000;
+    plan->safety_s = 30;
+}
+
+/* Cuts the last peer off. Once it considers all others dead, each call restores one of its links.
+ */
+static bool sessions_fault(struct sim *sim)
+{
+    uint32_t last = sim->node_count - 1, cut = 0, alive = 0;
+    const struct catalog *catalog;
+
+    if (!sessions_has_rejoins(sim->seed))
+        return false;
+    catalog = node_catalog(sim->nodes[last].node);
+    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
+        alive += catalog_peer_at(catalog, i)->is_alive;
+    while (cut < last && sim->cut[last][cut])
+        cut++;
+    if (cut == 0 && alive == sim->node_count)
+        for (uint32_t i = 0; i < last; i++)
+            sim->cut[last][i] = sim->cut[i][last] = true;
+    else if (cut > 0 && (cut < last || alive == 1))
+        sim->cut[last][cut - 1] = sim->cut[cut - 1][last] = false;
+    return true;
 }
 
 static void sessions_start(struct sim *sim)
@@ -300,6 +390,10 @@ static void sessions_start(struct sim *sim)
     struct front *front = front_open(sim);
 
     front->think_us += 20000;
+    if (sessions_has_rejoins(sim->seed)) {
+        front->hang_ups = 0; /* the failure of a check must not overtake the next session */
+        front->is_clustered = false;
+    }
     front_add_clients(front, &SESSIONS, (uint32_t)prng_between(&front->rng, 3, 6));
     front_make_strong(front);
 }
@@ -314,6 +408,7 @@ const struct sim_profile SIM_LOCKS = {.name = "locks",
                                       .draw = sessions_draw,
                                       .start = sessions_start,
                                       .run = front_run,
+                                      .fault = sessions_fault,
                                       .act = front_act,
                                       .reply = front_reply,
                                       .lost = sessions_peer_lost,

@@ -127,7 +127,8 @@ static bool holder_overwrite(struct flow *flow, const struct result_value *value
                     .key = keys->holders.key,
                     .condition = CONDITION_MATCH,
                     .etags = {value->etag},
-                    .etag_count = 1};
+                    .etag_count = 1,
+                    .kv.fence = FENCE_FREE};
 
     if (consul_entry_of(value).lock.deletes)
         return consul_next(flow, &op, holder_released);
@@ -196,6 +197,7 @@ static bool holder_checked(struct flow *flow, const struct result *result)
 {
     struct consul_keys *keys = consul_keys_of(flow);
 
+    keys->holders.has_live |= keys->session.record != NULL;
     if (keys->session.record)
         return holder_next(flow, result);
     keys->holders.has_ended = true;
@@ -228,7 +230,7 @@ bool consul_holders_check(struct flow *flow, flow_step *done)
 
     keys->holders.done = done;
     keys->holders.next = keys->holders.batches_at = 0;
-    keys->holders.has_ended = keys->holders.has_old_peer = false;
+    keys->holders.has_ended = keys->holders.has_live = keys->holders.has_old_peer = false;
     /* An eventually consistent key can name a session only if it was copied or restored. */
     if (!edge_is_strong(keys->edge, keys->read.ns))
         keys->holders.keys.size = 0;

@@ -113,7 +113,7 @@ uint32_t consul_wait_ms(struct flow *flow, bool polls)
     uint32_t left_ms = elapsed_ms < ask->wait_ms ? ask->wait_ms - (uint32_t)elapsed_ms : 1;
     uint32_t poll_ms = polls ? keys_poll_ms(ask) : left_ms;
 
-    ask->keys.session_reads = 0;
+    ask->keys.session_reads = ask->keys.session.waits = 0;
     if (poll_ms < left_ms)
         return poll_ms;
     ask->keys.turn = TURN_LAST;

@@ -68,6 +68,7 @@ struct consul_session {
     json_t *record;  /* owned; NULL: the session does not exist, or has ended */
     bool has_delay;  /* its lock delay may still be running */
     bool notes_keys; /* reading it adds the keys that it remembers to the holders */
+    unsigned waits;  /* for the confirmation of a death, since one was last confirmed */
 };
 
 /* The held keys that a request has seen (consul_holder.c). */
@@ -81,6 +82,7 @@ struct consul_holders {
     uint32_t delay_ms; /* what is left of the lock delay of its session */
     unsigned attempts; /* to release it */
     bool has_ended;    /* the last check has found a session that has ended */
+    bool has_live;     /* and one that has not */
     bool has_old_peer; /* SESSIONS_NAMESPACE has refused a request */
     bool is_optional;  /* a stale read continues if the check fails */
 };
@@ -101,6 +103,7 @@ struct consul_keys {
     struct consul_holders holders;
     uint32_t session_reads; /* since the last wait */
     bool is_settled;        /* the holders of what is being read have just been checked */
+    bool has_old_peer;      /* the namespace lock was refused for that reason */
     /* One key. */
     flow_step *resume; /* handles the result of `read` */
     struct op write;
@@ -207,10 +210,11 @@ static inline bool consul_is_held(const struct consul_lock *lock)
 json_t *consul_record_parse(struct edge_call *call, struct slice body, const struct consul_id *id);
 /* consul_record_lock returns what a key stores about the session, without a LockIndex. */
 struct consul_lock consul_record_lock(const json_t *record);
-/* consul_record_number returns one of the fields "ttl_ms", "peer" and "created_ms". */
+/* consul_record_number returns one of the fields "ttl_ms", "peer" and "incarnation". */
 uint64_t consul_record_number(const json_t *record, const char *name);
-/* consul_record_has_failed returns whether this peer knows that one of its checks has failed. */
-bool consul_record_has_failed(const struct edge *edge, const json_t *record);
+/* consul_record_judge returns what follows for a session from this peer's copy of the catalog. */
+enum consul_verdict { SESSION_ALIVE, SESSION_FAILED, SESSION_FAILED_IF_DEAD };
+enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *record);
 
 /* --- consul_lease.c: sessions and lock delays in SESSIONS_NAMESPACE */
 /* consul_lease_read reads a session into `keys->session`. It ends one whose checks have failed. */

@@ -22,7 +22,8 @@
 /* A session remembers one key for each of this many hash values. Other keys are released when a
  * client next uses them. */
 #define KEY_SLOTS 128u
-#define REQUEST_FIXED 512u /* bytes of a table request, apart from a record or keys */
+#define CONFIRM_WAITS_MAX 12u /* three seconds; afterwards the session counts as alive */
+#define REQUEST_FIXED 512u    /* bytes of a table request, apart from a record or keys */
 
 static struct table_range lease_entry(const char *name)
 {
@@ -208,6 +209,36 @@ static bool lease_failed(struct flow *flow, const struct result *result)
                                             : lease_ended(flow, result);
 }
 
+static bool lease_confirmed(struct flow *flow, const struct result *result)
+{
+    struct consul_session *session = &consul_keys_of(flow)->session;
+
+    if (result->status == STATUS_MISSING) {
+        session->waits = 0;
+        return lease_end(flow, lease_failed);
+    }
+    if (result->status == STATUS_OK && ++session->waits < CONFIRM_WAITS_MAX)
+        return flow_continue(flow, &flow->op);
+    return session->done(flow, result);
+}
+
+/* Ends the session that was read if one of its checks has failed. */
+static bool lease_judge(struct flow *flow, const struct result *result)
+{
+    struct consul_keys *keys = consul_keys_of(flow);
+    const json_t *record = keys->session.record;
+    enum consul_verdict verdict = record ? consul_record_judge(keys->edge, record) : SESSION_ALIVE;
+    struct op op = {.kind = OP_SERVICE,
+                    .service = {.step = SERVICE_CONFIRM,
+                                .home = consul_record_number(record, "peer"),
+                                .known_change = consul_record_number(record, "incarnation")}};
+
+    if (verdict == SESSION_FAILED_IF_DEAD && keys->session.waits < CONFIRM_WAITS_MAX)
+        return consul_next(flow, &op, lease_confirmed);
+    return verdict == SESSION_FAILED ? lease_end(flow, lease_failed)
+                                     : keys->session.done(flow, result);
+}
+
 /* Takes the record, with its indexes, from the table of a session. */
 static bool lease_decode(struct consul_keys *keys, struct slice value)
 {
@@ -239,7 +270,6 @@ static bool lease_decode(struct consul_keys *keys, struct slice value)
 static bool lease_found(struct flow *flow, const struct result *result)
 {
     struct consul_keys *keys = consul_keys_of(flow);
-    struct consul_session *session = &keys->session;
 
     if (!consul_is_read(result) && keys->holders.is_optional)
         return keys->holders.done(flow, result);
@@ -248,9 +278,7 @@ static bool lease_found(struct flow *flow, const struct result *result)
     if (result->status == STATUS_OK && result->value_count > 0 &&
         result->values[0].type == TYPE_TABLE && !lease_decode(keys, result->values[0].body))
         return consul_fail(flow, PROBLEM_INTERNAL, "the record of a session cannot be decoded");
-    if (session->record && consul_record_has_failed(keys->edge, session->record))
-        return lease_end(flow, lease_failed);
-    return session->done(flow, result);
+    return lease_judge(flow, result);
 }
 
 bool consul_lease_read(struct flow *flow, const struct consul_id *id, flow_step *done)

@@ -2,8 +2,13 @@
  *
  *   session      what session/info shows, without the indexes
  *   peer         the id of the session's node
- *   created_ms   the wall clock time of its creation
- *   ttl_ms       0 if it has no TTL */
+ *   incarnation  of that node when the session was created; absent for an external node
+ *   checks       for each check except serfHealth: its instance, and a timestamp at which it passed
+ *   ttl_ms       0 if it has no TTL
+ *
+ * The catalog spreads by gossip, so the copy of another peer than the session's node may be
+ * outdated. Such a peer ends a session only for a report that is newer than that timestamp, or for
+ * a death that a majority has confirmed (docs/internals/consul.md#health-checks). */
 #include "consul_entity.h"
 
 #define TTL_MS_MIN 1000u
@@ -13,10 +18,7 @@
 #define SESSION_NAME_MAX 512u /* bytes */
 #define SESSION_CHECKS_MAX 32u
 #define NODE_CHECK "serfHealth"
-/* The catalog spreads by gossip. Another peer than the session's node trusts its copy only if the
- * session is this old, and the peer has been running for this long. */
-#define SPREAD_MS 3000u
-#define STARTED_MS 10000u
+#define STARTED_MS 10000u /* after its start, a peer may not have the whole catalog yet */
 
 enum record_health { RECORD_PASSING, RECORD_CRITICAL, RECORD_MISSING };
 
@@ -45,7 +47,24 @@ struct consul_lock consul_record_lock(const json_t *record)
 
 /* --- health */
 
-static enum record_health record_check(const struct catalog *catalog, uint64_t id8, struct slice id)
+static enum record_health instance_health(const struct catalog *catalog,
+                                          const struct catalog_instance *instance, struct slice id)
+{
+    struct reader in = reader_over(instance->service.checks);
+    struct service_check check;
+    struct slice output;
+
+    while (!(instance->flags & SERVICE_GONE) && service_check_next(&in, &check))
+        if (slice_equal(check.id, id))
+            return catalog_check_health(catalog, instance, &check, &output) == HEALTH_CRITICAL
+                       ? RECORD_CRITICAL
+                       : RECORD_PASSING;
+    return RECORD_MISSING;
+}
+
+/* Appends what is known about the check to `seen`, unless that is NULL. */
+static enum record_health record_check(const struct catalog *catalog, uint64_t id8, struct slice id,
+                                       json_t *seen)
 {
     const struct catalog_peer *peer = catalog_peer(catalog, id8);
 
@@ -53,27 +72,30 @@ static enum record_health record_check(const struct catalog *catalog, uint64_t i
         return !peer ? RECORD_MISSING : peer->is_alive ? RECORD_PASSING : RECORD_CRITICAL;
     for (uint32_t i = 0; i < catalog_all(catalog); i++) {
         const struct catalog_instance *instance = catalog_any(catalog, i);
-        struct reader in = reader_over(instance->service.checks);
-        struct service_check check;
-        struct slice output;
+        enum record_health health =
+            instance->home == id8 ? instance_health(catalog, instance, id) : RECORD_MISSING;
+        uint64_t stamp;
 
-        if (instance->home != id8 || instance->flags & SERVICE_GONE)
+        if (health == RECORD_MISSING)
             continue;
-        while (service_check_next(&in, &check))
-            if (slice_equal(check.id, id))
-                return catalog_check_health(catalog, instance, &check, &output) == HEALTH_CRITICAL
-                           ? RECORD_CRITICAL
-                           : RECORD_PASSING;
+        stamp = catalog_reported(catalog, instance);
+        if (seen)
+            (void)json_array_append_new(
+                seen, json_pack("{s:o,s:I,s:I}", "id", edge_json_text(id), "instance",
+                                (json_int_t)catalog_name(id8, instance->id), "stamp",
+                                (json_int_t)(stamp > instance->stamp ? stamp : instance->stamp)));
+        return health;
     }
     return RECORD_MISSING;
 }
 
 /* Returns the health of the first check that is not passing, and sets `id` to it. */
 static enum record_health record_health(const struct edge *edge, const json_t *record,
-                                        struct slice *id)
+                                        struct slice *id, json_t *seen)
 {
     static const char *const lists[] = {"NodeChecks", "ServiceChecks"};
     const json_t *shown = json_object_get(record, "session"), *item;
+    uint64_t id8 = consul_record_number(record, "peer");
     size_t i;
 
     for (size_t list = 0; list < 2; list++)
@@ -82,47 +104,55 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
             enum record_health health;
 
             *id = record_text(list == 0 ? item : json_object_get(item, "ID"));
-            health = record_check(edge->config.catalog, consul_record_number(record, "peer"), *id);
+            health = record_check(edge->config.catalog, id8, *id, seen);
             if (health != RECORD_PASSING)
                 return health;
         }
     return RECORD_PASSING;
 }
 
-/* A time far in the future comes from a wrong clock, and must not keep a session alive. */
-static bool record_is_recent(const struct edge *edge, uint64_t wall_ms, uint64_t span_ms)
-{
-    return edge->wall_ms < wall_ms + span_ms && wall_ms < edge->wall_ms + span_ms;
-}
-
-/* Returns whether this peer can rely on what it knows about the node `id8`. A peer that was cut off
- * considers the others dead, and spreads that view for a moment after it can reach them again. */
-static bool record_is_settled(const struct edge *edge, uint64_t id8)
+/* Returns whether the catalog shows that an element of "checks" has failed or was removed after its
+ * timestamp. While the node is dead, the state of a check does not come from the node's report. */
+static bool record_has_newer_failure(const struct edge *edge, uint64_t id8, const json_t *seen)
 {
     const struct catalog *catalog = edge->config.catalog;
-    uint32_t alive = 0;
+    const struct catalog_peer *peer = catalog_peer(catalog, id8);
+    uint64_t stamp = consul_record_number(seen, "stamp");
 
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
+    for (uint32_t i = 0; i < catalog_all(catalog); i++) {
+        const struct catalog_instance *instance = catalog_any(catalog, i);
+        enum record_health health;
 
-        if ((peer->is_alive || peer->id8 == id8) &&
-            record_is_recent(edge, peer->changed_ms, SPREAD_MS))
-            return false;
-        alive += peer->is_alive;
+        if (instance->home != id8 ||
+            catalog_name(id8, instance->id) != consul_record_number(seen, "instance"))
+            continue;
+        health = instance_health(catalog, instance, record_text(json_object_get(seen, "id")));
+        if (health == RECORD_MISSING)
+            return instance->stamp > stamp;
+        return health == RECORD_CRITICAL && catalog_reported(catalog, instance) > stamp &&
+               (peer ? peer->is_alive : catalog_external(catalog, id8) != NULL);
     }
-    return 2 * alive > catalog_peer_count(catalog);
+    /* The instance was removed so long ago that its tombstone is gone. */
+    return catalog_marked(catalog) > stamp && edge->wall_ms > edge->born_ms + STARTED_MS;
 }
 
-bool consul_record_has_failed(const struct edge *edge, const json_t *record)
+enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *record)
 {
+    uint64_t id8 = consul_record_number(record, "peer");
+    const json_t *seen;
     struct slice id;
+    size_t i;
 
-    if (record_health(edge, record, &id) == RECORD_PASSING)
-        return false;
-    return consul_record_number(record, "peer") == edge->config.id8 ||
-           (!record_is_recent(edge, consul_record_number(record, "created_ms"), SPREAD_MS) &&
-            !record_is_recent(edge, edge->born_ms, STARTED_MS) &&
-            record_is_settled(edge, consul_record_number(record, "peer")));
+    if (record_health(edge, record, &id, NULL) == RECORD_PASSING)
+        return SESSION_ALIVE;
+    if (id8 == edge->config.id8)
+        return SESSION_FAILED;
+    json_array_foreach(json_object_get(record, "checks"), i, seen)
+    {
+        if (record_has_newer_failure(edge, id8, seen))
+            return SESSION_FAILED;
+    }
+    return json_object_get(record, "incarnation") ? SESSION_FAILED_IF_DEAD : SESSION_ALIVE;
 }
 
 /* --- the body of session/create */
@@ -203,7 +233,8 @@ static bool record_all_checks(struct edge_call *call, const json_t *body, json_t
         return false;
     if (json_array_size(old) > 0)
         edge_json_put(shown, "Checks", json_deep_copy(old));
-    health = record_health(call->edge, record, &id);
+    edge_json_put(record, "checks", json_array());
+    health = record_health(call->edge, record, &id, json_object_get(record, "checks"));
     if (health == RECORD_PASSING)
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
@@ -222,6 +253,7 @@ static bool record_node(struct edge_call *call, struct slice name, uint64_t *id8
 static json_t *record_make(struct edge_call *call, const json_t *body, const struct consul_id *id)
 {
     struct slice name, node, behavior, ttl;
+    const struct catalog_peer *peer;
     char text[CONSUL_UUID_TEXT];
     json_int_t delay_ns;
     uint32_t ttl_ms;
@@ -240,14 +272,16 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
         (void)record_refuse(call, "Invalid Behavior setting: it must be release or delete");
         return NULL;
     }
-    record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I,s:I}", "session", "ID",
+    record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I}", "session", "ID",
                        consul_id_text(id, text), "Name", edge_json_text(name), "Node",
                        consul_node_name(call->edge, id8), "LockDelay", delay_ns, "Behavior",
                        edge_json_text(behavior), "TTL", edge_json_text(ttl), "NodeChecks",
-                       "ServiceChecks", "peer", (json_int_t)id8, "created_ms",
-                       (json_int_t)call->edge->wall_ms, "ttl_ms", (json_int_t)ttl_ms);
+                       "ServiceChecks", "peer", (json_int_t)id8, "ttl_ms", (json_int_t)ttl_ms);
+    peer = catalog_peer(call->edge->config.catalog, id8);
     if (!record)
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+    else if (peer)
+        edge_json_put(record, "incarnation", json_integer((json_int_t)peer->incarnation));
     return record;
 }
 

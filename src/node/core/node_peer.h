@@ -97,7 +97,12 @@ struct node_peer {
     uint64_t told_by;      /* over this link */
     instant witness_asked; /* the time of the last WITNESS query that it has answered */
     instant witness_since; /* when its process restarted, by our clock; 0: never */
-    uint64_t accuser;      /* of its last change of rank; 0: unknown */
+    uint64_t dead_below;   /* its death is confirmed for all lower incarnations: node_death.c */
+    struct death_vote {
+        instant inquiry;            /* the start of the last inquiry that it has answered */
+        uint32_t first_ms, last_ms; /* its own clock in the first and the last answer */
+    } vote;
+    uint64_t accuser; /* of its last change of rank; 0: unknown */
 };
 
 #endif

@@ -62,6 +62,7 @@ enum mesh_about {
     MESH_PICTURE = 3,  /* node_picture.c */
     MESH_CHANNELS = 4, /* node_listeners.c */
     MESH_LACKING = 9,  /* partitions that the sender is recovering: node_available.c */
+    MESH_DEATH = 12,   /* whether another peer is dead: node_death.c */
 };
 
 /* Where the node is between two openings of its store. Client work waits for NODE_OPEN. */

@@ -81,9 +81,9 @@ static enum status coord_replace(struct node *node, struct node_task *task,
         value.meta = op->kv.meta;
         value.body = op->kv.body;
         value.body_size = (uint32_t)op->kv.body.size;
-        value.expires = task->coord.expires = node_expiry(node, op);
-        if (!task->coord.is_created)
-            node_created_keep(node, &seen->values[at], &value);
+        value.expires = node_expiry(node, op);
+        node_created_keep(node, task->coord.is_created ? NULL : &seen->values[at], &value);
+        task->coord.expires = value.expires;
     } else {
         status = node_update_removal(node, op, object, context, &value.body);
         if (status != STATUS_OK)

@@ -47,7 +47,7 @@ struct slice node_created_holder(const struct crdt_value *value)
                : session;
 }
 
-void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new)
+static void created_carry(struct node *node, const struct crdt_value *old, struct crdt_value *new)
 {
     struct slice before = old->meta, meta = new->meta, lock;
     uint64_t first = 0, unused;
@@ -75,4 +75,20 @@ void node_created_keep(struct node *node, const struct crdt_value *old, struct c
     write_u16(&out, sizeof(first));
     write_u64(&out, first);
     new->meta = writer_done(&out);
+}
+
+void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new)
+{
+    if (old)
+        created_carry(node, old, new);
+    if (node_created_holder(new).size > 0)
+        new->expires = 0;
+}
+
+void node_created_fence(const struct crdt_object *object, struct crdt_order *order)
+{
+    bool is_held = object->value_count > 0 && node_created_holder(object->values).size > 0;
+
+    if (!op_is_token(&order->fence))
+        order->fence = is_held ? FENCE_HELD : (struct dot){0};
 }

@@ -234,11 +234,11 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
 void node_services_member(struct node *node, uint64_t id8)
 {
     const struct swim_view *view = swim_find(node->swim, id8);
-    struct catalog_peer peer = {
-        .id8 = id8, .name = node_peer_name(node, id8), .changed_ms = node_wall_ms(node)};
+    struct catalog_peer peer = {.id8 = id8, .name = node_peer_name(node, id8)};
 
     if (view) {
         peer.address = view->address;
+        peer.incarnation = view->incarnation;
         peer.is_alive = view->rank <= RANK_SUSPECT;
         peer.is_scaler = view->record->features & FEATURE_SCALES;
     }

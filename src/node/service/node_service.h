@@ -10,7 +10,14 @@
 #include "list.h"
 #include "map.h"
 
+/* The death that this peer is trying to confirm (node_death.c). */
+struct death_inquiry {
+    uint64_t subject, incarnation;
+    instant started, ask_at; /* `started` identifies the inquiry; 0: there is none */
+};
+
 struct node_services {
+    struct death_inquiry inquiry;
     struct node_timer timer;  /* the next check, or what changed is looked at */
     struct heap due;          /* of checks */
     struct map checks, asked; /* by instance and check; by the number of the try under way */
@@ -53,6 +60,13 @@ void node_services_tick(struct node *node);
 void node_service_wait(struct node *node, const struct op *op, ticket asker);
 /* The client is gone. */
 void node_service_cancel(struct node *node, ticket asker);
+
+/* --- node_death.c */
+
+/* Answers SERVICE_CONFIRM. */
+void node_death_confirm(struct node *node, const struct op *op, ticket asker);
+/* Handles a MESH message about MESH_DEATH. */
+void node_death_message(struct node *node, uint64_t peer, const struct message_mesh *message);
 
 /* --- node_drain.c */
 

@@ -163,7 +163,8 @@ static void apply_attach_value(struct node *node, struct node_task *task,
 /* Returns whether a write with a later fencing token has already been applied. */
 static bool apply_is_fenced(const struct op *op, const struct crdt_order *order)
 {
-    return op->kv.fence.actor == order->fence.actor && op->kv.fence.stamp < order->fence.stamp;
+    return op_is_token(&order->fence) && op->kv.fence.actor == order->fence.actor &&
+           op->kv.fence.stamp < order->fence.stamp;
 }
 
 /* A change that was refused or had no effect may arrive again from a stalled peer, when its
@@ -258,7 +259,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     once.has_number = task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_COUNTER &&
                       crdt_counter_value(object, &once.number) == STATUS_OK;
     crdt_order_note(order, &once);
-    if (task->op.kv.fence.stamp != 0)
+    if (op_is_token(&task->op.kv.fence))
         order->fence = task->op.kv.fence;
     if (!task->coord.is_quiet)
         order->revision = version;
@@ -398,6 +399,7 @@ static void apply_encode(struct node *node, struct node_task *round, struct crdt
     struct blob *old = round->object;
     SCRATCH uint8_t meta[META_SIZE_MAX];
 
+    node_created_fence(object, order);
     crdt_order_close(object, order, ++round->round.version, meta);
     round->object = node_object_blob(object);
     if (crdt_object_decode(blob_slice(round->object), object) != STATUS_OK)

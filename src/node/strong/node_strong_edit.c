@@ -34,8 +34,14 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     if (!crdt_object_is_dead(object, call.wall_ms))
         old = object->values[0];
     status = node->value_type->apply(object, &task->coord.next, &call, &answers->bytes);
-    if (status == STATUS_OK)
-        node_created_keep(node, &old, &object->values[0]);
+    if (status == STATUS_OK) {
+        struct crdt_value *value = object->values;
+
+        /* The namespace's TTL starts when a lock is released. */
+        if (node_created_holder(&old).size > 0 && value->kind == CRDT_VALUE && value->expires == 0)
+            value->expires = call.default_expiry;
+        node_created_keep(node, &old, value);
+    }
     answers->revision = status == STATUS_OK ? task->coord.next.stamp : revision ? revision : 1;
     node_notify_keep(node, task, slice_of(events.items, events.count));
     return status;

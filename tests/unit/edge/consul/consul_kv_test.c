@@ -260,6 +260,7 @@ TEST_ANEW(test_a_key_of_an_ended_session_is_released_beside_an_older_peer)
     assert_int_equal(op->kind, OP_PUT);
     assert_int_equal(op->condition, CONDITION_MATCH);
     assert_int_equal(op->etags[0], 7);
+    assert_int_equal(op->kv.fence.actor, FENCE_FREE.actor);
     assert_slice(op->kv.body, "v");
     value.meta = op->kv.meta;
     assert_int_equal(consul_entry_of(&value).lock.session.bytes[0], 0);
@@ -286,30 +287,77 @@ TEST_ANEW(test_few_of_many_equal_queries_poll_every_second)
     assert_int_equal(consul.client.op.wait_ms, 1000);
 }
 
-static void meet(uint64_t id8, bool is_alive, uint64_t changed_ms)
+/* Reports the state of the check "up" of the instance "s" from its home. */
+static void report(uint64_t stamp, enum health health)
 {
-    struct catalog_peer peer = {.id8 = id8, .is_alive = is_alive, .changed_ms = changed_ms};
+    const uint8_t states[] = {2, 'u', 'p', (uint8_t)health, 0, 0};
+    struct message_health report = {.home = OTHER,
+                                    .id = slice_text("s"),
+                                    .checker = OTHER,
+                                    .stamp = stamp,
+                                    .states = slice_of(states, sizeof states)};
 
-    assert_true(catalog_meet(consul.catalog, &peer));
+    assert_int_equal(catalog_hear(consul.catalog, &report), STATUS_OK);
 }
 
-TEST_ANEW(test_a_session_survives_a_short_rumor_that_its_node_is_dead)
+static void enter(uint64_t stamp, uint8_t flags)
+{
+    struct service_check check = {
+        .id = slice_text("up"), .kind = CHECK_TTL, .interval_ms = 9000, .passes = 1, .fails = 1};
+    struct message_service entry = {
+        .home = OTHER, .id = slice_text("s"), .stamp = stamp, .flags = flags};
+    uint8_t checks[64], record[256];
+    struct writer list = writer_over(checks, sizeof checks);
+    struct writer out = writer_over(record, sizeof record);
+
+    service_check_write(&check, &list);
+    service_write(
+        &(struct service){.name = slice_text("s"), .weight = 1, .checks = writer_done(&list)},
+        &out);
+    entry.record = writer_done(&out);
+    assert_int_equal(catalog_take(consul.catalog, &entry), STATUS_OK);
+}
+
+TEST_ANEW(test_CL4_an_outdated_catalog_ends_no_session)
 {
     struct edge *edge = consul.client.edge;
-    json_t *record = json_pack("{s:{s:[s]},s:I}", "session", "NodeChecks", "serfHealth", "peer",
-                               (json_int_t)OTHER);
-    uint64_t now = CLIENT_WALL_MS + 60000;
+    json_t *record = json_pack("{s:{s:[s]},s:I,s:[{s:s,s:I,s:i}]}", "session", "NodeChecks", "up",
+                               "peer", (json_int_t)OTHER, "checks", "id", "up", "instance",
+                               (json_int_t)catalog_name(OTHER, slice_text("s")), "stamp", 50);
 
-    meet(3, true, 0);
-    meet(OTHER, false, now);
-    edge_set_wall(edge, now + 1000);
-    assert_false(consul_record_has_failed(edge, record));
-    edge_set_wall(edge, now + 3000);
-    assert_true(consul_record_has_failed(edge, record));
-    meet(4, true, now + 3000); /* it may be this peer that was cut off */
-    meet(5, true, now + 3000);
-    assert_false(consul_record_has_failed(edge, record));
+    assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
+    enter(10, SERVICE_GONE);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
+    enter(20, 0);
+    report(30, HEALTH_CRITICAL);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
+    enter(60, 0);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
+    report(70, HEALTH_CRITICAL);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_FAILED);
+    report(80, HEALTH_PASSING);
+    assert_true(catalog_meet(consul.catalog, &(struct catalog_peer){.id8 = OTHER}));
+    assert_int_equal(json_object_set_new(record, "incarnation", json_integer(7)), 0);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_FAILED_IF_DEAD);
+    enter(90, SERVICE_GONE);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_FAILED);
     json_decref(record);
+}
+
+TEST_ANEW(test_a_write_that_an_older_peer_rejects_names_the_lock)
+{
+    struct result_value value = held_value();
+
+    is_strong = true;
+    consul.client.edge->config.ordered = ordered;
+    consul.client.edge->config.consul_ns = "consul-kv";
+    assert_true(client_ask(&consul.client, "PUT /v1/kv/a", "x"));
+    assert_true(found(NULL));
+    client_reply(&consul.client, &(struct result){.kind = OP_PUT,
+                                                  .status = STATUS_PRECONDITION,
+                                                  .value_count = 1,
+                                                  .values = &value});
+    assert_has(client_take(&consul.client), "a locked key cannot be changed");
 }
 
 TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)
