@@ -351,7 +351,7 @@ TEST_ANEW(test_a_write_that_an_older_peer_rejects_names_the_lock)
     is_strong = true;
     consul.client.edge->config.ordered = ordered;
     consul.client.edge->config.consul_ns = "consul-kv";
-    assert_true(client_ask(&consul.client, "PUT /v1/kv/a", "x"));
+    assert_true(consul_send(&consul, "PUT /v1/kv/a", "x"));
     assert_true(found(NULL));
     client_reply(&consul.client, &(struct result){.kind = OP_PUT,
                                                   .status = STATUS_PRECONDITION,
