@@ -722,7 +722,7 @@ RESP_RENDER(resp_latency);
 RESP_RENDER(resp_monitor);
 /* resp_acl.c */
 RESP_RENDER(resp_acl);
-/* resp_sentinel.c */
+/* resp_topology.c */
 RESP_BUILD(resp_sentinel_build);
 RESP_RENDER(resp_sentinel);
 RESP_RENDER(resp_role);

@@ -1,4 +1,4 @@
-/* resp_sentinel_test.c: who asks a peer for the master of a name is told to stay. */
+/* resp_topology_test.c: who asks a peer for the master of a name is told to stay. */
 #include "resp/resp.h"
 #include "resp_client.h"
 

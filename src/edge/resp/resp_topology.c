@@ -1,4 +1,4 @@
-/* resp_sentinel.c: how clients find peers. SENTINEL and ROLE are for programs that are configured
+/* resp_topology.c: how clients find peers. SENTINEL and ROLE are for programs that are configured
  * with the addresses of sentinels. They ask one of them where the master of a name is, and connect
  * there. Any peer takes any write, so each answers that it is the master itself, at the address
  * where the client has found it; the others are its replicas, and sentinels too:
@@ -252,27 +252,31 @@ static void sentinel_quorum(struct resp_call *call, const struct result *result)
                             "specified quorum for this master\r\n");
 }
 
-static const struct sentinel_word {
+/* A subcommand of SENTINEL or CLUSTER. A table of them ends with an empty row. */
+struct topology_word {
     const char *word;
     uint32_t count; /* arguments */
     void (*answer)(struct resp_call *call, const struct result *result);
-} sentinel_words[] = {
+};
+
+static const struct topology_word SENTINEL_WORDS[] = {
     {"ckquorum", 3, sentinel_quorum},   {"get-master-addr-by-name", 3, sentinel_address},
     {"master", 3, sentinel_master},     {"masters", 2, sentinel_masters},
     {"replicas", 3, sentinel_replicas}, {"sentinels", 3, sentinel_sentinels},
-    {"slaves", 3, sentinel_replicas}};
+    {"slaves", 3, sentinel_replicas},   {0}};
 
-static const struct sentinel_word *sentinel_find(const struct resp_call *call)
+/* Returns the row of the client's subcommand, or NULL. */
+static const struct topology_word *topology_find(const struct resp_call *call,
+                                                 const struct topology_word *word)
 {
-    for (size_t i = 0; i < sizeof sentinel_words / sizeof sentinel_words[0]; i++)
-        if (resp_is_word(call->args[1], sentinel_words[i].word))
-            return &sentinel_words[i];
-    return NULL;
+    while (word->word && !resp_is_word(call->args[1], word->word))
+        word++;
+    return word->word ? word : NULL;
 }
 
 RESP_BUILD(resp_sentinel_build)
 {
-    const struct sentinel_word *word = sentinel_find(call);
+    const struct topology_word *word = topology_find(call, SENTINEL_WORDS);
 
     if (!word)
         return RESP_DONE;
@@ -291,13 +295,16 @@ RESP_BUILD(resp_sentinel_build)
 
 RESP_RENDER(resp_sentinel)
 {
+    const struct topology_word *word;
+
     if (result && result->status != STATUS_OK)
         return resp_refused(call, result);
     if (result)
         resp_args(call);
-    if (!sentinel_find(call))
+    word = topology_find(call, SENTINEL_WORDS);
+    if (!word)
         return resp_no_word(call);
-    sentinel_find(call)->answer(call, result);
+    word->answer(call, result);
     return RESP_DONE;
 }
 
@@ -475,17 +482,13 @@ static void cluster_key_slot(struct resp_call *call, const struct result *result
     resp_put_number(call->out, crc % CLUSTER_SLOTS);
 }
 
-static const struct sentinel_word *cluster_find(const struct resp_call *call)
-{
-    static const struct sentinel_word words[] = {
-        {"info", 2, cluster_info},   {"keyslot", 3, cluster_key_slot}, {"myid", 2, cluster_my_id},
-        {"nodes", 2, cluster_nodes}, {"shards", 2, cluster_shards},    {"slots", 2, cluster_slots}};
-
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        if (resp_is_word(call->args[1], words[i].word))
-            return &words[i];
-    return NULL;
-}
+static const struct topology_word CLUSTER_WORDS[] = {{"info", 2, cluster_info},
+                                                     {"keyslot", 3, cluster_key_slot},
+                                                     {"myid", 2, cluster_my_id},
+                                                     {"nodes", 2, cluster_nodes},
+                                                     {"shards", 2, cluster_shards},
+                                                     {"slots", 2, cluster_slots},
+                                                     {0}};
 
 /* Returns whether this client is to see a server without cluster support. */
 static bool cluster_is_hidden(const struct resp_call *call)
@@ -495,7 +498,7 @@ static bool cluster_is_hidden(const struct resp_call *call)
 
 RESP_BUILD(resp_cluster_build)
 {
-    const struct sentinel_word *word = cluster_find(call);
+    const struct topology_word *word = topology_find(call, CLUSTER_WORDS);
 
     if (!word)
         return RESP_DONE;
@@ -511,13 +514,13 @@ RESP_BUILD(resp_cluster_build)
 
 RESP_RENDER(resp_cluster)
 {
-    const struct sentinel_word *word;
+    const struct topology_word *word;
 
     if (result && result->status != STATUS_OK)
         return resp_refused(call, result);
     if (result)
         resp_args(call);
-    word = cluster_find(call);
+    word = topology_find(call, CLUSTER_WORDS);
     if (!word)
         return resp_no_word(call);
     if (!cluster_is_hidden(call))
