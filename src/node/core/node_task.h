@@ -111,6 +111,8 @@ struct task_coord {
         uint64_t ticket;   /* as in struct txn_ticket */
         uint64_t revision; /* at which the client found nothing */
         struct dot name;   /* of its transaction */
+        instant check_at;  /* it is woken then, unless its group has read `revision`; 0: never */
+        uint32_t group;    /* a hash of its consumer group in a stream; 0: it pops */
         uint8_t flags;     /* TICKET_* bits */
         uint8_t outcome;   /* enum txn_wait_outcome, if it were woken now */
         bool is_released;

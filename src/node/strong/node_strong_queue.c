@@ -5,6 +5,9 @@
  * value, the waiter with the lowest ticket gets a reservation and is woken. The next one is woken
  * when that waiter has changed the key, waits again, or lets the reservation expire.
  *
+ * A stream is read by several consumer groups, and keeps its entries. There each change wakes the
+ * first waiter of each group, without a reservation.
+ *
  * The queue only schedules requests. If it is lost, waiters are served in another order. */
 #include "edit.h"
 #include "node_strong_impl.h"
@@ -13,6 +16,7 @@
 #define BACKLOG_SIZE 512u           /* bytes of a list from which waiters may share a reservation */
 #define MISSES_MAX 8u
 #define TICKETS_PER_MS 1024u
+#define GROUP_SLOTS 64u /* if two groups share a slot, more waiters are woken than necessary */
 
 static struct node_task *queue_task(struct list *link)
 {
@@ -31,13 +35,18 @@ static bool queue_has_backlog(struct node *node, const struct crdt_object *objec
            (object->values[0].body.size >= BACKLOG_SIZE || node_value_has_chunks(node, object));
 }
 
+static uint64_t queue_revision(const struct crdt_object *object)
+{
+    uint64_t stamp = crdt_object_stamp_max(object);
+
+    return stamp > 1 ? stamp : 0;
+}
+
 /* Returns whether a waiter has not seen the key's value yet. Otherwise that value is of no use to
  * it, for example because of its type. */
 static bool queue_wants(const struct task_wait *wait, const struct crdt_object *object)
 {
-    uint64_t stamp = crdt_object_stamp_max(object);
-
-    return wait->revision != (stamp > 1 ? stamp : 0);
+    return wait->revision != queue_revision(object);
 }
 
 /* Makes the round answer a waiter. */
@@ -117,6 +126,39 @@ static bool queue_shares(const struct round_reservation *reserved, const struct 
            node_txn_is_from(&wait->name, reserved->name.actor);
 }
 
+/* Wakes the first waiter of a consumer group, which reads the stream on behalf of the others. If it
+ * gets entries, that change wakes the next one. If it finds nothing, it waits again
+ * (queue_confirm). If it does neither in time, all are woken. `woken` has the groups so far. */
+static void queue_advance_group(struct node *node, struct node_task *round, struct node_task *task,
+                                uint64_t revision, uint32_t woken[GROUP_SLOTS])
+{
+    struct task_wait *wait = &task->coord.wait;
+    uint32_t *slot = &woken[wait->group % GROUP_SLOTS];
+
+    if (wait->revision != revision && *slot == wait->group) {
+        wait->revision = revision;
+        if (wait->check_at == 0)
+            wait->check_at = node->now + RESERVED_US + node_txn_slack(node);
+    }
+    if (wait->revision != revision || (wait->check_at != 0 && node->now >= wait->check_at)) {
+        *slot = wait->group;
+        queue_release(round, task, WAIT_WOKEN);
+    } else if (node->now >= task->coord.parked_until) {
+        queue_release(round, task, WAIT_TIMED_OUT);
+    }
+}
+
+/* A consumer has found nothing at its revision, so the rest of its group need not read that. */
+static void queue_confirm(struct task_round *round, const struct task_wait *reader)
+{
+    list_for_each (&round->queue, link) {
+        struct task_wait *wait = &queue_task(link)->coord.wait;
+
+        if (wait->group == reader->group && wait->revision == reader->revision)
+            wait->check_at = 0;
+    }
+}
+
 /* Releases the waiters whose time is up, or that may now try to consume. */
 static void queue_advance(struct node *node, struct node_task *round,
                           const struct crdt_object *object)
@@ -126,12 +168,17 @@ static void queue_advance(struct node *node, struct node_task *round,
     bool has_backlog = queue_has_backlog(node, object);
     uint64_t expected = queue_first_expected(node, &round->round);
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
+    uint32_t groups[GROUP_SLOTS] = {0};
 
     list_for_each_safe (&round->round.queue, link) {
         struct node_task *task = queue_task(link);
         struct task_wait *wait = &task->coord.wait;
         bool is_next;
 
+        if (wait->group != 0) {
+            queue_advance_group(node, round, task, queue_revision(object), groups);
+            continue;
+        }
         is_first &= wait->ticket <= expected;
         is_next = is_first && allowed > 0;
         if (!has_backlog) /* they would race for the few elements */
@@ -199,6 +246,7 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
                         const struct txn_message *message)
 {
     struct reader in = reader_over(message->then);
+    struct edit_step seen = edit_take(&in);
     struct txn_ticket own = txn_ticket_find(message->then);
     uint64_t *last = &round->round.last_ticket;
 
@@ -206,10 +254,14 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
     task->coord.parked_until = node->now + INSTANT_MS(message->wall_ms);
     task->coord.wait = (struct task_wait){.ticket = own.number,
                                           .name = message->name,
-                                          .revision = (uint64_t)edit_take(&in).number,
+                                          .revision = (uint64_t)seen.number,
                                           .flags = own.flags,
                                           .outcome = WAIT_NOT_NEEDED,
                                           .is_legacy = own.number == 0};
+    if (seen.text.size == sizeof(uint64_t)) {
+        task->coord.wait.group = (uint32_t)(bytes_load_u64(seen.text.data) >> 32);
+        queue_confirm(&round->round, &task->coord.wait);
+    }
     if (own.number == 0 || own.number == TICKET_NEW) {
         uint64_t now = node_wall_ms(node) * TICKETS_PER_MS;
 
@@ -320,8 +372,13 @@ instant node_queue_deadline(const struct node *node, const struct node_task *rou
     for (unsigned i = 0; i < ROUND_RENEWALS; i++)
         if (round->round.renewals[i].until > node->now)
             first = instant_min(first, round->round.renewals[i].until);
-    list_for_each (&round->round.queue, link)
-        first = instant_min(first, queue_task(link)->coord.parked_until);
+    list_for_each (&round->round.queue, link) {
+        const struct node_task *task = queue_task(link);
+
+        first = instant_min(first, task->coord.parked_until);
+        if (task->coord.wait.check_at != 0)
+            first = instant_min(first, task->coord.wait.check_at);
+    }
     return first;
 }
 

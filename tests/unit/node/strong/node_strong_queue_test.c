@@ -103,3 +103,38 @@ TEST(test_clients_that_defer_do_not_race_for_a_short_value)
     assert_int_equal(leave(net, "a", 1), 1);
     net_delete(net);
 }
+
+static unsigned wait_in_group(struct net *net, uint64_t number, char group, uint64_t revision)
+{
+    uint8_t steps[64], name[8];
+    struct writer out = writer_over(steps, sizeof steps);
+
+    memset(name, group, sizeof name);
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION,
+                                       .number = (int64_t)revision,
+                                       .text = slice_of(name, sizeof name)});
+    txn_ticket_put(&out, (struct txn_ticket){number, 0});
+    return run_txn(net, "a", writer_done(&out), 2000);
+}
+
+TEST(test_a_change_wakes_the_first_consumer_of_each_group)
+{
+    for (unsigned returns = 0; returns < 2; returns++) {
+        struct net *net = strong_net(3);
+        struct op get = {.kind = OP_GET, .ns = slice_text(LOCKS), .key = slice_text("a")};
+        uint64_t before;
+
+        for (uint64_t number = 3; number > 0; number--)
+            assert_int_equal(wait_in_group(net, number, 'g', 0), 0);
+        assert_int_equal(fill(net, "a"), 1);
+        assert_int_equal(wait_in_group(net, 4, 'h', 0), 1);
+        (void)net_ask(net, 0, &get);
+        net_run(net, 10);
+        if (returns) /* the woken consumer has found nothing, so the others keep waiting */
+            assert_int_equal(wait_in_group(net, 1, 'g', net->reply.revision), 0);
+        before = net->peers[0].replies;
+        net_run(net, 500);
+        assert_int_equal(net->peers[0].replies - before, returns ? 0 : 2);
+        net_delete(net);
+    }
+}
