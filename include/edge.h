@@ -183,7 +183,9 @@ struct edge_config {
     edge_ns_test *ordered;      /* the namespace is strong; NULL: none is */
     edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
+    edge_ns_test *full;         /* its quota has no space for another key; NULL: never */
     edge_is_joined *joined;     /* NULL: always */
+    edge_is_joined *isolated;   /* no majority of the peers is reachable; NULL: never */
     edge_is_joined *upgraded;   /* no peer runs the previous release; NULL: none does */
     edge_member_at *member;     /* NULL: no members are known */
     edge_memory_of *memory;     /* NULL: unknown */

@@ -114,6 +114,11 @@ bool node_may_store(const struct node *node, struct slice ns);
 bool node_is_unused(const struct node *node);
 /* node_takes_batches returns whether the node can run local batches (txn.h) in a namespace now. */
 bool node_takes_batches(struct node *node, struct slice ns);
+/* node_is_out_of_quota returns whether a namespace has no space for another key, and cannot evict.
+ */
+bool node_is_out_of_quota(const struct node *node, struct slice ns);
+/* node_is_isolated returns whether a node that has joined cannot reach a majority of its cell. */
+bool node_is_isolated(struct node *node);
 /* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
 bool node_is_upgraded(const struct node *node);
 /* node_is_joined returns whether the node knows its cluster's peers and namespaces. */

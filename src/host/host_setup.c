@@ -496,6 +496,20 @@ static bool host_takes_batches(void *context, struct slice ns)
     return node_takes_batches(host->node, ns);
 }
 
+static bool host_is_out_of_quota(void *context, struct slice ns)
+{
+    const struct host *host = context;
+
+    return node_is_out_of_quota(host->node, ns);
+}
+
+static bool host_is_isolated(void *context)
+{
+    const struct host *host = context;
+
+    return node_is_isolated(host->node);
+}
+
 static bool host_is_upgraded(void *context)
 {
     const struct host *host = context;
@@ -539,6 +553,8 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .distance = host_distance_to,
         .ordered = host_is_ordered,
         .batches = host_takes_batches,
+        .full = host_is_out_of_quota,
+        .isolated = host_is_isolated,
         .upgraded = host_is_upgraded,
         .awaited = host_number(host, SETTING_RESP_CONFLICT) != 0 ? host_is_awaited : NULL,
         .member = host_member_at,

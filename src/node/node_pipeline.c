@@ -4,6 +4,7 @@
  * wait, or that fails, so nothing is ever rolled back. */
 #include "edit.h"
 #include "node_room.h"
+#include "quota/node_quota.h"
 #include "request/node_request.h"
 #include "strong/node_strong.h"
 #include "txn.h"
@@ -15,6 +16,11 @@ bool node_takes_batches(struct node *node, struct slice ns)
 {
     return node->phase == NODE_OPEN && node->is_founded && place_count(node->place) == 1 &&
            node_cell_depth(node) == 0 && !node->is_full && node_local_may_write(node, ns);
+}
+
+bool node_is_out_of_quota(const struct node *node, struct slice ns)
+{
+    return !node_quota_has_space(node, ns, HASH_PREFIX_SIZE + ns.size + STORE_RECORD_HEADER);
 }
 
 /* Runs one part as the operation of `task`. False: nothing is written. */

@@ -137,10 +137,8 @@ static void notes_flush_tracking(struct node *node)
 
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
-        uint64_t id8 = id_prefix(&record->id);
 
-        is_degraded |= place_is_in_base(record->state) && id8 != node->self &&
-                       !node_peer_is_reachable(node, id8);
+        is_degraded |= place_is_in_base(record->state) && !node_owner_is_up(node, record);
     }
     for (uint32_t i = 0; is_degraded && i < node->channels->note_count; i++)
         if (node->channels->notes[i].is_keys)
