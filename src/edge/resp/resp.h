@@ -77,13 +77,17 @@ struct edge_slow {
     struct buffer text; /* its arguments, the client's address and name, as a reply has them */
 };
 
+#define RESP_SUBCOMMANDS_MAX 96u /* of all commands together (resp_subcommands) */
+
 /* The counters of INFO, which CONFIG RESETSTAT clears (resp_info.c). */
 struct resp_stats {
     struct resp_command_stats {
+        char name[32]; /* such as "get" or "config|get"; empty: nothing is counted */
         uint64_t received, took_us;
         uint64_t durations[32];    /* of up to 2^i microseconds; a batch counts once */
         uint64_t rejected, errors; /* the errors include the rejections */
-    } commands[RESP_COMMANDS_MAX]; /* by row */
+    } commands[RESP_COMMANDS_MAX +
+               RESP_SUBCOMMANDS_MAX]; /* by row, then subcommands as they came */
     struct {
         char code[24]; /* such as WRONGTYPE; empty: the entry is free */
         uint64_t count;
@@ -109,8 +113,11 @@ struct resp_peer {
     uint32_t slow_max;                    /* how many are shown */
     unsigned notify;                      /* NOTIFY_*: the enabled keyspace notifications */
     struct resp_stats stats;
-    instant paused_until; /* CLIENT PAUSE */
-    bool pauses_reads;    /* with ALL */
+    struct list moves;       /* the runs of blocked moves that have been woken (resp_wait.c) */
+    instant paused_until;    /* CLIENT PAUSE */
+    struct address fallback; /* another peer that CLUSTER has last listed; family 0: none */
+    bool was_isolated;       /* a command has failed while resp_is_isolated was true */
+    bool pauses_reads;       /* with ALL */
     /* resp_command_find, for the handlers that the command table itself refers to */
     const struct resp_command *(*find_command)(struct slice name);
     const struct resp_command *(*command_at)(size_t index); /* the same for resp_command_at */
@@ -147,11 +154,13 @@ struct edge_resp_work {
 struct resp_slot {
     struct edge_slot base;
     struct edge_resp_work resp;
-    unsigned part;   /* its distance from the slot of its command; 0: it is the command */
-    bool is_patient; /* it blocks, so it is never logged as slow */
-    bool is_silent;  /* CLIENT REPLY SKIP discards its reply */
-    instant asked;   /* when it began */
-    void *asked_for; /* owned; the state of a command that has several steps */
+    unsigned part;          /* its distance from the slot of its command; 0: it is the command */
+    bool is_patient;        /* it blocks, so it is never logged as slow */
+    bool is_tracked;        /* CLIENT TRACKING covers what it reads */
+    bool is_silent;         /* CLIENT REPLY SKIP discards its reply */
+    bool has_counted_error; /* the last command of its script failed, and INFO has counted that */
+    instant asked;          /* when it began */
+    void *asked_for;        /* owned; the state of a command that has several steps */
 };
 
 /* A client's connection. */
@@ -176,11 +185,14 @@ struct resp {
     uint32_t txn_backoff;      /* what the next failed transaction adds to txn_pause */
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
     bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
+    bool is_held;                    /* its next command waits for a move (resp_wait_holds) */
+    instant hold_until;              /* its reads may be held until then, after a write */
     bool has_queued_write;           /* since MULTI */
+    bool has_queued_growth;          /* the same for resp_may_grow */
     uint64_t watch_expiry_ms;        /* the earliest expiry of a watched key; UINT64_MAX: none */
     uint32_t queued;                 /* commands since MULTI */
     uint32_t patterns;               /* those of `listens` that are patterns */
-    char subcommand[16];             /* of `last`, for CLIENT LIST */
+    char subcommand[16];             /* of `last`, if it has that one; or empty */
     bool is_database_uncreated;      /* SELECT lacked the scope to create its database */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
     uint32_t due;                    /* slots with a further step to ask */
@@ -229,8 +241,8 @@ struct resp_call {
 
 /* resp_command_at returns a row by number, NULL behind the last. */
 const struct resp_command *resp_command_at(size_t index);
-/* resp_count counts a command. */
-void resp_count(struct edge *edge, const struct resp_command *command);
+/* resp_count counts a command. `subcommand` is as for resp_stats_of. */
+void resp_count(struct edge *edge, const struct resp_command *command, const char *subcommand);
 
 /* resp_notify_read reads what notify-keyspace-events is set to; false: no such letter. */
 bool resp_notify_read(struct slice text, unsigned *notify);
@@ -238,6 +250,10 @@ bool resp_notify_read(struct slice text, unsigned *notify);
 const struct resp_command *resp_command_find(struct slice name);
 /* resp_subcommands returns the subcommands of a command, separated by spaces, or NULL. */
 const char *resp_subcommands(const struct resp_command *command);
+/* resp_first_key returns the index of the first key of a valid command, or 0 if it has none. */
+uint32_t resp_first_key(const struct resp_call *call);
+/* resp_may_grow returns whether Redis refuses a command when its memory is full (`denyoom`). */
+bool resp_may_grow(const struct resp_command *command, const struct slice *args);
 /* resp_counts_put appends how often each command came, as Prometheus text. */
 void resp_counts_put(struct edge_out *out, const struct edge *edge);
 /* resp_scripts_close frees the cached scripts and cursors. */
@@ -318,8 +334,9 @@ void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_go
                    const struct result *result);
 
 /* --- resp_info.c */
-/* resp_stats_of returns the counters of a row of the command table. */
-struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command);
+/* resp_stats_of returns the counters of a command, or of its subcommand unless that is empty. */
+struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command,
+                                         const char *subcommand);
 /* resp_stats_read counts the hits and misses in the reply of a command. For MGET and a batch of
  * GETs, `reply` may be any run of whole elements. */
 void resp_stats_read(struct edge *edge, const struct resp_command *command, struct slice reply);
@@ -346,6 +363,20 @@ static inline bool resp_is_cluster(const struct edge *edge)
 {
     return slice_equal(edge_setting_text(edge, "resp.cluster"), slice_text("true"));
 }
+/* resp_is_isolated returns whether such a node is down, because it cannot reach a majority. */
+static inline bool resp_is_isolated(const struct edge *edge)
+{
+    return resp_is_cluster(edge) && edge->config.isolated &&
+           edge->config.isolated(edge->config.context);
+}
+/* resp_is_full returns whether the quota of the client's database has no space for another key. */
+static inline bool resp_is_full(const struct resp *resp)
+{
+    const struct edge_config *config = &resp->base.edge->config;
+
+    return config->full && config->full(config->context, slice_of(resp->ns, resp->ns_size));
+}
+#define RESP_OOM "OOM command not allowed when used memory > 'maxmemory'."
 /* resp_memory_now tells how much memory the peer has. */
 struct edge_memory resp_memory_now(const struct resp_call *call);
 /* resp_memory_tell answers MEMORY, but for USAGE. */
@@ -435,6 +466,8 @@ bool resp_kind_hear(const struct resp_call *call, const struct result *result, s
 /* resp_is_early tells whether a command has to come again, because its database is about to get one
  * order; true: call->fault. */
 bool resp_is_early(struct resp_call *call);
+/* resp_select_in_script answers SELECT in a script, which may name only the selected database. */
+enum resp_verdict resp_select_in_script(struct resp_call *call);
 
 /* --- resp_multi.c */
 /* resp_is_in_multi tells whether a command belongs into the transaction that has begun; resp_queue
@@ -475,6 +508,8 @@ size_t resp_queue_held(const struct resp *resp);
 void resp_forget_all(struct resp *resp);
 
 /* --- resp_script.c */
+/* resp_script_has_flag returns whether a script begins with a `#!` line that has this flag. */
+bool resp_script_has_flag(struct slice text, const char *flag);
 /* resp_script_input says what an EVAL runs, and with what; false: call->fault. */
 bool resp_script_input(struct resp_call *call, struct script_input *input);
 
@@ -514,6 +549,10 @@ void resp_track_command(struct resp_call *call);
 void resp_track_turn(struct resp *resp);
 void resp_track_late(struct edge_conn *conn);
 void resp_track_close(struct resp *resp);
+/* resp_track_key tracks a key that a script or another composite command is about to read. */
+void resp_track_key(struct resp_call *call, struct slice name);
+/* resp_track_script tracks the keys that an EVAL declares. */
+void resp_track_script(struct resp_call *call);
 /* resp_track_flushed has all tracking clients of this peer discard their caches. */
 void resp_track_flushed(struct edge *edge);
 /* resp_track_held returns the bytes of memory that tracking takes for a client. */
@@ -726,6 +765,8 @@ RESP_RENDER(resp_acl);
 RESP_BUILD(resp_sentinel_build);
 RESP_RENDER(resp_sentinel);
 RESP_RENDER(resp_role);
+/* resp_is_redirected returns whether a command must go to another peer; true: call->fault. */
+bool resp_is_redirected(struct resp_call *call);
 RESP_BUILD(resp_cluster_build);
 RESP_RENDER(resp_cluster);
 /* resp_around.c */

@@ -432,7 +432,7 @@ void resp_batch_end(struct resp_call *first)
     const struct resp_batch *batch = first->resp->batch;
 
     for (uint32_t i = 1; i < batch->count; i++) {
-        resp_count(first->conn->edge, batch->members[i].command);
+        resp_count(first->conn->edge, batch->members[i].command, "");
         first->resp->txn_pause -= first->resp->txn_pause > 0;
         first->resp->local_pause -= first->resp->local_pause > 0;
     }

@@ -1,5 +1,7 @@
 /* resp_config.c: CONFIG GET and SET. maxmemory and maxmemory-policy are the quota and the eviction
  * policy of the selected database. The other parameters belong to this peer. */
+#include <strings.h>
+
 #include "glob.h"
 #include "resp.h"
 
@@ -136,9 +138,16 @@ static enum resp_verdict config_set(struct resp_call *call)
     if (call->count < 4 || call->count % 2 != 0)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "wrong number of arguments for 'config|set' command");
-    for (uint32_t i = 2; i < call->count; i += 2)
+    for (uint32_t i = 2; i < call->count; i += 2) {
         if (!config_take(call, call->args[i], call->args[i + 1], &wish))
             return RESP_FAULT;
+        for (uint32_t k = 2; k < i; k += 2)
+            if (call->args[k].size == call->args[i].size &&
+                strncasecmp((const char *)call->args[k].data, (const char *)call->args[i].data,
+                            call->args[i].size) == 0)
+                return resp_fault(call, PROBLEM_BAD_REQUEST,
+                                  "CONFIG SET failed: duplicate parameter");
+    }
     if (is_first)
         edge_audit_begin(call->conn, "config.set", call->resp->token, SLICE_NONE);
     for (uint32_t i = 2; is_first && i < call->count; i += 2) {

@@ -13,7 +13,9 @@
 #define STRANGER_SIZE 1024u /* bytes of each */
 #define RING_KEEP 64u       /* slots kept when all are free, unless one has grown large */
 #define ID_PEER_MASK 0xFFFFF00000000u /* bits of id8 in a client id, which stays below 2^53 */
-#define EVERY_KEY 0u                  /* of an op about more than one */
+#define HOLD_US INSTANT_MS(100)       /* after a write, in which a read may wait for a move */
+#define HOLD_POLL_US INSTANT_MS(1)
+#define EVERY_KEY 0u /* of an op about more than one */
 #define EVERY_ELEMENT 0u
 
 /* --- answers */
@@ -68,10 +70,11 @@ void resp_reply_end(struct resp_call *call, struct edge_reply *answer)
     /* The confirmations of SUBSCRIBE and its relatives are pushes, which are always sent. */
     bool is_push = call->command->render == resp_subscribed && !is_error;
 
-    if (is_error)
+    if (is_error && !call->slot->has_counted_error)
         resp_stats_error(edge, text);
     if (call->command->name) {
-        struct resp_command_stats *stats = resp_stats_of(edge, call->command);
+        struct resp_command_stats *stats =
+            resp_stats_of(edge, call->command, call->resp->subcommand);
         uint64_t took_us = call->slot->is_patient ? 0 : call->conn->now - call->slot->asked;
         unsigned bucket = 0;
 
@@ -84,6 +87,19 @@ void resp_reply_end(struct resp_call *call, struct edge_reply *answer)
     if (text.size > 0 && !is_push && (call->slot->is_silent || call->resp->reply == REPLY_OFF))
         answer->out.at -= text.size;
     edge_reply_end(call->conn, answer, false);
+}
+
+/* Returns whether the connection is closed in place of an error, so that a cluster client looks for
+ * another peer. Further commands are redirected (resp_is_redirected). */
+static bool resp_must_fail_over(const struct resp_call *call)
+{
+    struct resp_peer *peer = resp_peer(call->conn->edge);
+
+    if (call->fault->problem != PROBLEM_QUORUM_TIMEOUT &&
+        call->fault->problem != PROBLEM_QUORUM_UNREACHABLE)
+        return false;
+    peer->was_isolated = resp_is_isolated(call->conn->edge);
+    return peer->was_isolated;
 }
 
 static void resp_finish(struct resp_call *call, struct edge_reply *answer,
@@ -100,9 +116,14 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
         resp_forget_all(call->resp);
     if (call->resp->runs)
         resp_run_end(call);
+    if (call->command->scope == SCOPE_WRITE || call->command->render == resp_exec)
+        call->resp->hold_until = call->conn->now + HOLD_US;
     if (verdict == RESP_FAULT) {
         answer->out.at = answer->out.buffer->data + answer->start;
-        resp_put_fault(call->out, call->fault, result);
+        if (resp_must_fail_over(call))
+            edge_conn_close(call->conn);
+        else
+            resp_put_fault(call->out, call->fault, result);
     } else if (join == JOIN_SUM) {
         resp_put_number(call->out, call->slot->resp.number);
     } else if (join == JOIN_OK) {
@@ -319,7 +340,7 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
     call = resp_call_of(conn, number);
     call.slot->resp.is_due = false;
     if (call.slot->resp.place > 0 && call.slot->resp.is_run) /* resp_run_batch.c took it */
-        resp_count(conn->edge, call.command);
+        resp_count(conn->edge, call.command, "");
     call.slot->resp.place = 0;
     resp_args(&call);
     step = resp_build(&call);
@@ -383,18 +404,14 @@ static bool resp_is_sound(struct resp_call *call)
                          "wrong number of arguments for '", command->name, "' command");
         return false;
     }
-    return resp_may(call) && resp_hears(call) && resp_fits(call) && !resp_is_early(call);
+    return resp_may(call) && resp_hears(call) && resp_fits(call) && !resp_is_early(call) &&
+           !(resp_peer(call->conn->edge)->was_isolated && resp_is_redirected(call));
 }
 
 /* Returns whether a command is an EVAL whose first line has the flag no-writes. */
 static bool resp_declares_no_writes(const struct slice *args, uint32_t count)
 {
-    const uint8_t *end;
-
-    if (count < 2 || !resp_is_word(args[0], "eval") || !slice_has_prefix(args[1], slice_text("#!")))
-        return false;
-    end = memchr(args[1].data, '\n', args[1].size);
-    return end && memmem(args[1].data, (size_t)(end - args[1].data), "no-writes", 9);
+    return count > 1 && resp_is_word(args[0], "eval") && resp_script_has_flag(args[1], "no-writes");
 }
 
 /* A command of a transaction waits for EXEC. */
@@ -444,18 +461,20 @@ static bool resp_is_paused(const struct resp *resp, const struct slice *args, ui
 static void resp_note_command(struct resp_call *call)
 {
     struct resp *resp = call->resp;
-    size_t size = 0;
+    const char *next = call->count > 1 && call->command->name && call->command->width == 0
+                           ? resp_subcommands(call->command)
+                           : NULL;
 
-    if (call->count > 1 && call->command->name && call->command->width == 0 &&
-        call->args[1].size < sizeof resp->subcommand && resp_subcommands(call->command))
-        for (; size < call->args[1].size && call->args[1].data[size] > ' ' &&
-               call->args[1].data[size] < 0x7f;
-             size++)
-            resp->subcommand[size] = (char)(call->args[1].data[size] | 0x20);
-    resp->subcommand[size] = 0;
+    resp->subcommand[0] = 0;
+    for (size_t size; next && *next && !resp->subcommand[0]; next += size + (next[size] == ' ')) {
+        size = strcspn(next, " ");
+        edge_text_copy(resp->subcommand, sizeof resp->subcommand, slice_of(next, size));
+        if (!resp_is_word(call->args[1], resp->subcommand))
+            resp->subcommand[0] = 0;
+    }
     if (resp->multi == MULTI_NONE) {
         resp->queued = 0;
-        resp->has_queued_write = false;
+        resp->has_queued_write = resp->has_queued_growth = false;
     }
     call->slot->is_silent = resp->reply == REPLY_SKIP;
     if (call->slot->is_silent)
@@ -477,7 +496,7 @@ static enum edge_step resp_begin(struct resp_call *call)
         if (call->resp->multi == MULTI_EMPTY || call->resp->multi == MULTI_QUEUED)
             resp_refuse(call->resp);
         if (command->name)
-            resp_stats_of(call->conn->edge, command)->rejected++;
+            resp_stats_of(call->conn->edge, command, call->resp->subcommand)->rejected++;
         resp_render(call, RESP_FAULT, NULL);
         return STEP_AGAIN;
     }
@@ -600,7 +619,8 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     if (conn->phase == PHASE_CLOSED || !resp_may_begin(conn, resp->last))
         return STEP_WAIT;
     resp->is_paused = resp_is_paused(resp, resp_peer(edge)->args, resp->parser.count);
-    if (resp->is_paused)
+    resp->is_held = resp_wait_holds(resp, resp_peer(edge)->args, resp->parser.count);
+    if (resp->is_paused || resp->is_held)
         return STEP_WAIT;
     if (!edge_ring_push(&conn->ring, &conn->number)) {
         edge_conn_abort(conn);
@@ -624,7 +644,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     if (resp->track)
         resp_track_turn(resp);
     if (call.command != &unknown)
-        resp_count(edge, call.command);
+        resp_count(edge, call.command, resp->subcommand);
     return step;
 }
 
@@ -706,12 +726,14 @@ static instant resp_deadline(const struct edge_conn *conn)
         return INSTANT_NEVER; /* the input waits for an earlier command, and may be complete */
     if (resp_of(conn)->is_paused)
         return resp_peer(conn->edge)->paused_until;
+    if (resp_of(conn)->is_held)
+        return conn->now + HOLD_POLL_US;
     return instant_add(conn->since, paced > least ? paced : least);
 }
 
 static void resp_expire(struct edge_conn *conn)
 {
-    if (resp_of(conn)->is_paused)
+    if (resp_of(conn)->is_paused || resp_of(conn)->is_held)
         return; /* the driver calls resp_next now */
     if (edge_conn_unread(conn).size)
         (void)resp_reject(conn, "timed out while reading the command");
@@ -776,6 +798,7 @@ static void *resp_start(struct edge *edge, const struct edge_listener *listener)
     if (!peer)
         return NULL;
     list_init(&peer->redis);
+    list_init(&peer->moves);
     peer->slow_us = RESP_SLOW_US;
     peer->slow_max = RESP_SLOW_MAX;
     peer->find_command = resp_command_find;

@@ -1,12 +1,26 @@
 /* resp_info.c: INFO and MEMORY. Libraries look whether a server is ready and whose commands it has,
  * exporters how many keys there are: those of all namespaces that have a number (resp_self.c). */
+#include "ensure.h"
 #include "resp_track.h"
 
 /* --- counting */
 
-struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command)
+struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command,
+                                         const char *subcommand)
 {
-    return &resp_peer(edge)->stats.commands[command - resp_peer(edge)->command_at(0)];
+    struct resp_command_stats *all = resp_peer(edge)->stats.commands;
+    size_t row = (size_t)(command - resp_peer(edge)->command_at(0));
+    char name[sizeof all->name];
+
+    if (!subcommand[0] && all[row].name[0])
+        return &all[row];
+    (void)snprintf(name, sizeof name, "%s%s%s", command->name, subcommand[0] ? "|" : "",
+                   subcommand);
+    if (subcommand[0])
+        for (row = RESP_COMMANDS_MAX; all[row].name[0] && strcmp(all[row].name, name) != 0; row++)
+            ensure(row + 1 < RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX);
+    memcpy(all[row].name, name, sizeof name);
+    return &all[row];
 }
 
 /* Returns whether the reply of a read is the one that an absent key gives. */
@@ -172,6 +186,7 @@ static void info_memory(struct edge_out *out, const struct resp_call *call,
     static const char *const policies[] = {EVICTION_NAMES};
     struct space_settings settings = {0};
     struct edge_memory memory = resp_memory_now(call);
+    unsigned scripts = 0;
 
     EDGE_PUT(out, "# Memory\r\n");
     if (memory.now > 0) {
@@ -179,6 +194,9 @@ static void info_memory(struct edge_out *out, const struct resp_call *call,
         info_put_bytes(out, "used_memory_rss", memory.now);
         info_put_bytes(out, "used_memory_peak", memory.most);
     }
+    for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
+        scripts += resp_peer(call->conn->edge)->shared.scripts[i].text != NULL;
+    info_put(out, "number_of_cached_scripts:", scripts);
     if (result && result->status == STATUS_OK) {
         for (uint32_t i = 0; i < result->spaces.count; i++)
             if (slice_equal(result->spaces.items[i].name,
@@ -236,7 +254,7 @@ static void info_stats(struct edge_out *out, const struct resp_call *call)
     struct info_clients clients = info_count_clients(call);
     uint64_t commands = 0, age_s = edge->wall_ms / 1000 - stats->second;
 
-    for (size_t i = 0; i < RESP_COMMANDS_MAX; i++)
+    for (size_t i = 0; i < RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX; i++)
         commands += stats->commands[i].received;
     info_put(out, "# Stats\r\ntotal_connections_received:", stats->connections);
     info_put(out, "total_commands_processed:", commands);
@@ -282,11 +300,9 @@ static void info_errors(struct edge_out *out, const struct resp_stats *stats)
 
 static void info_commands(struct edge_out *out, struct edge *edge)
 {
-    const struct resp_command *command;
-
     EDGE_PUT(out, "# Commandstats\r\n");
-    for (size_t i = 0; (command = resp_peer(edge)->command_at(i)); i++) {
-        const struct resp_command_stats *stats = resp_stats_of(edge, command);
+    for (size_t i = 0; i < RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX; i++) {
+        const struct resp_command_stats *stats = &resp_peer(edge)->stats.commands[i];
         unsigned long long calls = stats->received - stats->rejected;
         unsigned long long mean = calls > 0 ? stats->took_us * 100 / calls : 0;
         char line[256];
@@ -296,7 +312,7 @@ static void info_commands(struct edge_out *out, struct edge *edge)
         (void)snprintf(line, sizeof line,
                        "cmdstat_%s:calls=%llu,usec=%llu,usec_per_call=%llu.%02llu,rejected_calls=%"
                        "llu,failed_calls=%llu\r\n",
-                       command->name, calls, (unsigned long long)stats->took_us, mean / 100,
+                       stats->name, calls, (unsigned long long)stats->took_us, mean / 100,
                        mean % 100, (unsigned long long)stats->rejected,
                        (unsigned long long)(stats->errors - stats->rejected));
         edge_put_text(out, line);

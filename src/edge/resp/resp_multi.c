@@ -40,6 +40,11 @@ bool resp_queue(struct resp_call *call)
                          "the commands without MULTI");
         return false;
     }
+    if (call->command->scope == SCOPE_WRITE && resp_may_grow(call->command, call->args)) {
+        if (resp_is_full(call->resp))
+            return resp_fault(call, PROBLEM_BAD_REQUEST, "-" RESP_OOM) == RESP_DONE;
+        call->resp->has_queued_growth = true;
+    }
     if (!resp_queue_add(call))
         return false;
     if (call->resp->multi == MULTI_EMPTY)
@@ -156,6 +161,12 @@ RESP_BUILD(resp_exec_build)
 
     if (call->slot->resp.is_run)
         return resp_run(call);
+    if (call->resp->multi == MULTI_QUEUED && call->resp->has_queued_growth &&
+        resp_is_full(call->resp)) {
+        resp_forget_all(call->resp);
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "-EXECABORT Transaction discarded because of: " RESP_OOM);
+    }
     if (multi_has_expired(call))
         return RESP_DONE;
     if (call->resp->multi != MULTI_QUEUED &&

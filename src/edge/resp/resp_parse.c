@@ -187,7 +187,7 @@ enum status resp_parse_skip(struct resp_parser *parser, struct slice bytes)
  *      SET greeting "good day" LF
  *
  * Words stay where they were read, so none has escapes. A browser that a page has sent here begins
- * with a line, too: that ends the connection before anything is done, and so does binary data. */
+ * with a line, too: that ends the connection before anything is done, and without a reply. */
 
 #define LINE_SIZE_MAX 65536u /* Redis takes no more */
 
@@ -255,7 +255,7 @@ enum status resp_parse_line(struct resp_parser *parser, struct slice bytes,
 
     for (; parser->seen < bytes.size && bytes.data[parser->seen] != '\n'; parser->seen++) {
         if (bytes.data[parser->seen] < ' ' && !line_is_space(bytes.data[parser->seen]))
-            return STATUS_BAD;
+            return parse_refuse(parser, "control character in an inline request");
         if (parser->seen == LINE_SIZE_MAX)
             break;
     }

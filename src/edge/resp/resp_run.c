@@ -33,6 +33,8 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
         run->are_ours[run->depth] = input->is_builtin;
         run->stack[run->depth++] = script;
     }
+    if (!input->is_builtin)
+        run->may_grow = resp_script_has_flag(input->text, "allow-oom");
     run->pushes++;
     return script != NULL;
 }
@@ -122,20 +124,25 @@ static struct slice run_fault(const struct resp_call *call, struct resp_run *run
     return slice_of(run->here.data, run->here.size);
 }
 
-/* A command that needs nobody else. */
-static bool run_here(struct resp_call *here, struct resp_run *run)
+/* Answers a command that has no key, or returns none. */
+static struct slice run_here(struct resp_call *here, struct resp_run *run)
 {
     const struct resp_command *command = here->command;
     struct edge_out out;
 
     if (!command || (command->render != resp_ping && command->render != resp_echo &&
-                     command->render != resp_time && !resp_is_keyless_help(here)))
-        return false;
+                     command->render != resp_time && command->render != resp_select &&
+                     !resp_is_keyless_help(here)))
+        return SLICE_NONE;
     run->here.size = 0;
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX + (here->count > 1 ? here->args[1].size : 0));
     here->out = &out;
     run->has_time |= command->render == resp_time;
-    return command->render(here, NULL) == RESP_DONE && edge_out_end(&out, 0);
+    if (command->render == resp_select && resp_select_in_script(here) != RESP_DONE)
+        return run_fault(here, run, NULL);
+    if (command->render != resp_select && command->render(here, NULL) != RESP_DONE)
+        return SLICE_NONE;
+    return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size) : SLICE_NONE;
 }
 
 /* Gives the step of `command` its random seed, or the keyspace event of the built-in program that
@@ -174,6 +181,10 @@ static enum resp_verdict run_want_key(struct resp_call *call, struct resp_run *r
         return RESP_DONE;
     }
     run->is_writing = redis_writes(args[0]);
+    if (!run->is_writing) {
+        run->has_read = true;
+        resp_track_key(call, name);
+    }
     run_mark_step(call, run, args[0]);
     return resp_run_on_copy(run, reply);
 }
@@ -193,7 +204,9 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     here.count = count;
     here.command = resp_peer(call->conn->edge)->find_command(args[0]);
     input.is_read_only = script_is_read_only(top);
-    if (!run->are_ours[run->depth - 1] && !resp_script_may_call(&here, input.is_read_only)) {
+    run->is_rejected =
+        !run->are_ours[run->depth - 1] && !resp_script_may_call(&here, run, input.is_read_only);
+    if (run->is_rejected) {
         *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }
@@ -224,17 +237,14 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     if (here.command && here.command->render == resp_published)
         return resp_run_defer(&here, run, run->depth == 1 && call->command->render == resp_exec,
                               reply);
-    if ((at == 0 || at >= count) && run_here(&here, run)) {
-        *reply = slice_of(run->here.data, run->here.size);
-        return RESP_DONE;
-    }
-    if (at == 0 || at >= count) {
+    if (at > 0 && at < count)
+        return run_want_key(call, run, at, reply);
+    *reply = run_here(&here, run);
+    if (reply->size == 0)
         *reply = run_say(run, at == 0 ? "-ERR This Redis command is not allowed from script\r\n"
                                       : "-ERR Wrong number of args calling Redis command from "
                                         "script\r\n");
-        return RESP_DONE;
-    }
-    return run_want_key(call, run, at, reply);
+    return RESP_DONE;
 }
 
 /* A command that is made of others has failed: nothing of it is changed. */
@@ -256,8 +266,11 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
     struct script *over = NULL;
 
     for (;;) {
-        enum script_state state = script_resume(run->stack[run->depth - 1], reply);
+        enum script_state state;
 
+        if (reply.size > 0 && !run->are_ours[run->depth - 1])
+            resp_script_count(call, run, reply);
+        state = script_resume(run->stack[run->depth - 1], reply);
         run->fed += run->depth == 1 ? reply.size : 0;
         script_delete(over);
         over = NULL;
@@ -385,7 +398,7 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
         return RESP_OP;
     }
     if (run->asked == RUN_WAIT)
-        return resp_wait_ask(call, run, call->command->build != resp_xread);
+        return resp_wait_ask(call, run);
     if (run->asked == RUN_REST)
         return resp_wait_rest(call, run);
     if (run->asked == RUN_ALL) {
@@ -685,6 +698,8 @@ RESP_RENDER(resp_ran)
         return resp_no_reply(call);
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
         reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */
+    if (call->slot->is_tracked && run->has_read && call->command->build == resp_eval)
+        resp_track_script(call);
     resp_run_put_reply(run, reply, call->out);
     return RESP_DONE;
 }

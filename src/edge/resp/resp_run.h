@@ -78,6 +78,9 @@ struct resp_run {
     struct script *stack[RUN_DEPTH];
     bool are_ours[RUN_DEPTH];
     bool is_watching; /* a key that has changed ends it */
+    bool has_read;    /* it has read a key */
+    bool may_grow;    /* the client's script has written, or has the flag allow-oom */
+    bool is_rejected; /* the last command of that script was not run */
     bool is_ours;     /* the lowest is: after an error nothing is changed */
     uint32_t pushes;  /* scripts that have begun */
     uint32_t key_count, key_room, asked;
@@ -104,8 +107,11 @@ struct resp_run {
     struct txn_ticket ticket; /* of a blocking pop; with the flags for its next wait */
     bool is_contested;        /* it waits only for the key `contested` */
     uint32_t contested;
-    bool has_slept;  /* it has waited for an empty key */
-    bool has_claims; /* it was woken, and may pop from another key than the one that woke it */
+    uint64_t group;       /* XREADGROUP: a hash of the group, if its consumers take turns; else 0 */
+    struct list in_moves; /* in resp_peer.moves, or in no list */
+    uint64_t lists[2];    /* then the hashes of its source and destination */
+    bool has_slept;       /* it has waited for an empty key */
+    bool has_claims;      /* it was woken, and may pop from another key than the one that woke it */
     struct run_listing listing;
 };
 
@@ -190,7 +196,9 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 /* --- resp_script.c */
 /* resp_script_may_call returns whether a client's script may call a command, as in Redis 7.0.
  * False: here->fault. */
-bool resp_script_may_call(struct resp_call *here, bool is_read_only);
+bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_read_only);
+/* resp_script_count counts the command that a client's script has called, given its reply. */
+void resp_script_count(struct resp_call *call, struct resp_run *run, struct slice reply);
 
 /* --- resp_scan.c: KEYS and SCAN in a script. FAULT: call->fault. */
 /* resp_listing_begin checks the arguments. OP: run->asked is RUN_LIST. */
@@ -206,7 +214,7 @@ enum resp_verdict resp_listing_hear(struct resp_call *call, struct resp_run *run
 /* resp_wait_read notes how long a command waits; false: call->fault. resp_wait_ask makes an op that
  * is answered when one of the keys has changed. */
 bool resp_wait_read(struct resp_call *call, struct resp_run *run);
-enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bool takes);
+enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run);
 /* resp_wait_first makes a blocking command that is a script join the queue of its first key before
  * it runs, so that it does not overtake waiting clients. */
 void resp_wait_first(const struct resp_call *call, struct resp_run *run);
@@ -217,6 +225,8 @@ bool resp_wait_requeue(const struct resp_call *call, struct resp_run *run);
  * TIMED_OUT: the command has time left, and waits again. */
 enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_run *run,
                                      const struct result *result);
+/* resp_wait_holds returns whether a client's next command must wait for a move that was woken. */
+bool resp_wait_holds(const struct resp *resp, const struct slice *args, uint32_t count);
 /* resp_wait_leave is called with the final reply of a command. OP: the command first gives up the
  * claims that it has not used, and run->reply keeps the reply meanwhile. Otherwise DONE. */
 enum resp_verdict resp_wait_leave(struct resp_call *call, struct slice reply);
@@ -244,7 +254,8 @@ void resp_random_seed(struct edge *edge, struct buffer *step, struct slice name)
 bool resp_random_fix(struct buffer *step, struct slice reply);
 
 /* --- resp_stream.c */
-/* resp_stream_waits tells how long XREAD waits, 0: for ever; false: it does not. */
-bool resp_stream_waits(const struct resp_call *call, uint64_t *us);
+/* resp_stream_waits returns whether XREAD or XREADGROUP blocks, for how long (0: for ever), and its
+ * consumer group, whose data is NULL for XREAD. */
+bool resp_stream_waits(const struct resp_call *call, uint64_t *us, struct slice *group);
 
 #endif

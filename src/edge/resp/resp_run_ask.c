@@ -26,12 +26,18 @@ bool resp_run_put_ticket(struct txn_ticket own, struct buffer *text)
     return buffer_append(text, bytes, out.size);
 }
 
-/* What a key has been through, in front of what comes. */
+/* What a key has been through, in front of what comes. A wait names its consumer group in the text
+ * of the first step. */
 bool resp_run_put_key(const struct resp_run *run, const struct run_key *key, struct buffer *text)
 {
+    uint8_t group[sizeof run->group];
+
+    bytes_store_u64(group, run->group);
     return (!key->is_seen ||
             run_put_step(text, (struct edit_step){.kind = EDIT_IF_REVISION,
-                                                  .number = (int64_t)key->revision})) &&
+                                                  .number = (int64_t)key->revision,
+                                                  .text = run->group ? slice_of(group, sizeof group)
+                                                                     : SLICE_NONE})) &&
            run_put_step(text,
                         (struct edit_step){.kind = EDIT_CLOCK, .number = (int64_t)run->wall_ms}) &&
            (run->ticket.number == 0 || (run->asked != RUN_WAIT && run->asked != RUN_ALL) ||

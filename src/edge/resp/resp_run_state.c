@@ -63,6 +63,7 @@ void resp_run_clear(struct resp_run *run)
 static void run_delete(struct resp_run *run)
 {
     resp_run_clear(run);
+    list_remove(&run->in_moves);
     buffer_close(&run->step);
     buffer_close(&run->here);
     buffer_close(&run->said);
@@ -109,6 +110,7 @@ struct resp_run *resp_run_new(struct resp_call *call)
     if (!run)
         return NULL;
     run->slot = call->number;
+    list_init(&run->in_moves);
     buffer_init(&run->step, VALUE_SIZE_MAX);
     buffer_init(&run->here, VALUE_SIZE_MAX);
     buffer_init(&run->said, VALUE_SIZE_MAX);

@@ -172,7 +172,15 @@ static bool script_has_block(const struct resp_call *here)
     return false;
 }
 
-bool resp_script_may_call(struct resp_call *here, bool is_read_only)
+bool resp_script_has_flag(struct slice text, const char *flag)
+{
+    const uint8_t *end =
+        slice_has_prefix(text, slice_text("#!")) ? memchr(text.data, '\n', text.size) : NULL;
+
+    return end && memmem(text.data, (size_t)(end - text.data), flag, strlen(flag));
+}
+
+bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_read_only)
 {
     const struct resp_command *command = here->command;
     const char *error = NULL;
@@ -187,12 +195,36 @@ bool resp_script_may_call(struct resp_call *here, bool is_read_only)
     else if (command->build == resp_take || strcmp(command->name, "blmove") == 0 ||
              strcmp(command->name, "brpoplpush") == 0)
         error = "This Redis command is not allowed from script";
-    else if (is_read_only && command->render == resp_published)
+    else if (is_read_only && (command->render == resp_published || redis_writes(here->args[0])))
         error = "Write commands are not allowed from read-only scripts.";
     else if (command->build == resp_xread && script_has_block(here))
         return resp_fault(here, PROBLEM_BAD_REQUEST, command->name,
                           " command is not allowed with BLOCK option from scripts") == RESP_DONE;
+    else if (!run->may_grow && resp_is_full(here->resp) && resp_may_grow(command, here->args))
+        error = "-" RESP_OOM;
+    else /* as in Redis, a script is not stopped after its first write */
+        run->may_grow |= command->scope == SCOPE_WRITE && command->render != resp_published;
     return !error || resp_fault(here, PROBLEM_BAD_REQUEST, error) == RESP_DONE;
+}
+
+void resp_script_count(struct resp_call *call, struct resp_run *run, struct slice reply)
+{
+    struct edge *edge = call->conn->edge;
+    uint32_t count;
+    const struct resp_command *command =
+        resp_peer(edge)->find_command(script_call(run->stack[run->depth - 1], &count)[0]);
+    bool is_error = reply.data[0] == '-';
+
+    if (command) {
+        struct resp_command_stats *stats = resp_stats_of(edge, command, "");
+
+        stats->received++;
+        stats->rejected += run->is_rejected;
+        stats->errors += is_error;
+    }
+    if (is_error)
+        resp_stats_error(edge, reply);
+    call->slot->has_counted_error = is_error;
 }
 
 /* EVAL text number-of-keys key ... argument ... */
@@ -218,6 +250,11 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
                           "-NOSCRIPT No matching script. Please use EVAL.") == RESP_DONE;
     input->text = is_named ? blob_slice(known->text) : call->args[1];
     input->is_read_only = call->command->scope == SCOPE_READ;
+    if (slice_has_prefix(input->text, slice_text("#!")) && !input->is_read_only &&
+        !resp_script_has_flag(input->text, "no-writes") &&
+        !resp_script_has_flag(input->text, "allow-oom") && resp_is_full(call->resp))
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "-" RESP_OOM " The script lacks the flag allow-oom.") == RESP_DONE;
     input->keys = call->args + 3;
     input->key_count = (uint32_t)keys;
     input->args = call->args + 3 + keys;
@@ -254,13 +291,15 @@ RESP_BUILD(resp_eval)
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
                           "scripts need a namespace with conflict=strong");
-    /* The owner of a key does not know the client's token, so it cannot refuse to read. */
-    call->slot->resp.is_run =
-        input.key_count != 1 || input.is_read_only || !resp_may_also(call, SCOPE_READ);
+    /* The owner of a key does not know the client's token, so it cannot refuse to read. Nor
+     * does it refuse single commands in a full database. */
+    call->slot->resp.is_run = input.key_count != 1 || input.is_read_only ||
+                              !resp_may_also(call, SCOPE_READ) || resp_is_full(call->resp);
     if (call->slot->resp.is_run)
         return resp_run(call);
     if (!resp_key(call, call->args[3]))
         return RESP_FAULT;
+    resp_track_key(call, call->op->key);
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (!script_put(call, &input, text))

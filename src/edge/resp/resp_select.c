@@ -86,6 +86,22 @@ RESP_RENDER(resp_select)
     return RESP_DONE;
 }
 
+enum resp_verdict resp_select_in_script(struct resp_call *call)
+{
+    char text[NS_SIZE_MAX + 1];
+    int64_t number;
+
+    if (slice_equal(select_name(call, text), slice_of(call->resp->ns, call->resp->ns_size))) {
+        EDGE_PUT(call->out, "+OK\r\n");
+        return RESP_DONE;
+    }
+    return resp_fault(call, PROBLEM_BAD_REQUEST,
+                      resp_integer(call->args[1], &number) &&
+                              (number < 0 || number > RESP_DATABASE_LAST)
+                          ? "DB index is out of range"
+                          : "a script cannot select another database");
+}
+
 bool resp_is_early(struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;

@@ -148,7 +148,7 @@ static bool shared_check(struct resp_call *call, bool needs_exact)
     if (work->is_checked ||
         (!needs_exact && (call->conn->now < shared->check_at || work->last_op != SHARED_NONE)))
         return false;
-    shared->check_at = call->conn->now + CHECK_US;
+    work->subject = call->conn->now + CHECK_US; /* the result is trusted until then */
     work->is_checked = needs_exact;
     shared_name_generation(shared);
     (void)shared_get(call, needs_exact ? SHARED_GET_GENERATION : SHARED_PEEK_GENERATION);
@@ -175,13 +175,29 @@ static uint64_t shared_generation(const struct result *result)
     return highest;
 }
 
+/* Delays the reply to a flush until every peer must read the generation again. Otherwise a peer
+ * would apply the flush after a later EVAL. The op is a long poll of a key that never exists. */
+static bool shared_await_peers(struct resp_call *call)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+    struct address http;
+
+    if (!config->member || !config->member(config->context, 1, &http))
+        return false;
+    (void)snprintf(shared_of(call->conn->edge)->key, SHARED_KEY_SIZE, "never");
+    (void)shared_get(call, SHARED_AWAIT_PEERS);
+    call->op->wait_ms = CHECK_US / INSTANT_MS(1) * 9 / 8; /* a poll may end a sixteenth early */
+    return true;
+}
+
 bool resp_shared_flush(struct resp_call *call)
 {
     struct resp_shared *shared = shared_of(call->conn->edge);
     struct shared_work *work = &call->slot->resp.shared;
 
-    if (work->last_op == SHARED_PUT_GENERATION)
-        return false;
+    if (work->last_op != SHARED_NONE)
+        return work->last_op == SHARED_PUT_GENERATION && work->status == STATUS_OK &&
+               shared_await_peers(call);
     work->subject = shared->generation + (prng_next(&call->conn->edge->prng) | 1);
     bytes_store_u64(shared->value, work->subject);
     shared_name_generation(shared);
@@ -212,7 +228,8 @@ static bool shared_must_store(const struct resp_call *call, const struct shared_
 
 bool resp_shared_is_due(const struct resp_call *call, struct slice text)
 {
-    return shared_must_store(call, shared_find_text(shared_of(call->conn->edge), text), text.size,
+    return call->conn->now >= shared_of(call->conn->edge)->check_at ||
+           shared_must_store(call, shared_find_text(shared_of(call->conn->edge), text), text.size,
                              USE_EVAL);
 }
 
@@ -285,8 +302,6 @@ bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice wo
     known = is_sha ? resp_shared_find(edge, word) : shared_find_text(shared_of(edge), word);
     stores = (known || !is_sha) &&
              shared_must_store(call, known, known ? known->text->size : word.size, use);
-    if (use == USE_EVAL && !stores)
-        return false; /* it has its text, so a flush does not concern it */
     if (shared_check(call, stores || (is_sha && !known) || use == USE_EXISTS || use == USE_LOAD))
         return true;
     work->next = index + 1;
@@ -394,14 +409,20 @@ void resp_shared_hear(struct resp_call *call, const struct result *result)
     switch ((enum shared_op)work->last_op) {
     case SHARED_PEEK_GENERATION:
         work->is_doubtful = is_read && shared_generation(result) != shared_of(edge)->generation;
+        if (!work->is_doubtful)
+            shared_of(edge)->check_at = work->subject;
         break;
     case SHARED_GET_GENERATION:
+        shared_of(edge)->check_at = work->subject;
         if (is_read)
             shared_enter_generation(edge, shared_generation(result));
         break;
     case SHARED_PUT_GENERATION:
         if (is_ok)
             shared_enter_generation(edge, work->subject);
+        break;
+    case SHARED_AWAIT_PEERS:
+        work->status = is_read ? STATUS_OK : result->status;
         break;
     case SHARED_GET_SCRIPT:
         if (is_found)

@@ -124,14 +124,15 @@ RESP_RENDER(resp_slowlog)
 /* --- LATENCY. As in Redis by default, there are histograms but no events */
 
 /* Returns in how many buckets a command has durations; 0 if HISTOGRAM has not named it. */
-static size_t latency_buckets(const struct resp_call *call, const struct resp_command *command)
+static size_t latency_buckets(const struct resp_call *call, const struct resp_command_stats *stats)
 {
-    const struct resp_command_stats *stats = resp_stats_of(call->conn->edge, command);
     bool is_named = call->count == 2;
+    char parent[sizeof stats->name];
     size_t count = 0;
 
-    for (uint32_t i = 2; i < call->count && !is_named; i++)
-        is_named = resp_is_word(call->args[i], command->name);
+    (void)snprintf(parent, sizeof parent, "%.*s", (int)strcspn(stats->name, "|"), stats->name);
+    for (uint32_t i = 2; i < call->count && !is_named && parent[0]; i++)
+        is_named = resp_is_word(call->args[i], stats->name) || resp_is_word(call->args[i], parent);
     for (size_t i = 0; is_named && i < sizeof stats->durations / sizeof stats->durations[0]; i++)
         count += stats->durations[i] > 0;
     return count;
@@ -142,20 +143,19 @@ static size_t latency_buckets(const struct resp_call *call, const struct resp_co
 static void latency_histogram(struct resp_call *call)
 {
     const struct resp_peer *peer = resp_peer(call->conn->edge);
-    const struct resp_command *command;
-    size_t count = 0;
+    size_t count = 0, rows = RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX;
 
-    for (size_t i = 0; (command = peer->command_at(i)); i++)
-        count += latency_buckets(call, command) > 0;
+    for (size_t i = 0; i < rows; i++)
+        count += latency_buckets(call, &peer->stats.commands[i]) > 0;
     resp_put_pairs(call->out, call->resp, count);
-    for (size_t i = 0; (command = peer->command_at(i)); i++) {
+    for (size_t i = 0; i < rows; i++) {
         const struct resp_command_stats *stats = &peer->stats.commands[i];
-        size_t left = latency_buckets(call, command);
+        size_t left = latency_buckets(call, stats);
         uint64_t sum = 0;
 
         if (left == 0)
             continue;
-        resp_put_text(call->out, command->name);
+        resp_put_text(call->out, stats->name);
         resp_put_pairs(call->out, call->resp, 2);
         resp_put_text(call->out, "calls");
         resp_put_number(call->out, (int64_t)(stats->received - stats->rejected));

@@ -61,11 +61,12 @@ static struct stream_ask stream_read(const struct resp_call *call)
     return ask;
 }
 
-bool resp_stream_waits(const struct resp_call *call, uint64_t *us)
+bool resp_stream_waits(const struct resp_call *call, uint64_t *us, struct slice *group)
 {
     struct stream_ask ask = stream_read(call);
 
     *us = INSTANT_MS((uint64_t)ask.wait_ms);
+    *group = ask.group;
     return ask.waits && ask.keys > 0;
 }
 
@@ -184,7 +185,7 @@ RESP_BUILD(resp_xread)
     buffer_clear(&call->slot->base.text, EDGE_KEEP_MAX);
     call->slot->base.text.max = VALUE_SIZE_MAX;
     if (run->asked == RUN_WAIT)
-        return resp_wait_ask(call, run, false);
+        return resp_wait_ask(call, run);
     if (stream_ask_one(call, &ask) != RESP_OP)
         return RESP_FAULT;
     return resp_wait_add_key(call, run);
@@ -221,6 +222,7 @@ RESP_RENDER(resp_xreaded)
     if (resp_wait_has_failed(run, result))
         return resp_refused(call, result);
     if (run && run->asked == RUN_WAIT) {
+        (void)resp_wait_hear(call, run, result);
         run->asked = 0;
         return RESP_OP;
     }

@@ -51,13 +51,13 @@ const struct resp_command *resp_command_find(struct slice name)
 
 /* --- counting */
 
-void resp_count(struct edge *edge, const struct resp_command *command)
+void resp_count(struct edge *edge, const struct resp_command *command, const char *subcommand)
 {
     struct resp_stats *stats = &resp_peer(edge)->stats;
     uint64_t second = edge->wall_ms / 1000;
 
     resp_peer(edge)->resp_counts[command - RESP_COMMANDS]++;
-    stats->commands[command - RESP_COMMANDS].received++;
+    resp_stats_of(edge, command, subcommand)->received++;
     if (second != stats->second) {
         stats->in_last_second = second == stats->second + 1 ? stats->in_second : 0;
         stats->in_second = 0;
@@ -112,6 +112,20 @@ static bool table_names(const char *names, const struct resp_command *command)
         if (strncmp(at + 1, command->name, size) == 0 && at[size + 1] == ' ')
             return true;
     return false;
+}
+
+bool resp_may_grow(const struct resp_command *command, const struct slice *args)
+{
+    if (strcmp(command->name, "xgroup") == 0)
+        return resp_is_word(args[1], "create") || resp_is_word(args[1], "createconsumer");
+    return table_names(
+        " append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius "
+        "georadiusbymember geosearchstore getset hincrby hincrbyfloat hmset hset hsetnx incr "
+        "incrby "
+        "incrbyfloat linsert lmove lpush lpushx lset mset msetnx pfadd pfmerge psetex restore "
+        "rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore sort "
+        "sunionstore xadd xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore ",
+        command);
 }
 
 static struct table_keys table_keys_of(const struct resp_command *command)
@@ -173,6 +187,16 @@ static int64_t table_find_movable(const struct table_movable *movable, const str
         }
     }
     return movable->kind == KEYS_STORE ? keys : -1;
+}
+
+uint32_t resp_first_key(const struct resp_call *call)
+{
+    const struct table_movable *movable = table_movable_of(call->command);
+    uint32_t first = (uint32_t)table_keys_of(call->command).first;
+
+    if (first == 0 && movable && table_find_movable(movable, call->args, call->count, &first) <= 0)
+        return 0;
+    return first < call->count ? first : 0;
 }
 
 /* GETKEYS command [argument ...] */

@@ -125,13 +125,15 @@ static const struct result_member *sentinel_self(const struct result *result)
     return NULL;
 }
 
-/* Tells whether a member is another peer that serves Redis clients, and where. */
+/* Returns whether a member is another peer that serves Redis clients, and where. Suspects count,
+ * because a peer that is being cut off suspects all others, and its clients need their addresses.
+ */
 static bool sentinel_is_other(const struct result *result, uint32_t index, struct address *at)
 {
     const struct result_member *member = &result->view.members[index];
     struct slice scheme;
 
-    return !member->is_self && member->rank == RANK_ALIVE &&
+    return !member->is_self && (member->rank == RANK_ALIVE || member->rank == RANK_SUSPECT) &&
            edge_member_listens(member, sentinel_self(result), "redis=", &scheme, at);
 }
 
@@ -352,6 +354,7 @@ static bool cluster_next(const struct resp_call *call, const struct result *resu
         if (!result || *index - 2 >= result->view.member_count)
             return false;
         id8 = id_prefix(&result->view.members[*index - 2].id);
+        resp_peer(call->conn->edge)->fallback = address;
     }
     cluster_name(node->id, id8);
     sentinel_split(&node->at, &address);
@@ -445,11 +448,11 @@ static void cluster_info(struct resp_call *call, const struct result *result)
     char text[320];
 
     (void)snprintf(text, sizeof text,
-                   "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
+                   "cluster_state:%s\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
                    "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:%u\r\n"
                    "cluster_size:1\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n"
                    "cluster_enabled:1\r\n",
-                   1 + sentinel_count(result));
+                   resp_is_isolated(call->conn->edge) ? "fail" : "ok", 1 + sentinel_count(result));
     resp_put_text(call->out, text);
 }
 
@@ -464,14 +467,12 @@ static void cluster_my_id(struct resp_call *call, const struct result *result)
 
 /* The slot is the CRC-16 (XMODEM) of the key, or of the text in its first braces if there is any.
  */
-static void cluster_key_slot(struct resp_call *call, const struct result *result)
+static uint32_t cluster_slot_of(struct slice key)
 {
-    struct slice key = call->args[2];
     const uint8_t *open = key.size > 0 ? memchr(key.data, '{', key.size) : NULL;
     const uint8_t *close = open ? memchr(open, '}', key.size - (size_t)(open - key.data)) : NULL;
     uint32_t crc = 0;
 
-    (void)result;
     if (close && close > open + 1)
         key = slice_of(open + 1, (size_t)(close - open) - 1);
     for (size_t i = 0; i < key.size; i++) {
@@ -479,7 +480,13 @@ static void cluster_key_slot(struct resp_call *call, const struct result *result
         for (unsigned bit = 0; bit < 8; bit++)
             crc = (crc << 1 ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
     }
-    resp_put_number(call->out, crc % CLUSTER_SLOTS);
+    return crc % CLUSTER_SLOTS;
+}
+
+static void cluster_key_slot(struct resp_call *call, const struct result *result)
+{
+    (void)result;
+    resp_put_number(call->out, cluster_slot_of(call->args[2]));
 }
 
 static const struct topology_word CLUSTER_WORDS[] = {{"info", 2, cluster_info},
@@ -496,6 +503,32 @@ static bool cluster_is_hidden(const struct resp_call *call)
     return call->resp->base.local.family == 0 || !resp_is_cluster(call->conn->edge);
 }
 
+static enum resp_verdict cluster_down(struct resp_call *call)
+{
+    return resp_fault(call, PROBLEM_NOT_READY,
+                      "-CLUSTERDOWN this peer cannot reach a majority of the peers");
+}
+
+/* MOVED is the only reply after which all cluster clients reload the topology. This peer refuses to
+ * describe it meanwhile, so they get it from a peer that has a majority. */
+bool resp_is_redirected(struct resp_call *call)
+{
+    struct resp_peer *peer = resp_peer(call->conn->edge);
+    uint32_t key = resp_first_key(call);
+    char text[ADDRESS_TEXT_MAX + 32];
+    struct sentinel_at at;
+
+    peer->was_isolated = resp_is_isolated(call->conn->edge);
+    if (!peer->was_isolated || key == 0 || !resp_is_ordered(call))
+        return false;
+    if (peer->fallback.family == 0)
+        return cluster_down(call) == RESP_FAULT;
+    sentinel_split(&at, &peer->fallback);
+    (void)snprintf(text, sizeof text, "-MOVED %u %.*s:%u", cluster_slot_of(call->args[key]),
+                   (int)at.host.size, (const char *)at.host.data, peer->fallback.port);
+    return resp_fault(call, PROBLEM_NOT_READY, text) == RESP_FAULT;
+}
+
 RESP_BUILD(resp_cluster_build)
 {
     const struct topology_word *word = topology_find(call, CLUSTER_WORDS);
@@ -508,6 +541,8 @@ RESP_BUILD(resp_cluster_build)
     if (cluster_is_hidden(call) || word->answer == cluster_key_slot ||
         word->answer == cluster_my_id)
         return RESP_DONE;
+    if (word->answer != cluster_info && resp_is_isolated(call->conn->edge))
+        return cluster_down(call);
     *call->op = (struct op){.kind = OP_MEMBERS};
     return RESP_OP;
 }

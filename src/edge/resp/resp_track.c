@@ -98,29 +98,60 @@ static bool track_forget(struct resp_track *track, uint64_t hash)
 
 /* --- what is read */
 
-/* Where all arguments of a command may be keys, they are taken for some. */
+void resp_track_key(struct resp_call *call, struct slice name)
+{
+    struct resp_track *track = call->resp->track;
+
+    if (!call->slot->is_tracked || !track || track->is_full)
+        return;
+    if (2 * track->count >= track->room &&
+        !edge_budget_keeps(call->conn, resp_track_held(call->resp), track->room * 8))
+        track->is_full = true;
+    else
+        track_note(track, track_hash(name));
+}
+
+static void track_arguments(struct resp_call *call, uint32_t from, uint32_t end)
+{
+    struct slice name;
+
+    for (uint32_t i = from; i < end && i < call->count; i++)
+        if (resp_key_name(call, call->args[i], &name))
+            resp_track_key(call, name);
+}
+
+/* As in Redis 7.0, a script that reads any key is tracked for all keys that it declares. */
+void resp_track_script(struct resp_call *call)
+{
+    int64_t keys;
+
+    resp_args(call);
+    if (resp_integer(call->args[2], &keys))
+        track_arguments(call, 3, 3 + (uint32_t)keys);
+}
+
+/* If any argument of a command may be a key, all are tracked. A script's keys are tracked when it
+ * runs. */
 void resp_track_command(struct resp_call *call)
 {
     const struct resp_command *command = call->command;
-    struct resp_track *track = call->resp->track;
-    bool is_turn = track->turn == TURN_THIS, is_one = false;
-    unsigned at = 1;
-    struct slice name;
+    const struct resp_track *track = call->resp->track;
+    bool is_turn = track->turn == TURN_THIS;
+    unsigned at;
 
     if ((track->modes & TRACK_ALL) || ((track->modes & TRACK_ASKED) && !is_turn) ||
-        ((track->modes & TRACK_UNLESS) && is_turn) || !command->name ||
-        (command->scope != SCOPE_READ && strncmp(command->name, "eval", 4) != 0))
+        ((track->modes & TRACK_UNLESS) && is_turn) || !command->name)
         return;
-    if (command->width > 0)
-        at = redis_key_at(slice_text(command->name));
-    for (uint32_t i = at ? at : 1; i < call->count && !is_one; i++) {
-        is_one = command->width > 0 && (command->join == JOIN_ONE || command->first > 1);
-        if (2 * track->count >= track->room && !track->is_full &&
-            !edge_budget_keeps(call->conn, resp_track_held(call->resp), track->room * 8))
-            track->is_full = true;
-        if (!track->is_full && resp_key_name(call, call->args[i], &name))
-            track_note(track, track_hash(name));
-    }
+    call->slot->is_tracked =
+        command->scope == SCOPE_READ || command->build == resp_eval || command->render == resp_exec;
+    if (command->scope != SCOPE_READ || command->build == resp_eval)
+        return;
+    at = command->width > 0 ? redis_key_at(slice_text(command->name)) : 0;
+    at += at == 0;
+    track_arguments(call, at,
+                    command->width > 0 && (command->join == JOIN_ONE || command->first > 1)
+                        ? at + 1
+                        : call->count);
 }
 
 size_t resp_track_held(const struct resp *resp)

@@ -6,6 +6,33 @@
 
 /* --- waiting */
 
+static uint64_t wait_hash(struct slice key)
+{
+    return hash_xxh64(0, key.data, key.size);
+}
+
+/* The consumers of a group take turns, unless an older peer would ignore their group. */
+static void wait_read_stream(const struct resp_call *call, struct resp_run *run)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+    struct slice group;
+    uint64_t us;
+
+    run->has_slept = call->slot->is_patient; /* it blocked when it resolved `$` */
+    if (!resp_stream_waits(call, &us, &group))
+        return;
+    run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
+    if (group.data && (!config->upgraded || config->upgraded(config->context))) {
+        run->group = wait_hash(group) | UINT64_C(1) << 63;
+        run->ticket.number = TICKET_NEW;
+    }
+}
+
+static bool wait_is_move(const struct resp_command *command)
+{
+    return strstr(command->name, "lmove") || strstr(command->name, "poplpush");
+}
+
 bool resp_wait_read(struct resp_call *call, struct resp_run *run)
 {
     static const char *const first[] = {"blmpop", "bzmpop"};
@@ -16,9 +43,7 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
     uint32_t at = 0;
 
     if (call->command->build == resp_xread) {
-        if (resp_stream_waits(call, &us))
-            run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
-        run->has_slept = call->slot->is_patient; /* it blocked when it resolved `$` */
+        wait_read_stream(call, run);
         return true;
     }
     for (size_t i = 0; i < sizeof last / sizeof last[0]; i++)
@@ -36,6 +61,8 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
     }
     run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
     run->ticket.number = TICKET_NEW;
+    run->lists[0] = wait_hash(call->args[1]);
+    run->lists[1] = wait_hash(call->args[2]);
     return true;
 }
 
@@ -43,7 +70,8 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
  * conflict, and the peer nearest to the list would win every time. */
 void resp_wait_first(const struct resp_call *call, struct resp_run *run)
 {
-    if (run->ticket.number == 0 || run->asked >= run->key_count || call->resp->is_ended)
+    if (run->ticket.number == 0 || run->group != 0 || run->asked >= run->key_count ||
+        call->resp->is_ended)
         return;
     run->is_contested = true;
     run->contested = run->asked;
@@ -83,7 +111,30 @@ enum txn_wait_outcome resp_wait_hear(const struct resp_call *call, struct resp_r
         return WAIT_TIMED_OUT;
     run->ticket.flags = 0;
     run->is_contested = false;
+    list_remove(&run->in_moves);
+    if (run->has_slept && wait_is_move(call->command))
+        list_push_back(&resp_peer(call->conn->edge)->moves, &run->in_moves);
     return outcome == WAIT_NOT_NEEDED ? WAIT_NOT_NEEDED : WAIT_WOKEN;
+}
+
+/* Redis serves blocked clients before the next command of the client that has pushed. A woken pop
+ * is sent before that command, but a move takes several requests, and may wake another move. */
+bool resp_wait_holds(const struct resp *resp, const struct slice *args, uint32_t count)
+{
+    struct list *moves = &resp_peer(resp->base.edge)->moves;
+    uint64_t key;
+
+    if (list_is_empty(moves) || resp->base.now >= resp->hold_until || count < 2 || !resp->last ||
+        resp->last->scope != SCOPE_READ)
+        return false;
+    key = wait_hash(args[1]);
+    list_for_each (moves, link) {
+        const struct resp_run *run = list_entry(link, struct resp_run, in_moves);
+
+        if (run->lists[0] == key || run->lists[1] == key)
+            return true;
+    }
+    return false;
 }
 
 enum resp_verdict resp_wait_leave(struct resp_call *call, struct slice reply)
@@ -94,7 +145,7 @@ enum resp_verdict resp_wait_leave(struct resp_call *call, struct slice reply)
     int64_t count = 1; /* a move waits only for its source */
     struct slice key;
 
-    if (!run || run->ticket.number == 0 || run->ticket.number == TICKET_NEW ||
+    if (!run || run->ticket.number == 0 || run->ticket.number == TICKET_NEW || run->group != 0 ||
         !(run->has_claims || slice_has_prefix(reply, slice_text("-"))))
         return RESP_DONE;
     resp_args(call);
@@ -128,7 +179,7 @@ bool resp_wait_has_left(struct resp_call *call)
 bool resp_wait_ignores(const struct resp_call *call, const struct resp_run *run, struct slice reply)
 {
     const char *name = call->command->name;
-    bool is_destination = run->asked > 0 && (strstr(name, "lmove") || strstr(name, "poplpush"));
+    bool is_destination = run->asked > 0 && wait_is_move(call->command);
 
     return run->has_slept && !is_destination && strcmp(name, "xreadgroup") != 0 &&
            slice_has_prefix(reply, slice_text("-WRONGTYPE"));
@@ -143,13 +194,14 @@ enum resp_verdict resp_wait_add_key(struct resp_call *call, struct resp_run *run
                : RESP_OP;
 }
 
-enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bool takes)
+enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run)
 {
     struct buffer *text = &call->slot->base.text;
     uint64_t left = run->until > call->conn->now ? run->until - call->conn->now : 0;
     uint8_t flags = run->ticket.flags;
     bool is_good = true;
 
+    list_remove(&run->in_moves);
     call->slot->is_patient |= !(flags & (TICKET_DEFERS | TICKET_LEAVES));
     run->ticket.flags |= left >= INSTANT_MS(RUN_WAIT_MS) ? TICKET_RENEWS : 0;
     for (uint32_t i = 0; i < run->key_count && is_good; i++)
@@ -161,7 +213,7 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run, bo
     resp_edit_ask(call, slice_of(text->data, text->size));
     call->op->kv.update = UPDATE_TXN;
     call->op->kv.is_multi_row = true;
-    call->op->kv.txn.will_take = takes;
+    call->op->kv.txn.will_take = run->ticket.number != 0;
     call->op->wait_ms =
         left < INSTANT_MS(RUN_WAIT_MS) ? (uint32_t)(left / INSTANT_MS(1)) + 1 : RUN_WAIT_MS;
     call->op->timeout_ms = 3 * RUN_WAIT_MS;
@@ -239,7 +291,7 @@ RESP_BUILD(resp_take)
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (run->asked == RUN_WAIT)
-        return resp_wait_ask(call, run, true);
+        return resp_wait_ask(call, run);
     if (call->resp->group)
         return resp_group_ask(call);
     if (run->asked > 0)

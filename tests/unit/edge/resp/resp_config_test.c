@@ -75,3 +75,13 @@ TEST(test_maxmemory_is_the_quota_of_the_database)
                 "*4\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n$15\r\nslowlog-max-len\r\n$3\r\n128\r\n");
     client_close(&client);
 }
+
+TEST(test_a_parameter_may_be_set_only_once)
+{
+    struct client client;
+
+    redis_open(&client);
+    assert_false(redis_ask(&client, "CONFIG SET maxmemory 1 MAXMEMORY 2"));
+    assert_has(client_take(&client), "duplicate parameter");
+    client_close(&client);
+}

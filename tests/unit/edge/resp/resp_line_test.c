@@ -75,11 +75,16 @@ TEST(test_mistakes_are_named)
 TEST(test_other_protocols_get_no_answer)
 {
     static const char *const foreign[] = {"GET / HTTP/1.1\r\n", "OPTIONS * HTTP/1.1\r\n",
-                                          "POST /\"a HTTP/1.0\n", "GET /\r\nSET a 1\r\n",
-                                          "\x16\x03\x01"};
+                                          "POST /\"a HTTP/1.0\n", "GET /\r\nSET a 1\r\n"};
 
     for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
         assert_int_equal(parse(foreign[i]), STATUS_BAD);
         assert_null(parser.why);
     }
+}
+
+TEST(test_binary_data_is_a_protocol_error)
+{
+    assert_int_equal(parse("\x16\x03\x01"), STATUS_BAD);
+    assert_non_null(strstr(parser.why, "control character"));
 }

@@ -306,3 +306,39 @@ TEST(test_EXEC_aborts_if_a_watched_key_has_expired)
     redis_hears(&client, "+OK\r\n+OK\r\n+QUEUED\r\n*-1\r\n");
     client_close(&client);
 }
+
+static bool is_full(void *context, struct slice ns)
+{
+    (void)context;
+    return slice_equal(ns, slice_text("strong"));
+}
+
+TEST(test_a_full_database_refuses_growth_in_a_transaction)
+{
+    struct owner *owner = owner_open();
+
+    (void)owner_ask_all(owner, "SET a 1;MULTI;SET b 1");
+    owner->client.conn->edge->config.full = is_full;
+    assert_has(owner_ask(owner, "EXEC"), "-EXECABORT Transaction discarded because of: OOM ");
+    assert_has(owner_ask_all(owner, "MULTI;DEL a;LPUSH b 1;EXEC"),
+               "+QUEUED\r\n-" RESP_OOM "\r\n-EXECABORT ");
+    assert_has(owner_ask_all(owner, "MULTI;EXPIRE a 9;DEL a b;EXEC"), "*2\r\n:1\r\n:1\r\n");
+    owner_says(owner, "SET a 1", "+OK\r\n"); /* the owner decides about a single command */
+    owner_close(owner);
+}
+
+TEST(test_a_full_database_refuses_growth_before_the_first_write_of_a_script)
+{
+    struct owner *owner = owner_open();
+
+    owner->client.conn->edge->config.full = is_full;
+    assert_has(owner_ask(owner, "EVAL redis.call('set',KEYS[1],1) 1 a"), "-" RESP_OOM);
+    owner_says(owner, "EVAL redis.call('del','b')return~redis.call('incr','a') 1 a", ":1\r\n");
+    assert_has(owner_ask(owner, "EVAL #!lua\nreturn~1 0"), "-" RESP_OOM);
+    owner_says(owner, "EVAL #!lua~flags=no-writes\nreturn~1 0", ":1\r\n");
+    owner_says(owner, "EVAL #!lua~flags=allow-oom\nreturn~redis.call('incr','a') 1 a", ":2\r\n");
+    assert_has(owner_ask(owner, "INFO commandstats"),
+               "cmdstat_set:calls=0,usec=0,usec_per_call=0.00,rejected_calls=1,failed_calls=0");
+    assert_has(owner_ask(owner, "INFO errorstats"), "errorstat_OOM:count=2\r\n");
+    owner_close(owner);
+}

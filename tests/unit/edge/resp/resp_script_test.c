@@ -222,3 +222,13 @@ TEST(test_what_a_script_may_not_do)
         assert_has(owner_ask(owner, rows[i].words), rows[i].error);
     owner_close(owner);
 }
+
+TEST(test_a_script_may_select_only_its_own_database)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "EVAL return~redis.call('select','strong') 0", "+OK\r\n");
+    assert_has(owner_ask(owner, "EVAL return~redis.call('select',1) 0"), "-ERR a script cannot");
+    assert_has(owner_ask(owner, "EVAL return~redis.call('select',16) 0"), "-ERR DB index is out");
+    owner_close(owner);
+}

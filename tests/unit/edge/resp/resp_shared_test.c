@@ -38,6 +38,7 @@ static enum status pair_store(struct pair *pair, const struct op *op, struct res
     struct row *row = pair->rows;
 
     pair->ops++;
+    pair->now += INSTANT_MS(op->wait_ms);
     assert_slice(op->ns, RESP_NAMESPACE);
     while (row < pair->rows + pair->count && !slice_equal(slice_text(row->key), op->key))
         row++;
@@ -115,6 +116,25 @@ TEST(test_a_flush_reaches_the_other_peer)
     assert_string_equal(pair_ask(pair, &pair->b, "SCRIPT FLUSH"), "+OK\r\n");
     pair->now += INSTANT_S(1);
     assert_has(pair_ask(pair, &pair->a, "EVALSHA " SHA " 0"), "-NOSCRIPT ");
+    pair_close(pair);
+}
+
+static bool has_two_members(void *context, uint32_t index, struct address *http)
+{
+    (void)context;
+    (void)http;
+    return index < 2;
+}
+
+TEST(test_a_flush_does_not_remove_a_script_that_is_sent_after_its_reply)
+{
+    struct pair *pair = pair_open();
+
+    pair->b.conn->edge->config.member = has_two_members;
+    (void)pair_ask(pair, &pair->a, "SCRIPT LOAD return~1");
+    assert_string_equal(pair_ask(pair, &pair->b, "SCRIPT FLUSH"), "+OK\r\n");
+    assert_string_equal(pair_ask(pair, &pair->a, "EVAL return~1 0"), ":1\r\n");
+    assert_string_equal(pair_ask(pair, &pair->b, "EVALSHA " SHA " 0"), ":1\r\n");
     pair_close(pair);
 }
 

@@ -126,3 +126,18 @@ TEST(test_what_redis_would_watch)
     assert_memory_equal(client_take(&client), "-ERR MONITOR is not supported", 28);
     client_close(&client);
 }
+
+TEST(test_histograms_name_subcommands)
+{
+    struct client client;
+
+    redis_open(&client);
+    assert_false(redis_ask(&client, "CLIENT ID") || redis_ask(&client, "CLIENT GETNAME") ||
+                 redis_ask(&client, "CLIENT id"));
+    (void)client_take(&client);
+    assert_false(redis_ask(&client, "LATENCY HISTOGRAM client"));
+    assert_has(client_take(&client), "*4\r\n$9\r\nclient|id\r\n*4\r\n$5\r\ncalls\r\n:2\r\n");
+    assert_false(redis_ask(&client, "LATENCY HISTOGRAM CLIENT|getname"));
+    assert_has(client_take(&client), "*2\r\n$14\r\nclient|getname\r\n");
+    client_close(&client);
+}

@@ -154,3 +154,41 @@ TEST(test_a_library_that_probes_for_a_cluster_finds_none_by_default)
     assert_has(ask(&client, "CLUSTER SLOTS"), "cluster support disabled");
     client_close(&client);
 }
+
+static bool is_isolated(void *context)
+{
+    (void)context;
+    return true;
+}
+
+TEST(test_a_peer_without_a_majority_makes_cluster_clients_fail_over)
+{
+    static const char *const on[] = {"true"};
+    static const struct edge_setting setting = {.key = "resp.cluster", .items = on, .count = 1};
+    const struct result failure = {.kind = OP_GET, .status = STATUS_UNREACHABLE};
+    struct client client;
+
+    open_at(&client, NULL, &HERE);
+    client.conn->edge->config.settings = &setting;
+    client.conn->edge->config.setting_count = 1;
+    (void)ask(&client, "CLUSTER SLOTS");
+    client.conn->edge->config.isolated = is_isolated;
+    client.conn->edge->config.setting_count = 0;
+    assert_true(redis_ask(&client, "GET a"));
+    (void)redis_reply(&client, &failure);
+    assert_has(client_take(&client), "-NOQUORUM "); /* not in cluster mode */
+    client.conn->edge->config.setting_count = 1;
+    assert_has(ask(&client, "CLUSTER INFO"), "cluster_state:fail\r\n");
+    assert_false(redis_ask(&client, "CLUSTER SLOTS"));
+    assert_has(client_take(&client), "-CLUSTERDOWN ");
+    assert_true(redis_ask(&client, "GET a"));
+    (void)redis_reply(&client, &failure);
+    redis_hears(&client, "");
+    assert_true(edge_conn_wants_close(client.conn));
+    client_connect(&client, LISTENER_RESP);
+    assert_false(redis_ask(&client, "SELECT strong") || redis_ask(&client, "EVAL x 1 123456789"));
+    redis_hears(&client, "+OK\r\n-MOVED 12739 10.0.0.2:7490\r\n");
+    client.conn->edge->config.isolated = NULL;
+    assert_true(redis_ask(&client, "GET a"));
+    client_close(&client);
+}

@@ -1,5 +1,5 @@
 /* resp_track_test.c: what a client has read and what changes then, in every order. */
-#include "resp_client.h"
+#include "resp_owner.h"
 
 #define PAGE ">2\r\n$10\r\ninvalidate\r\n*1\r\n$4\r\npage\r\n"
 #define ANY ">2\r\n$10\r\ninvalidate\r\n_\r\n"
@@ -195,4 +195,22 @@ TEST(test_redirect)
     changes(&client, "page");
     redis_hears(&client, ">2\r\n$21\r\ntracking-redir-broken\r\n:2\r\n");
     client_close(&client);
+}
+
+TEST(test_a_script_is_tracked_only_if_it_reads)
+{
+    static const char *const scripts[][2] = {{"EVAL redis.call('set','a',1) 2 b page", ""},
+                                             {"EVAL redis.call('get','a') 2 b page", PAGE},
+                                             {"EVAL redis.call('get','page') 0", PAGE}};
+    struct owner *owner = owner_open();
+
+    (void)owner_ask(owner, "HELLO 3");
+    assert_true(redis_ask(&owner->client, "CLIENT TRACKING ON"));
+    redis_reply(&owner->client, &(struct result){.kind = OP_SUBSCRIBE, .is_more = true});
+    for (unsigned i = 0; i < 3; i++) {
+        (void)owner_ask(owner, scripts[i][0]);
+        changes(&owner->client, "page");
+        redis_hears(&owner->client, scripts[i][1]);
+    }
+    owner_close(owner);
 }

@@ -257,3 +257,26 @@ TEST(test_an_element_is_delivered_even_if_the_claims_cannot_be_given_up)
         owner_close(owner);
     }
 }
+
+TEST(test_a_read_after_a_push_waits_for_a_woken_move)
+{
+    struct owner *owner = owner_open();
+    struct client mover, pusher = owner->client;
+    bool is_open;
+
+    pusher.conn = edge_conn_new(owner->client.conn->edge, LISTENER_RESP, true, 0);
+    for (is_open = redis_ask(&owner->client, "BRPOPLPUSH a b 0"); !owner->client.op.wait_ms;)
+        assert_true(owner_answer(owner));
+    mover = owner->client;
+    owner->client = pusher;
+    (void)owner_ask_all(owner, "SELECT strong;RPUSH a 1");
+    owner->client = mover;
+    assert_true(owner_answer(owner));
+    assert_false(redis_ask(&pusher, "LLEN b"));
+    assert_true(edge_conn_deadline(pusher.conn) <= INSTANT_MS(1));
+    while (is_open)
+        is_open = owner_answer(owner);
+    assert_true(redis_next(&pusher));
+    edge_conn_delete(pusher.conn);
+    owner_close(owner);
+}
