@@ -422,3 +422,29 @@ const struct sim_profile SIM_QUERY = {.name = "query",
                                       .reply = front_reply,
                                       .lost = front_lost,
                                       .close = front_close};
+
+/* --- the profile `tracking`, with the workload of sim_edge_tracking.c */
+
+static void tracking_draw(uint64_t seed, struct sim_plan *plan)
+{
+    front_draw(seed << 3 | 6, plan); /* no plan that is meant for a certain workload */
+}
+
+static void tracking_begin(struct sim *sim)
+{
+    struct front *front = front_open(sim);
+
+    front->is_cluster_mode = sim->seed % 2;
+    front->hang_ups /= 10; /* a cache lasts only as long as its connection */
+    front_add_clients(front, &FRONT_TRACKING, 8);
+    front_make_strong(front);
+}
+
+const struct sim_profile SIM_TRACKING = {.name = "tracking",
+                                         .draw = tracking_draw,
+                                         .start = tracking_begin,
+                                         .run = front_run,
+                                         .act = front_act,
+                                         .reply = front_reply,
+                                         .lost = front_lost,
+                                         .close = front_close};

@@ -9,7 +9,7 @@
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
  *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole, _notify, _order
- *   sim_edge_counter, _pubsub, _expiry, _query
+ *   sim_edge_counter, _pubsub, _expiry, _query, _tracking
  *                     the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
@@ -89,8 +89,9 @@ struct front_client {
     instant rest_until;     /* it sends nothing before */
     instant sent_at;        /* of the last pipeline */
     front_handler *on_push; /* of a subscriber: receives what arrives without a request */
-    bool must_close;        /* the state of the connection is in doubt */
-    uint32_t successes;     /* counted by the workload, for the progress check */
+    front_handler *on_resp3_push; /* receives the pushes between the replies of RESP3 */
+    bool must_close;              /* the state of the connection is in doubt */
+    uint32_t successes;           /* counted by the workload, for the progress check */
 };
 
 struct front {
@@ -102,6 +103,7 @@ struct front {
     struct front_history *history; /* owned */
     uint64_t ticks;                /* orders invocations and completions */
     bool is_clustered;             /* clients prefer peer-1, and every fourth one peer-0 */
+    bool is_cluster_mode;          /* the peers have resp.cluster set */
     bool is_ending;                /* the run only waits for one success of each workload */
     uint32_t loop_us; /* one iteration of a peer's event loop: replies within it come together */
     uint64_t habit;   /* of all clients; 0: each has its own */
@@ -119,7 +121,7 @@ struct front {
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
     FRONT_FLUSH, FRONT_PIPELINE, FRONT_COUNTER, FRONT_TREE, FRONT_PUBSUB, FRONT_EXPIRY,
-    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY;
+    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY, FRONT_TRACKING;
 
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */

@@ -133,6 +133,11 @@ void front_client_disconnect(struct front_client *client)
     client_rest(client);
 }
 
+static bool client_has_push(const struct front_client *client)
+{
+    return client->on_resp3_push && client->input.size > 0 && client->input.data[0] == '>';
+}
+
 void front_client_receive(struct front_client *client, struct slice bytes)
 {
     struct sim *sim = client->front->sim;
@@ -143,7 +148,7 @@ void front_client_receive(struct front_client *client, struct slice bytes)
         !buffer_append(&client->input, "", 1))
         ensure_unreachable();
     client->input.size--; /* the terminator stays, for the parser's string functions */
-    while (client->head != client->tail &&
+    while ((client->head != client->tail || client_has_push(client)) &&
            (size = front_parse(client, slice_of(client->input.data, client->input.size), &reply))) {
         uint64_t words[2] = {sim->trace_hash, hash_xxh64(0, client->input.data, size)};
 
@@ -151,7 +156,10 @@ void front_client_receive(struct front_client *client, struct slice bytes)
         client_log(client, "<-", slice_of(client->input.data, size));
         client->front->replies++;
         client->front->errors += reply.outcome != FRONT_DONE;
-        client_complete(client, &reply);
+        if (client_has_push(client))
+            client->on_resp3_push(client, 0, &reply);
+        else
+            client_complete(client, &reply);
         front_reply_release(&reply);
         buffer_consume(&client->input, size);
     }
@@ -164,7 +172,7 @@ void front_client_receive(struct front_client *client, struct slice bytes)
     }
     if (client->head != client->tail || client->on_push)
         return;
-    if (client->input.size > 0)
+    if (client->input.size > 0 && !client_has_push(client))
         sim_fail(sim, "F8: client-%u received more replies than it sent requests", client->index);
     if (client->must_close)
         front_client_disconnect(client);

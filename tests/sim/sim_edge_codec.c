@@ -97,7 +97,9 @@ static json_t *codec_resp_value(const char **at, const char *end)
     *at = line_end + 2;
     if (line[0] == '+')
         return json_stringn_nocheck(line + 1, (size_t)(line_end - line - 1));
-    if (line[0] != ':' && line[0] != '$' && line[0] != '*')
+    if (line[0] == '_')
+        return json_null();
+    if (!strchr(":$*>%", line[0]))
         return json_pack("{s:s%}", "error", line, (size_t)(line_end - line));
     number = strtoll(line + 1, NULL, 10);
     if (line[0] == ':')
@@ -111,6 +113,7 @@ static json_t *codec_resp_value(const char **at, const char *end)
         return json_stringn_nocheck(line_end + 2, (size_t)number);
     }
     array = json_array();
+    number *= line[0] == '%' ? 2 : 1;
     while (number-- > 0)
         if (json_array_append_new(array, codec_resp_value(at, end)) != 0) {
             json_decref(array);
@@ -124,9 +127,11 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     static const char *const refusals[] = {"-NOQUORUM not-stored",
                                            "-OVERLOADED",
                                            "-LOADING",
+                                           "-CLUSTERDOWN",
                                            "-EXECABORT",
                                            "-NOSCRIPT", /* sim_edge_script.c judges these two */
                                            "-ERR the cursor is unknown",
+                                           "-ERR The client ID you want redirect to",
                                            "-ERR this peer is not a replica of the partition",
                                            "-ERR the disk is full",
                                            "-ERR Protocol error: timed out", /* after a pause */

@@ -60,6 +60,26 @@ static bool conn_is_joined(void *context)
     return node_is_joined(peer->node);
 }
 
+static bool conn_is_isolated(void *context)
+{
+    const struct sim_node *peer = context;
+
+    return node_is_isolated(peer->node);
+}
+
+static void conn_wake(struct front_conn *conn, instant when);
+
+/* A request has written to another connection, or closed it. */
+static void conn_touched(void *context, struct edge_conn *edge)
+{
+    const struct sim_node *peer = context;
+    struct front *front = peer->sim->state;
+
+    for (uint32_t i = 0; i < FRONT_CONNS_MAX; i++)
+        if (front->net->conns[i].edge == edge)
+            conn_wake(&front->net->conns[i], front->sim->now + 1);
+}
+
 static bool conn_is_awaited(void *context, struct slice ns)
 {
     return slice_equal(ns, slice_text(FRONT_NS)) && !conn_is_ordered(context, ns);
@@ -68,6 +88,8 @@ static bool conn_is_awaited(void *context, struct slice ns)
 /* Returns the front end of a running peer, with its wall clock set. */
 static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
 {
+    static const char *const yes = "true";
+    static const struct edge_setting cluster = {.key = "resp.cluster", .items = &yes, .count = 1};
     struct edge **edge = &front->net->edges[peer->index];
 
     if (!*edge) {
@@ -81,6 +103,10 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .batches = conn_takes_batches,
                                      .awaited = conn_is_awaited,
                                      .joined = conn_is_joined,
+                                     .isolated = conn_is_isolated,
+                                     .closed = conn_touched,
+                                     .settings = &cluster,
+                                     .setting_count = front->is_cluster_mode,
                                      .context = peer,
                                      .resp_ns = FRONT_NS,
                                      .consul_ns = FRONT_NS,
@@ -347,7 +373,8 @@ bool front_net_is_idle(const struct front *front)
         const struct front_conn *conn = &front->net->conns[i];
 
         if (conn->edge && (!conn->client || conn->up.bytes.size > 0 ||
-                           conn->request_count > (conn->client->on_push ? 1u : 0u)))
+                           conn->request_count >
+                               (conn->client->on_push || conn->client->on_resp3_push ? 1u : 0u)))
             return false;
     }
     return true;

@@ -13,13 +13,14 @@ static const char *const plan_profiles[] = {"store", "membership", "rebalance", 
 extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK;
 extern const struct sim_profile SIM_RESIZE, SIM_REGAIN, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS;
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
-    SIM_VERSIONS, SIM_CERTS;
+    SIM_VERSIONS, SIM_CERTS, SIM_TRACKING;
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
-    &SIM_FRONTEND, &SIM_UPKEEP, &SIM_FULL,  &SIM_REGIONS, &SIM_BULK,    &SIM_RESIZE,  &SIM_REGAIN,
-    &SIM_TRIPS,    &SIM_QUERY,  &SIM_FILES, &SIM_SITES,   &SIM_AUDIT,   &SIM_HISTORY, &SIM_ROLLBACK,
-    &SIM_VERSIONS, &SIM_CERTS,  &SIM_LOCKS, &SIM_EVICT,   &SIM_SCRIPTS, NULL,
+    &SIM_FRONTEND, &SIM_UPKEEP,   &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,  &SIM_RESIZE,
+    &SIM_REGAIN,   &SIM_TRIPS,    &SIM_QUERY,    &SIM_FILES,   &SIM_SITES, &SIM_AUDIT,
+    &SIM_HISTORY,  &SIM_ROLLBACK, &SIM_VERSIONS, &SIM_CERTS,   &SIM_LOCKS, &SIM_EVICT,
+    &SIM_SCRIPTS,  &SIM_TRACKING, NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */
