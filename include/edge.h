@@ -167,6 +167,7 @@ struct edge_config {
     const char *admin_token;       /* "" or NULL: none */
     const struct tokens *tokens;   /* API tokens, read at each request; NULL: none */
     const struct catalog *catalog; /* services, read at each request; NULL: none */
+    const uint64_t *flushes;       /* node_script_flushes; NULL: none is announced */
     uint64_t id8;                  /* of this peer in the catalog */
     uint64_t header_timeout_us;    /* to send the start of a request; 0: 10 s */
     uint64_t idle_timeout_us;      /* between requests; 0: 60 s */

@@ -119,6 +119,8 @@ bool node_takes_batches(struct node *node, struct slice ns);
 bool node_is_out_of_quota(const struct node *node, struct slice ns);
 /* node_is_isolated returns whether a node that has joined cannot reach a majority of its cell. */
 bool node_is_isolated(struct node *node);
+/* node_script_flushes returns the node's counter of the messages on SCRIPT_FLUSH_CHANNEL. */
+const uint64_t *node_script_flushes(const struct node *node);
 /* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
 bool node_is_upgraded(const struct node *node);
 /* node_is_joined returns whether the node knows its cluster's peers and namespaces. */

@@ -548,6 +548,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .admin_token = token,
         .tokens = node_tokens(host->node),
         .catalog = node_catalog(host->node),
+        .flushes = node_script_flushes(host->node),
         .certs = host->certificates,
         .id8 = id_prefix(&host->directory.identity.id),
         .distance = host_distance_to,

@@ -252,8 +252,6 @@ const struct resp_command *resp_command_find(struct slice name);
 const char *resp_subcommands(const struct resp_command *command);
 /* resp_first_key returns the index of the first key of a valid command, or 0 if it has none. */
 uint32_t resp_first_key(const struct resp_call *call);
-/* resp_may_grow returns whether Redis refuses a command when its memory is full (`denyoom`). */
-bool resp_may_grow(const struct resp_command *command, const struct slice *args);
 /* resp_counts_put appends how often each command came, as Prometheus text. */
 void resp_counts_put(struct edge_out *out, const struct edge *edge);
 /* resp_scripts_close frees the cached scripts and cursors. */
@@ -401,6 +399,8 @@ bool resp_lets_go(struct edge_conn *conn, size_t coming);
 void resp_args(struct resp_call *call);
 /* resp_args_part has a new part take the next arguments of its command, which resp_keep copied. */
 void resp_args_part(struct edge_conn *conn, uint32_t command, uint32_t part);
+/* resp_may_grow returns whether Redis refuses a command when its memory is full (`denyoom`). */
+bool resp_may_grow(const struct resp_command *command, const struct slice *args);
 /* resp_fault names the problem, texts up to NULL say what is wrong. */
 #define resp_fault(call, ...) (edge_fault_set((call)->fault, __VA_ARGS__, NULL), RESP_FAULT)
 
@@ -765,8 +765,9 @@ RESP_RENDER(resp_acl);
 RESP_BUILD(resp_sentinel_build);
 RESP_RENDER(resp_sentinel);
 RESP_RENDER(resp_role);
-/* resp_is_redirected returns whether a command must go to another peer; true: call->fault. */
-bool resp_is_redirected(struct resp_call *call);
+/* resp_is_redirected returns whether a command must go to another peer; true: call->fault.
+ * `key` is from resp_first_key. */
+bool resp_is_redirected(struct resp_call *call, uint32_t key);
 RESP_BUILD(resp_cluster_build);
 RESP_RENDER(resp_cluster);
 /* resp_around.c */

@@ -255,3 +255,22 @@ bool resp_seconds(struct slice text, uint64_t *us)
     }
     return text.size > 0;
 }
+
+bool resp_may_grow(const struct resp_command *command, const struct slice *args)
+{
+    static const char names[] =
+        " append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius "
+        "georadiusbymember geosearchstore getset hincrby hincrbyfloat hmset hset hsetnx incr "
+        "incrby "
+        "incrbyfloat linsert lmove lpush lpushx lset mset msetnx pfadd pfmerge psetex restore "
+        "rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore sort "
+        "sunionstore xadd xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore ";
+    size_t size = strlen(command->name);
+
+    if (strcmp(command->name, "xgroup") == 0)
+        return resp_is_word(args[1], "create") || resp_is_word(args[1], "createconsumer");
+    for (const char *at = names; (at = strstr(at, command->name)); at++)
+        if (at[-1] == ' ' && at[size] == ' ')
+            return true;
+    return false;
+}

@@ -405,7 +405,8 @@ static bool resp_is_sound(struct resp_call *call)
         return false;
     }
     return resp_may(call) && resp_hears(call) && resp_fits(call) && !resp_is_early(call) &&
-           !(resp_peer(call->conn->edge)->was_isolated && resp_is_redirected(call));
+           !(resp_peer(call->conn->edge)->was_isolated &&
+             resp_is_redirected(call, resp_first_key(call)));
 }
 
 /* Returns whether a command is an EVAL whose first line has the flag no-writes. */

@@ -41,7 +41,7 @@ void resp_stats_read(struct edge *edge, const struct resp_command *command, stru
     struct resp_stats *stats = &resp_peer(edge)->stats;
     bool has_values = command->render == resp_value || command->render == resp_value_or_null;
 
-    if (command->scope != SCOPE_READ || command->width == 0 || command->build == resp_watch)
+    if (command->scope != SCOPE_READ || command->width == 0 || strcmp(command->name, "watch") == 0)
         return;
     while (reply.size > 0 && reply.data[0] != '-') {
         const uint8_t *end = memchr(reply.data, '\n', reply.size);

@@ -108,7 +108,7 @@ bool resp_is_early(struct resp_call *call)
     const struct resp_command *command = call->command;
     struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
     bool is_about_keys = command->scope != SCOPE_NONE && strcmp(command->group, "pubsub") != 0 &&
-                         command->render != resp_info && command->render != resp_config;
+                         strcmp(command->name, "info") != 0 && strcmp(command->name, "config") != 0;
 
     if (!is_about_keys)
         return false;

@@ -138,18 +138,30 @@ static void shared_name_generation(struct resp_shared *shared)
     (void)snprintf(shared->key, sizeof shared->key, "generation");
 }
 
+static uint64_t shared_flushes(const struct edge *edge)
+{
+    return edge->config.flushes ? *edge->config.flushes : 0;
+}
+
+/* Returns whether a flush has been announced since the generation was read. */
+static bool shared_is_flushed(const struct edge *edge)
+{
+    return shared_flushes(edge) != shared_of(edge)->flushes;
+}
+
 /* Reads the generation if the command `needs_exact` knowledge of it, or if a check is due. */
 static bool shared_check(struct resp_call *call, bool needs_exact)
 {
     struct resp_shared *shared = shared_of(call->conn->edge);
     struct shared_work *work = &call->slot->resp.shared;
 
-    needs_exact |= work->is_doubtful;
+    needs_exact |= work->is_doubtful || shared_is_flushed(call->conn->edge);
     if (work->is_checked ||
         (!needs_exact && (call->conn->now < shared->check_at || work->last_op != SHARED_NONE)))
         return false;
-    work->subject = call->conn->now + CHECK_US; /* the result is trusted until then */
+    shared->check_at = call->conn->now + CHECK_US;
     work->is_checked = needs_exact;
+    work->subject = shared_flushes(call->conn->edge);
     shared_name_generation(shared);
     (void)shared_get(call, needs_exact ? SHARED_GET_GENERATION : SHARED_PEEK_GENERATION);
     call->op->consistency = needs_exact ? CONSISTENCY_QUORUM : CONSISTENCY_ONE;
@@ -175,29 +187,22 @@ static uint64_t shared_generation(const struct result *result)
     return highest;
 }
 
-/* Delays the reply to a flush until every peer must read the generation again. Otherwise a peer
- * would apply the flush after a later EVAL. The op is a long poll of a key that never exists. */
-static bool shared_await_peers(struct resp_call *call)
-{
-    const struct edge_config *config = &call->conn->edge->config;
-    struct address http;
-
-    if (!config->member || !config->member(config->context, 1, &http))
-        return false;
-    (void)snprintf(shared_of(call->conn->edge)->key, SHARED_KEY_SIZE, "never");
-    (void)shared_get(call, SHARED_AWAIT_PEERS);
-    call->op->wait_ms = CHECK_US / INSTANT_MS(1) * 9 / 8; /* a poll may end a sixteenth early */
-    return true;
-}
-
 bool resp_shared_flush(struct resp_call *call)
 {
     struct resp_shared *shared = shared_of(call->conn->edge);
     struct shared_work *work = &call->slot->resp.shared;
 
+    if (work->last_op == SHARED_PUT_GENERATION && work->status == STATUS_OK) {
+        work->op = SHARED_ANNOUNCE;
+        *call->op = (struct op){.kind = OP_PUBLISH,
+                                .is_brief = true,
+                                .publish.listen = LISTEN_SHARD,
+                                .publish.channel = slice_text(SCRIPT_FLUSH_CHANNEL),
+                                .publish.mode = PUBLISH_COMMITTED};
+        return true;
+    }
     if (work->last_op != SHARED_NONE)
-        return work->last_op == SHARED_PUT_GENERATION && work->status == STATUS_OK &&
-               shared_await_peers(call);
+        return false;
     work->subject = shared->generation + (prng_next(&call->conn->edge->prng) | 1);
     bytes_store_u64(shared->value, work->subject);
     shared_name_generation(shared);
@@ -228,7 +233,7 @@ static bool shared_must_store(const struct resp_call *call, const struct shared_
 
 bool resp_shared_is_due(const struct resp_call *call, struct slice text)
 {
-    return call->conn->now >= shared_of(call->conn->edge)->check_at ||
+    return shared_is_flushed(call->conn->edge) ||
            shared_must_store(call, shared_find_text(shared_of(call->conn->edge), text), text.size,
                              USE_EVAL);
 }
@@ -302,6 +307,8 @@ bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice wo
     known = is_sha ? resp_shared_find(edge, word) : shared_find_text(shared_of(edge), word);
     stores = (known || !is_sha) &&
              shared_must_store(call, known, known ? known->text->size : word.size, use);
+    if (use == USE_EVAL && !stores && !shared_is_flushed(edge))
+        return false; /* it has its text, so it saves the periodic check */
     if (shared_check(call, stores || (is_sha && !known) || use == USE_EXISTS || use == USE_LOAD))
         return true;
     work->next = index + 1;
@@ -409,11 +416,9 @@ void resp_shared_hear(struct resp_call *call, const struct result *result)
     switch ((enum shared_op)work->last_op) {
     case SHARED_PEEK_GENERATION:
         work->is_doubtful = is_read && shared_generation(result) != shared_of(edge)->generation;
-        if (!work->is_doubtful)
-            shared_of(edge)->check_at = work->subject;
         break;
     case SHARED_GET_GENERATION:
-        shared_of(edge)->check_at = work->subject;
+        shared_of(edge)->flushes = work->subject;
         if (is_read)
             shared_enter_generation(edge, shared_generation(result));
         break;
@@ -421,8 +426,8 @@ void resp_shared_hear(struct resp_call *call, const struct result *result)
         if (is_ok)
             shared_enter_generation(edge, work->subject);
         break;
-    case SHARED_AWAIT_PEERS:
-        work->status = is_read ? STATUS_OK : result->status;
+    case SHARED_ANNOUNCE:
+        work->status = STATUS_OK; /* a peer that has missed it finds out at its periodic check */
         break;
     case SHARED_GET_SCRIPT:
         if (is_found)

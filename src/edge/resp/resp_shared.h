@@ -32,6 +32,7 @@ struct resp_shared {
     size_t script_bytes; /* of the texts, which count in the memory budget */
     uint64_t generation; /* of the cached scripts; each SCRIPT FLUSH starts a new one */
     instant check_at;    /* when the generation is read again */
+    uint64_t flushes;    /* edge_config.flushes when that was last asked of a quorum */
     size_t stored_bytes; /* of the scripts that this peer has stored since the budget was reset */
     instant reset_at;    /* when that budget is reset next */
     struct shared_cursor cursors[RESP_CURSORS_MAX];
@@ -46,7 +47,7 @@ enum shared_op {
     SHARED_PEEK_GENERATION, /* at one replica */
     SHARED_GET_GENERATION,
     SHARED_PUT_GENERATION,
-    SHARED_AWAIT_PEERS, /* until the others no longer trust the previous generation */
+    SHARED_ANNOUNCE, /* the new generation, to all peers */
     SHARED_GET_SCRIPT,
     SHARED_PUT_SCRIPT,
     SHARED_GET_CURSOR,
@@ -60,7 +61,7 @@ struct shared_work {
     bool is_doubtful;    /* one replica has reported another generation */
     enum status status;  /* of `last_op` */
     uint32_t next;       /* the scripts with a lower index are prepared */
-    uint64_t subject;    /* of the op: a cursor, a generation, a time, or the hash of a SHA-1 */
+    uint64_t subject;    /* of the op: a cursor, a generation, `flushes`, or the hash of a SHA-1 */
 };
 
 /* How a command names a script. */
@@ -81,7 +82,7 @@ struct shared_script *resp_shared_learn(struct edge *edge, struct slice text);
  * The scripts of one command must have increasing indexes. */
 bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice word,
                          enum shared_use use);
-/* Returns whether resp_shared_prepare would have to read the generation or store this text. */
+/* Returns whether resp_shared_prepare would have to follow a flush, or store this text. */
 bool resp_shared_is_due(const struct resp_call *call, struct slice text);
 /* Makes all peers forget their scripts. When it returns false, the command's `status` says whether
  * that has succeeded. */

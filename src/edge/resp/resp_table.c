@@ -114,20 +114,6 @@ static bool table_names(const char *names, const struct resp_command *command)
     return false;
 }
 
-bool resp_may_grow(const struct resp_command *command, const struct slice *args)
-{
-    if (strcmp(command->name, "xgroup") == 0)
-        return resp_is_word(args[1], "create") || resp_is_word(args[1], "createconsumer");
-    return table_names(
-        " append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius "
-        "georadiusbymember geosearchstore getset hincrby hincrbyfloat hmset hset hsetnx incr "
-        "incrby "
-        "incrbyfloat linsert lmove lpush lpushx lset mset msetnx pfadd pfmerge psetex restore "
-        "rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore sort "
-        "sunionstore xadd xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore ",
-        command);
-}
-
 static struct table_keys table_keys_of(const struct resp_command *command)
 {
     int has_key = command->width > 0;

@@ -511,10 +511,9 @@ static enum resp_verdict cluster_down(struct resp_call *call)
 
 /* MOVED is the only reply after which all cluster clients reload the topology. This peer refuses to
  * describe it meanwhile, so they get it from a peer that has a majority. */
-bool resp_is_redirected(struct resp_call *call)
+bool resp_is_redirected(struct resp_call *call, uint32_t key)
 {
     struct resp_peer *peer = resp_peer(call->conn->edge);
-    uint32_t key = resp_first_key(call);
     char text[ADDRESS_TEXT_MAX + 32];
     struct sentinel_at at;
 

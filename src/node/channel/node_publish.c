@@ -37,6 +37,7 @@ static struct message_publish said_deliver(struct node *node, const struct messa
     struct message_publish answer = {.size = (uint32_t)(publish->channel.size + publish->body.size),
                                      .is_failed = status == STATUS_MEMORY};
 
+    node->script_flushes += slice_equal(publish->channel, slice_text(SCRIPT_FLUSH_CHANNEL));
     if (publish->kind == KIND_COUNT)
         answer.heard = node_listen_reach(
             node, publish->body.data[0] ? LISTEN_SHARD : LISTEN_CHANNEL, publish->channel);
@@ -44,6 +45,11 @@ static struct message_publish said_deliver(struct node *node, const struct messa
         answer.heard = node_listen_tell(node, (enum listen_kind)publish->kind, publish->channel,
                                         publish->body);
     return answer;
+}
+
+const uint64_t *node_script_flushes(const struct node *node)
+{
+    return &node->script_flushes;
 }
 
 /* Adds the answer of a peer, which may be this one, to a task. */

@@ -53,6 +53,11 @@ bool node_is_joined(const struct node *node)
     return node->is_booted && node->is_founded && !node->is_place_due;
 }
 
+bool node_is_isolated(struct node *node)
+{
+    return node_is_joined(node) && !node_has_majority(node, node_peer_is_reachable);
+}
+
 bool node_is_unused(const struct node *node)
 {
     return node->keys == 0 && (!node->swim || swim_count(node->swim) <= 1);

@@ -120,11 +120,6 @@ bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint
     return 2 * counted > listed;
 }
 
-bool node_is_isolated(struct node *node)
-{
-    return node_is_joined(node) && !node_has_majority(node, node_peer_is_reachable);
-}
-
 bool node_owner_is_up(struct node *node, const struct place_record *record)
 {
     uint64_t id8 = id_prefix(&record->id);

@@ -296,6 +296,7 @@ struct node {
     struct node_pace *pace;
     struct node_watchers *watchers;
     struct node_channels *channels;
+    uint64_t script_flushes; /* see node_script_flushes */
     struct node_events *events;
     struct node_hot *hot;
     struct node_sequencers *sequencers; /* owned; NULL: there has been no sequenced write */

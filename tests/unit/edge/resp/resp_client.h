@@ -47,7 +47,9 @@ static inline bool redis_next(struct client *client)
         struct result result = {.kind = client->op.kind,
                                 .status = client->op.kind == OP_GET ? STATUS_MISSING : STATUS_OK};
 
-        if (!slice_equal(client->op.ns, slice_text(RESP_NAMESPACE)))
+        if (!slice_equal(client->op.ns, slice_text(RESP_NAMESPACE)) &&
+            !(client->op.kind == OP_PUBLISH &&
+              slice_equal(client->op.publish.channel, slice_text(SCRIPT_FLUSH_CHANNEL))))
             return true;
         edge_conn_reply(client->conn, client->slot, client->conn->now, &result);
     }

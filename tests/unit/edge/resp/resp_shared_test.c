@@ -14,7 +14,8 @@ struct pair {
     unsigned count, ops;
     enum status failure; /* of every op in RESP_NAMESPACE */
     instant now;
-    char after[16]; /* of the last listing */
+    uint64_t flushes; /* that have been announced */
+    char after[16];   /* of the last listing */
 };
 
 static struct pair *pair_open(void)
@@ -38,7 +39,6 @@ static enum status pair_store(struct pair *pair, const struct op *op, struct res
     struct row *row = pair->rows;
 
     pair->ops++;
-    pair->now += INSTANT_MS(op->wait_ms);
     assert_slice(op->ns, RESP_NAMESPACE);
     while (row < pair->rows + pair->count && !slice_equal(slice_text(row->key), op->key))
         row++;
@@ -73,6 +73,8 @@ static const char *pair_ask(struct pair *pair, struct client *client, const char
                                                       : "");
             result.list.items = &item;
             result.list.item_count = result.list.is_truncated = true;
+        } else if (result.kind == OP_PUBLISH) {
+            pair->flushes++;
         } else {
             result.status = pair_store(pair, &client->op, &value);
             result.values = &value;
@@ -119,18 +121,11 @@ TEST(test_a_flush_reaches_the_other_peer)
     pair_close(pair);
 }
 
-static bool has_two_members(void *context, uint32_t index, struct address *http)
-{
-    (void)context;
-    (void)http;
-    return index < 2;
-}
-
 TEST(test_a_flush_does_not_remove_a_script_that_is_sent_after_its_reply)
 {
     struct pair *pair = pair_open();
 
-    pair->b.conn->edge->config.member = has_two_members;
+    pair->a.conn->edge->config.flushes = &pair->flushes;
     (void)pair_ask(pair, &pair->a, "SCRIPT LOAD return~1");
     assert_string_equal(pair_ask(pair, &pair->b, "SCRIPT FLUSH"), "+OK\r\n");
     assert_string_equal(pair_ask(pair, &pair->a, "EVAL return~1 0"), ":1\r\n");
