@@ -167,6 +167,7 @@ struct edge_config {
     const char *admin_token;       /* "" or NULL: none */
     const struct tokens *tokens;   /* API tokens, read at each request; NULL: none */
     const struct catalog *catalog; /* services, read at each request; NULL: none */
+    const uint64_t *flushes;       /* node_script_flushes; NULL: none is announced */
     uint64_t id8;                  /* of this peer in the catalog */
     uint64_t header_timeout_us;    /* to send the start of a request; 0: 10 s */
     uint64_t idle_timeout_us;      /* between requests; 0: 60 s */
@@ -183,7 +184,9 @@ struct edge_config {
     edge_ns_test *ordered;      /* the namespace is strong; NULL: none is */
     edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
+    edge_ns_test *full;         /* its quota has no space for another key; NULL: never */
     edge_is_joined *joined;     /* NULL: always */
+    edge_is_joined *isolated;   /* no majority of the peers is reachable; NULL: never */
     edge_is_joined *upgraded;   /* no peer runs the previous release; NULL: none does */
     edge_member_at *member;     /* NULL: no members are known */
     edge_memory_of *memory;     /* NULL: unknown */

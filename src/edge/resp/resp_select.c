@@ -86,13 +86,29 @@ RESP_RENDER(resp_select)
     return RESP_DONE;
 }
 
+enum resp_verdict resp_select_in_script(struct resp_call *call)
+{
+    char text[NS_SIZE_MAX + 1];
+    int64_t number;
+
+    if (slice_equal(select_name(call, text), slice_of(call->resp->ns, call->resp->ns_size))) {
+        EDGE_PUT(call->out, "+OK\r\n");
+        return RESP_DONE;
+    }
+    return resp_fault(call, PROBLEM_BAD_REQUEST,
+                      resp_integer(call->args[1], &number) &&
+                              (number < 0 || number > RESP_DATABASE_LAST)
+                          ? "DB index is out of range"
+                          : "a script cannot select another database");
+}
+
 bool resp_is_early(struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;
     const struct resp_command *command = call->command;
     struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
     bool is_about_keys = command->scope != SCOPE_NONE && strcmp(command->group, "pubsub") != 0 &&
-                         command->render != resp_info && command->render != resp_config;
+                         strcmp(command->name, "info") != 0 && strcmp(command->name, "config") != 0;
 
     if (!is_about_keys)
         return false;

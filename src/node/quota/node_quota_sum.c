@@ -92,14 +92,6 @@ static void sum_divide(struct node *node, uint64_t basis)
 
 /* --- who adds up */
 
-static bool sum_is_there(struct node *node, const struct place_record *record)
-{
-    uint64_t id8 = id_prefix(&record->id);
-
-    return place_is_in_base(record->state) &&
-           (id8 == node->self || node_peer_is_reachable(node, id8));
-}
-
 /* The first that is there, from a place in the list that the name draws. */
 uint64_t node_quota_home(struct node *node, uint64_t name)
 {
@@ -108,7 +100,7 @@ uint64_t node_quota_home(struct node *node, uint64_t name)
     for (uint32_t i = 0; i < count; i++) {
         const struct place_record *record = place_at(node->place, (uint32_t)((name + i) % count));
 
-        if (sum_is_there(node, record))
+        if (node_owner_is_up(node, record))
             return id_prefix(&record->id);
     }
     return node->self;
@@ -147,7 +139,7 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
         const struct node_peer *peer;
         const struct quota_told *told;
 
-        if (id8 == node->self || !sum_is_there(node, record))
+        if (id8 == node->self || !node_owner_is_up(node, record))
             continue;
         peer = node_peer(node, id8);
         if (!quota->told || !peer)

@@ -14,7 +14,8 @@ struct pair {
     unsigned count, ops;
     enum status failure; /* of every op in RESP_NAMESPACE */
     instant now;
-    char after[16]; /* of the last listing */
+    uint64_t flushes; /* that have been announced */
+    char after[16];   /* of the last listing */
 };
 
 static struct pair *pair_open(void)
@@ -72,6 +73,8 @@ static const char *pair_ask(struct pair *pair, struct client *client, const char
                                                       : "");
             result.list.items = &item;
             result.list.item_count = result.list.is_truncated = true;
+        } else if (result.kind == OP_PUBLISH) {
+            pair->flushes++;
         } else {
             result.status = pair_store(pair, &client->op, &value);
             result.values = &value;
@@ -115,6 +118,18 @@ TEST(test_a_flush_reaches_the_other_peer)
     assert_string_equal(pair_ask(pair, &pair->b, "SCRIPT FLUSH"), "+OK\r\n");
     pair->now += INSTANT_S(1);
     assert_has(pair_ask(pair, &pair->a, "EVALSHA " SHA " 0"), "-NOSCRIPT ");
+    pair_close(pair);
+}
+
+TEST(test_a_flush_does_not_remove_a_script_that_is_sent_after_its_reply)
+{
+    struct pair *pair = pair_open();
+
+    pair->a.conn->edge->config.flushes = &pair->flushes;
+    (void)pair_ask(pair, &pair->a, "SCRIPT LOAD return~1");
+    assert_string_equal(pair_ask(pair, &pair->b, "SCRIPT FLUSH"), "+OK\r\n");
+    assert_string_equal(pair_ask(pair, &pair->a, "EVAL return~1 0"), ":1\r\n");
+    assert_string_equal(pair_ask(pair, &pair->b, "EVALSHA " SHA " 0"), ":1\r\n");
     pair_close(pair);
 }
 
