@@ -1,0 +1,118 @@
+"""Unmodified programs as clients: the job queue RQ over Redis, and restic over S3."""
+import json
+import os
+import random
+import shutil
+import subprocess
+import time
+from collections import deque
+from pathlib import Path
+
+import rq
+from soak_cluster import Cluster, UnavailableError, ViolationError, retry
+
+JOB_PATIENCE_S = 30
+
+
+class Jobs:
+    """Enqueues jobs and checks their results. RQ drops a job from its queue if the reply to a
+    worker's pop is lost, so an overdue job is enqueued again. It must still exist."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.count = cluster, 0
+        self.open: deque[tuple[int, float]] = deque()  # acknowledged jobs, and since when
+        self.workers: list[subprocess.Popen[bytes]] = []
+
+    def supervise(self) -> None:
+        self.workers = [worker for worker in self.workers if worker.poll() is None]
+        if len(self.workers) < 2:
+            url = f"redis://127.0.0.1:{self.cluster.any().port['resp']}"
+            with (self.cluster.folder / "rq.log").open("ab") as log:
+                self.workers.append(subprocess.Popen(
+                    ["rq", "worker", "--quiet", "--worker-class", "rq.SimpleWorker", "--url", url,
+                     "--max-jobs", "500"], stdout=log, stderr=log))
+
+    def collect(self) -> bool:
+        """Returns whether all jobs are done."""
+        self.supervise()
+        with self.cluster.any().redis("queue") as link:
+            while self.open:
+                number, since = self.open[0]
+                try:
+                    job = rq.job.Job.fetch(str(number), link)
+                except rq.exceptions.NoSuchJobError as error:
+                    raise ViolationError(f"job {number} is lost") from error
+                if job.get_status(refresh=False) == "finished":
+                    if job.result != 3 * number:
+                        raise ViolationError(f"job {number} has the result {job.result}")
+                    self.open.popleft()
+                    self.cluster.counts["jobs"] += 1
+                    job.delete()
+                elif time.monotonic() > since + JOB_PATIENCE_S:
+                    rq.Queue(connection=link).enqueue_job(job)
+                    self.open.append((self.open.popleft()[0], time.monotonic()))
+                else:
+                    return False
+        return True
+
+    def step(self) -> None:
+        self.cluster.is_ending.wait(0.2)
+        self.collect()
+        if len(self.open) < 100:
+            self.count += 1
+            with self.cluster.any().redis("queue") as link:
+                rq.Queue(connection=link).enqueue("operator.mul", 3, self.count,
+                                                  job_id=str(self.count), result_ttl=1800)
+            self.open.append((self.count, time.monotonic()))
+
+    def finish(self) -> None:
+        retry("all jobs finish", self.collect)
+
+
+def read_folder(folder: Path) -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+class Restic:
+    """Backs up a changing folder, restores each snapshot, and prunes the older ones."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.source = cluster, cluster.folder / "source"
+        self.source.mkdir()
+        key = retry("S3 key", lambda: cluster.any().tool("s3", "key", "add", "restic"))
+        self.environment = os.environ | {
+            "AWS_ACCESS_KEY_ID": key["access_key_id"],
+            "AWS_SECRET_ACCESS_KEY": key["secret_access_key"],
+            "RESTIC_PASSWORD": "soak"}
+        retry("restic init", lambda: self.run("init"))
+
+    def run(self, *words: object) -> bytes:
+        repository = f"s3:http://127.0.0.1:{self.cluster.any().port['s3']}/restic"
+        try:
+            done = subprocess.run(["restic", "--no-cache", "-r", repository, *map(str, words)],
+                                  env=self.environment, cwd=self.source, check=False,
+                                  capture_output=True, timeout=90)
+        except subprocess.TimeoutExpired as error:
+            raise UnavailableError(f"restic {words} has timed out") from error
+        if done.returncode != 0:
+            raise UnavailableError(f"restic {words}: {done.stderr[-600:]!r}")
+        return done.stdout or b"done"
+
+    def step(self) -> None:
+        self.cluster.is_ending.wait(20)
+        for _ in range(3):
+            (self.source / str(random.randrange(6))).write_bytes(
+                os.urandom(random.randrange(3_000_000)))
+        self.run("unlock", "--remove-all")
+        snapshot = json.loads(self.run("backup", "--json", ".").splitlines()[-1])["snapshot_id"]
+        target = self.cluster.folder / "target"
+        retry("restic restore", lambda: self.run("restore", snapshot, "--no-lock", "-t", target),
+              900)
+        if read_folder(target) != read_folder(self.source):
+            raise ViolationError(f"restic's snapshot {snapshot} differs from its source")
+        shutil.rmtree(target)
+        self.cluster.counts["restic snapshots"] += 1
+        self.run("forget", "--keep-last", 2, "--prune")
+
+    def finish(self) -> None:
+        retry("restic check", lambda: self.run("check", "--read-data", "--no-lock"))
