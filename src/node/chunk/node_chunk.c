@@ -301,7 +301,7 @@ static struct node_task *chunk_task(struct node *node, const struct op *op, uint
     if (!child)
         return NULL;
     child->hash_prefix = hash_prefix;
-    child->deadline = node->now + CHUNK_TIMEOUT_US;
+    child->deadline = node->now + CHUNK_TIMEOUT_US + node_transfer_us(op->kv.body.size);
     heap_set(&node->timers, &child->timer.in_timers, child->deadline + INSTANT_MS(50));
     return child;
 }

@@ -37,11 +37,8 @@ static bool forward_is_ordered(const struct node *node, const struct op *op)
 /* Tells whether an owner that is silent may be one where others stand in line before this. */
 static bool forward_queues(const struct op *op)
 {
-    struct txn_message ask;
-
-    return op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN &&
-           txn_message_take(op->kv.body, &ask) &&
-           (ask.step == TXN_LOCK || ask.step == TXN_READ || ask.step == TXN_WAIT);
+    return node_op_is_step(op, TXN_LOCK) || node_op_is_step(op, TXN_READ) ||
+           node_op_is_step(op, TXN_WAIT);
 }
 
 /* How long an owner gets of the time that is left, in microseconds. All changes of a key with one
@@ -51,9 +48,12 @@ static uint64_t forward_turn(const struct node_task *task, uint64_t left)
 {
     const struct op *op = &task->op;
     uint64_t third = left / 3 > TRY_US_MIN ? left / 3 : TRY_US_MIN;
+    uint64_t transfer = node_transfer_us(op->kv.body.size);
 
     if (forward_queues(op))
         return left > 2 * TRY_US_MIN ? left / 2 : left;
+    if (op->kv.once.stamp != 0 && transfer > 0) /* to the owner, and from there to the replicas */
+        return instant_min(ORDER_US + 2 * transfer, left - left / 4);
     if (op->kv.once.stamp != 0 && task->away.tries == 0 && third > ORDER_US)
         return ORDER_US;
     return node_idempotency_may_repeat(op) && third < left ? third : left;
@@ -346,14 +346,17 @@ static void forward_outcome(struct node *node, const struct message_op_reply *re
 
 /* Returns whether an owner that was given up as too slow reports that it has applied a change of a
  * strong key. The next owner is often no faster, and it will find the change's name in the row. Any
- * other late reply is void: the next owner may yet apply a change that the first has refused. */
+ * other late reply is void: the next owner may yet apply a change that the first has refused. The
+ * exception is the outcome of a transaction, which is final and may take long to transfer. */
 static bool forward_is_late_success(const struct node_task *task, uint64_t peer,
                                     const struct message_op_reply *reply)
 {
-    return reply->applied && task->kind == TASK_CLIENT && task->op.kv.once.stamp != 0 &&
+    return task->kind == TASK_CLIENT && task->op.kv.once.stamp != 0 &&
            task->op.idempotency.size == 0 && task->away.to != peer &&
            (task->step == STEP_AWAY || task->step == STEP_ROUND) &&
-           node_forward_was_tried(task, peer);
+           node_forward_was_tried(task, peer) &&
+           (reply->applied || (status_from_wire(reply->status) == STATUS_OK &&
+                               node_op_is_step(&task->op, TXN_ABORT)));
 }
 
 void node_forward_answered(struct node *node, uint64_t peer, const struct frame *frame,

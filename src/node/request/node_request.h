@@ -8,6 +8,23 @@
 #include "node_available.h"
 #include "node_hot.h"
 #include "node_pace.h"
+#include "txn.h"
+
+/* Returns whether an operation is the given message of two-phase commit. */
+static inline bool node_op_is_step(const struct op *op, enum txn_step step)
+{
+    struct txn_message message;
+
+    return op_is_update(op, UPDATE_TXN) && txn_message_take(op->kv.body, &message) &&
+           message.step == step;
+}
+
+/* Returns the time that a timeout allows for sending so many bytes: a second for each MiB, and
+ * nothing below 256 KiB. */
+static inline uint64_t node_transfer_us(size_t bytes)
+{
+    return (bytes >> 18) * INSTANT_MS(250);
+}
 
 /* --- node_available.c */
 

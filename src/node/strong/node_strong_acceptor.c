@@ -103,6 +103,7 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
     blob_drop(&task->object);
     task->object = node_object_blob(ours);
     task->gc = node_gc_number(node, task->hash_prefix);
+    node_strong_note_promise(node, task, task->origin, blob_slice(task->object).size);
     if (is_absent && node_strong_absent_promise(node, task, task->ballot)) {
         acceptor_reply(node, task, STATUS_OK, 0);
         return;

@@ -176,7 +176,8 @@ static bool apply_remember_refusal(struct node_task *task, struct crdt_order *or
                              .number = (int64_t)task->coord.verdict,
                              .is_created = task->coord.is_created};
 
-    if (!apply_may_be_duplicated(task))
+    /* A late abort cannot take effect either, and its retry needs the record as its answer. */
+    if (!apply_may_be_duplicated(task) || node_op_is_step(&task->op, TXN_ABORT))
         return false;
     if (node_op_is_edit(&task->op) && task->coord.verdict == STATUS_OK)
         once.answers = node_strong_short_answers(task);
@@ -199,11 +200,8 @@ static bool apply_rolls_back(struct slice steps)
  * answer is not kept, and a remembered answer would be returned with a later revision. */
 static bool apply_only_reads(const struct node *node, const struct op *op)
 {
-    struct txn_message message;
-
-    if (op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN)
-        return txn_message_take(op->kv.body, &message) &&
-               (message.step == TXN_READ || message.step == TXN_WAIT);
+    if (op_is_update(op, UPDATE_TXN))
+        return node_op_is_step(op, TXN_READ) || node_op_is_step(op, TXN_WAIT);
     return op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT &&
            (node->value_type->is_read_only(op->kv.body) || apply_rolls_back(op->kv.body));
 }

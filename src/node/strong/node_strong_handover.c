@@ -36,12 +36,36 @@ uint64_t node_strong_proposer(struct node *node, const struct node_task *task)
     return slot && slot->moves < MOVES_MAX ? slot->peer : 0;
 }
 
+void node_strong_note_promise(struct node *node, const struct node_task *task, uint64_t peer,
+                              size_t size)
+{
+    uint64_t transfer = node_transfer_us(size);
+    const struct strong_proposer *slot = transfer > 0 ? handover_slot(node, task) : NULL;
+
+    if (slot) /* the row is sent once in each phase */
+        node->strong->proposers.yields[slot->row % YIELD_SLOTS] =
+            (struct strong_yield){slot->row, peer, node->now + 2 * transfer};
+}
+
+bool node_strong_yields(struct node *node, const struct node_task *round)
+{
+    uint64_t row = node_strong_row_id(node, round);
+    const struct strong_yield *yield = &node->strong->proposers.yields[row % YIELD_SLOTS];
+
+    return yield->row == row && node->now < yield->until && yield->peer != node->self &&
+           node_peer_is_reachable(node, yield->peer);
+}
+
 void node_strong_note_proposer(struct node *node, const struct node_task *task, uint64_t peer)
 {
     struct strong_proposer *slot = handover_slot(node, task);
+    struct strong_yield *yield;
 
     if (!slot)
         return;
+    yield = &node->strong->proposers.yields[slot->row % YIELD_SLOTS];
+    if (yield->row == slot->row)
+        yield->until = 0;
     if (slot->peer && slot->peer != peer && slot->moves < MOVES_MAX)
         slot->moves++;
     slot->peer = peer;

@@ -8,7 +8,7 @@
 #include "request/node_request.h"
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes; with their header they must fit in a value */
-#define ATTEMPT_US INSTANT_S(2)            /* timeout of one attempt of a round */
+#define ATTEMPT_US INSTANT_S(2)            /* timeout of one phase of a round */
 #define TRIES_MAX 3u /* retries of a round before changes that were never sent fail */
 
 /* --- node_strong_round.c */
@@ -17,6 +17,8 @@
 void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor);
 /* Starts an attempt if any task is waiting. */
 void node_round_start(struct node *node, struct node_task *round);
+/* Returns the deadline of a phase that begins now, and transfers `round->object`. */
+instant node_round_deadline(const struct node *node, const struct node_task *round);
 /* Backs off after a failed attempt. */
 void node_round_retry(struct node *node, struct node_task *round, enum status status);
 /* No task is ready. Ends the round, or pauses it if tasks wait for a lock or a change. Starts
@@ -184,6 +186,7 @@ bool node_strong_decline(struct node *node, struct node_task *round, size_t row_
 /* --- node_strong_handover.c */
 
 #define PROPOSER_SLOTS 131072u /* keys whose proposer is remembered */
+#define YIELD_SLOTS 256u
 struct strong_proposers {
     struct strong_proposer {
         uint64_t row;        /* the id of the row */
@@ -191,7 +194,16 @@ struct strong_proposers {
         uint64_t entry_peer; /* which forwarded the last change that this peer proposed */
         uint8_t moves;       /* how often the proposer has changed, up to MOVES_MAX */
     } keys[PROPOSER_SLOTS];
+    struct strong_yield {
+        uint64_t row, peer; /* a large row, for which this peer has made a promise to `peer` */
+        instant until;
+    } yields[YIELD_SLOTS];
 };
+/* Notes that `peer` has begun an attempt on a row of `size` bytes. */
+void node_strong_note_promise(struct node *node, const struct node_task *task, uint64_t peer,
+                              size_t size);
+/* Returns whether a round should wait for such an attempt, instead of preempting it. */
+bool node_strong_yields(struct node *node, const struct node_task *round);
 /* Notes that `peer` has proposed a version of the task's key. */
 void node_strong_note_proposer(struct node *node, const struct node_task *task, uint64_t peer);
 /* Notes that another proposer competes for the key. Returns the time to add to the backoff. */

@@ -178,6 +178,7 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
     is_absent = ours->entry_count == 0;
     crdt_order_promise(ours, round->round.ballot);
     round->object = node_object_blob(ours);
+    node_strong_note_promise(node, round, node->self, blob_slice(round->object).size);
     if (is_absent && node_strong_absent_promise(node, round, round->round.ballot)) {
         round_query(node, round, ROUND_PREPARE);
         return;
@@ -194,6 +195,7 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
 static void round_request(struct node *node, struct node_task *round,
                           struct quorum_request *request, struct quorum_owner owners[SET_MAX])
 {
+    round->deadline = node_round_deadline(node, round);
     node_coord_request(node, round, request, owners);
     request->object = blob_slice(round->object);
     request->is_local_counted = node_strong_may_vote(node, round);
@@ -266,7 +268,6 @@ static void round_chunks_ready(struct node *node, struct node_task *round)
         node_round_start(node, round);
     } else {
         round->round.phase = ROUND_CHUNKS_STORED;
-        round->deadline = node->now + ATTEMPT_US;
         node_task_load(node, round);
     }
 }
@@ -371,10 +372,10 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
     uint64_t row;
     struct strong_chosen *chosen = node_strong_chosen(node, round, &row);
 
-    if (done->status != STATUS_OK || node->now >= round->deadline) {
+    if (done->status != STATUS_OK) {
         if (chosen->row == row)
             chosen->row = 0;
-        node_round_retry(node, round, done->status == STATUS_OK ? STATUS_DEADLINE : done->status);
+        node_round_retry(node, round, done->status);
     } else if (round->round.phase == ROUND_CONFIRM && !round_is_confirmed(node, round, done)) {
         chosen->row = 0;
         node_round_retry(node, round, STATUS_CONFLICT);

@@ -6,6 +6,7 @@
 #include "node_strong_impl.h"
 
 #define PAUSE_MAX 6u              /* doublings of the backoff */
+#define TIMEOUT_DOUBLINGS 4u      /* of the timeout of a phase */
 #define BLOCKED_US INSTANT_MS(50) /* how often a locked key is checked */
 #define PARKED_US INSTANT_MS(500) /* the same if tasks only wait for a change */
 
@@ -111,6 +112,11 @@ void node_round_start(struct node *node, struct node_task *round)
         }
         return;
     }
+    if (node_strong_yields(node, round)) {
+        round->deadline = node->now + BLOCKED_US + ATTEMPT_US;
+        node_task_pause_for(node, round, BLOCKED_US);
+        return;
+    }
     round_load(node, round);
 }
 
@@ -177,6 +183,32 @@ bool node_round_hand_back(struct node *node, struct node_task *round)
 
 /* --- retrying and finishing */
 
+/* Returns the latest of `deadline` and those of the requests in a list. */
+static instant round_latest(const struct list *tasks, instant deadline)
+{
+    list_for_each (tasks, link) {
+        const struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (node_task_runs(task) && task->deadline > deadline)
+            deadline = task->deadline;
+    }
+    return deadline;
+}
+
+/* The timeout doubles with each failed attempt, but only as far as some request will wait. Safety
+ * does not depend on it (docs/internals/order.md#timeouts). */
+instant node_round_deadline(const struct node *node, const struct node_task *round)
+{
+    uint64_t timeout = ATTEMPT_US + node_transfer_us(blob_slice(round->object).size);
+    instant deadline = node->now + timeout;
+
+    if (round->round.tries == 0)
+        return deadline;
+    deadline = round_latest(&round->round.batch, round_latest(&round->round.waiting, deadline));
+    timeout <<= instant_min(round->round.tries, TIMEOUT_DOUBLINGS);
+    return instant_min(deadline, node->now + timeout);
+}
+
 static bool round_is_unsent(struct node *node, const struct node_task *task)
 {
     (void)node;
@@ -204,7 +236,8 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
     node_chunks_finish(node, round,
                        round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     if (status == STATUS_CONFLICT)
-        pause += instant_min(node_strong_contended(node, round), ATTEMPT_US);
+        pause += instant_min(node_strong_contended(node, round),
+                             node_round_deadline(node, round) - node->now);
     if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT && status != STATUS_LAYOUT)
         (void)node_round_take(node, round, round_is_unsent, &failed);
     if (list_is_empty(&round->round.waiting))

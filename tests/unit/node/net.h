@@ -35,12 +35,21 @@ enum net_kind {
     NET_WORK,
 };
 
+/* One direction of a link. */
+struct net_wire {
+    instant busy_until;
+    uint32_t sent, delivered; /* items */
+};
+
 /* Something that will happen to a peer. Owns its bytes and rows. */
 struct net_item {
     enum net_kind kind;
     struct work *work;
     uint32_t number; /* in the order they were asked for */
     instant due;
+    struct net_wire *wire; /* NET_STREAM with limited bandwidth: its direction of the link, */
+    uint32_t position;     /* its position there, */
+    instant arrives;       /* and when its last byte has been transmitted */
     unsigned peer, life, from;
     link_id link;
     bool is_refused; /* NET_DOWN: the peer is not running */
@@ -170,7 +179,8 @@ struct net {
     uint8_t replicas;
     uint32_t forget_after_ms; /* 0: never */
     instant now;
-    uint32_t delay_ms; /* added to the millisecond that every message and commit takes */
+    uint32_t delay_ms;     /* added to the millisecond that every message and commit takes */
+    uint32_t bytes_per_ms; /* the bandwidth of each link and direction; 0: unlimited */
     struct effects fx;
     struct seal_keyring keyring;
     struct place_cache *tables;
@@ -183,6 +193,7 @@ struct net {
         bool is_open[2]; /* per side: what was sent before a close still arrives */
         unsigned peer[2];
         link_id link[2];
+        struct net_wire wires[2];
     } links[NET_LINKS];
     link_id inbound;
     bool cut[NET_PEERS][NET_PEERS];

@@ -416,6 +416,21 @@ static void net_effect_reply(struct net *net, struct net_peer *peer, const struc
         net_replied(net, effect);
 }
 
+static void net_send(struct net *net, int at, unsigned side, struct slice bytes)
+{
+    struct net_item *item = net_push(net, NET_STREAM, net->links[at].peer[side], bytes);
+    struct net_wire *wire = &net->links[at].wires[side];
+
+    item->link = net->links[at].link[side];
+    if (net->bytes_per_ms == 0)
+        return;
+    wire->busy_until = (wire->busy_until > net->now ? wire->busy_until : net->now) +
+                       INSTANT_MS(bytes.size) / net->bytes_per_ms;
+    item->wire = wire;
+    item->position = wire->sent++;
+    item->arrives = wire->busy_until;
+}
+
 void net_effect(struct net *net, struct net_peer *peer, const struct effect *effect)
 {
     unsigned to, other;
@@ -436,8 +451,7 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
     case EFFECT_STREAM:
         at = net_other(net, peer->index, effect->stream.link, &other);
         if (at >= 0 && !net->cut[peer->index][net->links[at].peer[other]])
-            net_push(net, NET_STREAM, net->links[at].peer[other], effect->stream.bytes)->link =
-                net->links[at].link[other];
+            net_send(net, at, other, effect->stream.bytes);
         break;
     case EFFECT_WRITE:
         net_write(net, peer, effect);
@@ -689,11 +703,14 @@ bool net_turn(struct net *net)
         return true;
     }
     if ((taken.kind == NET_STORED && net_is_disk_busy(net, &taken)) ||
+        (taken.wire && (taken.arrives > net->now || taken.position != taken.wire->delivered)) ||
         peer->sleeps_until > net->now) {
         taken.due = net->now + INSTANT_MS(1);
         net->items[net->last++ % NET_ITEMS] = taken;
         return true;
     }
+    if (taken.wire)
+        taken.wire->delivered++;
     if (peer->node && peer->life == taken.life)
         net_happen(net, &taken);
     net_item_free(&taken);

@@ -1,0 +1,86 @@
+/* node_strong_round_test.c: rounds make progress when links or disks are slow. */
+#include "redis.h"
+#include "strong_net.h"
+
+static struct op put_of(size_t size, uint32_t timeout_ms)
+{
+    static const uint8_t body[4u << 20];
+    struct op op = strong_op(OP_PUT, NULL);
+
+    op.kv.body = slice_of(body, size);
+    op.timeout_ms = timeout_ms;
+    return op;
+}
+
+/* Each transfer takes 2.1 s, and two of the peers forward the write. */
+TEST(test_the_default_timeout_covers_a_large_value)
+{
+    for (unsigned peer = 0; peer < 3; peer++) {
+        struct net *net = strong_net(3);
+        struct op op = put_of(4u << 20, 0);
+
+        net->bytes_per_ms = 2000;
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+        assert_int_equal(counted(net, METRIC_ROUNDS_FAILED) + counted(net, METRIC_ROUNDS_REFUSED),
+                         0);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_long_timeout_is_enough_for_slow_disks)
+{
+    struct net *net = strong_net(3);
+    struct op op = put_of(1, 50000);
+
+    for (unsigned entry = 0; entry < 3; entry++) {
+        ticket asked = net_ask(net, entry, &op);
+
+        while (net->reply.ticket != asked) { /* all disks sync once in 2.5 s */
+            net->peers[0].is_held = net->peers[1].is_held = net->peers[2].is_held = true;
+            net_run(net, 2500);
+            net->peers[0].is_held = net->peers[1].is_held = net->peers[2].is_held = false;
+            net_run(net, 1);
+        }
+        assert_int_equal(net->reply.status, STATUS_OK);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_long_timeout_is_enough_for_slow_links)
+{
+    struct net *net = strong_net(3);
+    struct op op = put_of(1u << 19, 50000);
+
+    net->bytes_per_ms = 150;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_delete(net);
+}
+
+/* Each small change fails over to the next owner long before the row has been transferred. */
+TEST(test_proposers_of_a_large_row_take_turns)
+{
+    struct net *net = strong_net(3);
+    struct op put = put_of(2u << 20, 0), edit = strong_op(OP_UPDATE, NULL);
+    const struct slice args[] = {slice_text("setrange"), slice_text("k"), slice_text("0"),
+                                 slice_text("x")};
+    struct buffer steps;
+    ticket first;
+
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    net->bytes_per_ms = 1500;
+    buffer_init(&steps, 100);
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, args, 4));
+    edit.kv.update = UPDATE_EDIT;
+    edit.kv.body = slice_of(steps.data, steps.size);
+    edit.timeout_ms = 20000;
+    first = net->tickets + 1;
+    for (unsigned i = 0; i < 30; i++) {
+        (void)net_ask(net, i % 3, &edit);
+        net_run(net, 300);
+    }
+    net_run(net, 20000);
+    for (ticket asked = first; asked <= net->tickets; asked++)
+        assert_int_not_equal(net->answered[asked % NET_ANSWERS], 0);
+    buffer_close(&steps);
+    net_delete(net);
+}
