@@ -27,6 +27,8 @@ struct node_above {
 
     /* A transaction that has just started will write its record through this peer. */
     void (*prepare_record)(struct node *node, struct slice ns, struct slice key);
+    /* Returns whether the transaction that has locked a row may still be running. */
+    bool (*is_txn_live)(struct node *node, const struct crdt_object *locked);
 
     /* The search for orphaned chunks of large values: chunk/node_chunk_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);

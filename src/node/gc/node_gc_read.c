@@ -278,8 +278,9 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     if (!is_over && item->marks == 0) {
         node_gc_note(node, round->partition, &node->object_a);
         if (crdt_object_is_dead(&node->object_a, node->wall_ms) &&
-            (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node, row)
-                                                   : gc_needs_round(node, row)))
+            (crdt_order_is_locked(&node->object_a)
+                 ? !gc_is_young(node, row) && !node->above->is_txn_live(node, &node->object_a)
+                 : gc_needs_round(node, row)))
             gc_row_read(node, round, row);
         return true;
     }

@@ -161,6 +161,9 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
         seen->is_record = true;
         due = node->now + LEASE_RECORD_US;
     }
+    if (before && before->is_record && value && value->kind == CRDT_TOMBSTONE)
+        node_txn_record_deleted(
+            node, slice_of(row_key.data + row_key.size - TXN_RECORD_NAME, TXN_RECORD_NAME));
     lease_forget(node, before);
     if (seen)
         seen->row_key = blob_copy(row_key);

@@ -38,8 +38,9 @@ void node_script_begin(struct node *node, struct node_task *task);
 
 /* --- node_txn_state.c */
 
-/* Adds to the default timeout of a request the time for its `keys`, and for waiting behind the
- * transactions of other peers on a slow network. A timeout that the client has set stays. */
+/* Adds to the default timeout of a request the time for its `keys`, for a large body, and for
+ * waiting behind the transactions of other peers on a slow network. A timeout that the client has
+ * set stays. */
 void node_txn_add_time(struct node *node, struct node_task *task, uint32_t keys);
 /* Returns the time that the network adds while every peer commits one transaction on a key. */
 uint64_t node_txn_slack(struct node *node);
@@ -52,12 +53,16 @@ bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
 /* Returns whether a transaction should be recovered after its lock has blocked a request for
  * `waited_us`. */
 bool node_txn_is_stuck(struct node *node, const struct dot *name, uint64_t waited_us);
+/* Returns whether the transaction that has locked a row may still be running for its client. */
+bool node_txn_is_live(struct node *node, const struct crdt_object *locked);
 /* Reports that a lock has blocked a large deletion. Its holder soon counts as stuck. */
 void node_txn_wound(struct node *node, const struct dot *holder, uint64_t waited_us);
 /* Applies a transaction if it has committed. Otherwise aborts it, and unlocks the given key. */
 void node_txn_recover(struct node *node, const struct dot *name, struct slice ns, struct slice key);
 /* Recovers the transaction whose record is stored under the given key. */
 void node_txn_recover_record(struct node *node, struct slice ns, struct slice key);
+/* Ends this peer's recovery of that transaction, because another peer has completed it. */
+void node_txn_record_deleted(struct node *node, struct slice key);
 
 /* --- node_txn_record.c */
 

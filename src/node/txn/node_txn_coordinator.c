@@ -146,7 +146,7 @@ static void txn_run(struct node *node, struct node_txn *txn)
     txn->is_running = true;
     do
         while (node_txn_can_send(node, txn))
-            node_txn_send_next(node, txn);
+            node_txn_send(node, txn, &txn->keys[txn->next++]);
     while (txn->in_flight == 0 && txn_next_phase(node, txn));
     txn->is_running = false;
     if (txn->in_flight > 0 || txn->phase == PHASE_RERUN)
@@ -263,9 +263,11 @@ static void txn_decided(struct node *node, struct node_txn *txn, enum txn_respon
                         struct reader *in)
 {
     if (txn->phase == PHASE_RECOVER && response == TXN_COMMITTED) {
-        if (!node_txn_is_recovering(node, &txn->name, NULL))
+        if (!node_txn_is_applying(node, &txn->name))
             txn_redo(node, txn, in);
         txn->keys[0].is_requested = false;
+    } else if (txn->phase == PHASE_RECOVER) {
+        node_txn_note_aborted(node, &txn->name);
     } else if (txn->phase == PHASE_COMMIT && response != TXN_COMMITTED) {
         txn->has_conflict = true;
         txn->name_floor = read_u64(in);
@@ -326,6 +328,7 @@ void node_txn_responded(struct node *node, struct node_task *child,
         if (txn->is_optional && txn->phase == PHASE_LOCK && outcome->status == STATUS_CONFLICT &&
             outcome->outcome == OUTCOME_NOT_STORED)
             key->is_requested = false; /* declined; an unlock might rewrite a large value */
+        key->is_applied = false;
         txn->is_unknown |= txn->phase == PHASE_COMMIT && outcome->outcome != OUTCOME_NOT_STORED;
         txn_run(node, txn);
         return;
@@ -346,8 +349,10 @@ void node_txn_responded(struct node *node, struct node_task *child,
         txn->status = STATUS_CONFLICT; /* a waiter has broken the lock */
     if (txn->is_delete && txn->client)
         node_txn_renew(node, txn->client);
-    if (txn->phase == PHASE_APPLY)
+    if (txn->phase == PHASE_APPLY) {
         key->observed = outcome->revision;
+        txn->has_progress = true;
+    }
     txn_run(node, txn);
 }
 
@@ -461,6 +466,29 @@ static bool txn_is_wanted(const struct node_txn *txn)
     return txn->client != NULL;
 }
 
+/* A pass over the keys has ended. If no client waits, the keys that have failed are tried again for
+ * as long as some respond, because the next recovery would start with the first key again. Returns
+ * false if the transaction has finished. */
+static bool txn_applied(struct node *node, struct node_txn *txn)
+{
+    if (txn->status != STATUS_OK && txn->has_progress && !txn->is_delete && !txn_is_wanted(txn)) {
+        txn->status = STATUS_OK;
+        txn->has_progress = false;
+        txn_enter(txn, PHASE_APPLY);
+        return true;
+    }
+    metric_add(&node->metrics, METRIC_TXNS, txn->client || txn->purpose == FOR_SCRIPTS);
+    if (txn->status == STATUS_OK && !txn->is_delete)
+        node_txn_delete_record(node, txn);
+    if (txn->status != STATUS_OK && txn->is_delete)
+        return false;
+    if (txn_set_reply(node, txn))
+        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+    else
+        txn_finish_client(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);
+    return false;
+}
+
 /* All responses of a phase have arrived. Enters the next phase, or returns false if there is
  * none. */
 static bool txn_next_phase(struct node *node, struct node_txn *txn)
@@ -484,16 +512,7 @@ static bool txn_next_phase(struct node *node, struct node_txn *txn)
         txn_enter(txn, txn->status == STATUS_OK && !txn->has_conflict ? PHASE_APPLY : PHASE_UNLOCK);
         return true;
     case PHASE_APPLY:
-        metric_add(&node->metrics, METRIC_TXNS, txn->client || txn->purpose == FOR_SCRIPTS);
-        if (txn->status == STATUS_OK && !txn->is_delete)
-            node_txn_delete_record(node, txn);
-        if (txn->status != STATUS_OK && txn->is_delete)
-            return false;
-        if (txn_set_reply(node, txn))
-            txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
-        else
-            txn_finish_client(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);
-        return false;
+        return txn_applied(node, txn);
     case PHASE_UNLOCK:
         if (!txn_is_wanted(txn) || txn->status != STATUS_OK)
             return false;

@@ -36,6 +36,7 @@ struct txn_key {
     uint32_t position;    /* of the part in the request */
     bool is_requested;    /* the lock was requested, so it may be held */
     bool is_locked;       /* the lock is held, and the next three fields are the vote */
+    bool is_applied;      /* PHASE_APPLY: the message was sent, and has not failed */
     bool holds;           /* the conditions are true */
     enum status error[2]; /* why a branch cannot be applied */
     uint32_t sizes[2];    /* of each branch's answer */
@@ -70,6 +71,7 @@ struct node_txn {
     bool is_optional;    /* it aborts instead of waiting for a lock */
     bool has_conflict;   /* a key is locked by another transaction, or a peer aborted this one */
     bool may_lose_lock;  /* an unlock has failed, and may still take effect at any time */
+    bool has_progress;   /* PHASE_APPLY: a key has responded in this pass */
     bool is_repeated;    /* an earlier attempt with the same Idempotency-Key has committed */
     bool is_then;        /* all conditions are true */
     bool was_then;       /* is_repeated: they were true in that attempt */
@@ -147,7 +149,10 @@ struct node_txns {
     uint64_t serial;
     uint64_t hot; /* hash of the key that was last found locked */
     instant contended_at;
-    struct dot stuck[TXNS_STUCK]; /* transactions that were recently found stuck, by hash */
+    struct txn_stuck {
+        struct dot name;
+        bool is_aborted; /* or it is complete; in both cases its locks may be removed */
+    } stuck[TXNS_STUCK]; /* transactions that were recently found stuck, by hash */
     uint32_t count;
     struct working_copies *copies; /* owned; NULL until the first script */
     struct node_txn *all[TXNS_MAX];
@@ -180,7 +185,7 @@ void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phas
 
 /* Returns whether another message of the current phase should be sent now. */
 bool node_txn_can_send(const struct node *node, const struct node_txn *txn);
-void node_txn_send_next(struct node *node, struct node_txn *txn);
+void node_txn_send(struct node *node, struct node_txn *txn, struct txn_key *key);
 /* Removes a consumer from the queues of all keys but `except`, which may be NULL. The keys may keep
  * the position of its ticket, unless the number is 0 (node_strong_queue.c). */
 void node_txn_withdraw(struct node *node, const struct node_txn *txn, const struct txn_key *except,
@@ -199,6 +204,8 @@ struct node_txn *node_txn_new(struct node *node, struct slice request, enum stat
 /* Replaces the request by one with the same keys in sorted order. False: out of memory. */
 bool node_txn_refill(const struct node *node, struct node_txn *txn, struct slice request);
 void node_txn_free(struct node *node, struct node_txn *txn);
+/* Returns the transaction's key with the same name as `part`, or NULL. */
+struct txn_key *node_txn_key(struct node_txn *txn, const struct txn_part *part);
 /* Returns NULL if the transaction has finished. */
 struct node_txn *node_txn_find(const struct node *node, uint64_t number);
 /* Returns the time that the network adds to one transaction under contention. */
@@ -261,10 +268,10 @@ enum status node_txn_repeated(struct node *node, struct slice request, struct sl
 
 /* --- node_txn_recovery.c */
 
-/* Returns whether this peer is applying the transaction, or is recovering it for `key`, which may
- * be NULL. */
-bool node_txn_is_recovering(const struct node *node, const struct dot *name,
-                            const struct txn_part *key);
+/* Returns whether this peer is applying the transaction. */
+bool node_txn_is_applying(const struct node *node, const struct dot *name);
+/* Notes that a transaction's record holds no commit, and never will. */
+void node_txn_note_aborted(struct node *node, const struct dot *name);
 
 /* --- node_txn_replica.c */
 

@@ -3,7 +3,9 @@
  *
  * A peer that has waited too long for a lock, or that stores an old transaction record, becomes
  * the transaction's coordinator. It tries to write an abort into the record. If the record already
- * holds a commit, the peer applies the transaction to all keys. Otherwise it unlocks the key. */
+ * holds a commit, the peer applies the transaction to all keys. Otherwise it unlocks the key.
+ *
+ * A record may be megabytes long and have thousands of waiters, so they share one query. */
 #include "field.h"
 #include "node_txn_impl.h"
 
@@ -29,36 +31,73 @@ static uint64_t txn_name_hash(const struct dot *name, uint64_t salt)
     return hash_xxh64(name->actor + salt, stamp, sizeof(stamp));
 }
 
-static size_t txn_stuck_slot(const struct dot *name)
+static struct txn_stuck *txn_stuck_slot(const struct node *node, const struct dot *name)
 {
-    return txn_name_hash(name, 0) % TXNS_STUCK;
+    return &node->txns->stuck[txn_name_hash(name, 0) % TXNS_STUCK];
 }
 
-static void txn_mark_stuck(struct node *node, const struct dot *name)
+static struct txn_stuck *txn_mark_stuck(struct node *node, const struct dot *name)
 {
-    node->txns->stuck[txn_stuck_slot(name)] = *name;
+    struct txn_stuck *stuck = txn_stuck_slot(node, name);
+
+    if (!txn_name_equals(&stuck->name, name))
+        *stuck = (struct txn_stuck){.name = *name};
+    return stuck;
+}
+
+void node_txn_note_aborted(struct node *node, const struct dot *name)
+{
+    txn_mark_stuck(node, name)->is_aborted = true;
+}
+
+/* Returns the member that coordinates a transaction, or NULL. A peer that has restarted is another
+ * actor. */
+static const struct swim_view *txn_coordinator(const struct node *node, const struct dot *name)
+{
+    for (uint32_t i = 0; i < swim_count(node->swim); i++)
+        if (node_txn_is_from(name, swim_at(node->swim, i)->record->actor))
+            return swim_at(node->swim, i);
+    return NULL;
+}
+
+static bool txn_runs_here(const struct node *node, const struct dot *name)
+{
+    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
+        if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
+            return true;
+    return false;
+}
+
+bool node_txn_is_live(struct node *node, const struct crdt_object *locked)
+{
+    SCRATCH struct crdt_object object;
+    SCRATCH struct crdt_order order;
+    const struct swim_view *view;
+    uint64_t began_ms, now_ms = node_wall_ms(node);
+
+    crdt_object_copy(&object, locked);
+    crdt_order_open(&object, &order);
+    began_ms = crdt_stamp_ms(order.lock.stamp);
+    if (now_ms > began_ms + REQUEST_TIMEOUT_MAX_MS || began_ms > now_ms + REQUEST_TIMEOUT_MAX_MS)
+        return false;
+    if (node_txn_is_from(&order.lock, node->actor))
+        return txn_runs_here(node, &order.lock);
+    view = txn_coordinator(node, &order.lock);
+    return view && view->rank <= RANK_SUSPECT;
 }
 
 /* Returns how long a request waits for a lock before recovery starts. A slow network at most
- * doubles that time, because an abandoned lock blocks its key meanwhile. A peer that has restarted
- * is another actor. */
+ * doubles that time, because an abandoned lock blocks its key meanwhile. */
 static uint64_t txn_lock_timeout(struct node *node, const struct dot *name)
 {
     uint64_t alive_us = LOCK_ALIVE_US + instant_min(node_txn_slack(node), LOCK_ALIVE_US) +
                         (node_txn_is_large(name) ? LOCK_LARGE_US : 0);
+    const struct swim_view *view;
 
-    if (node_txn_is_from(name, node->actor)) {
-        for (uint32_t i = 0; i < TXNS_MAX; i++)
-            if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
-                return alive_us;
-        return LOCK_DEAD_US;
-    }
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
-        if (node_txn_is_from(name, view->record->actor))
-            return view->rank == RANK_ALIVE ? alive_us : LOCK_DEAD_US;
-    }
+    if (node_txn_is_from(name, node->actor))
+        return txn_runs_here(node, name) ? alive_us : LOCK_DEAD_US;
+    if ((view = txn_coordinator(node, name)))
+        return view->rank == RANK_ALIVE ? alive_us : LOCK_DEAD_US;
     return node_cell_depth(node) > 0 ? LOCK_REMOTE_US + node_txn_latency(node) : LOCK_DEAD_US;
 }
 
@@ -81,7 +120,7 @@ bool node_txn_is_stuck(struct node *node, const struct dot *name, uint64_t waite
 {
     if (!node_txns(node))
         return false;
-    if (txn_name_equals(&node->txns->stuck[txn_stuck_slot(name)], name))
+    if (txn_name_equals(&txn_stuck_slot(node, name)->name, name))
         return true;
     waited_us = txn_waited(node, name, waited_us);
     return waited_us >= LOCK_DEAD_US && waited_us >= txn_lock_timeout(node, name);
@@ -100,19 +139,30 @@ static bool txn_may_recover(struct node *node)
     return txns->recoveries < RECOVERIES_MAX;
 }
 
-bool node_txn_is_recovering(const struct node *node, const struct dot *name,
-                            const struct txn_part *key)
+/* Returns this peer's transaction that is applying `name`. Failing that, it returns one that is
+ * querying the record or is unlocking `key`, which may be NULL. */
+static struct node_txn *txn_recovery(const struct node *node, const struct dot *name,
+                                     const struct txn_part *key)
 {
-    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++) {
-        const struct node_txn *txn = node->txns->all[i];
+    struct node_txn *found = NULL;
 
-        if (txn && txn_name_equals(&txn->name, name) &&
-            (txn->phase == PHASE_APPLY ||
-             (key && txn->phase == PHASE_RECOVER && slice_equal(txn->keys[0].part.key, key->key) &&
-              slice_equal(txn->keys[0].part.ns, key->ns))))
-            return true;
+    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++) {
+        struct node_txn *txn = node->txns->all[i];
+
+        if (!txn || !txn_name_equals(&txn->name, name))
+            continue;
+        if (txn->phase == PHASE_APPLY)
+            return txn;
+        if (key && (txn->phase == PHASE_RECOVER ||
+                    (txn->phase == PHASE_UNLOCK && txn->count == 1 && node_txn_key(txn, key))))
+            found = txn;
     }
-    return false;
+    return found;
+}
+
+bool node_txn_is_applying(const struct node *node, const struct dot *name)
+{
+    return txn_recovery(node, name, NULL) != NULL;
 }
 
 /* A large deletion cannot release locks to avoid a deadlock. So it aborts the other transaction,
@@ -123,17 +173,17 @@ void node_txn_wound(struct node *node, const struct dot *holder, uint64_t waited
         txn_mark_stuck(node, holder);
 }
 
-void node_txn_recover(struct node *node, const struct dot *name, struct slice ns, struct slice key)
+/* Queries the record, unless the transaction is known to have aborted, and unlocks one key. */
+static void txn_start_recovery(struct node *node, const struct txn_stuck *stuck,
+                               struct txn_part part)
 {
     const struct edit_step step = {.kind = EDIT_GET}; /* the key's part is not known yet */
-    struct txn_part part = {.ns = ns, .key = key, .type = UPDATE_EDIT};
+    bool is_record = txn_is_record(part.ns) && part.key.size == TXN_RECORD_NAME;
     uint8_t steps[EDIT_STEP_SIZE];
     struct writer out = writer_over(steps, sizeof(steps));
     enum status error;
     struct node_txn *txn;
 
-    if (node_txn_is_recovering(node, name, &part) || !txn_may_recover(node))
-        return;
     edit_put(&out, &step);
     part.then = writer_done(&out);
     out = effects_writer(node->fx, txn_part_size(&part));
@@ -142,17 +192,52 @@ void node_txn_recover(struct node *node, const struct dot *name, struct slice ns
     if (!txn)
         return; /* the round will try again */
     metric_add(&node->metrics, METRIC_TXNS_HELPED, 1);
-    txn_mark_stuck(node, name);
-    txn->name = *name;
-    txn->keys[0].is_requested = !txn_is_record(ns) || key.size != TXN_RECORD_NAME;
-    node_txn_enter(node, txn, PHASE_RECOVER);
+    txn->name = stuck->name;
+    txn->keys[0].is_requested = !is_record;
+    node_txn_enter(node, txn, stuck->is_aborted && !is_record ? PHASE_UNLOCK : PHASE_RECOVER);
+}
+
+void node_txn_recover(struct node *node, const struct dot *name, struct slice ns, struct slice key)
+{
+    struct txn_part part = {.ns = ns, .key = key, .type = UPDATE_EDIT};
+    struct node_txn *txn = txn_recovery(node, name, &part);
+    const struct txn_stuck *stuck;
+    struct txn_key *awaited;
+
+    if (!txn_may_recover(node))
+        return;
+    stuck = txn_mark_stuck(node, name);
+    if (!txn)
+        txn_start_recovery(node, stuck, part);
+    else if (txn->phase == PHASE_APPLY && (awaited = node_txn_key(txn, &part)))
+        node_txn_send(node, txn, awaited); /* ahead of the keys for which no request waits */
+}
+
+static bool txn_record_name(struct slice key, struct dot *name)
+{
+    return field_hex(slice_of(key.data, 16), &name->actor) == 16 &&
+           field_hex(slice_of(key.data + 16, key.size - 16), &name->stamp) == 16;
 }
 
 void node_txn_recover_record(struct node *node, struct slice ns, struct slice key)
 {
     struct dot name;
 
-    if (field_hex(slice_of(key.data, 16), &name.actor) == 16 &&
-        field_hex(slice_of(key.data + 16, key.size - 16), &name.stamp) == 16)
+    if (txn_record_name(key, &name) &&
+        (!node_txn_is_large(&name) || node_txn_is_stuck(node, &name, LOCK_ALIVE_US)))
         node_txn_recover(node, &name, ns, key);
+}
+
+/* A record is deleted only after some peer has applied every key. */
+void node_txn_record_deleted(struct node *node, struct slice key)
+{
+    struct node_txn *txn;
+    struct dot name;
+
+    if (!node->txns || !txn_record_name(key, &name) ||
+        !txn_name_equals(&txn_stuck_slot(node, &name)->name, &name))
+        return;
+    txn = txn_recovery(node, &name, NULL);
+    for (uint32_t i = 0; txn && !txn->client && txn->purpose == FOR_CLIENT && i < txn->count; i++)
+        txn->keys[i].is_applied = true;
 }

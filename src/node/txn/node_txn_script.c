@@ -375,6 +375,18 @@ static void script_commit(struct node *node, struct node_task *task)
     node_script_start(node);
 }
 
+static bool script_has_committed(const struct node *node, const struct txn_script *script)
+{
+    const struct node_txn *txn = node_txn_find(node, script->parts[0].copy->txn);
+
+    if (!txn || txn->phase != PHASE_APPLY)
+        return false;
+    list_for_each (&txn->scripts, link)
+        if (link == &script->in_list)
+            return true;
+    return false;
+}
+
 bool node_script_expired(struct node *node, struct node_task *task)
 {
     struct node_txn *txn = node_txn_find(node, task->txn);
@@ -400,6 +412,10 @@ bool node_script_expired(struct node *node, struct node_task *task)
             continue;
         if (node_txn_extend(node, task, true))
             return true;
+        if (script_has_committed(node, script)) { /* readers wait for the remaining keys */
+            node_script_finish(node, script, true);
+            return true;
+        }
         script->task = NULL; /* it stays queued: later scripts may have read its writes */
         node_script_fail(node, task, STATUS_DEADLINE, OUTCOME_UNKNOWN);
         return true;

@@ -38,7 +38,8 @@ static bool txn_skips(const struct node_txn *txn, const struct txn_key *key)
     bool is_unlocking = txn->phase == PHASE_UNLOCK ||
                         (txn->phase == PHASE_BACK_OFF && key != &txn->keys[txn->busy]);
 
-    return (is_unlocking && !key->is_requested) || (txn->phase == PHASE_LOCK && key->is_locked);
+    return (is_unlocking && !key->is_requested) || (txn->phase == PHASE_LOCK && key->is_locked) ||
+           (txn->phase == PHASE_APPLY && key->is_applied);
 }
 
 /* Marks a request for a lock: TXN_LOCK as part of a large deletion, TXN_TRY_LOCK as optional. The
@@ -70,6 +71,16 @@ static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn
         txn->status = STATUS_OVERLOAD; /* no memory for the steps */
 }
 
+/* Returns the deadline of a message of `size` bytes. The response to an abort may be a record of
+ * any size. The bytes travel to the proposer, and between it and the other replicas. */
+static instant txn_deadline(struct node *node, const struct node_txn *txn, size_t size)
+{
+    if (txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF))
+        return txn->client->deadline;
+    return node->now + BACKGROUND_US + node_txn_slack(node) +
+           2 * node_transfer_us(txn->phase == PHASE_RECOVER ? VALUE_SIZE_MAX : size);
+}
+
 /* Sends a message to a key, or to the record. False: no task is free. */
 static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
                      const struct txn_message *message)
@@ -77,7 +88,6 @@ static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
     bool is_record = message->step == TXN_COMMIT || message->step == TXN_ABORT;
     char name[TXN_RECORD_NAME];
     struct txn_part part = is_record ? node_txn_record(&txn->name, name) : txn->keys[position].part;
-    bool is_for_client = txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF);
     struct node_task *child;
     struct writer out =
         effects_writer(node->fx, TXN_MESSAGE_SIZE + message->then.size + message->other.size);
@@ -91,21 +101,19 @@ static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
 
     txn_message_put(&out, message);
     op.kv.body = writer_done(&out);
-    child = node_own_task(node, &op,
-                          is_for_client ? txn->client->deadline
-                                        : node->now + BACKGROUND_US + node_txn_slack(node));
+    child = node_own_task(node, &op, txn_deadline(node, txn, op.kv.body.size));
     if (!child)
         return false;
     node_task_child(child, node_txn_responded, txn->number, position);
     child->may_retry = true;
+    txn->keys[position].is_applied = message->step == TXN_APPLY;
     txn->in_flight++;
     node_task_begin(node, child);
     return true;
 }
 
-void node_txn_send_next(struct node *node, struct node_txn *txn)
+void node_txn_send(struct node *node, struct node_txn *txn, struct txn_key *key)
 {
-    struct txn_key *key = &txn->keys[txn->next++];
     struct txn_message message = {.step = STEPS[txn->phase],
                                   .name = txn->name,
                                   .wall_ms = txn->wall_ms,

@@ -102,6 +102,22 @@ bool node_txn_refill(const struct node *node, struct node_txn *txn, struct slice
     return txn_parse(node, txn); /* the keys keep their indexes */
 }
 
+struct txn_key *node_txn_key(struct node_txn *txn, const struct txn_part *part)
+{
+    uint32_t low = 0, high = txn->count;
+
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        int order = txn_key_compare(&txn->keys[middle], &(struct txn_key){.part = *part});
+
+        if (order == 0)
+            return &txn->keys[middle];
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    return NULL;
+}
+
 struct node_txn *node_txn_find(const struct node *node, uint64_t number)
 {
     struct node_txn *txn = node->txns ? node->txns->all[number % TXNS_MAX] : NULL;
@@ -153,7 +169,9 @@ static void txn_postpone(struct node *node, struct node_task *task, instant dead
 void node_txn_add_time(struct node *node, struct node_task *task, uint32_t keys)
 {
     if (task->op.timeout_ms == 0 && node_txns(node))
-        txn_postpone(node, task, task->deadline + keys * KEY_US + node_txn_slack(node));
+        txn_postpone(node, task,
+                     task->deadline + keys * KEY_US + node_transfer_us(task->op.kv.body.size) +
+                         node_txn_slack(node));
 }
 
 void node_txn_renew(struct node *node, struct node_task *task)
@@ -219,8 +237,9 @@ void node_txn_delete_record(struct node *node, const struct node_txn *txn)
     char name[TXN_RECORD_NAME];
     struct txn_part record = node_txn_record(&txn->name, name);
     struct op op = {.kind = OP_DELETE, .is_brief = true, .ns = record.ns, .key = record.key};
-    struct node_task *task =
-        node_own_task(node, &op, node->now + BACKGROUND_US + node_txn_latency(node));
+    uint64_t timeout =
+        BACKGROUND_US + node_txn_latency(node) + 4 * node_transfer_us(txn->request->size);
+    struct node_task *task = node_own_task(node, &op, node->now + timeout);
 
     if (!task)
         return; /* the record's owners will start recovery */
