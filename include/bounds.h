@@ -13,7 +13,10 @@
 #define CRDT_CHANGES_MAX 1000          /* members, fields and elements one update names */
 #define CRDT_LEVELS_MAX 8              /* maps inside maps */
 #define VALUE_SIZE_MAX (8u << 20)      /* bytes; hard ceiling of http.value_max */
-#define VALUE_SIZE_DEFAULT (1u << 20)  /* bytes; http.value_max */
+#define ANSWERS_SIZE_MAX                                                                           \
+    (VALUE_SIZE_MAX + 4096u)          /* bytes of an edit's answers: a value, framed               \
+                                       */
+#define VALUE_SIZE_DEFAULT (1u << 20) /* bytes; http.value_max */
 #define META_SIZE_MAX 4096     /* bytes of encoded metadata: 2 KiB of the user's, types, framing */
 #define CONTEXT_SIZE_MAX 2048  /* bytes of a context token as text */
 #define SIBLINGS_MAX 64        /* a write that would add one more is refused */

@@ -297,7 +297,7 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     ensure(object->value_count <= 1);
     if (work.value.type == REDIS_TYPES)
         return STATUS_TYPE;
-    buffer_init(&work.reply, VALUE_SIZE_MAX);
+    buffer_init(&work.reply, ANSWERS_SIZE_MAX);
     work.before = work.value;
     work.call = (struct redis_call){.edit = &work.edit, .value = &work.value, .reply = &work.reply};
     if (edit->chunks)

@@ -77,6 +77,34 @@ TEST(test_strings_of_8_mib)
     close(fd);
 }
 
+/* Reads a reply that consists of `head` and a string of 8 MiB. */
+static void expect_large(int fd, const char *head)
+{
+    size_t size = strlen(head) + (8u << 20) + 2;
+    char *reply = malloc(size);
+
+    assert_int_equal(recv(fd, reply, strlen(head), MSG_WAITALL), strlen(head));
+    assert_memory_equal(reply, head, strlen(head));
+    assert_int_equal(recv(fd, reply, size - strlen(head), MSG_WAITALL), size - strlen(head));
+    free(reply);
+}
+
+TEST(test_a_string_of_8_mib_replaces_a_list_and_is_returned_whole)
+{
+    int fd = redis_connect(ports[0]);
+
+    assert_string_equal(redis_ask(fd, "RPUSH big x"), ":1\r\n");
+    assert_string_equal(ask_large(fd, "SET big", 8u << 20), "+OK\r\n");
+    assert_string_equal(redis_ask(fd, "EVAL return~#redis.call('get',KEYS[1]) 2 big other"),
+                        ":8388608\r\n");
+    redis_send(fd, "MULTI\r\nDEL other\r\nGET big\r\nEXEC\r\n", 33);
+    expect_large(fd, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:0\r\n$8388608\r\n");
+    redis_send(fd, "GETDEL big\r\n", 12);
+    expect_large(fd, "$8388608\r\n");
+    assert_string_equal(redis_ask(fd, "EXISTS big"), ":0\r\n");
+    close(fd);
+}
+
 /* Asking for the list would be a use of it, so this counts the keys. */
 static bool has_two_keys(void *context)
 {

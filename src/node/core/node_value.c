@@ -16,11 +16,14 @@ struct blob *node_object_blob(const struct crdt_object *object)
 void node_task_answer(struct node_task *task, struct slice answers, uint64_t revision)
 {
     SCRATCH struct crdt_object shown;
-    struct crdt_value value = {.kind = CRDT_VALUE, .body = answers};
+    struct crdt_value value = {.kind = CRDT_VALUE};
 
     crdt_object_clear(&shown);
-    if (crdt_object_write(&shown, NULL, CRDT_SHOWN_ACTOR, revision, &value) != STATUS_OK)
-        ensure_unreachable(); /* answers have a bound */
+    if (answers.size > ANSWERS_SIZE_MAX ||
+        crdt_object_write(&shown, NULL, CRDT_SHOWN_ACTOR, revision, &value) != STATUS_OK)
+        ensure_unreachable();       /* answers have a bound */
+    shown.values[0].body = answers; /* which is above that of a stored value */
+    shown.values[0].body_size = (uint32_t)answers.size;
     blob_drop(&task->object);
     task->object = node_object_blob(&shown);
 }

@@ -235,7 +235,7 @@ static void txn_value_read(struct node_txn *txn, struct txn_key *key, struct rea
     key->observed = revision;
     key->absence = absence;
     txn->answers_size += 4 + reader_left(in);
-    if (txn->purpose == FOR_CLIENT && txn->answers_size >= VALUE_SIZE_MAX)
+    if (txn->purpose == FOR_CLIENT && txn->answers_size >= ANSWERS_SIZE_MAX)
         txn->status = STATUS_TOO_LARGE;
     txn_keep_answer(key, in);
 }
@@ -368,7 +368,7 @@ static void txn_count_votes(struct node_txn *txn)
         txn->is_then &= txn->keys[i].holds;
     for (uint32_t i = 0; i < txn->count && txn->status == STATUS_OK; i++) {
         size += 4 + txn->keys[i].sizes[txn->is_then];
-        txn->status = txn->purpose == FOR_CLIENT && size >= VALUE_SIZE_MAX
+        txn->status = txn->purpose == FOR_CLIENT && size >= ANSWERS_SIZE_MAX
                           ? STATUS_TOO_LARGE
                           : txn->keys[i].error[txn->is_then];
     }

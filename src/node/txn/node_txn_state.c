@@ -223,7 +223,7 @@ struct slice node_txn_reply(struct node *node, const struct node_txn *txn)
         answers[txn->keys[i].position] = txn->keys[i].answer;
         size += 4 + txn->keys[i].answer->size;
     }
-    if (size > VALUE_SIZE_MAX) /* a random reply is longer than when it was tried */
+    if (size > ANSWERS_SIZE_MAX) /* a random reply is longer than when it was tried */
         return SLICE_NONE;
     out = effects_writer(node->fx, size);
     write_u8(&out, txn->is_then);

@@ -288,7 +288,7 @@ static enum status read_many(struct net *net, unsigned count, const char *text)
 /* They ended the peer that was asked. */
 TEST(test_answers_that_are_too_large_together_change_nothing)
 {
-    static uint8_t large[VALUE_SIZE_MAX / 3 + 1];
+    static uint8_t large[ANSWERS_SIZE_MAX / 3 + 1];
     struct net *net = strong_net(3);
 
     large[0] = 'L';
