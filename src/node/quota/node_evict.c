@@ -1,8 +1,7 @@
 /* node_evict.c: keeps a namespace within its quota by deleting keys, with sampled LRU.
  *
  * Each peer evicts in the partitions whose size it reports (node_quota_sum.c). Every sum gives the
- * peer the size of the namespace and its own part of that. The peer may keep the same fraction of
- * the quota. Whenever its commits take it above that allowance, it repeats these steps:
+ * peer an allowance (node_evict_share.c). Whenever the peer is above it, it repeats these steps:
  *
  *   choose the oldest of 16 keys in the index --> read its name --> a conditional quorum delete
  *
@@ -13,7 +12,7 @@
 
 #define SAMPLE_KEYS 16u
 #define SAMPLE_SLOTS_MAX 8192u     /* slots that are searched for one sample */
-#define YOUNG_TICKS 100u           /* a key that was used within a second is normally spared */
+#define SAMPLES 4u                 /* that are tried for one eviction */
 #define RETRY_US INSTANT_MS(20)    /* after a sample without a suitable key, or a failure */
 #define DELETE_US INSTANT_S(5)     /* the timeout of a delete */
 #define LOCAL_ROWS_US INSTANT_S(2) /* until the local rows of a deleted key should be gone */
@@ -51,8 +50,6 @@ void node_evict_wake(struct node *node, const struct evictor *evictor)
     node_quota_wake(node, evictor->retry_at > node->now ? evictor->retry_at : node->now);
 }
 
-/* --- how much to evict */
-
 void node_evict_summed(struct node *node, struct node_quota *quota, const struct message_used *sum)
 {
     struct evictor *evictor = quota->evictor;
@@ -61,34 +58,13 @@ void node_evict_summed(struct node *node, struct node_quota *quota, const struct
     evictor->summed = sum->bytes;
     evictor->summed_part = sum->part;
     evictor->pinned_total = sum->pinned;
-    if (node_evict_excess(node, quota) == 0)
+    evictor->cut = sum->cut;
+    evictor->longest_idle = sum->idle;
+    evictor->summed_at = node->now;
+    if (node_evict_excess(node, quota) == 0 && sum->bytes <= node_quota_share(node, quota))
         return;
     node_evict_refill(node, evictor);
     node_evict_wake(node, evictor);
-}
-
-/* Returns about bytes * part / whole without overflow, for part <= whole. */
-static uint64_t evict_scale(uint64_t bytes, uint64_t part, uint64_t whole)
-{
-    for (; whole > UINT32_MAX; whole /= 2)
-        part /= 2;
-    return bytes / whole * part + bytes % whole * part / whole;
-}
-
-uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota)
-{
-    const struct evictor *evictor = quota->evictor;
-    uint64_t limit = node_quota_share(node, quota), whole = evictor->summed;
-    uint64_t reported = (int64_t)evictor->summed_part > 0 ? evictor->summed_part : 0;
-    uint64_t others = whole > reported ? whole - reported : 0, nearly_full = limit - limit / 16;
-    uint64_t allowed = others > 0 ? evict_scale(limit, reported, others + reported) : limit;
-
-    if (!evictor->is_active || !evictor->has_sum || (int64_t)quota->part <= 0)
-        return 0;
-    /* A few large writes can exceed the allowance of one peer while the namespace has space. */
-    if (others + allowed < nearly_full)
-        allowed = nearly_full - others;
-    return quota->part > allowed ? quota->part - allowed : 0;
 }
 
 /* --- one eviction */
@@ -241,7 +217,8 @@ void node_evict_loaded(struct node *node, uint64_t read_id, uint32_t at, const s
 /* --- choosing keys */
 
 /* Returns the least recently used of the next keys that this peer may evict, or NULL. */
-static struct evict_entry *evict_sample(const struct node *node, struct evictor *evictor)
+static struct evict_entry *evict_sample(const struct node *node, struct evictor *evictor,
+                                        bool with_victims)
 {
     const struct evict_index *index = &evictor->index;
     uint32_t now = node_evict_clock(node), keys = 0;
@@ -250,7 +227,7 @@ static struct evict_entry *evict_sample(const struct node *node, struct evictor 
     for (uint32_t i = 0; i < index->capacity && i < SAMPLE_SLOTS_MAX && keys < SAMPLE_KEYS; i++) {
         struct evict_entry *entry = &index->slots[evictor->cursor++ & (index->capacity - 1)];
 
-        if (entry->state != EVICT_ALLOWED || entry->is_victim ||
+        if (entry->state != EVICT_ALLOWED || (entry->is_victim && !with_victims) ||
             !node_quota_is_ours(node->quotas, node_evict_partition(node, entry->id)))
             continue;
         keys++;
@@ -260,15 +237,32 @@ static struct evict_entry *evict_sample(const struct node *node, struct evictor 
     return oldest;
 }
 
-/* A peer with few keys would evict one that was just written, although other peers have older ones.
- * So it waits for the next sum, which spreads the excess, unless the namespace is far too large. */
-static bool evict_is_too_young(const struct node *node, const struct node_quota *quota,
-                               const struct evict_entry *entry)
+/* Returns a key to evict, or NULL if the keys of other peers should go first. */
+static struct evict_entry *evict_choose(const struct node *node, struct node_quota *quota,
+                                        uint64_t excess)
 {
-    uint64_t limit = node_quota_share(node, quota);
+    for (unsigned i = 0; i < SAMPLES; i++) {
+        struct evict_entry *entry = evict_sample(node, quota->evictor, false);
 
-    return node_evict_clock(node) - entry->used < YOUNG_TICKS &&
-           quota->evictor->summed <= limit + limit / 8;
+        if (!entry || node_evict_is_due(node, quota, entry, excess))
+            return entry;
+    }
+    return NULL;
+}
+
+/* Reports the youngest of several choices, because other peers wait for keys of that age, and a
+ * rare old key could not be found again. Keys in flight are included, as they are in the size. */
+void node_evict_report(const struct node *node, struct evictor *evictor, struct message_used *part)
+{
+    part->pinned = node_evict_pinned(node, evictor);
+    for (unsigned i = 0; i < SAMPLES; i++) {
+        const struct evict_entry *entry = evict_sample(node, evictor, true);
+
+        if (entry && (part->next == 0 || node_evict_clock(node) - entry->used < part->idle)) {
+            part->idle = node_evict_clock(node) - entry->used;
+            part->next = entry->bytes;
+        }
+    }
 }
 
 /* Frees the slots of finished evictions. Returns the bytes that the others will remove. */
@@ -301,10 +295,9 @@ static void evict_some(struct node *node, struct node_quota *quota, uint64_t exc
 
         if (evictor->victims[i].id)
             continue;
-        entry = evict_sample(node, evictor);
+        entry = evict_choose(node, quota, excess - in_flight);
         evictor->victims[i].id = entry ? entry->id : 0;
-        if (!entry || evict_is_too_young(node, quota, entry) ||
-            !evict_read(node, evictor, i, SLICE_NONE)) {
+        if (!entry || !evict_read(node, evictor, i, SLICE_NONE)) {
             evictor->victims[i].id = 0;
             evictor->retry_at = node->now + RETRY_US;
             return;

@@ -4,6 +4,7 @@
  *   node_evict_index.c   a hash table of this peer's keys, with their sizes and times of last use
  *   node_evict_keys.c    keeps that index up to date with the store
  *   node_evict_use.c     reports each use of a key to the peer that would evict it
+ *   node_evict_share.c   decides how much each peer evicts
  *   node_evict.c         chooses keys and deletes them
  *   node_evict_policy.c  decides which keys are protected
  *
@@ -63,7 +64,10 @@ struct evictor {
     uint64_t pinned_total; /* in the cell, at the last sum */
     bool has_sum;
     uint64_t summed, summed_part; /* the last sum of the cell, and this peer's bytes in it */
-    instant retry_at;             /* no key is chosen before this */
+    uint64_t cut;                 /* how much of summed_part this peer should evict */
+    uint32_t longest_idle;        /* ticks: the idle time of the oldest key in that sum */
+    instant summed_at;
+    instant retry_at; /* no key is chosen before this */
     struct evict_victim victims[EVICT_VICTIMS_MAX];
     uint64_t uses[EVICT_USES_MAX]; /* ids that have not been reported yet */
     uint32_t use_count;
@@ -129,6 +133,17 @@ void node_evict_uses_received(struct node *node, struct node_quota *quota, struc
 bool node_evict_allows(const struct node *node, const struct evictor *evictor, struct slice key,
                        const struct crdt_object *object);
 
+/* --- node_evict_share.c */
+
+/* Sets how much each peer should evict: `cut` in quota->told, and in `sum` for this peer. On entry,
+ * `idle` and `next` of the sum are those of this peer. */
+void node_evict_divide(const struct node *node, struct node_quota *quota, struct message_used *sum);
+/* Returns how many bytes this peer should evict, including those in flight. */
+uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota);
+/* Returns whether a key should be evicted by a peer that has yet to evict `excess` bytes. */
+bool node_evict_is_due(const struct node *node, const struct node_quota *quota,
+                       const struct evict_entry *entry, uint64_t excess);
+
 /* --- node_evict.c */
 
 /* NULL: there is no memory. */
@@ -139,8 +154,8 @@ void node_evict_delete(struct evictor *evictor);
 void node_evict_wake(struct node *node, const struct evictor *evictor);
 /* Receives the size of the namespace in the whole cell. */
 void node_evict_summed(struct node *node, struct node_quota *quota, const struct message_used *sum);
-/* Returns how many bytes this peer should evict, including those in flight. */
-uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota);
+/* Adds this peer's protected bytes and its next key to the report of its size. */
+void node_evict_report(const struct node *node, struct evictor *evictor, struct message_used *part);
 /* Starts the evictions that are due. */
 void node_evict_tick(struct node *node, struct node_quota *quota);
 /* Continues the eviction in slot `at` whose row has been read, if there is such an eviction. */

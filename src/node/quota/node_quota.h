@@ -19,6 +19,9 @@ struct quota_told {
     uint64_t bytes, basis;
     uint64_t pinned; /* of `bytes`, those that may not be evicted */
     uint64_t summed; /* `bytes` when the last sum was made */
+    uint64_t cut;    /* how much of `summed` the peer should evict */
+    uint64_t next;   /* bytes of the key that it would evict next; 0: it has none */
+    uint32_t idle;   /* ticks since that key was used */
 };
 
 /* Bytes are those of a row key and its record, for each row once. */

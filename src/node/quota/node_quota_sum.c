@@ -161,6 +161,8 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
     for (uint32_t i = 0; quota->told && i < node->peers.capacity; i++)
         quota->told[i].summed = quota->told[i].bytes;
     sum.part = own->bytes;
+    if (quota->evictor)
+        node_evict_divide(node, quota, &sum);
     sum_adopt(node, quota, &sum);
     return true;
 }
@@ -186,7 +188,7 @@ void node_quota_sum(struct node *node)
                                         .basis = basis}};
 
         if (quota->evictor)
-            used.used.pinned = node_evict_pinned(node, quota->evictor);
+            node_evict_report(node, quota->evictor, &used.used);
         quota->is_summed = home == node->self && sum_add(node, quota, &used.used);
         if (home == node->self)
             continue;
@@ -218,11 +220,14 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
         struct quota_told *told = &quota->told[pool_index(&node->peers, known)];
 
         told->basis = used->basis;
+        told->next = used->kind == USED_PART ? used->next : 0;
+        told->idle = used->idle;
         if (used->kind == USED_PART) {
             told->bytes = used->bytes;
             told->pinned = used->pinned;
         }
         sum.used.part = told->summed;
+        sum.used.cut = told->cut;
     }
     if (!quota->is_summed)
         return;
@@ -230,6 +235,7 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
     if (quota->evictor && quota->evictor->is_active) { /* `part` must match the sum exactly */
         sum.used.bytes = quota->evictor->summed;
         sum.used.pinned = quota->evictor->pinned_total;
+        sum.used.idle = quota->evictor->longest_idle;
         sum.used.basis = node->quotas->basis;
     }
     (void)node_send_plain(node, peer, &sum);

@@ -93,6 +93,30 @@ TEST(test_keys_that_are_read_stay)
     }
 }
 
+/* Two of the large values fit. Each lands at one peer, which may have no older key. */
+TEST(test_large_values_are_evicted_in_order)
+{
+    static const uint8_t body[QUOTA * 2 / 5];
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
+    struct op list = {.kind = OP_LIST,
+                      .ns = slice_text("n"),
+                      .list = {.prefix = slice_text("large"), .limit = 10}};
+
+    cache_fill(net, 0, 24);
+    for (unsigned i = 0; i < 10; i++) {
+        char key[16];
+        struct op op = net_op(OP_PUT, "", NULL);
+
+        op.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "large%u", i));
+        op.kv.body = slice_of(body, sizeof(body));
+        assert_int_equal(net_do(net, i % 3, &op)->status, STATUS_OK);
+        net_run(net, 8000);
+        assert_int_equal(net_do(net, 0, &list)->items, i == 0 ? 1 : 2); /* which is not a use */
+        assert_int_equal(net->reply.names[0][strlen("large")] - '0', i == 0 ? 0 : i - 1);
+    }
+    net_delete(net);
+}
+
 TEST(test_nothing_is_evicted_without_a_policy_or_below_the_quota)
 {
     struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);

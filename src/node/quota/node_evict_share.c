@@ -1,0 +1,103 @@
+/* node_evict_share.c: decides how much each peer evicts (docs/internals/namespaces.md#eviction).
+ *
+ * With many small keys, all peers have keys of the same ages, and each can evict in proportion to
+ * its size. With a few large keys, a peer may have only new ones, or only ones that exceed its
+ * share by far. So each peer reports its next key, and the peer that makes the sum assigns the
+ * excess to those whose keys are old and small enough. */
+#include "node_quota_impl.h"
+
+#define OVERSHOOT_SHARE 64u     /* a peer may evict this fraction of the quota too much */
+#define SUM_AGE_US INSTANT_S(3) /* an older sum says nothing about the keys of other peers */
+
+/* Returns about bytes * part / whole without overflow, for part <= whole. */
+static uint64_t share_scale(uint64_t bytes, uint64_t part, uint64_t whole)
+{
+    for (; whole > UINT32_MAX; whole /= 2)
+        part /= 2;
+    return bytes / whole * part + bytes % whole * part / whole;
+}
+
+/* Returns the idle time that a key needs to be evicted: half of the longest one, and less the more
+ * the namespace must shrink. */
+static uint64_t share_idle_min(uint32_t longest_idle, uint64_t limit, uint64_t whole)
+{
+    return whole > limit ? share_scale(longest_idle / 2, limit, whole) : longest_idle / 2;
+}
+
+/* Returns whether a peer can evict in proportion to its size. */
+static bool share_is_able(const struct quota_told *told, const struct message_used *sum,
+                          uint64_t limit)
+{
+    return told->idle >= share_idle_min(sum->idle, limit, sum->bytes) &&
+           told->next <=
+               share_scale(sum->bytes - limit, told->bytes, sum->bytes) + limit / OVERSHOOT_SHARE;
+}
+
+/* Returns the report of the peer in slot `i`, or NULL if it has no key to evict. This peer's own
+ * report follows the last slot. */
+static struct quota_told *share_report(const struct node *node, const struct node_quota *quota,
+                                       struct quota_told *own, uint32_t i)
+{
+    struct quota_told *told = i == node->peers.capacity ? own
+                              : quota->told             ? &quota->told[i]
+                                                        : NULL;
+
+    return told && told->basis == own->basis && told->next > 0 ? told : NULL;
+}
+
+void node_evict_divide(const struct node *node, struct node_quota *quota, struct message_used *sum)
+{
+    struct quota_told own = {
+        .bytes = sum->part, .basis = sum->basis, .next = sum->next, .idle = sum->idle};
+    uint64_t limit = node_quota_share(node, quota), able = 0, rest;
+    struct quota_told *told, *oldest = NULL;
+
+    for (uint32_t i = 0; quota->told && i < node->peers.capacity; i++)
+        quota->told[i].cut = 0;
+    for (uint32_t i = 0; i <= node->peers.capacity; i++)
+        if ((told = share_report(node, quota, &own, i)) && (!oldest || told->idle > oldest->idle))
+            oldest = told;
+    sum->idle = oldest ? oldest->idle : 0;
+    if (!oldest || sum->bytes <= limit)
+        return;
+    /* The oldest key goes whatever its size. The peers that are able to share the rest. */
+    rest = sum->bytes - limit > oldest->next ? sum->bytes - limit - oldest->next : 0;
+    for (uint32_t i = 0; i <= node->peers.capacity; i++)
+        if ((told = share_report(node, quota, &own, i)) &&
+            (told == oldest || share_is_able(told, sum, limit)))
+            able += told->cut = told->bytes;
+    for (uint32_t i = 0; able > 0 && i <= node->peers.capacity; i++)
+        if ((told = share_report(node, quota, &own, i)))
+            told->cut = share_scale(rest, told->cut, able) + (told == oldest ? told->next : 0);
+    sum->cut = own.cut;
+}
+
+uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota)
+{
+    const struct evictor *evictor = quota->evictor;
+    uint64_t limit = node_quota_share(node, quota), whole = evictor->summed;
+    uint64_t reported = (int64_t)evictor->summed_part > 0 ? evictor->summed_part : 0;
+    uint64_t others = whole > reported ? whole - reported : 0, nearly_full = limit - limit / 16;
+    uint64_t allowed = others > 0 ? share_scale(limit, reported, others + reported) : limit;
+
+    if (!evictor->is_active || !evictor->has_sum || (int64_t)quota->part <= 0)
+        return 0;
+    if (whole > limit)
+        allowed = reported > evictor->cut ? reported - evictor->cut : 0;
+    /* A few large writes can exceed the allowance of one peer while the namespace has space. */
+    else if (others + allowed < nearly_full)
+        allowed = nearly_full - others;
+    return quota->part > allowed ? quota->part - allowed : 0;
+}
+
+bool node_evict_is_due(const struct node *node, const struct node_quota *quota,
+                       const struct evict_entry *entry, uint64_t excess)
+{
+    const struct evictor *evictor = quota->evictor;
+    uint64_t limit = node_quota_share(node, quota);
+
+    return entry->bytes <= excess + limit / OVERSHOOT_SHARE &&
+           (node->now > evictor->summed_at + SUM_AGE_US ||
+            node_evict_clock(node) - entry->used >=
+                share_idle_min(evictor->longest_idle, limit, evictor->summed));
+}
