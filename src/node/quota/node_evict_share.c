@@ -25,12 +25,12 @@ static uint64_t share_idle_min(uint32_t longest_idle, uint64_t limit, uint64_t w
 }
 
 /* Returns whether a peer can evict in proportion to its size. */
-static bool share_is_able(const struct quota_told *told, const struct message_used *sum,
+static bool share_is_able(const struct quota_told *report, const struct message_used *sum,
                           uint64_t limit)
 {
-    return told->idle >= share_idle_min(sum->idle, limit, sum->bytes) &&
-           told->next <=
-               share_scale(sum->bytes - limit, told->bytes, sum->bytes) + limit / OVERSHOOT_SHARE;
+    return report->idle >= share_idle_min(sum->idle, limit, sum->bytes) &&
+           report->next <=
+               share_scale(sum->bytes - limit, report->bytes, sum->bytes) + limit / OVERSHOOT_SHARE;
 }
 
 /* Returns the report of the peer in slot `i`, or NULL if it has no key to evict. This peer's own
@@ -38,11 +38,11 @@ static bool share_is_able(const struct quota_told *told, const struct message_us
 static struct quota_told *share_report(const struct node *node, const struct node_quota *quota,
                                        struct quota_told *own, uint32_t i)
 {
-    struct quota_told *told = i == node->peers.capacity ? own
-                              : quota->told             ? &quota->told[i]
-                                                        : NULL;
+    struct quota_told *report = i == node->peers.capacity ? own
+                                : quota->told             ? &quota->told[i]
+                                                          : NULL;
 
-    return told && told->basis == own->basis && told->next > 0 ? told : NULL;
+    return report && report->basis == own->basis && report->next > 0 ? report : NULL;
 }
 
 void node_evict_divide(const struct node *node, struct node_quota *quota, struct message_used *sum)
@@ -50,25 +50,27 @@ void node_evict_divide(const struct node *node, struct node_quota *quota, struct
     struct quota_told own = {
         .bytes = sum->part, .basis = sum->basis, .next = sum->next, .idle = sum->idle};
     uint64_t limit = node_quota_share(node, quota), able = 0, rest;
-    struct quota_told *told, *oldest = NULL;
+    struct quota_told *report, *oldest = NULL;
 
     for (uint32_t i = 0; quota->told && i < node->peers.capacity; i++)
         quota->told[i].cut = 0;
     for (uint32_t i = 0; i <= node->peers.capacity; i++)
-        if ((told = share_report(node, quota, &own, i)) && (!oldest || told->idle > oldest->idle))
-            oldest = told;
+        if ((report = share_report(node, quota, &own, i)) &&
+            (!oldest || report->idle > oldest->idle))
+            oldest = report;
     sum->idle = oldest ? oldest->idle : 0;
     if (!oldest || sum->bytes <= limit)
         return;
     /* The oldest key goes whatever its size. The peers that are able to share the rest. */
     rest = sum->bytes - limit > oldest->next ? sum->bytes - limit - oldest->next : 0;
     for (uint32_t i = 0; i <= node->peers.capacity; i++)
-        if ((told = share_report(node, quota, &own, i)) &&
-            (told == oldest || share_is_able(told, sum, limit)))
-            able += told->cut = told->bytes;
+        if ((report = share_report(node, quota, &own, i)) &&
+            (report == oldest || share_is_able(report, sum, limit)))
+            able += report->cut = report->bytes;
     for (uint32_t i = 0; able > 0 && i <= node->peers.capacity; i++)
-        if ((told = share_report(node, quota, &own, i)))
-            told->cut = share_scale(rest, told->cut, able) + (told == oldest ? told->next : 0);
+        if ((report = share_report(node, quota, &own, i)))
+            report->cut =
+                share_scale(rest, report->cut, able) + (report == oldest ? report->next : 0);
     sum->cut = own.cut;
 }
 
