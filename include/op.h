@@ -260,8 +260,11 @@ struct op_kv {
      * elements of a collection first. The body of an OP_UPDATE other than UPDATE_TXN is then
      * n x (path length u16 | path | update_kind u8 | argument length u32 | argument). */
     bool is_multi_row;
-    bool is_emptied;    /* OP_DELETE: the elements of a collection have been removed already */
-    bool has_removed;   /* OP_DELETE: and this request has removed some of them */
+    bool is_emptied; /* OP_DELETE: the elements of a collection have been removed already */
+    union {
+        bool has_removed;  /* OP_DELETE: and this request has removed some of them */
+        bool replaces_any; /* OP_PUT: it may replace a Redis collection */
+    };
     bool is_exclusive;  /* OP_PUT: no other client writes this key, so any owner may propose */
     bool is_again;      /* another owner may already have applied the write `once` */
     bool returns_value; /* the result reflects all earlier writes, and holds the new value */

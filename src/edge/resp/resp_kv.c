@@ -234,6 +234,7 @@ RESP_BUILD(resp_set)
         call->op->condition = CONDITION_ABSENT | resp_exclusive(call);
     call->op->kind = OP_PUT;
     call->op->kv.body = call->args[is_setex ? 3 : 2];
+    call->op->kv.replaces_any = true;
     return RESP_OP;
 }
 

@@ -177,7 +177,7 @@ static enum resp_verdict run_want_key(struct resp_call *call, struct resp_run *r
         !redis_step_put(&run->step, EDIT_CALL, script_call_is_resp3(top), args, count)) {
         run->is_too_large |= run->asked == RUN_ALL;
         *reply = run_say(run, run->asked == RUN_ALL ? "-ERR " RUN_KEYS_ERROR "\r\n"
-                                                    : "-ERR the command is too large\r\n");
+                                                    : "-ERR the command exceeds 8 MiB\r\n");
         return RESP_DONE;
     }
     run->is_writing = redis_writes(args[0]);

@@ -154,7 +154,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_TYPE; /* the edge removes what is in it first */
     if (op->kind == OP_UPDATE || op->kv.only_type)
         return node_update_apply(node, task, object, above);
-    if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0)
+    if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0 &&
+        !(op->kv.replaces_any && crdt_object_types(seen) == 1u << CRDT_REDIS))
         return STATUS_TYPE;
     return coord_replace(node, task, object, seen, above);
 }
