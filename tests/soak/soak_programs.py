@@ -9,7 +9,7 @@ from collections import deque
 from pathlib import Path
 
 import rq
-from soak_cluster import Cluster, UnavailableError, ViolationError, retry
+from soak_cluster import Cluster, Peer, UnavailableError, ViolationError, retry
 
 JOB_PATIENCE_S = 30
 
@@ -21,16 +21,21 @@ class Jobs:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.count = cluster, 0
         self.open: deque[tuple[int, float]] = deque()  # acknowledged jobs, and since when
-        self.workers: list[subprocess.Popen[bytes]] = []
+        self.workers: dict[subprocess.Popen[bytes], Peer] = {}
 
     def supervise(self) -> None:
-        self.workers = [worker for worker in self.workers if worker.poll() is None]
+        for worker, peer in list(self.workers.items()):
+            if peer not in self.cluster.peers:
+                worker.kill()  # it would try to reconnect for ever
+            if worker.poll() is not None:
+                del self.workers[worker]
         if len(self.workers) < 2:
-            url = f"redis://127.0.0.1:{self.cluster.any().port['resp']}"
+            peer = self.cluster.any()
+            url = f"redis://127.0.0.1:{peer.port['resp']}"
             with (self.cluster.folder / "rq.log").open("ab") as log:
-                self.workers.append(subprocess.Popen(
+                self.workers[subprocess.Popen(
                     ["rq", "worker", "--quiet", "--worker-class", "rq.SimpleWorker", "--url", url,
-                     "--max-jobs", "500"], stdout=log, stderr=log))
+                     "--max-jobs", "500"], stdout=log, stderr=log)] = peer
 
     def collect(self) -> bool:
         """Returns whether all jobs are done."""
@@ -58,12 +63,13 @@ class Jobs:
     def step(self) -> None:
         self.cluster.is_ending.wait(0.2)
         self.collect()
-        if len(self.open) < 100:
-            self.count += 1
-            with self.cluster.any().redis("queue") as link:
-                rq.Queue(connection=link).enqueue("operator.mul", 3, self.count,
-                                                  job_id=str(self.count), result_ttl=1800)
-            self.open.append((self.count, time.monotonic()))
+        if len(self.open) >= 100:
+            raise UnavailableError("the workers do not keep up")
+        self.count += 1
+        with self.cluster.any().redis("queue") as link:
+            rq.Queue(connection=link).enqueue("operator.mul", 3, self.count,
+                                              job_id=str(self.count), result_ttl=900)
+        self.open.append((self.count, time.monotonic()))
 
     def finish(self) -> None:
         retry("all jobs finish", self.collect)
