@@ -110,8 +110,9 @@ struct resp_peer {
     struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
     uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
     int64_t slow_us;                      /* what they took at least; -1: none is kept */
-    uint32_t slow_max;                    /* how many are shown */
-    unsigned notify;                      /* NOTIFY_*: the enabled keyspace notifications */
+    bool has_maxmemory; /* CONFIG SET has set it, and has thus asked for Redis' rules */
+    uint32_t slow_max;  /* how many are shown */
+    unsigned notify;    /* NOTIFY_*: the enabled keyspace notifications */
     struct resp_stats stats;
     struct list moves;       /* the runs of blocked moves that have been woken (resp_wait.c) */
     instant paused_until;    /* CLIENT PAUSE */
@@ -367,12 +368,14 @@ static inline bool resp_is_isolated(const struct edge *edge)
     return resp_is_cluster(edge) && edge->config.isolated &&
            edge->config.isolated(edge->config.context);
 }
-/* resp_is_full returns whether the quota of the client's database has no space for another key. */
+/* resp_is_full returns whether the quota of the client's database has no space for another key,
+ * and commands are to be refused by their names as in Redis. Otherwise only growth is refused. */
 static inline bool resp_is_full(const struct resp *resp)
 {
     const struct edge_config *config = &resp->base.edge->config;
 
-    return config->full && config->full(config->context, slice_of(resp->ns, resp->ns_size));
+    return resp_peer(resp->base.edge)->has_maxmemory && config->full &&
+           config->full(config->context, slice_of(resp->ns, resp->ns_size));
 }
 #define RESP_OOM "OOM command not allowed when used memory > 'maxmemory'."
 /* resp_memory_now tells how much memory the peer has. */

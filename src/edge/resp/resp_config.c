@@ -156,6 +156,7 @@ static enum resp_verdict config_set(struct resp_call *call)
     }
     if (is_first && (wish.space.changes_quota || wish.space.changes_eviction))
         return config_set_quota(call, &wish.space);
+    peer->has_maxmemory |= wish.space.changes_quota;
     peer->notify = wish.notify;
     peer->slow_us = wish.slow_us;
     peer->slow_max = (uint32_t)wish.slow_max;

@@ -317,8 +317,10 @@ TEST(test_a_full_database_refuses_growth_in_a_transaction)
 {
     struct owner *owner = owner_open();
 
-    (void)owner_ask_all(owner, "SET a 1;MULTI;SET b 1");
-    owner->client.conn->edge->config.full = is_full;
+    owner->client.conn->edge->config.full = is_full; /* by itself, this refuses nothing by name */
+    assert_has(owner_ask_all(owner, "MULTI;SET a 1;DECR n;EXEC"), "*2\r\n+OK\r\n:-1\r\n");
+    (void)owner_ask_all(owner, "MULTI;SET b 1");
+    resp_peer(owner->client.conn->edge)->has_maxmemory = true;
     assert_has(owner_ask(owner, "EXEC"), "-EXECABORT Transaction discarded because of: OOM ");
     assert_has(owner_ask_all(owner, "MULTI;DEL a;LPUSH b 1;EXEC"),
                "+QUEUED\r\n-" RESP_OOM "\r\n-EXECABORT ");
@@ -332,6 +334,7 @@ TEST(test_a_full_database_refuses_growth_before_the_first_write_of_a_script)
     struct owner *owner = owner_open();
 
     owner->client.conn->edge->config.full = is_full;
+    resp_peer(owner->client.conn->edge)->has_maxmemory = true;
     assert_has(owner_ask(owner, "EVAL redis.call('set',KEYS[1],1) 1 a"), "-" RESP_OOM);
     owner_says(owner, "EVAL redis.call('del','b')return~redis.call('incr','a') 1 a", ":1\r\n");
     assert_has(owner_ask(owner, "EVAL #!lua\nreturn~1 0"), "-" RESP_OOM);
