@@ -188,7 +188,7 @@ enum meta_tag {
     /* The tags from 6 to 14 belong to files.h. */
     META_DESCRIPTION = 15, /* of the body, for files.h; an edit of the body removes it */
     META_FLAGS = 16,       /* Consul's Flags, a u64 */
-    /* Consul's lock on a strong key. Later writes keep it, and a held key does not expire:
+    /* Consul's lock on a strong key. Later writes keep it until the key is deleted or expires:
      * deletes u8 | session 16 bytes, zero if none | lock delay in ms u16 | LockIndex u32 */
     META_LOCK = 17,
 };

@@ -20,7 +20,7 @@ static enum status coord_copy(struct node *node, struct node_task *task, struct 
     value.meta = writer_done(&meta);
     value.expires = task->coord.expires =
         task->coord.is_second ? old->expires : node_expiry(node, &task->op);
-    node_created_keep(node, old, &value);
+    node_created_keep(node, old, &value, 0);
     return crdt_object_write(object, NULL, dot.actor, dot.stamp, &value);
 }
 
@@ -82,7 +82,8 @@ static enum status coord_replace(struct node *node, struct node_task *task,
         value.body = op->kv.body;
         value.body_size = (uint32_t)op->kv.body.size;
         value.expires = node_expiry(node, op);
-        node_created_keep(node, task->coord.is_created ? NULL : &seen->values[at], &value);
+        node_created_keep(node, task->coord.is_created ? NULL : &seen->values[at], &value,
+                          value.expires ? node_value_expiry(node, op->ns, node_wall_ms(node)) : 0);
         task->coord.expires = value.expires;
     } else {
         status = node_update_removal(node, op, object, context, &value.body);

@@ -77,11 +77,16 @@ static void created_carry(struct node *node, const struct crdt_value *old, struc
     new->meta = writer_done(&out);
 }
 
-void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new)
+void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new,
+                       uint64_t default_expiry)
 {
+    struct slice holder;
+
     if (old)
         created_carry(node, old, new);
-    if (node_created_holder(new).size > 0)
+    holder = node_created_holder(new);
+    if (holder.size > 0 &&
+        (new->expires == default_expiry || !old || !slice_equal(holder, node_created_holder(old))))
         new->expires = 0;
 }
 

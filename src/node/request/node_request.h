@@ -66,9 +66,11 @@ void node_quorum_outcome(struct node *node, const struct quorum_output *done,
 bool node_coord_found(struct node *node, struct node_task *task, struct slice row_key,
                       const struct slice *row, struct hash16 *before);
 /* Adds the creation of the key to the metadata of `new`, which replaces the live value `old`, if
- * either has META_CREATED. It also keeps the key's META_LOCK, and removes the expiry of a held key.
- * `old` is NULL for a new key (node_created.c). */
-void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new);
+ * either has META_CREATED. It also keeps the key's META_LOCK. A key loses its expiry when it is
+ * acquired, and does not take the namespace's `default_expiry` while it is held. `old` is NULL for
+ * a new key (node_created.c). */
+void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new,
+                       uint64_t default_expiry);
 /* Returns the Consul session that holds the lock on a value, or an empty slice. */
 struct slice node_created_holder(const struct crdt_value *value);
 /* Gives a held key FENCE_HELD (op.h), unless it has a fencing token. */

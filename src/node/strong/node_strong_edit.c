@@ -57,7 +57,7 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
         /* The namespace's TTL starts when a lock is released. */
         if (node_created_holder(&old).size > 0 && value->kind == CRDT_VALUE && value->expires == 0)
             value->expires = call.default_expiry;
-        node_created_keep(node, &old, value);
+        node_created_keep(node, &old, value, call.default_expiry);
     }
     answers->revision = status == STATUS_OK ? task->coord.next.stamp : revision ? revision : 1;
     node_notify_keep(node, task, slice_of(events.items, events.count));

@@ -186,6 +186,23 @@ TEST(test_CL1_an_older_proposer_cannot_overwrite_a_held_key)
     net_delete(net);
 }
 
+TEST(test_a_held_key_takes_only_an_explicit_ttl)
+{
+    struct net *net = strong_net(3);
+    struct op op = locked_put("a", 1), get = strong_op(OP_GET, NULL);
+
+    op.kv.ttl_ms = 500; /* acquiring removes any expiry */
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 1000);
+    assert_int_equal(net_do(net, 1, &get)->status, STATUS_OK);
+    op = strong_op(OP_PUT, "b");
+    op.kv.ttl_ms = 500;
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    net_run(net, 1000);
+    assert_int_equal(net_do(net, 1, &get)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
 TEST(test_a_consul_lock_is_released_on_full_disks)
 {
     struct net *net = strong_net(3);
