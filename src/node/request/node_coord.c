@@ -216,6 +216,15 @@ static bool coord_awaits_rival(struct node *node, struct node_task *task,
     return true;
 }
 
+/* A change of the expiry copies the value under a new dot. A peer that lacks the partition may hold
+ * a value whose tombstone has been collected, so only the quorum `read` shows that one exists. */
+static bool coord_would_revive(struct node *node, const struct node_task *task,
+                               const struct crdt_object *read)
+{
+    return task->op.kv.retime == RETIME_CURRENT && task->coord.is_read_done &&
+           node_lacks_prefix(node, task->hash_prefix) && crdt_object_is_dead(read, 0);
+}
+
 static void coord_write(struct node *node, struct node_task *task, enum status status,
                         struct slice row)
 {
@@ -252,7 +261,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     if (status == STATUS_OK && !task->coord.is_written) {
         if (node_update_rechecks_root(node, task) || node_idempotency_excludes(node, task, object))
             return;
-        status = coord_change(node, task, object);
+        status = coord_would_revive(node, task, more) ? STATUS_MISSING
+                                                      : coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;
         if (task->coord.is_written)
             node_sequencer_wrote(node, task);
