@@ -209,7 +209,8 @@ void node_txn_recover(struct node *node, const struct dot *name, struct slice ns
     stuck = txn_mark_stuck(node, name);
     if (!txn)
         txn_start_recovery(node, stuck, part);
-    else if (txn->phase == PHASE_APPLY && (awaited = node_txn_key(txn, &part)))
+    else if (txn->phase == PHASE_APPLY && txn->in_flight > 0 &&
+             (awaited = node_txn_key(txn, &part)))
         node_txn_send(node, txn, awaited); /* ahead of the keys for which no request waits */
 }
 
