@@ -115,6 +115,27 @@ bool node_takes_batches(struct node *node, struct slice ns)
     return false;
 }
 
+bool node_is_out_of_quota(const struct node *node, struct slice ns)
+{
+    (void)node;
+    (void)ns;
+    return false;
+}
+
+bool node_is_isolated(struct node *node)
+{
+    (void)node;
+    return false;
+}
+
+const uint64_t *node_script_flushes(const struct node *node)
+{
+    static const uint64_t none;
+
+    (void)node;
+    return &none;
+}
+
 bool node_is_ordered(const struct node *node, struct slice ns)
 {
     (void)node;
