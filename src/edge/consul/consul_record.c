@@ -20,7 +20,8 @@
 #define NODE_CHECK "serfHealth"
 #define STARTED_MS 10000u /* after its start, a peer may not have the whole catalog yet */
 
-enum record_health { RECORD_PASSING, RECORD_CRITICAL, RECORD_MISSING };
+/* RECORD_PENDING: critical only because the node has not run the check since it started. */
+enum record_health { RECORD_PASSING, RECORD_PENDING, RECORD_CRITICAL, RECORD_MISSING };
 
 uint64_t consul_record_number(const json_t *record, const char *name)
 {
@@ -54,11 +55,16 @@ static enum record_health instance_health(const struct catalog *catalog,
     struct service_check check;
     struct slice output;
 
-    while (!(instance->flags & SERVICE_GONE) && service_check_next(&in, &check))
-        if (slice_equal(check.id, id))
-            return catalog_check_health(catalog, instance, &check, &output) == HEALTH_CRITICAL
-                       ? RECORD_CRITICAL
-                       : RECORD_PASSING;
+    while (!(instance->flags & SERVICE_GONE) && service_check_next(&in, &check)) {
+        if (!slice_equal(check.id, id))
+            continue;
+        if (catalog_check_health(catalog, instance, &check, &output) != HEALTH_CRITICAL)
+            return RECORD_PASSING;
+        return output.size > 0 || check.kind == CHECK_TTL ||
+                       catalog_external(catalog, instance->home)
+                   ? RECORD_CRITICAL
+                   : RECORD_PENDING;
+    }
     return RECORD_MISSING;
 }
 
@@ -141,12 +147,13 @@ enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *r
     uint64_t id8 = consul_record_number(record, "peer");
     const json_t *seen;
     struct slice id;
+    enum record_health health = record_health(edge, record, &id, NULL);
     size_t i;
 
-    if (record_health(edge, record, &id, NULL) == RECORD_PASSING)
+    if (health == RECORD_PASSING)
         return SESSION_ALIVE;
     if (id8 == edge->config.id8)
-        return SESSION_FAILED;
+        return health == RECORD_PENDING ? SESSION_ALIVE : SESSION_FAILED;
     json_array_foreach(json_object_get(record, "checks"), i, seen)
     {
         if (record_has_newer_failure(edge, id8, seen))

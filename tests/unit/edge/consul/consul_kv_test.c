@@ -300,10 +300,16 @@ static void report(uint64_t stamp, enum health health)
     assert_int_equal(catalog_hear(consul.catalog, &report), STATUS_OK);
 }
 
-static void enter(uint64_t stamp, uint8_t flags)
+static void enter_check(uint64_t stamp, uint8_t flags, enum check_kind kind)
 {
-    struct service_check check = {
-        .id = slice_text("up"), .kind = CHECK_TTL, .interval_ms = 9000, .passes = 1, .fails = 1};
+    struct service_check check = {.id = slice_text("up"),
+                                  .kind = kind,
+                                  .target = slice_text(kind == CHECK_TCP ? "127.0.0.1:1" : ""),
+                                  .first = HEALTH_CRITICAL,
+                                  .interval_ms = 9000,
+                                  .timeout_ms = 1000,
+                                  .passes = 1,
+                                  .fails = 1};
     struct message_service entry = {
         .home = OTHER, .id = slice_text("s"), .stamp = stamp, .flags = flags};
     uint8_t checks[64], record[256];
@@ -316,6 +322,33 @@ static void enter(uint64_t stamp, uint8_t flags)
         &out);
     entry.record = writer_done(&out);
     assert_int_equal(catalog_take(consul.catalog, &entry), STATUS_OK);
+}
+
+static void enter(uint64_t stamp, uint8_t flags)
+{
+    enter_check(stamp, flags, CHECK_TTL);
+}
+
+TEST_ANEW(test_a_check_that_has_not_run_since_a_restart_ends_no_session)
+{
+    struct edge *edge = consul.client.edge;
+    json_t *record =
+        json_pack("{s:{s:[s]},s:I}", "session", "NodeChecks", "up", "peer", (json_int_t)OTHER);
+    const uint8_t states[] = {2, 'u', 'p', HEALTH_CRITICAL, 0, 2, 'n', 'o'};
+
+    edge->config.id8 = OTHER;
+    enter_check(20, 0, CHECK_TCP);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
+    assert_int_equal(
+        catalog_hear(consul.catalog,
+                     &(struct message_health){.home = OTHER,
+                                              .id = slice_text("s"),
+                                              .checker = OTHER,
+                                              .stamp = 30,
+                                              .states = slice_of(states, sizeof states)}),
+        STATUS_OK);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_FAILED);
+    json_decref(record);
 }
 
 TEST_ANEW(test_CL4_an_outdated_catalog_ends_no_session)
