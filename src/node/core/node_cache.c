@@ -1,5 +1,6 @@
 /* node_cache.c: the row cache, in front of the storage engine
  * (docs/internals/storage.md#row-cache). It holds only committed rows, so clients may see them.
+ * Retained versions are written often and read rarely, and are not cached.
  *
  * Of a row that is evicted or too large, a second cache keeps the metadata. That is enough to
  * overwrite the row, or to confirm that another replica has the same copy. Its entries are:
@@ -74,6 +75,8 @@ static void cache_keep(struct node *node, struct slice row_key, struct slice rec
 
 void node_cache_stored(struct node *node, struct slice row_key, struct slice record)
 {
+    if (store_key_is_version(row_key))
+        return;
     store_cache_drop(node->cache.metadata, row_key);
     if (record.size > 0 && node->cache.limit > 0)
         cache_keep(node, row_key, record);
@@ -88,7 +91,7 @@ enum status node_cache_loaded(struct node *node, struct slice row_key, struct sl
 
     /* The engine may already show a queued write whose outcome is not known yet. */
     if (status == STATUS_OK && node->cache.limit > 0 && !node->is_read_only &&
-        !store_pending_get(node->pending, row_key))
+        !store_key_is_version(row_key) && !store_pending_get(node->pending, row_key))
         cache_keep(node, row_key, record);
     return status;
 }

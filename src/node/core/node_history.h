@@ -67,7 +67,6 @@ struct node_history {
     /* A retained row is older than its head, or its time is at most `newest_since` or the entry of
      * `newest` for the hash of its head's name. Owned; NULL until a version is retained. */
     uint64_t *newest, newest_since;
-    uint64_t newest_of_all; /* the largest entry */
 };
 
 /* One version of a head, as a retained row stores it. */

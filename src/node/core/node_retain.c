@@ -36,13 +36,16 @@ void node_retain_changed(struct node *node, struct slice row_key)
         ++*retain_changes(node, row_key);
 }
 
+static uint64_t *retain_newest(struct node *node, uint64_t head_hash)
+{
+    return &node->history.newest[head_hash % HISTORY_HEAD_SLOTS];
+}
+
 static void retain_note(struct node *node, uint64_t head_hash, uint64_t time)
 {
-    uint64_t *newest = &node->history.newest[head_hash % HISTORY_HEAD_SLOTS];
+    uint64_t *newest = retain_newest(node, head_hash);
 
     *newest = *newest > time ? *newest : time;
-    node->history.newest_of_all =
-        node->history.newest_of_all > time ? node->history.newest_of_all : time;
 }
 
 /* An ordinary overwrite leaves a head that is newer than the row it retains, so it notes nothing.
@@ -73,8 +76,7 @@ static bool retain_may_exist(struct node *node, struct slice head, uint64_t time
         history->newest_since = node_stamp(node);
     }
     return !history->newest || time <= history->newest_since || time > node->clock.last ||
-           (time <= history->newest_of_all &&
-            time <= history->newest[hash_xxh64(0, head.data, head.size) % HISTORY_HEAD_SLOTS]);
+           time <= *retain_newest(node, hash_xxh64(0, head.data, head.size));
 }
 
 /* A damaged row counts as absent, like any that a write replaces. */
@@ -112,6 +114,9 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
     struct slice row;
     enum status status;
 
+    if (node->history.newest) /* this cache miss overlaps with the decoding */
+        __builtin_prefetch(
+            retain_newest(node, hash_xxh64(0, task->op.key.data, task->op.key.size)));
     if (!node_version_of(node, head, &old->version))
         return STATUS_OK; /* nothing is left of a damaged head */
     old->name = effects_copy(node->fx, node_version_name(task->op.key, &old->version, name));
