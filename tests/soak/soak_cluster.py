@@ -13,7 +13,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import redis
+from redis.client import Redis
+from redis.exceptions import RedisError
 
 BUILD = Path(os.environ.get("BUILD", "build")).resolve()
 OLD = Path(os.environ.get("OLD", BUILD)).resolve()
@@ -32,7 +33,7 @@ class ViolationError(Exception):
     """The cluster has broken a promise."""
 
 
-FAILURES = (UnavailableError, OSError, http.client.HTTPException, redis.RedisError)
+FAILURES = (UnavailableError, OSError, http.client.HTTPException, RedisError)
 
 
 def retry(what: str, action: Callable[[], Any], seconds: float = 300) -> Any:
@@ -117,7 +118,7 @@ class Peer:
 
     def redis(self, namespace: str) -> Any:
         """The library does not repeat a command unless it is asked to."""
-        return redis.Redis(port=self.port["resp"], db=namespace, socket_timeout=70)
+        return Redis(port=self.port["resp"], db=namespace, socket_timeout=70)
 
     def usage(self) -> dict[str, int]:
         assert self.process
