@@ -60,11 +60,6 @@ struct host_rocks_sizes host_rocks_sizes(const struct host_rocks_usage *usage)
     uint64_t base = sizes_min(sizes_round(16 * flushed, 16 * MIB, 256 * MIB), space / 8);
     uint64_t level0 = space / (2 * memtable); /* files that fill half of the free space */
     bool is_tight = level0 < 32;
-    /* More files in level 0 mean fewer compactions, but more filters for a read to check. That is
-     * the better trade while the row cache holds most rows, unless the tables are so small that
-     * compactions cost little. */
-    bool is_small = !is_tight && usage->tables > usage->blobs + HOST_MEMTABLE_MIN &&
-                    stored < usage->budget.cache_size / 4;
 
     return (struct host_rocks_sizes){{
         [HOST_SIZE_MEMTABLE] = memtable,
@@ -72,9 +67,7 @@ struct host_rocks_sizes host_rocks_sizes(const struct host_rocks_usage *usage)
         [HOST_SIZE_BLOB_FILE] = sizes_min(space / 8, 64 * MIB),
         [HOST_SIZE_BASE_LEVEL] = base,
         [HOST_SIZE_COMPACTION] = sizes_min(space / 4, 4 * base),
-        [HOST_SIZE_L0_COMPACT] = space == SPACE_MIN ? 2
-                                 : is_small         ? 12
-                                                    : 4,
+        [HOST_SIZE_L0_COMPACT] = space == SPACE_MIN ? 2 : 4,
         [HOST_SIZE_L0_SLOW] = is_tight ? level0 : 20,
         [HOST_SIZE_L0_STOP] = is_tight ? level0 + 1 : 36,
     }};

@@ -33,16 +33,6 @@ TEST(test_sizes_grow_with_the_store)
     assert_int_equal(sizes(100 * GIB, GIB, 20 * GIB).of[HOST_SIZE_BASE_LEVEL], 32 * MIB);
 }
 
-TEST(test_a_store_that_fits_into_the_caches_is_compacted_less_often)
-{
-    struct host_rocks_sizes cached = sizes(100 * GIB, 100 * MIB, 0);
-
-    assert_int_equal(cached.of[HOST_SIZE_L0_COMPACT], 12);
-    assert_true(cached.of[HOST_SIZE_L0_COMPACT] < cached.of[HOST_SIZE_L0_SLOW]);
-    assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_L0_COMPACT], 4);
-    assert_int_equal(sizes(128 * MIB, 100 * MIB, 0).of[HOST_SIZE_L0_COMPACT], 4);
-}
-
 /* storage.min_free keeps 3/8 of its size for flushes, and level 0 must fit into what is free. */
 TEST(test_sizes_shrink_with_the_free_space)
 {
