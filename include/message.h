@@ -102,10 +102,11 @@ struct self_record {
 #define FEATURE_PORTABLE_HLL FEATURE_WITNESS /* adds to portable HyperLogLogs; same release */
 #define FEATURE_COPIES FEATURE_WITNESS       /* reads META_COPY; same release */
 #define FEATURE_LARGE_TXN 65536u /* recovers transactions of more than TXN_PARTS_MAX keys */
-#define SELF_LEFT 1u             /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u             /* its disk takes no new values */
-#define SELF_NO_RESERVE 4u       /* its disk takes no repairs either */
-#define SELF_LOST_ROWS 8u        /* it may have lost rows that have no other replica */
+#define FEATURE_RETRY_TEXT FEATURE_LARGE_TXN /* knows struct row_retry; same release */
+#define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u                         /* its disk takes no new values */
+#define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */
+#define SELF_LOST_ROWS 8u                    /* it may have lost rows that have no other replica */
 
 enum place_state {
     PLACE_JOINING = 1,

@@ -191,6 +191,7 @@ enum meta_tag {
     /* Consul's lock on a strong key. Later writes keep it until the key is deleted or expires:
      * deletes u8 | session 16 bytes, zero if none | lock delay in ms u16 | LockIndex u32 */
     META_LOCK = 17,
+    /* The tag 18 belongs to rows.h. */
 };
 
 /* Values of a strong key's fence (struct op_kv) that belong to no fencing token. An older proposer
@@ -520,6 +521,7 @@ struct op {
     struct slice key;             /* a row name; empty: the request concerns no single key */
     struct slice session;         /* the client's session token, or "new"; empty: none */
     struct slice idempotency;     /* the idempotency key; empty: none */
+    struct slice retry_text;      /* the same key, after the core has replaced it with its hash */
     uint64_t client;              /* a hash of the client's address, the same at every peer */
     uint64_t lock;                /* the id of the namespace lock under which it runs; 0: none */
     uint64_t at;                  /* a read shows this time (op_time_of); 0: the present */

@@ -5,6 +5,7 @@
 #include "prefix.h"
 
 #include "bounds.h"
+#include "txn.h"
 
 /* Tells whether a row of this namespace and name may be. */
 static bool row_is_named(const struct row *row)
@@ -60,4 +61,40 @@ enum status row_read(struct reader *in, struct row *row)
     *row = (struct row){0};
     in->is_bad = true;
     return STATUS_BAD;
+}
+
+/* The name is "once-" and hex digits for a transaction, and otherwise KEY 0 0 'I' HASH. */
+bool row_is_retry(const struct row *row)
+{
+    const uint8_t *path = memchr(row->name.data, 0, row->name.size);
+
+    if (txn_is_record(row->ns))
+        return !txn_is_record_row(row->ns, row->name) && row->name.size > 2 * sizeof(struct hash16);
+    return path && row->name.data + row->name.size - path == 3 + sizeof(struct hash16) &&
+           path[1] == 0 && path[2] == 'I';
+}
+
+void row_retry_write(struct writer *out, const struct row_retry *retry)
+{
+    write_u8(out, ROW_RETRY_TAG);
+    write_u16(out, (uint16_t)(sizeof(retry->request) + 1 + retry->text.size + retry->scope.size));
+    write_bytes(out, &retry->request, sizeof(retry->request));
+    write_u8(out, (uint8_t)retry->text.size);
+    write_slice(out, retry->text);
+    write_slice(out, retry->scope);
+}
+
+bool row_retry_read(struct slice ns, struct slice meta, struct slice body, struct row_retry *retry)
+{
+    struct reader in = reader_over(txn_is_record(ns) ? body : meta);
+
+    (void)read_slice(&in, txn_is_record(ns) ? ROW_RETRY_TXN_AT : 0);
+    if (read_u8(&in) != ROW_RETRY_TAG)
+        return false;
+    in = reader_over(read_slice(&in, read_u16(&in)));
+    read_bytes(&in, &retry->request, sizeof(retry->request));
+    retry->text = read_slice(&in, read_u8(&in));
+    retry->scope = read_slice(&in, reader_left(&in));
+    return !in.is_bad && retry->text.size <= IDEMPOTENCY_SIZE_MAX &&
+           retry->scope.size <= (txn_is_record(ns) ? NS_SIZE_MAX : ROW_NAME_SIZE_MAX);
 }

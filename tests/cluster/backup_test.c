@@ -168,6 +168,42 @@ static void verify_others(void)
     }
 }
 
+/* Sends requests that are each applied once, however often this is called. */
+static void send_idempotent(void)
+{
+    static const char *const requests[][2] = {
+        {"/v1/crdt/test/once?add=1", ""},
+        {"/v1/crdt/strong/once?add=1", ""},
+        {"/v1/crdt/test/fields", "{\"map\":{\"update\":{\"a\":{\"counter\":{\"add\":1}},\"b\":{"
+                                 "\"counter\":{\"add\":1}}}}}"},
+        {"/v1/txn/strong", "{\"then\":[{\"put\":\"a\",\"data\":\"first\"},{\"delete\":\"b\"}]}"}};
+    char fields[96];
+
+    for (unsigned i = 0; i < 4 * 5; i++) { /* some peers forward the request */
+        struct client_request request = {"POST", requests[i % 4][0], fields, requests[i % 4][1],
+                                         strlen(requests[i % 4][1])};
+
+        snprintf(fields, sizeof fields,
+                 "Idempotency-Key: k%u\r\nContent-Type: application/json\r\n", i / 4);
+        expect_has(client_ask(&cluster.peers[i / 4 % cluster.count].client, &request), "");
+    }
+}
+
+static void verify_retries(void)
+{
+    struct client *client = &cluster.peers[0].client;
+    struct client_request other = {"POST", "/v1/crdt/test/once?add=2", "Idempotency-Key: k0\r\n",
+                                   "", 0};
+
+    expect_has(client_put(client, "/v1/kv/strong/a", "later", NULL), "");
+    send_idempotent();
+    assert_int_equal(client_ask(client, &other).status, 409);
+    expect_has(client_get(client, "/v1/crdt/test/once"), "\"value\":5");
+    expect_has(client_get(client, "/v1/crdt/strong/once"), "\"value\":5");
+    expect_has(client_get(client, "/v1/crdt/test/fields"), "\"a\":5,\"b\":5");
+    expect_has(client_get(client, "/v1/kv/strong/a"), "later");
+}
+
 /* Three peers that never heard of the five. */
 static void open_another(void)
 {
@@ -253,6 +289,7 @@ TEST_ANEW(test_S8_everything_comes_back_elsewhere)
     fill_others();
     settings_put();
     lock_put();
+    send_idempotent();
     back_up();
     cluster_close();
     open_another();
@@ -261,6 +298,7 @@ TEST_ANEW(test_S8_everything_comes_back_elsewhere)
     keys_verify();
     verify_others();
     verify_settings();
+    verify_retries();
     assert_true(lock_get(&cluster.peers[1]) > saved_token);
     assert_int_equal(proc_wait(run_tool("restore", archive, &cluster), 60000), 0); /* again */
     verify_others();

@@ -56,10 +56,22 @@ struct slice cli_row_key(struct slice name)
     return slice_of(name.data, strnlen((const char *)name.data, name.size));
 }
 
+/* Returns whether a row is the idempotency key of a transaction in the namespace `ns`. */
+static bool restore_is_retry_in(const struct row *row, struct slice ns)
+{
+    static struct crdt_object object;
+    struct row_retry retry;
+
+    return txn_is_record(row->ns) && row_is_retry(row) &&
+           crdt_object_decode(row->object, &object) == STATUS_OK && object.value_count > 0 &&
+           row_retry_read(row->ns, SLICE_NONE, object.values[0].body, &retry) &&
+           slice_equal(retry.scope, ns);
+}
+
 static bool restore_selects(const struct restore *restore, const struct row *row)
 {
     if (restore->ns[0] && !slice_equal(row->ns, slice_text(restore->ns)))
-        return false;
+        return restore->name.size == 0 && restore_is_retry_in(row, slice_text(restore->ns));
     return restore->name.size == 0 ||
            (restore->is_prefix ? slice_has_prefix(cli_row_key(row->name), restore->name)
                                : slice_equal(cli_row_key(row->name), restore->name));

@@ -6,7 +6,6 @@
 #include "crdt.h"
 #include "date.h"
 #include "rows.h"
-#include "txn.h"
 
 void cli_seeded_open(struct cli_seeded *seeded)
 {
@@ -19,23 +18,14 @@ void cli_seeded_close(struct cli_seeded *seeded)
     buffer_close(&seeded->sketches);
 }
 
-/* The record of an idempotent write is named KEY 0 0 'I' HASH. A mutex has no hash. */
-static bool seeded_is_idempotency_key(const struct row *row)
-{
-    size_t path = cli_row_key(row->name).size + 1;
-
-    if (txn_is_record(row->ns))
-        return !txn_is_record_row(row->ns, row->name);
-    return row->name.size > path + 2 && row->name.data[path] == 0 &&
-           row->name.data[path + 1] == 'I';
-}
-
 void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crdt_object *object)
 {
+    struct row_retry retry;
     struct crdt_hll hll;
 
     for (unsigned i = 0; i < object->value_count; i++)
-        if (object->values[i].expires > seeded->retries_until_ms && seeded_is_idempotency_key(&row))
+        if (object->values[i].expires > seeded->retries_until_ms && row_is_retry(&row) &&
+            !row_retry_read(row.ns, object->values[i].meta, object->values[i].body, &retry))
             seeded->retries_until_ms = object->values[i].expires;
     if (!(crdt_object_types(object) & 1u << CRDT_HLL))
         return;
@@ -66,8 +56,8 @@ void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, c
     if (may_be_retried) {
         date_rfc3339(seeded->retries_until_ms, until);
         fprintf(stderr,
-                "warning: an Idempotency-Key is valid in one cluster only, and the backup comes "
-                "from another. Until %.24s, its clients may still retry writes that it contains. "
+                "warning: an older version took part in writes with an Idempotency-Key in another "
+                "cluster. Until %.24s, their clients may still retry them. "
                 "Do not let them retry here: the writes would be applied again.\n",
                 until);
     }

@@ -3,6 +3,7 @@
 #define GOSSAMER_NODE_BULK_IMPL_H
 
 #include "node_bulk.h"
+#include "rows.h"
 
 /* node_collect.c */
 void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item);
@@ -108,5 +109,8 @@ void node_values_scanned(struct node *node, struct node_group *group, uint32_t p
                          const struct result *page);
 bool node_values_step(struct node *node, struct node_group *group);
 bool node_values_show(struct node *node, struct node_group *group);
+
+/* Returns the name that an archived row has in this cluster (node_restore_name.c). */
+struct slice node_restore_name(struct node *node, const struct row *row);
 
 #endif

@@ -156,7 +156,7 @@ static void restore_fill(struct node *node, struct node_task *task)
             restore_is_internal(row.ns, row.name) ? 0 : task->op.restore.replace_id;
         op.writer = task->op.writer;
         op.ns = row.ns;
-        op.key = row.name;
+        op.key = node_restore_name(node, &row);
         child = node_replica_task(node, TASK_ROW, &op, row.object);
         if (!child) {
             if (task->restore.open == 0) /* else those in work make room */

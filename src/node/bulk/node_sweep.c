@@ -9,15 +9,12 @@ static void sweep_once(struct node *node, const struct node_group *group, struct
                        struct op *op)
 {
     struct slice once = group->parent->op.idempotency;
-    size_t size = once.size + name.size;
-    struct writer out = effects_writer(node->fx, size);
     struct hash16 hash;
 
     if (once.size == 0)
         return;
-    write_slice(&out, once);
-    write_slice(&out, name);
-    hash = hash_sip128(node->founding.hash_seed, out.data, out.size);
+    hash = node_idempotency_row_hash(node, once, name);
+    op->retry_text = group->parent->op.retry_text;
     op->idempotency = effects_copy(node->fx, slice_of(hash.bytes, sizeof(hash.bytes)));
 }
 

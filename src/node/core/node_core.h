@@ -204,6 +204,11 @@ uint8_t node_op_type_byte(const struct op *op);
 /* Names the operation: equal for every try, different for every namespace, key and client token.
  * All clients are one as long as there is one token. */
 void node_idempotency_name(struct node *node, struct node_task *task);
+/* Returns that hash for the Idempotency-Key `text` of a request. */
+struct hash16 node_idempotency_hash(const struct node *node, struct slice ns, struct slice key,
+                                    struct slice text);
+/* Returns the hash for one row of a request for several, whose own hash is `request`. */
+struct hash16 node_idempotency_row_hash(struct node *node, struct slice request, struct slice name);
 /* Returns whether it is a delete that leaves no history. */
 bool node_op_is_purge(const struct op *op);
 /* Tells whether an operation writes: it has an outcome, and may have an idempotency key. */

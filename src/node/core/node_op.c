@@ -46,11 +46,11 @@ static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
 
 bool node_op_keep(struct op *kept, struct blob **memory, const struct op *op)
 {
-    struct slice *parts[4 + FAMILY_SLICES_MAX] = {&kept->ns, &kept->key, &kept->session,
-                                                  &kept->idempotency};
+    struct slice *parts[5 + FAMILY_SLICES_MAX] = {&kept->ns, &kept->key, &kept->session,
+                                                  &kept->idempotency, &kept->retry_text};
     const uint16_t *offsets = FAMILY_SLICES[op->kind];
     size_t size = 0, at = 0;
-    unsigned count = 4;
+    unsigned count = 5;
 
     *kept = *op;
     for (unsigned i = 0; i < FAMILY_SLICES_MAX && offsets[i]; i++)
@@ -70,25 +70,41 @@ bool node_op_keep(struct op *kept, struct blob **memory, const struct op *op)
     return true;
 }
 
-void node_idempotency_name(struct node *node, struct node_task *task)
+struct hash16 node_idempotency_hash(const struct node *node, struct slice ns, struct slice key,
+                                    struct slice text)
 {
-    struct slice text = task->op.idempotency;
     SCRATCH uint8_t room[4 + NS_SIZE_MAX + KEY_SIZE_MAX + IDEMPOTENCY_SIZE_MAX + 2];
     struct writer out = writer_over(room, sizeof(room));
 
-    if (text.size == 0)
-        return;
-    ensure(node_task_runs(task) && task->idempotency.phase == IDEMPOTENCY_NONE);
     write_bytes(&out, "op", 3);
-    write_slice(&out, task->op.ns);
+    write_slice(&out, ns);
     write_u8(&out, 0);
-    write_slice(&out, store_name_key(task->op.key));
+    write_slice(&out, store_name_key(key));
     write_u8(&out, 0);
     write_slice(&out, text);
     ensure(!out.is_full);
-    task->idempotency.name = hash_sip128(node->founding.hash_seed, out.data, out.size);
-    task->op.idempotency =
-        slice_of(task->idempotency.name.bytes, sizeof(task->idempotency.name.bytes));
+    return hash_sip128(node->founding.hash_seed, out.data, out.size);
+}
+
+struct hash16 node_idempotency_row_hash(struct node *node, struct slice request, struct slice name)
+{
+    struct writer out = effects_writer(node->fx, request.size + name.size);
+
+    write_slice(&out, request);
+    write_slice(&out, name);
+    return hash_sip128(node->founding.hash_seed, out.data, out.size);
+}
+
+void node_idempotency_name(struct node *node, struct node_task *task)
+{
+    struct op *op = &task->op;
+
+    if (op->idempotency.size == 0)
+        return;
+    ensure(node_task_runs(task) && task->idempotency.phase == IDEMPOTENCY_NONE);
+    op->retry_text = op->idempotency;
+    task->idempotency.name = node_idempotency_hash(node, op->ns, op->key, op->retry_text);
+    op->idempotency = slice_of(task->idempotency.name.bytes, sizeof(task->idempotency.name.bytes));
 }
 
 bool node_op_is_write(const struct op *op)

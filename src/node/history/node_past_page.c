@@ -6,6 +6,7 @@
  * past->results has the contents that were read later. */
 #include "node_past_impl.h"
 #include "chunk.h"
+#include "rows.h"
 #include "txn.h"
 
 #define PAGE_BYTES_MAX (4u << 20) /* of results; the page then ends early */
@@ -61,6 +62,19 @@ static bool page_is_left_out(const struct result_item *item)
     return !node_history_keeps_row(item->key) || txn_is_record_row(item->ns, item->key);
 }
 
+/* Eventual namespaces are not part of the snapshot. The record of an idempotent write has no
+ * versions. It follows its write, so the snapshot has that write if the record is not newer. */
+static bool page_is_saved_as_is(struct node *node, const struct node_task *task,
+                                const struct result_item *item)
+{
+    if (txn_is_record(item->ns))
+        return false;
+    return !place_spaces_is_strong(node->spaces, item->ns) ||
+           (row_is_retry(&(struct row){.ns = item->ns, .name = item->key}) &&
+            crdt_object_decode(item->object, &node->object_a) == STATUS_OK &&
+            crdt_object_stamp_max(&node->object_a) <= task->op.at);
+}
+
 static void page_keep_scanned(struct node *node, struct node_task *task,
                               const struct result_item *item)
 {
@@ -69,8 +83,7 @@ static void page_keep_scanned(struct node *node, struct node_task *task,
     struct slice contents = item->object;
     struct version version;
 
-    if (task->op.scan.is_backup && !place_spaces_is_strong(node->spaces, item->ns) &&
-        !txn_is_record(item->ns)) {
+    if (task->op.scan.is_backup && page_is_saved_as_is(node, task, item)) {
         page_keep(task->past, &row, item, contents);
         return;
     }

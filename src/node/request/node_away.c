@@ -27,6 +27,20 @@ static struct slice away_etags(const struct op *op, uint8_t buffer[8 * OP_ETAGS_
     return slice_of(buffer, 8 * count);
 }
 
+/* An older peer accepts only the hash of an Idempotency-Key. */
+static struct slice away_idempotency(struct node *node, const struct op *op, uint64_t to)
+{
+    const struct swim_view *view = op->retry_text.size > 0 ? swim_find(node->swim, to) : NULL;
+    struct writer out;
+
+    if (!view || !(view->record->features & FEATURE_RETRY_TEXT))
+        return op->idempotency;
+    out = effects_writer(node->fx, op->idempotency.size + op->retry_text.size);
+    write_slice(&out, op->idempotency);
+    write_slice(&out, op->retry_text);
+    return writer_done(&out);
+}
+
 bool node_away_send(struct node *node, struct node_task *task, uint64_t to, instant until)
 {
     const struct op *op = &task->op;
@@ -53,7 +67,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .ttl_ms = op->kv.ttl_ms,
                .ends_ms = op->kv.expires_ms,
                .session = op->session,
-               .idempotency = op->idempotency,
+               .idempotency = away_idempotency(node, op, to),
                .balance = op->balance,
                .client = op->client,
                .fence_of = op->kv.fence.actor,

@@ -117,6 +117,7 @@ static void idempotency_put(struct node *node, struct node_task *task,
     node_record_write(&out, value);
     ensure(!out.is_full);
     op.kv.body = writer_done(&out);
+    op.kv.meta = node_record_meta(node, task);
     idempotency_ask(node, task, &op, task->idempotency.claim, phase);
 }
 
@@ -146,7 +147,8 @@ static void idempotency_view_add(struct idempotency_view *view, const struct nod
         view->has_own = true;
         return;
     }
-    view->has_mismatch |= memcmp(&value.body, body, sizeof(*body)) != 0;
+    view->has_mismatch |=
+        memcmp(&value.body, body, sizeof(*body)) != 0 && !node_record_is_restored(task, stored);
     if (value.is_done) {
         view->has_done = true;
         view->done = value;

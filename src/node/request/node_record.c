@@ -1,18 +1,19 @@
 /* node_record.c: the row that says what became of an idempotent write (node_idempotency.c): its
  * name beside the key, and its two spellings, a claim and a result. */
 #include "node_request_impl.h"
+#include "rows.h"
 
 #define RECORD_VERSION 1u
 /* In place of is_created: the record ends with the reply to a failed request, not a context. */
 #define RECORD_FAILED 2u
 
-/* What must be the same in a retry. */
-struct hash16 node_record_body(struct node *node, const struct node_task *task)
+/* Hashes what must be the same in a retry. */
+static struct hash16 record_hash(const uint8_t *seed, const struct node_task *task)
 {
     const struct op *op = &task->op;
     uint8_t room[2 + 8 + 2 + ROW_NAME_SIZE_MAX + META_SIZE_MAX + sizeof(struct hash16)];
     struct writer out = writer_over(room, sizeof(room));
-    struct hash16 body = hash_sip128(node->founding.hash_seed, op->kv.body.data, op->kv.body.size);
+    struct hash16 body = hash_sip128(seed, op->kv.body.data, op->kv.body.size);
     struct slice name = slice_of(op->key.data, op->key.size + task->coord.path_size);
 
     write_u8(&out, (uint8_t)op->kind);
@@ -23,7 +24,39 @@ struct hash16 node_record_body(struct node *node, const struct node_task *task)
     write_slice(&out, op->kv.meta);
     write_bytes(&out, body.bytes, sizeof(body.bytes));
     ensure(!out.is_full);
-    return hash_sip128(node->founding.hash_seed, room, out.size);
+    return hash_sip128(seed, room, out.size);
+}
+
+struct hash16 node_record_body(struct node *node, const struct node_task *task)
+{
+    return record_hash(node->founding.hash_seed, task);
+}
+
+struct slice node_record_meta(struct node *node, const struct node_task *task)
+{
+    const struct op *op = &task->op;
+    struct row_retry retry = {.text = op->retry_text};
+    struct hash16 name;
+    struct writer out;
+
+    if (retry.text.size == 0)
+        return SLICE_NONE;
+    retry.request = record_hash(ROW_RETRY_SEED, task);
+    name = node_idempotency_hash(node, op->ns, op->key, retry.text);
+    if (!slice_equal(op->idempotency, slice_of(name.bytes, sizeof(name.bytes))))
+        retry.scope = slice_of(op->key.data, op->key.size + task->coord.path_size);
+    out = effects_writer(node->fx, ROW_RETRY_SIZE + retry.text.size + retry.scope.size);
+    row_retry_write(&out, &retry);
+    return writer_done(&out);
+}
+
+bool node_record_is_restored(const struct node_task *task, const struct crdt_value *stored)
+{
+    struct hash16 request = record_hash(ROW_RETRY_SEED, task);
+    struct row_retry retry;
+
+    return row_retry_read(task->op.ns, stored->meta, stored->body, &retry) &&
+           memcmp(&retry.request, &request, sizeof(request)) == 0;
 }
 
 struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX])

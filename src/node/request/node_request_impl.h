@@ -84,6 +84,10 @@ bool node_gc_is_apart(struct node *node, uint64_t request, const struct quorum_a
 
 /* node_record.c */
 struct hash16 node_record_body(struct node *node, const struct node_task *task);
+/* Returns the metadata of the task's record: a struct row_retry (rows.h), or nothing. */
+struct slice node_record_meta(struct node *node, const struct node_task *task);
+/* Returns whether a record with another hash is that of the task's request in another cluster. */
+bool node_record_is_restored(const struct node_task *task, const struct crdt_value *stored);
 struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX]);
 void node_record_write(struct writer *out, const struct node_record *value);
 bool node_record_read(struct slice bytes, struct node_record *value);

@@ -29,9 +29,14 @@ void node_forward_arrived(struct node *node, const struct node_link *link,
     node_task_asked(node, link->peer, &timed, message);
 }
 
-/* Decodes the two fields of MESSAGE_OP whose meaning depends on the request. */
+/* Decodes the fields of MESSAGE_OP that have several meanings. */
 static void serve_decode_shared(const struct message_op *asked, struct op *op)
 {
+    if (op->idempotency.size > sizeof(struct hash16)) {
+        op->retry_text = slice_of(op->idempotency.data + sizeof(struct hash16),
+                                  op->idempotency.size - sizeof(struct hash16));
+        op->idempotency.size = sizeof(struct hash16);
+    }
     if (op->kind != OP_DELETE)
         op->kv.update = (enum update_kind)asked->type;
     else if (asked->type == TYPE_BYTE_EMPTIED)

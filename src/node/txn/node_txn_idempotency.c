@@ -3,23 +3,33 @@
  * does not exist. A retry finds the result of the first attempt in that key's value. */
 #include "field.h"
 #include "node_txn_impl.h"
+#include "rows.h"
 
-#define IDEMPOTENCY_TTL_MS 600000                    /* as in node_idempotency.c */
-#define IDEMPOTENCY_SIZE (1 + sizeof(struct hash16)) /* then u8 | hash of the request */
+#define IDEMPOTENCY_TTL_MS 600000 /* as in node_idempotency.c */
+/* The value is: then u8 | hash of the request | struct row_retry, which older peers would reject */
+#define IDEMPOTENCY_VALUE_MAX                                                                      \
+    (ROW_RETRY_TXN_AT + ROW_RETRY_SIZE + IDEMPOTENCY_SIZE_MAX + NS_SIZE_MAX)
 
 bool node_txn_is_idempotency(const struct txn_part *part)
 {
     return txn_is_record(part->ns);
 }
 
-/* Returns the step that sets the key. `buffer` has IDEMPOTENCY_SIZE bytes, for the value. */
-static struct edit_step idempotency_step(bool is_then, uint8_t *buffer)
+/* Encodes the value of the key into `buffer`, for the branch `else`. */
+static struct slice idempotency_value(const struct node *node, const struct op *op,
+                                      uint8_t buffer[IDEMPOTENCY_VALUE_MAX])
 {
-    buffer[0] = is_then;
-    return (struct edit_step){.kind = EDIT_SET,
-                              .flags = EDIT_TTL | EDIT_QUIET,
-                              .number = IDEMPOTENCY_TTL_MS,
-                              .text = slice_of(buffer, IDEMPOTENCY_SIZE)};
+    struct slice request = op->kv.body;
+    struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
+    struct row_retry retry = {hash_sip128(ROW_RETRY_SEED, request.data, request.size),
+                              op->retry_text, op->ns};
+    struct writer out = writer_over(buffer, IDEMPOTENCY_VALUE_MAX);
+
+    write_u8(&out, false);
+    write_bytes(&out, &hash, sizeof(hash));
+    if (node_all_have(node, FEATURE_RETRY_TEXT))
+        row_retry_write(&out, &retry);
+    return writer_done(&out);
 }
 
 /* Returns whether a peer of an older version may have stored an idempotency key that has not
@@ -46,8 +56,10 @@ struct slice node_txn_with_idempotency(struct node *node, struct node_task *task
     const struct edit_step before = {.kind = EDIT_GET};
     const struct edit_step fresh = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
     struct slice request = task->op.kv.body;
-    struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
-    uint8_t value[2][IDEMPOTENCY_SIZE], steps[2][3 * EDIT_STEP_SIZE + IDEMPOTENCY_SIZE];
+    struct edit_step set = {
+        .kind = EDIT_SET, .flags = EDIT_TTL | EDIT_QUIET, .number = IDEMPOTENCY_TTL_MS};
+    SCRATCH uint8_t value[IDEMPOTENCY_VALUE_MAX],
+        steps[2][3 * EDIT_STEP_SIZE + IDEMPOTENCY_VALUE_MAX];
     char name[5 + 2 * sizeof(struct hash16)] = "once-"; /* longer than the name of a record */
     struct txn_part part = {.ns = slice_text(TXN_NAMESPACE), .type = UPDATE_EDIT};
     struct writer out;
@@ -59,10 +71,9 @@ struct slice node_txn_with_idempotency(struct node *node, struct node_task *task
     node_idempotency_name(node, task);
     field_put_hex(task->op.idempotency.data, sizeof(struct hash16), name + 5);
     part.key = slice_of(name, sizeof(name));
+    set.text = idempotency_value(node, &task->op, value);
     for (unsigned side = 0; side < 2; side++) {
-        struct edit_step set = idempotency_step(side == 0, value[side]);
-
-        memcpy(value[side] + 1, hash.bytes, sizeof(hash.bytes));
+        value[0] = side == 0;
         out = writer_over(steps[side], sizeof(steps[side]));
         if (side == 0) {
             edit_put(&out, &before);
@@ -71,7 +82,7 @@ struct slice node_txn_with_idempotency(struct node *node, struct node_task *task
         edit_put(&out, &set);
         *(side == 0 ? &part.then : &part.other) = writer_done(&out);
     }
-    task->op.idempotency = SLICE_NONE; /* the record of an ordinary write is not needed */
+    task->op.idempotency = task->op.retry_text = SLICE_NONE; /* it needs no ordinary record */
     out = effects_writer(node->fx, request.size + 2 * txn_part_size(&part) + 1);
     write_slice(&out, request);
     if (replicas == 0 || idempotency_needs_default(node, part.key))
@@ -88,10 +99,17 @@ enum status node_txn_repeated(struct node *node, struct slice request, struct sl
     struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
     struct reader in = reader_over(answers);
     struct edit_answer first = edit_take_answer(&in);
+    struct row_retry retry;
 
-    if (first.kind != ANSWER_TEXT || first.text.size != IDEMPOTENCY_SIZE)
+    if (first.kind != ANSWER_TEXT || first.text.size < ROW_RETRY_TXN_AT)
         return STATUS_CORRUPT;
     *is_then = first.text.data[0];
-    return memcmp(first.text.data + 1, hash.bytes, sizeof(hash.bytes)) == 0 ? STATUS_OK
-                                                                            : STATUS_MISMATCH;
+    if (memcmp(first.text.data + 1, &hash, sizeof(hash)) == 0)
+        return STATUS_OK;
+    /* The key may have been restored from another cluster. */
+    hash = hash_sip128(ROW_RETRY_SEED, request.data, request.size);
+    return row_retry_read(slice_text(TXN_NAMESPACE), SLICE_NONE, first.text, &retry) &&
+                   memcmp(&retry.request, &hash, sizeof(hash)) == 0
+               ? STATUS_OK
+               : STATUS_MISMATCH;
 }
