@@ -3,6 +3,9 @@
 #include "node_request_impl.h"
 
 #define CREATED_FIELD_SIZE (3u + 8u)
+#define LOCK_DELETES_AT 3u /* offsets in a META_LOCK field with its tag and length */
+#define LOCK_INDEX_AT 22u
+#define LOCK_FIELD_SIZE 26u
 
 /* Removes META_CREATED, the last field, from `meta` and reads it. False: there is none. */
 static bool created_take(struct slice *meta, uint64_t *created)
@@ -18,6 +21,13 @@ static bool created_take(struct slice *meta, uint64_t *created)
         }
     }
     return false;
+}
+
+static void created_put(struct writer *out, uint64_t created)
+{
+    write_u8(out, META_CREATED);
+    write_u16(out, sizeof(created));
+    write_u64(out, created);
 }
 
 /* Returns the META_LOCK field with its tag and length, or an empty slice. */
@@ -70,10 +80,8 @@ static void created_carry(struct node *node, const struct crdt_value *old, struc
     /* Other APIs do not check whether the session has already ended, so its end must not delete
      * the value that they write. */
     if (lock.size > 0 && !is_wanted)
-        out.data[meta.size + 3] = false;
-    write_u8(&out, META_CREATED);
-    write_u16(&out, sizeof(first));
-    write_u64(&out, first);
+        out.data[meta.size + LOCK_DELETES_AT] = false;
+    created_put(&out, first);
     new->meta = writer_done(&out);
 }
 
@@ -88,6 +96,37 @@ void node_created_keep(struct node *node, const struct crdt_value *old, struct c
     if (holder.size > 0 &&
         (new->expires == default_expiry || !old || !slice_equal(holder, node_created_holder(old))))
         new->expires = 0;
+}
+
+void node_created_restore(struct node *node, const struct crdt_value *present,
+                          struct crdt_value *past)
+{
+    struct slice now = created_lock(present->meta), then = created_lock(past->meta);
+    struct slice meta = past->meta, before = present->meta;
+    uint8_t lock[LOCK_FIELD_SIZE] = {META_LOCK, 0, LOCK_FIELD_SIZE - 3};
+    uint64_t created = 0;
+    struct writer out;
+
+    if (past->kind != CRDT_VALUE || (now.size != sizeof(lock) && then.size != sizeof(lock)))
+        return;
+    if (now.size == sizeof(lock))
+        memcpy(lock, now.data, sizeof(lock));
+    if (then.size == sizeof(lock) && then.data[LOCK_DELETES_AT] &&
+        node_created_holder(past).size > 0 && node_created_holder(present).size == 0) {
+        *past = (struct crdt_value){.kind = CRDT_TOMBSTONE};
+        return;
+    }
+    if (then.size == sizeof(lock) && memcmp(then.data + LOCK_INDEX_AT, lock + LOCK_INDEX_AT, 4) > 0)
+        memcpy(lock + LOCK_INDEX_AT, then.data + LOCK_INDEX_AT, 4);
+    if (!created_take(&meta, &created))
+        (void)created_take(&before, &created);
+    if (then.size > 0) /* only META_CREATED follows it */
+        meta.size = (size_t)(then.data - meta.data);
+    out = effects_writer(node->fx, meta.size + sizeof(lock) + CREATED_FIELD_SIZE);
+    write_slice(&out, meta);
+    write_bytes(&out, lock, sizeof(lock));
+    created_put(&out, created);
+    past->meta = writer_done(&out);
 }
 
 void node_created_fence(const struct crdt_object *object, struct crdt_order *order)

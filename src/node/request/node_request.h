@@ -73,6 +73,11 @@ void node_created_keep(struct node *node, const struct crdt_value *old, struct c
                        uint64_t default_expiry);
 /* Returns the Consul session that holds the lock on a value, or an empty slice. */
 struct slice node_created_holder(const struct crdt_value *value);
+/* Prepares the value `past` of a restore or rollback to replace `present`, which may be a
+ * tombstone. It gets the present holder, if any, and the higher LockIndex. It becomes a tombstone
+ * if it was to be deleted at the end of a session that no longer holds it. */
+void node_created_restore(struct node *node, const struct crdt_value *present,
+                          struct crdt_value *past);
 /* Gives a held key FENCE_HELD (op.h), unless it has a fencing token. */
 void node_created_fence(const struct crdt_object *object, struct crdt_order *order);
 /* Applies the task's write to `object`. Returns STATUS_OK, or the reason for refusing it. */

@@ -120,7 +120,8 @@ bool rollback_key_add_value(struct rollback_key *key, struct slice name,
 
 /* Decodes a row. Returns false if it is invalid. */
 bool rollback_row_read(struct node *node, struct slice bytes, struct rollback_row *row);
-/* Returns whether a client can see no difference between two valid rows, except for versions. */
+/* Returns whether a client can see no difference between a past row `a` and a present row `b`,
+ * except for versions and Consul's LockIndex. */
 bool rollback_rows_equal(struct node *node, struct slice a, struct slice b);
 /* Returns a copy of the root of a large value in which the actor of each chunk's name is combined
  * with `mask` by XOR, or is 0 if that is. */

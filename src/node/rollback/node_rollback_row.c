@@ -130,8 +130,12 @@ bool rollback_rows_equal(struct node *node, struct slice a_bytes, struct slice b
 
     if (slice_equal(a_bytes, b_bytes))
         return true;
-    if (!row_open(node, a_bytes, a) || !row_open(node, b_bytes, b) ||
-        !object_contains(node, a, b) || !object_contains(node, b, a))
+    if (!row_open(node, a_bytes, a) || !row_open(node, b_bytes, b))
+        return false;
+    if (a->value_count == 1 && b->value_count == 1 &&
+        slice_equal(node_created_holder(a->values), node_created_holder(b->values)))
+        node_created_restore(node, b->values, a->values); /* a rollback keeps the LockIndex */
+    if (!object_contains(node, a, b) || !object_contains(node, b, a))
         return false;
     if (crdt_object_types(a) == 0)
         return true;

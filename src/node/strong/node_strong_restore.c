@@ -3,6 +3,9 @@
 #include "node_strong_impl.h"
 #include "table.h"
 
+/* No client can write more metadata. A row needs the rest for its Paxos state. */
+#define RESTORED_META_MAX (META_SIZE_MAX - 256u)
+
 /* A table without entries counts as absent: its row only remains for watchers. So does one with
  * only the entry named by a zero byte, which the etcd listener writes on any first request. */
 static bool archived_is_absent(const struct crdt_object *object)
@@ -21,14 +24,15 @@ static const char *archived_refusal(const struct op *op, const struct crdt_value
                                     const struct crdt_order *order)
 {
     const struct crdt_value *present = object->values;
+    struct slice holder =
+        node_created_holder(&(struct crdt_value){.kind = CRDT_VALUE, .meta = op->kv.meta});
 
     if (crdt_object_is_dead(object, 0))
         return value->kind == CRDT_TOMBSTONE ? SAVED_SAME : NULL;
     if (present->kind == CRDT_TABLE && table_is_lock(present->body))
         return SAVED_KEPT;
-    /* A Consul lock keeps its holder, unless that holder was itself restored from an older backup.
-     */
-    if (!slice_equal(node_created_holder(present), node_created_holder(value)) &&
+    /* A key that has changed its Consul lock stays, unless it comes from an older backup. */
+    if (!slice_equal(node_created_holder(present), holder) &&
         (crdt_order_origin(order) == order->revision ||
          crdt_order_origin(order) > op->kv.archived.revision))
         return SAVED_KEPT;
@@ -61,6 +65,19 @@ static bool archived_drop_events(struct node *node, struct crdt_value *value, ui
     return true;
 }
 
+/* A restore never grants a Consul lock. As after any release, the namespace's TTL then starts. */
+static void archived_adopt_lock(struct node *node, const struct op *op,
+                                const struct crdt_object *object, struct crdt_value *value)
+{
+    static const struct crdt_value absent = {.kind = CRDT_TOMBSTONE};
+    bool was_held = node_created_holder(value).size > 0;
+
+    node_created_restore(node, crdt_object_is_dead(object, 0) ? &absent : object->values, value);
+    if (was_held && value->kind == CRDT_VALUE && value->expires == 0 &&
+        node_created_holder(value).size == 0)
+        value->expires = node_value_expiry(node, op->ns, node_wall_ms(node));
+}
+
 enum status node_strong_restore(struct node *node, struct node_task *task,
                                 struct crdt_object *object, const struct crdt_order *order)
 {
@@ -78,6 +95,9 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
     if (value.expires > CRDT_EXPIRES_MAX || !crdt_value_is_sound(&value, false))
         return STATUS_BAD;
     task->coord.is_created = false;
+    archived_adopt_lock(node, op, object, &value);
+    if (value.meta.size > op->kv.meta.size && value.meta.size > RESTORED_META_MAX)
+        return STATUS_BAD;
     refusal = archived_refusal(op, &value, object, order);
     if (refusal) {
         node_task_answer(task, slice_text(refusal), revision);

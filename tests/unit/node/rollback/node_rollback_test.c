@@ -50,6 +50,27 @@ TEST(test_a_time_outside_the_history_is_refused)
     net_delete(net);
 }
 
+/* A rollback keeps the LockIndex, so a key that differs only in that is not written. */
+TEST(test_a_lock_index_is_not_rolled_back)
+{
+    struct net *net = history_net();
+    uint8_t meta[3 + 23 + 3 + 8] = {META_LOCK, 0, 23, [25] = 1, META_CREATED, 0, 8};
+    struct op op = {.kind = OP_PUT,
+                    .ns = slice_text("strong"),
+                    .key = slice_text("a/lock"),
+                    .kv = {.body = slice_text("free"), .meta = slice_of(meta, sizeof meta)}};
+    uint64_t then, etag;
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    then = history_moment(net);
+    meta[25] = 2;
+    etag = net_do(net, 0, &op)->etag;
+    assert_int_equal(roll_back(net, "strong", then, false), STATUS_OK);
+    assert_int_equal(history_do(net, OP_GET, "strong", "a/lock", 0)->etag, etag);
+    net_delete(net);
+}
+
 TEST(test_a_key_that_a_consul_session_holds_is_skipped)
 {
     struct net *net = history_net();
