@@ -242,6 +242,32 @@ TEST(test_a_restore_does_not_move_locks)
     expect("GET /v1/kv/freed", "", 200, "'Value':'dg==','Create");
 }
 
+TEST(test_a_restore_grants_no_lock_and_lowers_no_lock_index)
+{
+    char file[256];
+
+    snprintf(file, sizeof file, "%s/locks", cluster.directory);
+    create(1, "");
+    create(2, "{'Behavior':'delete'}");
+    put("PUT /v1/kv/deleted?acquire=$1", true);
+    put("PUT /v1/kv/ephemeral?acquire=$2", true);
+    put("PUT /v1/kv/counted", true);
+    assert_int_equal(run_tool((const char *[4]){"backup", file}), 0);
+    put("DELETE /v1/kv/deleted", true);
+    put("DELETE /v1/kv/ephemeral", true);
+    put("PUT /v1/kv/counted?acquire=$1", true);
+    expect("PUT /v1/kv/counted?release=$1", "later", 200, "true");
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(run_tool((const char *[4]){"restore", file, "--replace", "--yes"}), 0);
+        expect("GET /v1/kv/deleted", "", 200, "'Value':'dg==','Create");
+        expect("GET /v1/kv/ephemeral", "", 404, "");
+        expect("GET /v1/kv/counted", "", 200,
+               "'LockIndex':1,'Key':'counted','Flags':0,'Value':'dg=='");
+    }
+    put("PUT /v1/kv/deleted?acquire=$2", true);
+    expect("GET /v1/kv/deleted", "", 200, "'LockIndex':2");
+}
+
 static bool expires(const char *key)
 {
     char path[64];
@@ -296,6 +322,17 @@ TEST(test_convert_copies_flags_and_large_strings)
     expect("GET /v1/kv/copied/changed", "", 200, "'Flags':6");
     expect("GET /v1/kv/copied/?keys", "", 200, "copied/large");
     put("DELETE /v1/kv/copied/?recurse", true);
+}
+
+TEST(test_convert_gives_the_default_ttl_to_a_key_with_flags)
+{
+    put("PUT /v1/kv/lasting?flags=5", true);
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "convert", "consul-kv", "copy"}), 0);
+    put("DELETE /v1/kv/lasting", true);
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "set", "consul-kv", "ttl=30d"}), 0);
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "convert", "copy", "consul-kv"}), 0);
+    assert_true(expires("lasting"));
+    assert_int_equal(run_tool((const char *[4]){"namespaces", "set", "consul-kv", "ttl=none"}), 0);
 }
 
 TEST(test_a_critical_check_ends_a_session)

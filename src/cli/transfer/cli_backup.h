@@ -134,6 +134,7 @@ struct slice cli_strong_object(struct buffer *buffer, struct crdt_value value);
 struct cli_converted {
     const char *from, *to; /* namespaces */
     size_t size_min;       /* of the values to copy; 0: those with hidden metadata */
+    uint64_t ttl_ms;       /* the default of the target, for values without a TTL; 0: none */
     unsigned long copied;
     bool is_forbidden; /* the token lacks the scope `admin`, so nothing was copied */
 };

@@ -439,6 +439,19 @@ static unsigned long convert_count(const struct convert *convert)
     return count;
 }
 
+/* Returns the default TTL in a namespace's settings, or 0. It may be too long for cli_duration_ms.
+ */
+static uint64_t convert_default_ttl(const json_t *settings)
+{
+    const char *text = json_string_value(json_object_get(settings, "ttl"));
+    char *unit, one[8];
+    uint64_t count = strtoull(text ? text : "", &unit, 10);
+    long ms;
+
+    snprintf(one, sizeof(one), "1%s", unit);
+    return cli_duration_ms(one, &ms) ? count * (uint64_t)ms : 0;
+}
+
 /* Makes the new namespace strong, unless it is. What has no end gets none there. */
 static int convert_space(struct convert *convert)
 {
@@ -455,6 +468,7 @@ static int convert_space(struct convert *convert)
     if (code == CLI_DONE && reply.status == 200)
         json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
     conflict = json_string_value(json_object_get(json, "conflict"));
+    convert->rows.ttl_ms = convert_default_ttl(json);
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && json && (!conflict || strcmp(conflict, "strong") != 0))

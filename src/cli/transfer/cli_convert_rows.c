@@ -2,6 +2,8 @@
  * hides Consul's flags and limits the size of a value. This reads the rows of the source as a
  * backup does, and restores the selected ones into the target. The restore leaves existing keys
  * alone. */
+#include <time.h>
+
 #include "cli_backup.h"
 #include "crdt.h"
 #include "keyname.h"
@@ -38,6 +40,8 @@ static bool converted_select(const struct cli_converted *job, const struct row *
     winner = &object.values[at];
     *value = (struct crdt_value){
         .body = winner->body, .meta = crdt_copy_meta(winner), .expires = winner->expires};
+    if (value->expires == 0 && job->ttl_ms > 0)
+        value->expires = (uint64_t)time(NULL) * 1000 + job->ttl_ms + 999;
     return job->size_min > 0 ? value->body.size >= job->size_min
                              : converted_has_hidden(value->meta);
 }
