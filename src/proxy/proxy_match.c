@@ -40,6 +40,17 @@ static const struct proxy_route *route_named(const struct proxy *proxy, uint64_t
     return NULL;
 }
 
+/* Returns the most specific route for a normalized path, or NULL. */
+static const struct proxy_route *route_find(const struct proxy *proxy, struct slice host,
+                                            struct slice path)
+{
+    for (uint32_t i = 0; i < proxy->route_count; i++)
+        if (host_matches(proxy->routes[i].route.host, host) &&
+            path_matches(blob_slice(proxy->routes[i].path), path))
+            return &proxy->routes[i];
+    return NULL;
+}
+
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head)
 {
     SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
@@ -49,15 +60,10 @@ const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy
     if (head->routed == proxy->changed)
         return head->route;
     head->routed = proxy->changed;
-    head->route = NULL;
     if (head->route_name != 0)
         return head->route = route_named(proxy, head->route_name);
     (void)route_path_normalize(head->target, false, &path);
-    for (uint32_t i = 0; i < proxy->route_count && !head->route; i++)
-        if (host_matches(proxy->routes[i].route.host, host) &&
-            path_matches(blob_slice(proxy->routes[i].path), writer_done(&path)))
-            head->route = &proxy->routes[i];
-    return head->route;
+    return head->route = route_find(proxy, host, writer_done(&path));
 }
 
 /* --- other routes that an instance might read the path as */
@@ -103,35 +109,72 @@ bool proxy_has_parent_segment(struct slice target)
     return removed.size != kept.size;
 }
 
+/* A request target, as an instance might read it. */
+struct alias_path {
+    struct slice path;
+    bool is_ambiguous;
+    const struct proxy_route *route; /* the one that matches it exactly, or NULL */
+};
+
+/* `buffer` has PROXY_HEAD_MAX bytes. */
+static struct alias_path alias_path_of(const struct alias_search *search, struct slice target,
+                                       uint8_t *buffer)
+{
+    struct writer path = writer_over(buffer, PROXY_HEAD_MAX);
+    bool is_ambiguous = route_path_normalize(target, false, &path) ||
+                        (search->is_for_restrictions && proxy_has_parent_segment(target));
+
+    if (is_ambiguous) {
+        path = writer_over(buffer, PROXY_HEAD_MAX);
+        (void)route_path_normalize(target, true, &path);
+    }
+    return (struct alias_path){writer_done(&path), is_ambiguous, NULL};
+}
+
 /* Express and ASP.NET ignore case, so a more specific route may apply. In an ambiguous path any
  * segment may be the one that ".." removes, so every route that could be left over may apply. */
+static bool alias_matches(const struct alias_search *search, const struct alias_path *alias,
+                          const struct proxy_route *other)
+{
+    struct slice prefix = blob_slice(other->path);
+
+    if (search->is_for_restrictions && prefix.size > 1 && prefix.data[prefix.size - 1] == '/')
+        prefix.size--; /* many frameworks serve "/admin" and "/admin/" alike */
+    return (alias->is_ambiguous || !alias->route || other == alias->route ||
+            proxy_route_rank(other, alias->route) < 0) &&
+           segments_match(prefix, alias->path, alias->is_ambiguous);
+}
+
+/* If the request's route strips its prefix, the instance receives a path that another route may
+ * cover. Routes that lead to the instance's root do not count: the stripping route opens that. */
 static bool aliases_visit(const struct proxy *proxy, struct proxy_head *head,
                           const struct alias_search *search)
 {
     const struct proxy_route *own = proxy_route_of(proxy, head);
-    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
-    struct writer path = writer_over(buffer, sizeof(buffer));
-    bool is_ambiguous = route_path_normalize(head->target, false, &path) ||
-                        (search->is_for_restrictions && proxy_has_parent_segment(head->target));
-    struct slice host = proxy_host_trim(head->host);
+    struct slice host = proxy_host_trim(head->host), target = head->target;
+    SCRATCH uint8_t buffers[2][PROXY_HEAD_MAX];
+    struct alias_path sent, stripped = {0};
+    uint16_t size;
 
     if (!own)
         return true;
-    if (is_ambiguous) {
-        path = writer_over(buffer, sizeof(buffer));
-        (void)route_path_normalize(head->target, true, &path);
+    sent = alias_path_of(search, target, buffers[0]);
+    sent.route = own;
+    if (own->route.strips_prefix && proxy_prefix_find(own, target, &size) && size < target.size) {
+        stripped =
+            alias_path_of(search, slice_of(target.data + size, target.size - size), buffers[1]);
+        stripped.route = route_find(proxy, host, stripped.path);
     }
     for (uint32_t i = 0; i < proxy->route_count; i++) {
         const struct proxy_route *other = &proxy->routes[i];
-        struct slice prefix = blob_slice(other->path);
 
-        if (search->is_for_restrictions && prefix.size > 1 && prefix.data[prefix.size - 1] == '/')
-            prefix.size--; /* many frameworks serve "/admin" and "/admin/" alike */
-        if (other != own &&
-            (search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) &&
-            other->service == own->service && (is_ambiguous || proxy_route_rank(other, own) < 0) &&
-            host_matches(other->route.host, host) &&
-            segments_match(prefix, writer_done(&path), is_ambiguous) &&
+        if (other == own || other->service != own->service ||
+            !(search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) ||
+            !host_matches(other->route.host, host))
+            continue;
+        if ((alias_matches(search, &sent, other) ||
+             (stripped.path.size > 0 && blob_slice(other->path).size > 1 &&
+              !other->route.strips_prefix && alias_matches(search, &stripped, other))) &&
             !search->visit(other, search->context))
             return false;
     }

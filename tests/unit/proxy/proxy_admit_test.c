@@ -232,6 +232,22 @@ TEST_ANEW(test_a_prefix_is_stripped_and_headers_are_replaced)
     assert_starts(admit("a", "/api%2Fx", ""), "400");
 }
 
+TEST_ANEW(test_a_stripped_path_has_the_restrictions_of_its_route)
+{
+    struct route admin = {.path = slice_text("/admin"), .max_body = 5};
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/api"), .strips_prefix = true});
+    lead("b", admin);
+    lead("c", (struct route){.path = slice_text("/"), .max_body = 5});
+    lead("d", (struct route){.path = slice_text("/admin/open")});
+    assert_starts(admit("a", "/api/admin", "Content-Length: 6\r\n"), "413");
+    assert_starts(admit("a", "/api/%41dmin/x?y", "Content-Length: 6\r\n"), "413");
+    assert_starts(admit("a", "/api/admin/open", "Content-Length: 6\r\n"), "GET /admin/open ");
+    assert_starts(admit("a", "/api/users", "Content-Length: 6\r\n"), "GET /users ");
+    assert_starts(admit("a", "/api?/admin", "Content-Length: 6\r\n"), "GET /?/admin ");
+}
+
 TEST_ANEW(test_a_body_is_limited)
 {
     struct proxy_body body = {.framing = PROXY_CHUNKED, .is_limited = true, .allowed = 5};
