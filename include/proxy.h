@@ -161,6 +161,7 @@ struct proxy_target {
     uint32_t open;          /* requests under way */
     struct list idle;       /* of the driver: connections that wait, the newest first */
     uint32_t connections;   /* same: all there are */
+    instant shaken;         /* same: when a TLS handshake last succeeded */
     /* the rest is the table's: */
     uint16_t weight;
     bool is_known, is_live;   /* a route leads to it; it may get requests */

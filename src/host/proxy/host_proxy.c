@@ -130,19 +130,29 @@ static void proxy_doubt(struct host_proxy *proxy, enum host_proxy_wait wait)
     }
 }
 
+/* A burst of requests queues up TLS handshakes at an instance. So the default timeout restarts
+ * whenever the instance completes one, until `proxy.timeout` has passed. */
+static uint64_t proxy_connect_timeout(const struct host_proxy *proxy,
+                                      const struct host_proxy_server *server)
+{
+    uint64_t timeout = proxy->patience[PROXY_WAIT_CONNECT];
+    uint64_t most = proxy->patience[PROXY_WAIT_MOVE];
+
+    if (server->client && server->client->options.connect_timeout_ms > 0)
+        return INSTANT_MS(server->client->options.connect_timeout_ms);
+    if (server->target->shaken <= server->timed.since || most <= timeout)
+        return timeout;
+    return instant_min(timeout + server->target->shaken - server->timed.since, most);
+}
+
 /* How long a connection may wait, in microseconds. */
 static uint64_t proxy_timeout(const struct host_proxy *proxy, struct host_proxy_timed *timed)
 {
-    const struct host_proxy_client *client;
-
     if (timed->wait == PROXY_WAIT_ROUTE)
         return INSTANT_MS(list_entry(timed, struct host_proxy_client, timed)->options.timeout_ms);
-    if (timed->wait != PROXY_WAIT_CONNECT)
-        return proxy->patience[timed->wait];
-    client = list_entry(timed, struct host_proxy_server, timed)->client;
-    return client && client->options.connect_timeout_ms > 0
-               ? INSTANT_MS(client->options.connect_timeout_ms)
-               : proxy->patience[timed->wait];
+    if (timed->wait == PROXY_WAIT_CONNECT)
+        return proxy_connect_timeout(proxy, list_entry(timed, struct host_proxy_server, timed));
+    return proxy->patience[timed->wait];
 }
 
 /* Handles the timeouts of one list. Where routes set timeouts, it is not sorted by deadline. */

@@ -144,6 +144,8 @@ static enum status backend_handshake(struct host_proxy_server *server)
         host_proxy_watch(server->proxy, &server->io, wants_write ? EV_WRITE : EV_READ);
     else if (status != STATUS_OK)
         host_backend_log_failure(server, cause);
+    else
+        server->target->shaken = server->proxy->host->now;
     return status;
 }
 
