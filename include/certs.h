@@ -117,13 +117,14 @@ struct certs_flow {
     bool (*then)(struct certs_flow *flow);
     bool maintains;
     uint64_t serial;
-    char key[CERT_NAME_MAX + 8], text[256];
+    char key[CERT_NAME_MAX + 8], text[CERT_RECORD_MAX];
 };
 
 /* certs_sync brings the mirror up to date. If it `maintains`, it also encrypts the data key with a
  * new cluster key, and deletes the records that no route has needed for a while. */
 void certs_sync(struct certs_flow *flow, bool maintains);
-/* certs_remove deletes the record of a name. Its last result is MISSING if there is none. */
+/* certs_remove deletes the record of a name. If there is none, it is not done, and its last
+ * result is OK, or NO_ORDER in a cluster that has never had a certificate. */
 void certs_remove(struct certs_flow *flow, struct slice name);
 
 struct certs_add {
@@ -131,7 +132,7 @@ struct certs_add {
     struct cert_facts facts; /* the outcome */
     /* Private. */
     unsigned added;
-    char chain[CERT_CHAIN_MAX + 1], key[CERT_KEY_MAX + 1], record[CERT_RECORD_MAX];
+    char chain[CERT_CHAIN_MAX + 1], key[CERT_KEY_MAX + 1];
 };
 /* certs_add stores a certificate under each of its names. It returns NULL, or why it refuses. */
 const char *certs_add(struct certs_add *add, struct slice chain, struct slice key);

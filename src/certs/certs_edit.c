@@ -1,6 +1,7 @@
 /* certs_edit.c: the flows that add and remove a certificate of the operator's, and the steps that
  * precede every write: the namespace must be strong, and have a data key. */
 #include "certs_impl.h"
+#include "edit.h"
 
 /* --- preparing */
 
@@ -72,7 +73,7 @@ static bool add_written(struct flow *base, const struct result *result)
         return false;
     (void)snprintf(key, sizeof key, KEY_NAME "%s", add->facts.names[add->added++]);
     certs_op(&add->base, add_written, OP_PUT, key);
-    base->op.kv.body = slice_text(add->record);
+    base->op.kv.body = slice_text(add->base.text);
     return true;
 }
 
@@ -84,13 +85,13 @@ static bool add_prepared(struct certs_flow *flow)
 
     sodium_memzero(add->key, sizeof add->key);
     cert_set(record, "source", json_string("manual"));
-    size = json_dumpb(record, add->record, sizeof add->record, JSON_COMPACT);
+    size = json_dumpb(record, add->base.text, sizeof add->base.text, JSON_COMPACT);
     json_decref(record);
-    if (size == 0 || size >= sizeof add->record) {
+    if (size == 0 || size >= sizeof add->base.text) {
         flow->error = "the certificate chain is too large, or is not text";
         return false;
     }
-    add->record[size] = 0;
+    add->base.text[size] = 0;
     return add_written(&flow->flow, NULL);
 }
 
@@ -130,15 +131,26 @@ static bool remove_deleted(struct flow *base, const struct result *result)
 {
     struct certs_flow *flow = (struct certs_flow *)base;
 
-    flow->is_done = result->status == STATUS_OK && certs_take(flow, result);
+    struct reader answers =
+        reader_over(result->value_count > 0 ? result->values[0].body : SLICE_NONE);
+
+    flow->is_done = result->status == STATUS_OK && edit_take_answer(&answers).kind != ANSWER_STOP &&
+                    certs_take(flow, result);
     return false;
 }
 
+/* The tombstone is kept, because peers write a record again if it is missing without one. */
 void certs_remove(struct certs_flow *flow, struct slice name)
 {
+    struct writer steps = writer_over(flow->text, sizeof flow->text);
+
     (void)snprintf(flow->key, sizeof flow->key, KEY_NAME "%.*s", (int)name.size, name.data);
     for (char *c = flow->key; *c; c++)
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
-    certs_op(flow, remove_deleted, OP_DELETE, flow->key);
-    flow->flow.op.condition = CONDITION_EXISTS;
+    certs_op(flow, remove_deleted, OP_UPDATE, flow->key);
+    edit_put(&steps, &(struct edit_step){.kind = EDIT_IF_EXISTS});
+    edit_put(&steps,
+             &(struct edit_step){.kind = EDIT_DELETE, .flags = EDIT_TTL, .number = TTL_MAX_MS});
+    flow->flow.op.kv =
+        (struct op_kv){.update = UPDATE_EDIT, .body = writer_done(&steps), .returns_value = true};
 }

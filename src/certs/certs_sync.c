@@ -3,6 +3,7 @@
  *   list all keys --> read those whose entity tag has changed --> maintain one record
  *
  * An entry that the listing lacks is read too, so only a linearizable read removes a certificate.
+ * If that read finds no tombstone either, the record has been lost, and the mirror writes it again.
  */
 #include "certs_impl.h"
 
@@ -97,12 +98,51 @@ static bool sync_maintain(struct certs_flow *flow)
 
 /* --- reading */
 
+static flow_step sync_read;
+
+/* Returns the mirror's copy of the certificate that was read, if all its replicas have been lost.
+ * sync_maintain deletes old certificates without keeping a tombstone. */
+static const json_t *sync_lost(struct certs_flow *flow, const struct result *result)
+{
+    const struct cert_entry *entry = certs_entry(flow->certs, flow->key, false);
+    struct buffer key = {0};
+    bool is_lost = flow->flow.op.kind == OP_GET && result->status == STATUS_MISSING &&
+                   (result->value_count == 0 || result->values[0].revision <= 1) && entry &&
+                   certs_name(entry) &&
+                   (strcmp(cert_text(entry->record, "source"), "manual") == 0 ||
+                    !certs_is_old(flow->certs, entry->record)) &&
+                   certs_open(flow->certs, cert_text(entry->record, "key"), &key);
+
+    certs_wipe(&key);
+    return is_lost ? entry->record : NULL;
+}
+
+/* Another peer may have written the record first, so it is read again. */
+static bool sync_rewritten(struct flow *base, const struct result *result)
+{
+    return (result->status == STATUS_OK || result->status == STATUS_PRECONDITION) &&
+           sync_read(base, NULL);
+}
+
+static bool sync_rewrite(struct certs_flow *flow, const json_t *record)
+{
+    size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
+
+    return size > 0 && size <= sizeof flow->text &&
+           certs_swap(flow, sync_rewritten, flow->key, slice_of(flow->text, size), 0);
+}
+
 static bool sync_read(struct flow *base, const struct result *result)
 {
     struct certs_flow *flow = (struct certs_flow *)base;
     struct certs *certs = flow->certs;
+    const json_t *lost = result ? sync_lost(flow, result) : NULL;
 
-    if (result && !certs_take(flow, result))
+    if (lost && flow->maintains)
+        return sync_rewrite(flow, lost);
+    if (lost)
+        list_remove(&certs_entry(certs, flow->key, false)->in_stale);
+    else if (result && !certs_take(flow, result))
         return false;
     if (!list_is_empty(&certs->stale))
         return certs_op(flow, sync_read, OP_GET,

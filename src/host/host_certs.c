@@ -4,6 +4,7 @@
 #include "host_certs.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -23,7 +24,7 @@ struct host_certs {
     struct host *host;
     ev_timer tick, sleep;
     struct host_https *request; /* in flight; or NULL */
-    bool is_syncing, is_ordering, is_save_failing;
+    bool is_syncing, is_ordering, is_save_failing, has_left;
     instant synced_at;
     char folder[HOST_PATH_SIZE], eab_key[HOST_EAB_KEY_SIZE];
 };
@@ -292,6 +293,25 @@ int host_certs_open(struct host *host, const struct host_sockets *sockets)
     return HOST_EXIT_OK;
 }
 
+void host_certs_leave(struct host *host)
+{
+    if (host->certs_driver)
+        host->certs_driver->has_left = true;
+}
+
+static void certs_delete_folder(struct host_certs *driver)
+{
+    DIR *folder = opendir(driver->folder);
+
+    for (const struct dirent *file; folder && (file = readdir(folder));)
+        (void)unlinkat(dirfd(folder), file->d_name, 0);
+    if (folder)
+        (void)closedir(folder);
+    if (rmdir(driver->folder) != 0 && errno != ENOENT)
+        host_log(&driver->host->log, LEVEL_WARN, "cannot delete %s, which may hold private keys",
+                 driver->folder);
+}
+
 void host_certs_close(struct host *host)
 {
     struct host_certs *driver = host->certs_driver;
@@ -302,6 +322,8 @@ void host_certs_close(struct host *host)
     ev_timer_stop(host->loop, &driver->sleep);
     host_https_cancel(driver->request);
     certs_delete(host->certificates);
+    if (driver->has_left)
+        certs_delete_folder(driver);
     host_wipe(driver->eab_key, sizeof driver->eab_key);
     free(driver);
 }

@@ -10,6 +10,8 @@
 int host_certs_open(struct host *host, const struct host_sockets *sockets);
 /* host_certs_close follows host_flow_close. */
 void host_certs_close(struct host *host);
+/* host_certs_leave makes host_certs_close delete the certificates in the data directory. */
+void host_certs_leave(struct host *host);
 /* host_certs_gauges updates the metrics. */
 void host_certs_gauges(struct host *host);
 

@@ -4,6 +4,7 @@
 #include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
+#include "host_certs.h"
 #include "host_loop.h"
 #include "net/host_conn.h"
 #include "net/host_link.h"
@@ -112,6 +113,8 @@ static void host_effect_stop(struct host *host, const struct effect *effect)
                       reason == STATUS_INVITE_UNKNOWN || reason == STATUS_EXPELLED;
 
     host->is_ended = true;
+    if (reason == STATUS_OK || reason == STATUS_EXPELLED) /* it is no longer a member */
+        host_certs_leave(host);
     host_log(&host->log, is_refused ? LEVEL_ERROR : LEVEL_INFO, "stopping the peer: %s",
              status_text(reason));
     host_stop(host, is_refused            ? HOST_EXIT_CONFIG

@@ -52,6 +52,13 @@ function respondUntilClose(raw) {
   });
 }
 
+// Begins one handshake every 100 ms, like an instance that is short of CPU time.
+let idleAt = 0;
+function acceptSlowly(socket) {
+  idleAt = Math.max(idleAt, Date.now()) + 100;
+  setTimeout(() => servers.good.emit("connection", socket), idleAt - Date.now());
+}
+
 const servers = {
   good: https.createServer(pair("good"), respond).on("upgrade", upgrade),
   h2: http2.createSecureServer(pair("good"), respond),
@@ -61,6 +68,7 @@ const servers = {
   expired: https.createServer(pair("expired"), respond),
   public: https.createServer(pair("public"), respond),
   closing: net.createServer(respondUntilClose),
+  busy: net.createServer({ pauseOnConnect: true }, acceptSlowly),
   plain: net.createServer((socket) => socket.on("error", () => {}).end("HTTP/1.1 400 Bad Request\r\n\r\n")),
   silent: net.createServer((socket) => socket.on("error", () => {})),
 };

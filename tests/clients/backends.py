@@ -10,9 +10,10 @@ import subprocess
 import sys
 import tempfile
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from daemons import BUILD, daemon, free_port, wait_until
+from daemons import BUILD, Daemon, daemon, free_port, wait_until
 
 LARGE = random.Random(1).randbytes((1 << 20) + 123)
 PROTOCOLS: dict[str, list[str]] = {
@@ -233,6 +234,55 @@ def test_a_truncated_response_does_not_look_complete(s):
         return "without close_notify" in s.log()
 
     wait_until("the truncation is logged", is_logged)
+
+
+def test_a_burst_waits_for_a_busy_instance(s):
+    host, start = s.route(s.service("busy")), len(s.log())
+    with ThreadPoolExecutor(28) as pool:
+        replies = [pool.submit(fetch, s.port, host) for _ in range(28)]
+    assert {reply.result()[0] for reply in replies} == {200}
+    assert "timed out" not in s.log()[start:]
+
+
+def test_certificates_outlive_their_only_replica_and_leave_no_file_behind(s):
+    folder, names = s.folder / "cluster", [f"{i}.test" for i in range(24)]
+    folder.mkdir()
+
+    def tool(*words, at=0):
+        return subprocess.run([BUILD / "gossamer", "--addr", f"127.0.0.1:{peers[at].http}", *words],
+                              capture_output=True, text=True, check=False)
+
+    def files(name):
+        return len(list(folder.glob(f"{name}/certificates/*.json")))
+
+    subprocess.run(["openssl", "req", "-nodes", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:P-256", "-x509", "-subj", "/CN=all", "-keyout", "key",
+                    "-out", "chain", "-addext", "subjectAltName=DNS:" + ",DNS:".join(names)],
+                   cwd=folder, check=True, capture_output=True)
+    with contextlib.ExitStack() as stack:
+        def start(name):
+            seeds = [f"mesh.seeds=127.0.0.1:{peer.mesh}" for peer in peers[:1]]
+            settings = ["defaults.replicas=1", f"proxy.listen=127.0.0.1:{free_port()}", *seeds]
+            peers.append(stack.enter_context(daemon(folder, name, *settings)))
+            wait_until("ready", lambda: fetch(peers[-1].http, "localhost", "/readyz")[0] == 200)
+
+        peers: list[Daemon] = []
+        start("a")
+        start("b")
+        wait_until("both are active",
+                   lambda: b'"active":2' in fetch(peers[0].http, "localhost", "/v1/cluster")[1])
+        assert tool("cert", "add", folder / "chain", folder / "key").returncode == 0
+        wait_until("both have the files", lambda: files("a") == files("b") == 24)
+        assert tool("cert", "rm", "0.test", at=1).returncode == 0
+        assert "no certificate" in tool("cert", "rm", "0.test", at=1).stderr
+        wait_until("one is removed", lambda: files("a") == 23)
+        peers[1].process.kill()
+        wait_until("b is gone", lambda: tool("forget", "b", "--yes", "--force").returncode == 0)
+        start("c")
+        wait_until("c has all certificates", lambda: files("c") == 23)
+        assert tool("leave", "--yes", at=2).returncode == 0
+        peers[2].process.wait(60)
+        assert files("a") == 23 and not (folder / "c/certificates").exists()
 
 
 def main():

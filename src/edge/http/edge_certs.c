@@ -166,9 +166,10 @@ enum edge_verdict edge_certs_remove(struct edge_call *call)
 
 void edge_certs_remove_reply(struct edge_answer *answer, const struct result *result)
 {
+    const struct certs_flow *flow = answer->slot->route_data;
     struct edge_fault fault;
 
-    if (result->status == STATUS_MISSING || result->status == STATUS_PRECONDITION) {
+    if (!flow->is_done && (result->status == STATUS_OK || result->status == STATUS_NO_ORDER)) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no certificate for this name", NULL);
         edge_answer_fault(answer, &fault, NULL);
     } else if (cert_check(answer, result)) {
