@@ -140,6 +140,8 @@ bool node_evict_allows(const struct node *node, const struct evictor *evictor, s
 void node_evict_divide(const struct node *node, struct node_quota *quota, struct message_used *sum);
 /* Returns how many bytes this peer should evict, including those in flight. */
 uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota);
+/* Returns the present idle time of the oldest key in the last sum. */
+uint32_t node_evict_longest_idle(const struct node *node, const struct evictor *evictor);
 /* Returns whether a key should be evicted by a peer that has yet to evict `excess` bytes. */
 bool node_evict_is_due(const struct node *node, const struct node_quota *quota,
                        const struct evict_entry *entry, uint64_t excess);

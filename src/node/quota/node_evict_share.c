@@ -8,6 +8,9 @@
 
 #define OVERSHOOT_SHARE 64u     /* a peer may evict this fraction of the quota too much */
 #define SUM_AGE_US INSTANT_S(3) /* an older sum says nothing about the keys of other peers */
+#define LARGE_SHARE 8u /* a key above this fraction of the quota waits until it is the oldest */
+#define WAITING_MAX (UINT64_C(128) << 20) /* excess for which it waits; at most twice the quota */
+#define IDLE_ERROR 2u /* ticks by which rounding may raise a reported idle time */
 
 /* Returns about bytes * part / whole without overflow, for part <= whole. */
 static uint64_t share_scale(uint64_t bytes, uint64_t part, uint64_t whole)
@@ -92,14 +95,36 @@ uint64_t node_evict_excess(const struct node *node, const struct node_quota *quo
     return quota->part > allowed ? quota->part - allowed : 0;
 }
 
+uint32_t node_evict_longest_idle(const struct node *node, const struct evictor *evictor)
+{
+    return evictor->longest_idle + node_evict_clock(node) -
+           (uint32_t)(evictor->summed_at / EVICT_TICK_US);
+}
+
+/* The keys of a burst have almost the same age, and evicting a large one out of order can empty the
+ * namespace. The exact order takes a sum for each key, so it is given up if the excess is large. */
+static bool share_waits(const struct node *node, const struct evictor *evictor,
+                        const struct evict_entry *entry, uint64_t limit)
+{
+    if (entry->bytes <= limit / LARGE_SHARE)
+        return false;
+    if (evictor->summed <= limit)
+        return true;
+    return (evictor->summed - limit) / 2 <= limit && evictor->summed - limit <= WAITING_MAX &&
+           node_evict_clock(node) - entry->used + IDLE_ERROR <
+               node_evict_longest_idle(node, evictor);
+}
+
 bool node_evict_is_due(const struct node *node, const struct node_quota *quota,
                        const struct evict_entry *entry, uint64_t excess)
 {
     const struct evictor *evictor = quota->evictor;
     uint64_t limit = node_quota_share(node, quota);
 
-    return entry->bytes <= excess + limit / OVERSHOOT_SHARE &&
-           (node->now > evictor->summed_at + SUM_AGE_US ||
-            node_evict_clock(node) - entry->used >=
-                share_idle_min(evictor->longest_idle, limit, evictor->summed));
+    if (entry->bytes > excess + limit / OVERSHOOT_SHARE)
+        return false;
+    return node->now > evictor->summed_at + SUM_AGE_US ||
+           (node_evict_clock(node) - entry->used >=
+                share_idle_min(evictor->longest_idle, limit, evictor->summed) &&
+            !share_waits(node, evictor, entry, limit));
 }

@@ -214,6 +214,8 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
         told->basis = used->basis;
         told->next = used->kind == USED_PART ? used->next : 0;
         told->idle = used->idle;
+        if (node->quotas->sum_at > node->now) /* the reports are compared at the next sum */
+            told->idle += (uint32_t)((node->quotas->sum_at - node->now) / EVICT_TICK_US);
         if (used->kind == USED_PART) {
             told->bytes = used->bytes;
             told->pinned = used->pinned;
@@ -227,7 +229,7 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
     if (quota->evictor && quota->evictor->is_active) { /* `part` must match the sum exactly */
         sum.used.bytes = quota->evictor->summed;
         sum.used.pinned = quota->evictor->pinned_total;
-        sum.used.idle = quota->evictor->longest_idle;
+        sum.used.idle = node_evict_longest_idle(node, quota->evictor);
         sum.used.basis = node->quotas->basis;
     }
     (void)node_send_plain(node, peer, &sum);

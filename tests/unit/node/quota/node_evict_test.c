@@ -117,6 +117,31 @@ TEST(test_large_values_are_evicted_in_order)
     net_delete(net);
 }
 
+/* The last two values of each burst fit. The peers report at different times. */
+TEST(test_a_burst_of_large_values_is_evicted_in_order)
+{
+    static const uint8_t body[QUOTA * 3 / 5];
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n")};
+    char key[16];
+
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].node->quotas->sum_at += INSTANT_MS(330 * i);
+    for (unsigned i = 100; i < 130; i++) {
+        struct op op = net_op(OP_PUT, "", NULL);
+
+        op.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "%u", i));
+        op.kv.body = slice_of(body, i % 3 == 2 ? sizeof(body) / 2 : sizeof(body));
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        net_run(net, i % 3 == 0 ? 12100 : 100);
+        if (i % 3 != 0)
+            continue;
+        assert_int_equal(net_do(net, 0, &list)->items, 2);
+        assert_int_equal(strtoul(net->reply.names[0], NULL, 10), i - 1);
+    }
+    net_delete(net);
+}
+
 TEST(test_nothing_is_evicted_without_a_policy_or_below_the_quota)
 {
     struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
