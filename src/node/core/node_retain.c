@@ -60,10 +60,11 @@ void node_retain_written(struct node *node, const struct node_task *task,
     if (store_name_is_version(name)) {
         if (node_version_locate(name, &head_hash, &time))
             retain_note(node, head_hash, time);
-    } else if (time == 0 ? node_history_is_on(node, task->op.ns)
-                         : next_time < time || time > node->clock.last ||
-                               (next_time == time && is_retained)) {
-        retain_note(node, hash_xxh64(0, name.data, name.size), time ? time : node->clock.last);
+    } else if (time == 0) {
+        if (node_history_is_on(node, task->op.ns))
+            retain_note(node, hash_xxh64(0, name.data, name.size), node->clock.last);
+    } else if (next_time < time || time > node->clock.last || (next_time == time && is_retained)) {
+        retain_note(node, hash_xxh64(0, name.data, name.size), time);
     }
 }
 
