@@ -295,7 +295,9 @@ RESP_BUILD(resp_sentinel_build)
     return RESP_OP;
 }
 
-RESP_RENDER(resp_sentinel)
+/* Renders the reply to a subcommand in `words`. */
+static enum resp_verdict topology_render(struct resp_call *call, const struct result *result,
+                                         const struct topology_word *words)
 {
     const struct topology_word *word;
 
@@ -303,11 +305,16 @@ RESP_RENDER(resp_sentinel)
         return resp_refused(call, result);
     if (result)
         resp_args(call);
-    word = topology_find(call, SENTINEL_WORDS);
+    word = topology_find(call, words);
     if (!word)
         return resp_no_word(call);
     word->answer(call, result);
     return RESP_DONE;
+}
+
+RESP_RENDER(resp_sentinel)
+{
+    return topology_render(call, result, SENTINEL_WORDS);
 }
 
 /* --- ROLE */
@@ -550,21 +557,16 @@ RESP_RENDER(resp_cluster)
 {
     const struct topology_word *word;
 
-    if (result && result->status != STATUS_OK)
-        return resp_refused(call, result);
-    if (result)
-        resp_args(call);
+    if (result || !cluster_is_hidden(call))
+        return topology_render(call, result, CLUSTER_WORDS);
     word = topology_find(call, CLUSTER_WORDS);
     if (!word)
         return resp_no_word(call);
-    if (!cluster_is_hidden(call))
-        word->answer(call, result);
-    else if (word->answer == cluster_info)
-        resp_put_text(call->out, "cluster_enabled:0\r\n");
-    else
+    if (word->answer != cluster_info)
         return resp_fault(
             call, PROBLEM_BAD_REQUEST,
             "This instance has cluster support disabled: every peer serves every key. Set "
             "resp.cluster for clients in cluster mode");
+    resp_put_text(call->out, "cluster_enabled:0\r\n");
     return RESP_DONE;
 }
