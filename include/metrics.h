@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "bounds.h"
+
 enum metric {
 #define METRIC(NAME, name, kind, labels, help) METRIC_##NAME,
 #include "metrics.def"
@@ -14,6 +16,9 @@ enum metric {
 
 struct metrics {
     uint64_t values[METRIC_COUNT];
+    /* The commands of single-key scripts, by redis_command_name. The node counts those that it has
+     * run, and the front end those that it has added to its statistics. */
+    uint64_t script_calls[RESP_COMMANDS_MAX];
 };
 
 /* metric_add raises a counter or gauge by `amount`. */

@@ -24,6 +24,7 @@ struct redis_edit {
     uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
     uint64_t seed;                   /* for random choices */
     struct key_events *events;       /* receives the keyspace events; may be NULL */
+    uint64_t *script_calls;          /* counts the commands of scripts; may be NULL */
     struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
@@ -75,6 +76,8 @@ void redis_step_within(uint8_t *step, struct slice command, struct slice whole);
 /* redis_key_at returns the index of a command's key argument, or 0 if this module does not
  * implement the command. */
 unsigned redis_key_at(struct slice name);
+/* redis_command_name returns the name of a command by its number, or NULL after the last one. */
+const char *redis_command_name(unsigned number);
 /* redis_writes returns whether a command may change its key. */
 bool redis_writes(struct slice name);
 /* redis_list_chunks calls `visit` with the name of each chunk of a CRDT_REDIS value. */

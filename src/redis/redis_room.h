@@ -38,6 +38,8 @@ bool redis_call_writes(struct slice text);
  * what was wrong with them. */
 void redis_call_read(struct redis_call *call, struct slice text);
 void redis_call_make(struct redis_call *call);
+/* Counts a command by its number (redis_command_name). This module must implement it. */
+void redis_command_count(struct slice name, uint32_t counts[RESP_COMMANDS_MAX]);
 /* redis_call_measure is redis_call_make for scripts: it returns the work (script.h). */
 uint64_t redis_call_measure(struct redis_call *call);
 /* redis_script runs a script about this key: args are its text, the key, and its arguments. False:

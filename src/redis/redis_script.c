@@ -70,6 +70,15 @@ uint64_t redis_call_measure(struct redis_call *call)
     return redis_word(name, "pfcount") ? HLL_WORK : 30 + call->value->visits;
 }
 
+/* A script that has missed a chunk will run again, and is counted then. */
+static void script_count(const struct redis_edit *edit, const uint32_t counts[RESP_COMMANDS_MAX])
+{
+    if (!edit->script_calls || (edit->chunks && edit->chunks->is_missing))
+        return;
+    for (unsigned i = 0; i < RESP_COMMANDS_MAX; i++)
+        edit->script_calls[i] += counts[i];
+}
+
 bool redis_script(struct redis_call *call)
 {
     static const struct script_limits bounds = {STEPS_MAX, MEMORY_MAX};
@@ -88,7 +97,7 @@ bool redis_script(struct redis_call *call)
     bool is_alone = true;
     bool is_large =
         call->value->type != REDIS_STRING && redis_weight(call->value->body) > LARGE_WEIGHT;
-    uint32_t writes = 0;
+    uint32_t writes = 0, counts[RESP_COMMANDS_MAX] = {0};
 
     while (state == SCRIPT_CALLING && is_alone) {
         unsigned at;
@@ -97,6 +106,8 @@ bool redis_script(struct redis_call *call)
         call->args = script_call(script, &call->count);
         call->is_resp3 = script_call_is_resp3(script);
         at = redis_key_at(call->args[0]);
+        if (at > 0)
+            redis_command_count(call->args[0], counts);
         if ((is_large ? redis_writes(call->args[0]) : redis_word(call->args[0], "spop")) &&
             ++writes <= WRITES_MAX)
             script_allow(script, WRITE_WORK);
@@ -121,6 +132,7 @@ bool redis_script(struct redis_call *call)
         struct slice reply = script_reply(script);
 
         call->is_too_long |= !buffer_append(call->reply, reply.data, reply.size);
+        script_count(call->edit, counts);
     }
     script_delete(script);
     return is_alone;

@@ -37,6 +37,18 @@ static const struct redis_command *table_find(struct slice name)
                    table_compare);
 }
 
+_Static_assert(sizeof COMMANDS / sizeof *COMMANDS <= RESP_COMMANDS_MAX, "each has a counter");
+
+const char *redis_command_name(unsigned number)
+{
+    return number < sizeof COMMANDS / sizeof *COMMANDS ? COMMANDS[number].name : NULL;
+}
+
+void redis_command_count(struct slice name, uint32_t counts[RESP_COMMANDS_MAX])
+{
+    counts[table_find(name) - COMMANDS]++;
+}
+
 unsigned redis_key_at(struct slice name)
 {
     const struct redis_command *command = table_find(name);

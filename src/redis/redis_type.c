@@ -11,6 +11,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .default_expiry = call->default_expiry,
                                .seed = call->seed,
                                .events = call->events,
+                               .script_calls = call->script_calls,
                                .alloc = call->alloc,
                                .context = call->context};
 }

@@ -169,6 +169,23 @@ TEST(test_transactions)
 }
 
 /* Most of them lies in pages beside their keys: a script about several keys finds all of it. */
+TEST(test_the_commands_of_a_script_are_counted_once)
+{
+    static const struct step steps[] = {
+        {"EVAL for~i=1,3~do~redis.call('setbit',KEYS[1],i,1)~end 1 bits", "$-1\r\n"}};
+    unsigned calls = 0;
+
+    run_steps(steps, sizeof steps / sizeof steps[0]);
+    for (unsigned i = 0; i < PEERS; i++) {
+        int fd = redis_connect(ports[i]);
+        const char *line = strstr(redis_ask(fd, "INFO commandstats"), "cmdstat_setbit:");
+
+        calls += line ? (unsigned)strtoul(strchr(line, '=') + 1, NULL, 10) : 0;
+        close(fd);
+    }
+    assert_int_equal(calls, 3);
+}
+
 TEST(test_scripts_find_all_of_large_values)
 {
     static const struct step steps[] = {

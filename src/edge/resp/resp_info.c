@@ -1,6 +1,7 @@
 /* resp_info.c: INFO and MEMORY. Libraries look whether a server is ready and whose commands it has,
  * exporters how many keys there are: those of all namespaces that have a number (resp_self.c). */
 #include "ensure.h"
+#include "redis.h"
 #include "resp_track.h"
 
 /* --- counting */
@@ -87,6 +88,22 @@ static uint64_t stats_metric(const struct edge *edge, unsigned metric)
     return sum;
 }
 
+/* Adds the commands of the single-key scripts that the core has run since the last call. */
+static void stats_add_scripts(struct edge *edge)
+{
+    struct metrics *added = edge->config.metrics[0], *core = edge->config.metrics[1];
+
+    for (unsigned i = 0; core && redis_command_name(i); i++) {
+        const struct resp_command *command =
+            resp_peer(edge)->find_command(slice_text(redis_command_name(i)));
+
+        if (command && core->script_calls[i] > added->script_calls[i])
+            resp_stats_of(edge, command, "")->received +=
+                core->script_calls[i] - added->script_calls[i];
+        added->script_calls[i] = core->script_calls[i];
+    }
+}
+
 enum resp_verdict resp_stats_reset(struct resp_call *call)
 {
     struct edge *edge = call->conn->edge;
@@ -94,6 +111,7 @@ enum resp_verdict resp_stats_reset(struct resp_call *call)
 
     if (!resp_may_for_all(call, SCOPE_ADMIN))
         return RESP_FAULT;
+    stats_add_scripts(edge);
     memset(stats, 0, sizeof *stats);
     stats->expired_base = stats_metric(edge, METRIC_KEYS_EXPIRED);
     stats->evicted_base = stats_metric(edge, METRIC_KEYS_EVICTED);
@@ -368,6 +386,7 @@ RESP_RENDER(resp_info)
 
     if (result)
         resp_args(call);
+    stats_add_scripts(call->conn->edge);
     buffer_init(&text, EDGE_REPLY_MAX);
     edge_out_begin(&out, &text, 1024);
     if (info_has(call, "server"))

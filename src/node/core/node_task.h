@@ -105,6 +105,7 @@ struct task_coord {
     enum status verdict; /* the result, which is final when a quorum has accepted that version */
     uint64_t handover, handover_layout; /* the version from which the entry peer may propose */
     bool is_quiet;        /* the change keeps the revision, as a lock or a lease renewal does */
+    bool is_dry_run;      /* a transaction only tries the change */
     bool adds_data;       /* the change needs free disk space (node_strong_space.c) */
     instant parked_until; /* it waits for a change of the key until then; 0: it does not */
     struct task_wait {

@@ -206,7 +206,9 @@ static enum status key_dry_run(struct node *node, struct node_task *task,
 
     crdt_object_copy(before, object);
     task->old.size = object->value_count > 0 ? (uint32_t)crdt_object_size(object) : 0;
+    task->coord.is_dry_run = true;
     status = key_run(node, task, object, message, is_then);
+    task->coord.is_dry_run = false;
     if (status == STATUS_OK)
         status = node_strong_admits(node, task, before, object);
     if (message->type == TYPE_TABLE && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
