@@ -7,6 +7,23 @@
  * do for a cold row, until the write has finished. */
 #include "node_core_impl.h"
 
+static void atomic_limit_reserve(struct node *node, const struct effect *joined)
+{
+    bool has_new_data = false, has_repair = false;
+    struct node_write *write;
+
+    for (uint32_t i = 0; i < joined->write.count; i++) {
+        const struct store_row *row = &joined->write.rows[i];
+
+        has_new_data |= !row->is_delete && !row->may_use_reserve;
+        has_repair |= row->adds_data;
+    }
+    for (uint64_t next = joined->write.write; next != 0; next = write->next_joined) {
+        write = pool_at(&node->writes, (uint32_t)next);
+        write->reserve = has_new_data ? RESERVE_NONE : has_repair ? RESERVE_REPAIRS : RESERVE_ANY;
+    }
+}
+
 void node_atomic_join(struct node *node, uint32_t first, bool is_isolated)
 {
     struct effects *fx = node->fx;
@@ -36,6 +53,7 @@ void node_atomic_join(struct node *node, uint32_t first, bool is_isolated)
         *link = write->ticket;
         link = &write->next_joined;
     }
+    atomic_limit_reserve(node, &joined);
     fx->items[kept] = joined;
     fx->count = kept + 1;
     node->atomic_writes++;

@@ -402,9 +402,11 @@ void node_session_put(struct node *node, const struct crdt_session *session, str
 /* --- node_retain.c */
 
 /* Retains a copy from another replica that will not become the head here. `head` is what does.
- * It may overwrite the node's scratch objects. */
-void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
+ * It may overwrite the node's scratch objects. If the task is writing the head, the copy waits for
+ * node_retain_stored: a write that the disk refuses must not become a version. */
+void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,
                       const struct crdt_object *head);
+void node_retain_stored(struct node *node, const struct node_task *task, enum status status);
 /* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
 bool node_policy_mark(struct history_policy *policy, struct history_mark mark);
 uint64_t node_policy_bytes(const struct history_policy *policy);

@@ -238,7 +238,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }
 
-void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
+void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,
                       const struct crdt_object *head)
 {
     SCRATCH uint8_t name[VERSION_NAME_MAX];
@@ -256,7 +256,20 @@ void node_retain_copy(struct node *node, const struct node_task *task, struct sl
     if (!merge)
         return; /* the sender has it too */
     merge->gc = task->gc;
-    node_task_load(node, merge);
+    if (task->step == STEP_WRITE)
+        task->old.copy_task = merge->id;
+    else
+        node_task_load(node, merge);
+}
+
+void node_retain_stored(struct node *node, const struct node_task *task, enum status status)
+{
+    struct node_task *merge = node_task_find(node, task->old.copy_task);
+
+    if (merge && status == STATUS_OK)
+        node_task_load(node, merge);
+    else if (merge)
+        node_task_end(node, merge);
 }
 
 /* --- retained rows of a former replica. A purge has not reached them. */

@@ -56,6 +56,7 @@ struct task_old {
     struct retained *retained; /* valid only in the step that has loaded the row */
     struct version_row version_row;
     bool awaits_version_row;
+    uint64_t copy_task; /* retains the copy once the head is stored; 0: none */
     /* For a retained row of a former replica: whether its key was purged since. */
     enum { RETURNING_UNKNOWN, RETURNING_LOADING, RETURNING_KEPT, RETURNING_PURGED } returning : 8;
 };

@@ -195,6 +195,7 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
         node_batch_row(node, task, status, SLICE_NONE);
     if (task->kind == TASK_QUARANTINE)
         node_quarantine_ended(node, task, status);
+    node_retain_stored(node, task, status);
     node_task_end(node, task);
 }
 

@@ -47,3 +47,87 @@ TEST(test_only_a_head_that_returns_finds_its_retained_row)
         net_delete(net);
     }
 }
+
+struct search {
+    const char *text;
+    bool is_found;
+};
+
+static bool search_row(void *context, const struct store_row *row)
+{
+    struct search *search = context;
+
+    search->is_found |=
+        memmem(row->value.data, row->value.size, search->text, strlen(search->text)) != NULL;
+    return true;
+}
+
+static bool stores(const struct net_peer *peer, const char *text)
+{
+    struct store_range all = {.family = STORE_OBJ, .rows_max = UINT32_MAX, .bytes_max = UINT32_MAX};
+    const struct store ports = store_memory_ports(peer->memory);
+    struct search search = {.text = text};
+
+    (void)ports.scan(ports.context, &all, search_row, &search);
+    return search.is_found;
+}
+
+/* Sends a replica a write of "k" that has seen no other, as a coordinator would. */
+static void replicate(struct net *net, uint64_t actor, const char *body)
+{
+    static struct crdt_object object;
+    const struct crdt_value value = {.kind = CRDT_VALUE, .body = slice_text(body)};
+    struct node *node = net->peers[0].node;
+    struct message put = {.kind = MESSAGE_PUT_OBJ};
+    struct blob *encoded;
+
+    crdt_object_clear(&object);
+    assert_int_equal(crdt_object_write(&object, NULL, actor, crdt_stamp_of(node->wall_ms), &value),
+                     STATUS_OK);
+    encoded = node_object_blob(&object);
+    put.put_obj = (struct message_put_obj){.layout = node_layout(node),
+                                           .ns = slice_text("eventual"),
+                                           .key = slice_text("k"),
+                                           .object = blob_slice(encoded)};
+    node = net->peers[1].node;
+    node->fx = &net->fx;
+    assert_true(node_send_plain(node, net->peers[0].node->self, &put));
+    net_step(net, &net->peers[1], &(struct event){.kind = EVENT_TIMER});
+    net_run(net, 100);
+    blob_drop(&encoded);
+}
+
+TEST(test_a_write_that_a_full_disk_refuses_leaves_no_version)
+{
+    struct net *net = history_net();
+
+    replicate(net, 1001, "concurrent");
+    assert_true(stores(&net->peers[0], "concurrent"));
+    net->peers[0].is_full = true;
+    replicate(net, 1002, "refused");
+    assert_false(stores(&net->peers[0], "refused"));
+    net_delete(net);
+}
+
+/* A delete may use the reserve, and is queued behind a write that the full disk will refuse. */
+TEST(test_a_refused_overwrite_does_not_cost_the_previous_version)
+{
+    struct net *net = history_net();
+    struct op put = net_op(OP_PUT, "k", "refused"), delete = net_op(OP_DELETE, "k", "");
+
+    history_put(net, "eventual", "k", "acknowledged");
+    net_run(net, 100);
+    put.ns = delete.ns = slice_text("eventual");
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].is_full = net->peers[i].is_held = true;
+    (void)net_ask(net, 0, &put);
+    net_run(net, 20);
+    (void)net_ask(net, 0, &delete);
+    net_run(net, 20);
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].is_held = false;
+    net_run(net, 100);
+    assert_true(stores(&net->peers[0], "acknowledged"));
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    net_delete(net);
+}
