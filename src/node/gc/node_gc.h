@@ -60,6 +60,9 @@ uint32_t node_gc_number_of(struct node *node, struct slice ns, struct slice key)
 bool node_gc_purges(struct node *node, uint32_t partition);
 /* The same for the partition of a key. */
 bool node_gc_is_purging(struct node *node, uint64_t hash_prefix);
+/* Returns whether rows of a partition are being deleted. A recount would miss that, so the two
+ * exclude each other. */
+bool node_gc_is_dropping(struct node *node, uint32_t partition);
 /* Tells a peer what holds here. Who has more answers with that. */
 void node_gc_level_send(struct node *node, uint64_t peer, uint32_t partition);
 /* Tells whether a copy read under `gc` may bring back what is gone; `peer` hears what holds here.

@@ -3,6 +3,7 @@
  * (an empty record in store_pending), clients still see what was there. */
 #include "node_gc_impl.h"
 #include "quota/node_quota.h"
+#include "repair/node_repair.h"
 
 /* Row of `sys` with the ballot of a partition: gc/<partition u16>: ballot | purging u8. */
 void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync_ballot *ballot,
@@ -120,6 +121,7 @@ static void drop_more(struct node *node, struct gc_round *round)
         return;
     }
     if (node->is_read_only || node->phase != NODE_OPEN ||
+        node_recount_is_running(node, round->partition) ||
         (is_own && !drop_number(node, round, &rows[count++]))) {
         node_gc_fail(node, round, STATUS_STALE);
         return;
@@ -165,6 +167,13 @@ void node_gc_drop(struct node *node, struct gc_round *round)
     node_gc_progress(node, round, round->state == GC_PURGE_READ ? GC_PURGE_DROP : GC_DROP);
     round->at = round->end = 0;
     drop_more(node, round);
+}
+
+bool node_gc_is_dropping(struct node *node, uint32_t partition)
+{
+    const struct gc_round *round = node_gc_round_of(node, partition);
+
+    return round && (round->state == GC_DROP || round->state == GC_PURGE_DROP);
 }
 
 /* --- durable */

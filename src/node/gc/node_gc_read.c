@@ -337,7 +337,7 @@ static void gc_row_older(struct node *node, struct gc_round *round, const struct
     struct gc_item *item = &round->items[round->item_count];
 
     *item = (struct gc_item){.prefix = bytes_load_u64(row->key.data)};
-    if (round->item_count == GC_ITEMS_MAX || store_pending_get(node->pending, row->key)) {
+    if (round->item_count == GC_ITEMS_MAX || gc_is_queued(node, round, row)) {
         round->is_again = true;
         return;
     }

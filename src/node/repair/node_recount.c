@@ -33,12 +33,15 @@ void node_recount_want(struct node *node, uint32_t partition)
         recount_wait(node, 0);
 }
 
+bool node_recount_is_running(const struct node *node, uint32_t partition)
+{
+    return node->recount->is_running && node->recount->partition == partition;
+}
+
 bool node_recount_is_due(const struct node *node, uint32_t partition)
 {
-    const struct node_recount *recount = node->recount;
-
-    return recount->wanted[partition / 8] >> partition % 8 & 1 ||
-           (recount->is_running && recount->partition == partition);
+    return node->recount->wanted[partition / 8] >> partition % 8 & 1 ||
+           node_recount_is_running(node, partition);
 }
 
 /* A row of a partition is damaged: it is counted again, and what we wrote to it is lost. */
@@ -110,6 +113,10 @@ void node_recount_tick(struct node *node)
 
         if (!(recount->wanted[p / 8] >> p % 8 & 1))
             continue;
+        if (node_gc_is_dropping(node, p)) {
+            recount_wait(node, RECOUNT_AGAIN_US);
+            return;
+        }
         recount->wanted[p / 8] &= (uint8_t) ~(1u << p % 8);
         recount->partition = p;
         recount->is_running = true;

@@ -164,7 +164,7 @@ void node_recount_stored(struct node *node, const struct node_write *write, stru
     node_sizes_expired(node, row_key, recount_before(write), recount_after(write));
     if (!is_lacking)
         node_sizes_row(node, row_key, recount_before(write), recount_after(write));
-    if (!recount->is_running || recount->partition != write->partition)
+    if (!node_recount_is_running(node, write->partition))
         return;
     if (recount->cursor && slice_compare(row_key, blob_slice(recount->cursor)) < 0) {
         sync_count_change(node->sync, &write->before, &write->after);

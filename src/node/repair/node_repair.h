@@ -54,6 +54,7 @@ void node_quarantine_reset(struct node *node);
 void node_recount_want(struct node *node, uint32_t partition);
 /* Returns whether that is scheduled or running. */
 bool node_recount_is_due(const struct node *node, uint32_t partition);
+bool node_recount_is_running(const struct node *node, uint32_t partition);
 /* Forgets what was asked for: everything is counted from the beginning, or known. */
 void node_recount_reset(struct node *node);
 /* Nothing is known of the rows that are there. */

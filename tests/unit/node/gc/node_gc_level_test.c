@@ -1,6 +1,8 @@
 /* node_gc_level_test.c: copies of the time before a drop bring nothing back. */
 #include "gc_net.h"
 
+#include "gc/node_gc_impl.h"
+
 /* A PUT_OBJ of key k0, read under the number `gc`, with a value written at `stamp`. */
 static void hand_copy(struct net *net, unsigned index, uint32_t gc, uint64_t stamp)
 {
@@ -239,6 +241,33 @@ TEST(test_D1_a_purge_leaves_what_was_written_since)
     net_run(net, 20000);
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(net_value(net, i, "k0")->status, STATUS_OK);
+    net_delete(net);
+}
+
+/* The page shows a row as it was before a commit. Dropping it would corrupt the partition's counts.
+ */
+TEST(test_a_purge_reads_a_row_again_that_was_written_meanwhile)
+{
+    struct net *net = gc_formed(3);
+    struct node *node = net->peers[2].node;
+    struct store memory = store_memory_ports(net->peers[2].memory);
+    uint32_t partition = gc_partition(net, "k0");
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct store_row row = {.key = node_row_key(node, slice_text("n"), slice_text("k0"), buffer)};
+    struct event page = {.loaded = {.status = STATUS_END, .rows = &row, .count = 1}};
+    struct store_pin pin = {0};
+
+    hand_old(net, 2, 0);
+    node_lack_all(node);
+    tell_drop(net, 2, partition, 3, node->clock.last);
+    assert_int_equal(memory.get(memory.context, STORE_OBJ, row.key, &pin), STATUS_OK);
+    row.value = pin.value;
+    node->fx = &net->fx;
+    node_gc_touch(node, partition, row.key);
+    (void)node_gc_page(node, node_gc_round_of(node, partition), &page);
+    assert_false(node_gc_is_dropping(node, partition));
+    effects_reset(&net->fx);
+    memory.release(memory.context, &pin);
     net_delete(net);
 }
 

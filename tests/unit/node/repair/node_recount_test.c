@@ -88,3 +88,33 @@ TEST(test_a_peer_that_is_counting_refuses_a_round_at_once)
     assert_false(sync_is_pulling(asker->sync));
     net_delete(net);
 }
+
+/* The store has applied the batch of a GC round, but the peer learns of that only after a recount.
+ */
+TEST(test_a_recount_waits_for_rows_that_are_being_collected)
+{
+    struct net *net = gc_formed(1);
+    struct net_peer *peer = &net->peers[0];
+    struct store memory = store_memory_ports(peer->memory);
+    uint32_t partition = gc_partition(net, "k0"), rows;
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct store_row row = {.family = STORE_OBJ, .is_delete = true};
+
+    row.key = node_row_key(peer->node, slice_text("n"), slice_text("k0"), buffer);
+    gc_deleted(net, 1);
+    gc_on(net, 0);
+    for (unsigned ms = 0; ms < NET_FOREVER && !node_gc_is_dropping(peer->node, partition); ms++)
+        net_run(net, 1);
+    assert_true(node_gc_is_dropping(peer->node, partition));
+    peer->is_held = true;
+    assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
+    node_recount_want(peer->node, partition);
+    net_run(net, 100);
+    peer->is_held = false;
+    net_run(net, 100);
+    assert_false(node_recount_is_due(peer->node, partition));
+    (void)node_fingerprint(peer->node, partition, &rows);
+    assert_int_equal(rows, 0);
+    assert_int_equal(gc_left(net, 0), 0);
+    net_delete(net);
+}
