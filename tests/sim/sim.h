@@ -36,6 +36,7 @@
 #define SIM_PEERS_MAX 2112 /* profile scale; all others have at most SIM_PEERS_USUAL */
 #define SIM_PEERS_USUAL 64
 #define SIM_CLIENTS_MAX 16
+#define SIM_PARTS_MAX 11  /* sim_all.c */
 #define SIM_KEYS_MAX 4096 /* keys written once */
 #define SIM_REGISTERS_MAX 64
 #define SIM_WRITE_US INSTANT_S(1)      /* clients of registers wait so long */
@@ -93,7 +94,10 @@ struct sim_event {
     struct slice bytes; /* owned copy behind the struct */
     struct store_range range;
     bool is_point;
+    struct store_row *rows; /* LOADED, owned: a page that was read earlier; NULL: none yet */
+    uint32_t row_count;
     struct work *work; /* WORKED */
+    uint32_t part;     /* sim_all.c */
     uint8_t data[];
 };
 
@@ -204,8 +208,11 @@ struct sim_plan {
     uint32_t disk_us;                        /* mean latency of a sync */
     uint32_t crash, pause, cut, skew, churn; /* weights of faults in the plan */
     bool keeps_disks;                        /* a crash never wipes the disk */
+    bool has_rollbacks;                      /* all peers write under the same actor */
+    bool has_full_disks;                     /* profile `all` */
     bool has_rot;                            /* sim_rot.c */
     bool has_group_commit;                   /* batches that wait for the disk share a sync */
+    bool has_stale_reads;  /* writes may commit between a read and the delivery of its result */
     bool has_exact_delay;  /* no write joins an earlier delivery; only without faults */
     bool has_equal_clocks; /* otherwise they differ by up to 2 s from the start */
     bool is_immediate;     /* stores may take a write within a step */
@@ -234,6 +241,7 @@ struct sim_plan {
     bool is_blind;          /* profile `late`: registers are written without a context */
     uint32_t sloppy;        /* profile `sloppy`: of a hundred writes so many are */
     uint32_t sick;          /* profile `sick`: so many at a time */
+    bool has_rejoins;       /* profile `locks`: a peer is cut off until it rejoins */
     bool has_relays;        /* profile `relay`: pairs without a path */
     bool is_hot;            /* profile `hot`: one key is read by all */
     bool has_quota;         /* profile `quota`: a namespace is filled */
@@ -306,7 +314,8 @@ struct sim {
     instant sick_until[SIM_PEERS_MAX]; /* not well, or only just */
     instant deaf_until[SIM_PEERS_MAX];
     instant now;
-    uint64_t skipped_ms; /* the sum of all sim_skip calls */
+    uint64_t skipped_ms;   /* the sum of all sim_skip calls */
+    uint64_t suspended_us; /* the part of `now` that sim_suspend has added */
     struct heap queue;
     struct effects fx;
     struct place_cache *tables;
@@ -338,9 +347,11 @@ struct sim {
     uint64_t steps, acked, reads, unknown, refused, crashes;
     uint64_t deleted, collected; /* acknowledged deletes; rows dropped by peers */
     uint64_t reached[TRACE_COUNT];
-    const char *without; /* ids of invariants that are not looked at; NULL: none */
-    char failure[512];   /* first broken invariant, with its id; empty: none */
-    void *state;         /* of a profile with hooks, which owns it */
+    const char *without;         /* ids of invariants that are not looked at; NULL: none */
+    char failure[512];           /* first broken invariant, with its id; empty: none */
+    void *state;                 /* of a profile with hooks, which owns it */
+    void *states[SIM_PARTS_MAX]; /* sim_all.c: of the parts, except for the current one */
+    uint32_t part;               /* 0: no profile is running as a part */
     struct sim_dots *dots;
     struct sim_ttl *ttl;           /* profile ttl */
     struct sim_tally *tally;       /* profile ttl */
@@ -369,6 +380,10 @@ void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan);
 /* --- sim_swarm.c */
 /* Opens `sim` and runs one seed; returns whether it passed. The caller closes `sim`. */
 bool sim_swarm_seed(struct sim *sim, uint64_t seed, const char *profile, bool is_canary);
+/* The phases of a run, for profiles that arrange them differently. */
+void sim_swarm_clients(struct sim *sim);
+void sim_swarm_faults(struct sim *sim);
+void sim_swarm_heal(struct sim *sim);
 /* Like sim_run, and checks the sampled invariants every simulated second. */
 void sim_samples(struct sim *sim, instant until);
 
@@ -391,6 +406,8 @@ struct sim_event *sim_after(struct sim *sim, uint64_t delay_us, enum sim_kind ki
 /* Moves all clocks of all peers forward together, as if the whole site had been suspended. Nothing
  * is simulated in between, and `sim->now` does not change. */
 void sim_skip(struct sim *sim, uint64_t ms);
+/* Like sim_skip, but `sim->now` advances too, and events that become overdue happen at once. */
+void sim_suspend(struct sim *sim, uint64_t us);
 uint64_t sim_wall_ms(const struct sim *sim, const struct sim_node *peer);
 instant sim_mono(const struct sim *sim, const struct sim_node *peer); /* the peer's own clock */
 struct address sim_address(uint32_t node);

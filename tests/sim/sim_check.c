@@ -90,7 +90,6 @@ void sim_check_write(struct sim *sim, const struct store_row *rows, uint32_t cou
     static struct crdt_object object;
     struct slice body, ns, name;
     uint64_t prefix;
-    bool restores = strcmp(sim->plan.profile, "rollback") == 0;
 
     if (!sim->dots)
         sim->dots = calloc(1, sizeof(*sim->dots));
@@ -116,7 +115,7 @@ void sim_check_write(struct sim *sim, const struct store_row *rows, uint32_t cou
 
             /* All peers restore chunks, roll keys back and retain versions under the same actors.
              */
-            if (chunk_name_of_row(name) || store_name_is_version(name) || restores)
+            if (chunk_name_of_row(name) || store_name_is_version(name) || sim->plan.has_rollbacks)
                 actor ^= key;
             dots_note(sim, actor, object.values[v].stamp,
                       key ^ (value * 3u) ^ (uint64_t)object.values[v].kind);

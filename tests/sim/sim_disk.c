@@ -277,36 +277,59 @@ static bool disk_visit(void *context, const struct store_row *row)
     return rows->count < SCAN_ROWS_MAX;
 }
 
+static enum status disk_load(const struct sim_event *event, struct store *memory,
+                             struct disk_rows *rows, struct store_pin *pin)
+{
+    const struct store_range *range = &event->range;
+    enum status status;
+
+    if (!event->is_point) {
+        status = store_index_scan(memory, range, disk_visit, rows);
+        return rows->status != STATUS_OK ? rows->status : status;
+    }
+    status = memory->get(memory->context, range->family, range->from, pin);
+    if (sim_rot_refuses(rows->peer, range->family, range->from))
+        return STATUS_CORRUPT;
+    if (status == STATUS_OK)
+        rows->rows[rows->count++] =
+            (struct store_row){.family = range->family, .key = range->from, .value = pin->value};
+    return status;
+}
+
+/* Delivers a page later, as a reading thread may. Writes can commit in between. */
+static void disk_deliver_later(struct sim *sim, const struct sim_node *peer,
+                               const struct event *loaded)
+{
+    uint64_t most_us = prng_chance(&sim->rng, 1, 20) ? INSTANT_MS(50) : 4u * sim->plan.disk_us;
+    struct sim_event *event =
+        sim_after(sim, prng_below(&sim->rng, most_us), SIM_LOADED, SLICE_NONE);
+
+    event->node = peer->index;
+    event->boot = peer->boot;
+    event->ticket = loaded->loaded.read;
+    event->status = loaded->loaded.status;
+    event->row_count = loaded->loaded.count;
+    event->rows = disk_copy(loaded->loaded.rows, loaded->loaded.count);
+}
+
 void sim_disk_loaded(struct sim *sim, struct sim_node *peer, const struct sim_event *event)
 {
     static struct disk_rows rows; /* megabytes, of which most pages use none */
     struct store memory;
     struct store_pin pin = {0};
-    struct event loaded = {.kind = EVENT_LOADED};
+    struct event loaded = {.kind = EVENT_LOADED, .loaded.read = event->ticket};
 
     disk_ports(&peer->disk, &memory);
     rows.peer = peer;
     rows.status = STATUS_OK;
     rows.count = 0;
-    loaded.loaded.read = event->ticket;
-    loaded.loaded.rows = rows.rows;
-    if (event->is_point) {
-        loaded.loaded.status =
-            memory.get(memory.context, event->range.family, event->range.from, &pin);
-        if (sim_rot_refuses(peer, event->range.family, event->range.from))
-            loaded.loaded.status = STATUS_CORRUPT;
-        if (loaded.loaded.status == STATUS_OK) {
-            rows.count = 1;
-            rows.rows[0] = (struct store_row){
-                .family = event->range.family, .key = event->range.from, .value = pin.value};
-        }
-    } else {
-        loaded.loaded.status = store_index_scan(&memory, &event->range, disk_visit, &rows);
-        if (rows.status != STATUS_OK)
-            loaded.loaded.status = rows.status;
-    }
-    loaded.loaded.count = rows.count;
-    sim_step(sim, peer, &loaded);
+    loaded.loaded.status = event->rows ? event->status : disk_load(event, &memory, &rows, &pin);
+    loaded.loaded.rows = event->rows ? event->rows : rows.rows;
+    loaded.loaded.count = event->rows ? event->row_count : rows.count;
+    if (sim->plan.has_stale_reads && !event->rows)
+        disk_deliver_later(sim, peer, &loaded);
+    else
+        sim_step(sim, peer, &loaded);
     if (pin.handle)
         memory.release(memory.context, &pin);
 }

@@ -68,22 +68,12 @@ void front_draw(uint64_t seed, struct sim_plan *plan)
 
 /* --- setting up */
 
-static const char *const front_namespaces[] = {FRONT_NS, FRONT_KEYS_NS, FRONT_FLUSH_NS};
-
-/* Returns how many of these namespaces the run uses. */
-static uint32_t front_namespace_count(const struct front *front)
-{
-    return front->clients[0].workload == &FRONT_KEYS ? FRONT_COUNT(front_namespaces) : 1;
-}
-
 static bool front_is_strong(const struct front *front)
 {
-    uint32_t count = front_namespace_count(front);
-
-    for (uint32_t i = 0; i < front->sim->node_count * count; i++)
-        if (!node_is_ordered(front->sim->nodes[i / count].node,
-                             slice_text(front_namespaces[i % count])))
-            return false;
+    for (const char *const *ns = front->strong; *ns; ns++)
+        for (uint32_t i = 0; i < front->sim->node_count; i++)
+            if (!node_is_ordered(front->sim->nodes[i].node, slice_text(*ns)))
+                return false;
     return true;
 }
 
@@ -102,12 +92,12 @@ void front_make_strong(struct front *front)
 {
     struct sim *sim = front->sim;
 
-    for (uint32_t i = 0; i < front_namespace_count(front); i++) {
+    for (const char *const *ns = front->strong; *ns; ns++) {
         struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
 
         event.request.op =
             (struct op){.kind = OP_SPACE_PUT,
-                        .ns = slice_text(front_namespaces[i]),
+                        .ns = slice_text(*ns),
                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
         sim_step(sim, &sim->nodes[0], &event);
     }
@@ -140,13 +130,15 @@ void front_add_clients(struct front *front, const struct front_workload *workloa
 
 struct front *front_open(struct sim *sim)
 {
+    static const char *const strong[] = {FRONT_NS, NULL};
     struct front *front = calloc(1, sizeof(*front));
     struct prng *rng;
 
     ensure(front != NULL);
     sim->state = front;
-    sim->plan.strong = 1; /* from now on sim_fault.c wipes only one disk at a time */
+    sim->plan.strong += !sim->plan.strong; /* so sim_fault.c wipes only one disk at a time */
     front->sim = sim;
+    front->strong = strong;
     rng = &front->rng;
     prng_init(rng, sim->seed ^ 0xf407e4eull);
     front->is_clustered = prng_chance(rng, 1, 2);
@@ -168,6 +160,9 @@ static void front_start(struct sim *sim)
     uint32_t kinds = (uint32_t)prng_between(rng, 1, 3);
 
     if (sim->seed % 16 == 13) {
+        static const char *const strong[] = {FRONT_NS, FRONT_KEYS_NS, FRONT_FLUSH_NS, NULL};
+
+        front->strong = strong;
         kinds = 0; /* FLUSHALL would delete the keys of other workloads */
         front_add_clients(front, &FRONT_KEYS, 5);
         front_add_clients(front, &FRONT_FLUSH, 5);
@@ -254,7 +249,7 @@ static bool front_has_progressed(const struct front *front)
     return !front_starved(front);
 }
 
-static void front_set_clients(struct front *front, bool is_on)
+void front_set_clients(struct front *front, bool is_on)
 {
     front->sim->are_clients_on = is_on;
     for (uint32_t i = 0; is_on && i < front->client_count; i++) {
@@ -293,18 +288,18 @@ static void front_check_errors(const struct front *front)
                  front->errors, front->replies);
 }
 
-void front_run(struct sim *sim)
+void front_await_progress(struct front *front)
 {
-    struct front *front = sim->state;
-
-    front_set_clients(front, true);
-    front_inject_faults(front);
-    if (!sim->plan.is_calm)
-        front_recover(front);
     front->is_ending = true;
     if (!front_wait(front, front_has_progressed, RECOVERED_US))
-        sim_fail(sim, "F9: workload %s makes no progress in a healthy cluster",
+        sim_fail(front->sim, "F9: workload %s makes no progress in a healthy cluster",
                  front_starved(front)->name);
+}
+
+void front_audit(struct front *front)
+{
+    struct sim *sim = front->sim;
+
     front_set_clients(front, false);
     if (!front_wait(front, front_is_idle, INSTANT_S(30)))
         sim_fail(sim, "F9: a request was never answered");
@@ -323,6 +318,18 @@ void front_run(struct sim *sim)
 }
 
 /* --- hooks */
+
+void front_run(struct sim *sim)
+{
+    struct front *front = sim->state;
+
+    front_set_clients(front, true);
+    front_inject_faults(front);
+    if (!sim->plan.is_calm)
+        front_recover(front);
+    front_await_progress(front);
+    front_audit(front);
+}
 
 void front_act(struct sim *sim, const struct sim_event *event)
 {
@@ -352,7 +359,7 @@ void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
         front_net_reply(sim->state, asked, result);
 }
 
-static void front_lost(struct sim *sim, const struct sim_node *peer)
+void front_lost(struct sim *sim, const struct sim_node *peer)
 {
     if (sim->state)
         front_net_lost(sim->state, peer);
@@ -406,8 +413,10 @@ static void query_configure(const struct sim_node *peer, struct node_config *con
 
 static void query_start(struct sim *sim)
 {
+    static const char *const strong[] = {FRONT_QUERY_NS, NULL};
     struct front *front = front_open(sim);
 
+    front->strong = strong;
     front->think_us = 2 * front->think_us + 20000;
     front_add_clients(front, &FRONT_QUERY, 10);
     front_make_strong(front);

@@ -29,6 +29,7 @@
 #define FRONT_TEXT_SIZE 2048u /* of a request that is formatted in one piece */
 #define FRONT_NS "app"        /* the strong namespace behind RESP, HTTP and Consul */
 #define FRONT_KEYS_NS "names" /* the strong namespace of FRONT_KEYS */
+#define FRONT_QUERY_NS "rows" /* and of FRONT_QUERY */
 #define FRONT_FLUSH_NS "db1", "db2", "db3", "db4", "db5", "db6", "db7" /* also flushed */
 #define FRONT_COUNT(array) ((uint32_t)(sizeof(array) / sizeof(*(array))))
 
@@ -99,11 +100,13 @@ struct front {
     struct prng rng;
     struct front_client clients[FRONT_CLIENTS_MAX];
     uint32_t client_count, sessions;
+    const char *const *strong;     /* namespaces, ending with NULL */
     struct front_net *net;         /* owned */
     struct front_history *history; /* owned */
     uint64_t ticks;                /* orders invocations and completions */
     bool is_clustered;             /* clients prefer peer-1, and every fourth one peer-0 */
     bool is_cluster_mode;          /* the peers have resp.cluster set */
+    bool expects_rejections;       /* its clients also send requests that are invalid */
     bool is_ending;                /* the run only waits for one success of each workload */
     uint32_t loop_us; /* one iteration of a peer's event loop: replies within it come together */
     uint64_t habit;   /* of all clients; 0: each has its own */
@@ -129,12 +132,18 @@ void front_make_strong(struct front *front);
 /* Creates the state of a run, without clients. */
 struct front *front_open(struct sim *sim);
 void front_add_clients(struct front *front, const struct front_workload *workload, uint32_t count);
+void front_set_clients(struct front *front, bool is_on);
+/* Runs until each workload has succeeded once since its clients were turned on. */
+void front_await_progress(struct front *front);
+/* Stops the clients and checks the final state. */
+void front_audit(struct front *front);
 /* The hooks of struct sim_profile. */
 void front_draw(uint64_t seed, struct sim_plan *plan);
 void front_run(struct sim *sim);
 void front_act(struct sim *sim, const struct sim_event *event);
 void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                  const struct result *result);
+void front_lost(struct sim *sim, const struct sim_node *peer);
 void front_close(struct sim *sim);
 
 /* --- sim_edge_conn.c */

@@ -122,6 +122,24 @@ static json_t *codec_resp_value(const char **at, const char *end)
     return array;
 }
 
+/* Returns whether an error is the expected answer to a command that does not suit the key. */
+static bool codec_is_rejection(const struct front_client *client, const json_t *value)
+{
+    static const char *const rejections[] = {"no such key",
+                                             "out of range",
+                                             "not an integer",
+                                             "float",
+                                             "NOGROUP",
+                                             "BUSYGROUP",
+                                             "requires the key to exist",
+                                             "equal or smaller"};
+
+    for (uint32_t i = 0; client->front->expects_rejections && i < FRONT_COUNT(rejections); i++)
+        if (strstr(front_text(json_object_get(value, "error")), rejections[i]))
+            return true;
+    return false;
+}
+
 static enum front_outcome codec_resp_outcome(struct front_client *client, const json_t *value)
 {
     static const char *const refusals[] = {"-NOQUORUM not-stored",
@@ -139,10 +157,11 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     const char *error = json_string_value(json_object_get(value, "error"));
 
     for (size_t i = 0; i < json_array_size(value); i++)
-        if (json_is_object(json_array_get(value, i)))
+        if (json_is_object(json_array_get(value, i)) &&
+            !codec_is_rejection(client, json_array_get(value, i)))
             sim_fail(client->front->sim, "F8: client-%u got an error inside a reply: %s",
                      client->index, front_text(json_object_get(json_array_get(value, i), "error")));
-    if (!error)
+    if (!error || codec_is_rejection(client, value))
         return FRONT_DONE;
     for (uint32_t i = 0; i < FRONT_COUNT(refusals); i++)
         if (slice_has_prefix(slice_text(error), slice_text(refusals[i])))
@@ -150,6 +169,8 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     if (slice_has_prefix(slice_text(error), slice_text("-ERR")) &&
         strstr(error, "is temporarily read-only"))
         return FRONT_REFUSED; /* a replica is reopening its store */
+    if (client->front->sim->plan.has_full_disks && strstr(error, "not enough free disk space"))
+        return FRONT_UNKNOWN;
     if (!slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")) &&
         strcmp(error, "-ERR the write may or may not take effect") != 0) /* a failed sync */
         sim_fail(client->front->sim, "F8: client-%u got %s", client->index, error);
@@ -198,16 +219,41 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->workload->protocol == FRONT_SITE && status == 301)
         return FRONT_DONE;
+    if (client->front->expects_rejections && status / 100 == 4)
+        return FRONT_REFUSED;
+    if (client->front->sim->suspended_us &&
+        (status == 408 || strstr(reply->body, "exceeded its timeout")))
+        return FRONT_REFUSED;
     if (status == 400 && strstr(reply->body, "future-time")) /* the peer's clock is behind */
         return FRONT_DONE;
     if (client->front->files && status == 416)
         return FRONT_DONE;
     if (client->front->files && codec_is_files_error(reply))
         return FRONT_UNKNOWN;
+    if (client->front->sim->plan.has_full_disks &&
+        (status == 507 || strstr(reply->body, "disks are full")))
+        status = 503;
     if (status != 503 && status != 504 && !(status == 500 && strstr(reply->body, "storage-failed")))
         sim_fail(client->front->sim, "F8: client-%u got status %u: %s", client->index, status,
                  reply->body);
     return json_is_true(json_object_get(reply->value, "definite")) ? FRONT_REFUSED : FRONT_UNKNOWN;
+}
+
+/* Joins the chunks of a body. Returns their encoded size, or 0 if the last one has not arrived. */
+static size_t codec_chunks(const char *start, const char *end, char *body)
+{
+    for (const char *at = start; memmem(at, (size_t)(end - at), "\r\n", 2);) {
+        char *data;
+        size_t size = strtoul(at, &data, 16);
+
+        if ((size_t)(end - data) < size + 4)
+            break;
+        body = mempcpy(body, data + 2, size);
+        at = data + size + 4;
+        if (size == 0)
+            return (size_t)(at - start);
+    }
+    return 0;
 }
 
 static size_t codec_http(struct front_client *client, struct slice bytes, struct front_reply *reply)
@@ -230,10 +276,15 @@ static size_t codec_http(struct front_client *client, struct slice bytes, struct
         reply->etag[i] = etag[i];
     if (slice_has_prefix(head, slice_text("HTTP/1.1 ")))
         reply->status = (unsigned)strtoul(start + strlen("HTTP/1.1 "), NULL, 10);
-    char *copy = calloc(size + 1, 1);
+    char *copy = calloc((length ? size : bytes.size) + 1, 1);
 
     ensure(copy);
     reply->body = memcpy(copy, body + 4, size);
+    if (codec_field(head, "\r\nTransfer-Encoding: chunked") &&
+        (size = codec_chunks(body + 4, start + bytes.size, copy)) == 0) {
+        front_reply_release(reply);
+        return 0;
+    }
     reply->value = json_loads(reply->body, JSON_DECODE_ANY, NULL);
     reply->outcome = codec_http_outcome(client, reply);
     return head.size + size;

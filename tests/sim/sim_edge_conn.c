@@ -130,6 +130,7 @@ static void conn_wake(struct front_conn *conn, instant when)
 {
     struct front *front = conn->front;
 
+    when = when > front->sim->now ? when : front->sim->now;
     if (when >= conn->wake_at)
         return;
     conn->wake_at = when;
@@ -315,7 +316,7 @@ void front_net_act(struct front *front, uint32_t index)
     struct front_conn *conn = &front->net->conns[index];
     struct slice bytes;
 
-    if (!conn->front || conn->wake_at != front->sim->now)
+    if (!conn->front || conn->wake_at > front->sim->now)
         return; /* an earlier event has replaced this one */
     conn->wake_at = INSTANT_NEVER;
     if (conn->edge && conn->peer->paused_until > front->sim->now)

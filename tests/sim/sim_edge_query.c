@@ -29,7 +29,7 @@ enum query_form {
     FORMS
 };
 
-static const char *const NAMES[SPACES] = {"docs", FRONT_NS, "brief"};
+static const char *const NAMES[SPACES] = {"docs", FRONT_QUERY_NS, "brief"};
 static const char *const STATEMENTS[FORMS] = {
     [FORM_STREAM] = "SELECT id, v, 1 FROM %s WHERE pad > ''",
     [FORM_GROUPS] = "SELECT id, max(v), count(*) FROM %s GROUP BY id",

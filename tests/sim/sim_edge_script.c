@@ -250,17 +250,11 @@ static void scripts_start(struct sim *sim)
     front_make_strong(front);
 }
 
-static void scripts_lost(struct sim *sim, const struct sim_node *peer)
-{
-    if (sim->state)
-        front_net_lost(sim->state, peer);
-}
-
 const struct sim_profile SIM_SCRIPTS = {.name = "scripts",
                                         .draw = scripts_draw,
                                         .start = scripts_start,
                                         .run = front_run,
                                         .act = front_act,
                                         .reply = front_reply,
-                                        .lost = scripts_lost,
+                                        .lost = front_lost,
                                         .close = front_close};

@@ -18,7 +18,7 @@
 
 #include "catalog.h"
 
-#define KEY "/v1/kv/mutex"
+#define KEY "/v1/kv/leader"
 #define LIFE_US INSTANT_S(2)
 #define DRIFT_PERCENT 2u /* the lock delay makes no allowance for fast clocks */
 
@@ -40,11 +40,6 @@ struct sessions_state {
     struct sessions_client clients[FRONT_CLIENTS_MAX];
     uint32_t serial;
 };
-
-static bool sessions_has_rejoins(uint64_t seed)
-{
-    return seed % 4 == 3;
-}
 
 static struct sessions_client *sessions_of(struct front_client *client)
 {
@@ -90,7 +85,7 @@ static void sessions_lost(struct front_client *client, const char *what)
 
     if (sessions_is_alive(client))
         sim_fail(sim, "%s: client-%u lost its %s before the TTL was over",
-                 sessions_has_rejoins(sim->seed) ? "CL4" : "CL2", client->rank, what);
+                 sim->plan.has_rejoins ? "CL4" : "CL2", client->rank, what);
     sessions_abandon(sessions_of(client));
 }
 
@@ -241,11 +236,10 @@ static void sessions_create(struct front_client *client)
     }
     own->delay_us = INSTANT_MS(delay_ms);
     own->node = client->peer;
-    own->has_check =
-        sessions_has_rejoins(sim->seed) ? own->node == sim->node_count - 1 : client->rank == 5;
+    own->has_check = sim->plan.has_rejoins ? own->node == sim->node_count - 1 : client->rank == 5;
     front_add(body, "{\"TTL\":\"1s\",\"LockDelay\":\"%ums\",\"Behavior\":\"%s\"", delay_ms,
               prng_chance(rng, 1, 2) ? "release" : "delete");
-    if (sessions_has_rejoins(sim->seed))
+    if (sim->plan.has_rejoins)
         sessions_register(client, body);
     else if (!own->has_check)
         front_add(body, ",\"Checks\":[]");
@@ -258,7 +252,7 @@ static void sessions_acquire(struct front_client *client)
     const char *id = sessions_of(client)->id;
     char body[FRONT_TEXT_SIZE] = "";
 
-    front_add(body, "[{\"KV\":{\"Verb\":\"lock\",\"Key\":\"mutex\",\"Session\":\"%s\"}}]", id);
+    front_add(body, "[{\"KV\":{\"Verb\":\"lock\",\"Key\":\"leader\",\"Session\":\"%s\"}}]", id);
     if (prng_chance(&client->front->rng, 1, 4))
         front_http(client, FRONT_ON(sessions_on_acquire, 0), body, "PUT /v1/txn");
     else
@@ -270,7 +264,7 @@ static void sessions_work(struct front_client *client)
     uint32_t serial = ++((struct sessions_state *)client->state)->serial;
     char body[FRONT_TEXT_SIZE] = "";
 
-    front_add(body, "[{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"mutex\",\"Session\":\"%s\"}}",
+    front_add(body, "[{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"leader\",\"Session\":\"%s\"}}",
               sessions_of(client)->id);
     for (unsigned i = 0; i < 2; i++)
         front_add(body, ",{\"KV\":{\"Verb\":\"set\",\"Key\":\"pair/%u\",\"Flags\":%u}}", i, serial);
@@ -292,7 +286,7 @@ static void sessions_leave(struct front_client *client, uint64_t how)
     if (how == 5)
         return;
     own->relies_until = instant_min(own->relies_until, sessions_delay_end(own, now));
-    if (how == 6 && sessions_has_rejoins(client->front->sim->seed) && client->peer == own->node) {
+    if (how == 6 && client->front->sim->plan.has_rejoins && client->peer == own->node) {
         front_http(client, FRONT_IGNORE, "", "PUT /v1/agent/check/fail/service:s%u", client->rank);
         client->rest_until = now + INSTANT_S(2);
         return;
@@ -308,7 +302,7 @@ static void sessions_next(struct front_client *client)
     const struct sim *sim = client->front->sim;
     uint64_t how = prng_below(&client->front->rng, 16);
 
-    if (sessions_has_rejoins(sim->seed) && client->peer == sim->node_count - 1 && how > 0) {
+    if (sim->plan.has_rejoins && client->peer == sim->node_count - 1 && how > 0) {
         /* Makes the rejoining peer judge a session of another client, also between bursts. */
         const struct sessions_state *state = client->state;
         const struct sessions_client *other = &state->clients[how % client->front->client_count];
@@ -351,7 +345,8 @@ static void sessions_draw(uint64_t seed, struct sim_plan *plan)
 {
     front_draw(seed, plan);
     plan->safety_s = 12;
-    if (!sessions_has_rejoins(seed))
+    plan->has_rejoins = seed % 4 == 3;
+    if (!plan->has_rejoins)
         return;
     plan->peers = plan->hosts = 3 + (uint32_t)(seed / 4 % 2);
     plan->replicas = 3;
@@ -370,7 +365,7 @@ static bool sessions_fault(struct sim *sim)
     uint32_t last = sim->node_count - 1, cut = 0, alive = 0;
     const struct catalog *catalog;
 
-    if (!sessions_has_rejoins(sim->seed))
+    if (!sim->plan.has_rejoins)
         return false;
     catalog = node_catalog(sim->nodes[last].node);
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
@@ -390,18 +385,12 @@ static void sessions_start(struct sim *sim)
     struct front *front = front_open(sim);
 
     front->think_us += 20000;
-    if (sessions_has_rejoins(sim->seed)) {
+    if (sim->plan.has_rejoins) {
         front->hang_ups = 0; /* the failure of a check must not overtake the next session */
         front->is_clustered = false;
     }
     front_add_clients(front, &SESSIONS, (uint32_t)prng_between(&front->rng, 3, 6));
     front_make_strong(front);
-}
-
-static void sessions_peer_lost(struct sim *sim, const struct sim_node *peer)
-{
-    if (sim->state)
-        front_net_lost(sim->state, peer);
 }
 
 const struct sim_profile SIM_LOCKS = {.name = "locks",
@@ -411,5 +400,5 @@ const struct sim_profile SIM_LOCKS = {.name = "locks",
                                       .fault = sessions_fault,
                                       .act = front_act,
                                       .reply = front_reply,
-                                      .lost = sessions_peer_lost,
+                                      .lost = front_lost,
                                       .close = front_close};

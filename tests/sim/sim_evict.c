@@ -188,14 +188,15 @@ static void evict_act(struct sim *sim, const struct sim_event *event)
     struct evict *evict = sim->state;
     struct evict_key *key = &evict->keys[prng_below(&evict->rng, EVICT_KEYS)];
 
+    if (event->node == ACTOR_CLIENT)
+        sim_after(sim, prng_between(&evict->rng, 1, EVICT_THINK_US), SIM_PROFILE, SLICE_NONE)
+            ->node = ACTOR_CLIENT;
     if (!sim->are_clients_on)
         return;
     if (event->node == ACTOR_RACER) {
         evict_race(sim);
         return;
     }
-    sim_after(sim, prng_between(&evict->rng, 1, EVICT_THINK_US), SIM_PROFILE, SLICE_NONE)->node =
-        ACTOR_CLIENT;
     if (key->version > 0 && !key->absent_since) {
         evict_ask(sim, key, DO_READ);
         return;

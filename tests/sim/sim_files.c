@@ -81,7 +81,7 @@ static void collector_act(struct sim *sim, struct sim_node *peer)
     struct files_collector *collector = &files_world(sim)->collectors[peer->index];
     struct event event = {.kind = EVENT_REQUEST};
 
-    if (collector->due != sim->now || collector->asked)
+    if (collector->due > sim->now || collector->asked)
         return;
     if (!peer->node || peer->paused_until > sim->now || !node_is_ready(peer->node) ||
         (!collector->started && !node_may_store(peer->node, slice_text(FILES_NAMESPACE)))) {

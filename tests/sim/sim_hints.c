@@ -142,7 +142,9 @@ void sim_hints_final(struct sim *sim, void (*samples)(struct sim *sim, instant u
     if (!sim->failure[0] && hints_left(sim) > 0)
         sim_fail(sim, "D12: %u hints are never given", hints_left(sim));
     samples(sim, sim->now + INSTANT_S(2)); /* rows go behind the hints */
-    for (uint32_t i = 0; i < sim->node_count && !sim->plan.sync_fail && !sim->failure[0]; i++) {
+    if (sim->plan.sync_fail || sim->plan.has_full_disks)
+        return; /* a row whose deletion has failed stays until the next start */
+    for (uint32_t i = 0; i < sim->node_count && !sim->failure[0]; i++) {
         struct store memory = store_memory_ports(sim->nodes[i].disk.synced);
         uint32_t rows = 0;
 

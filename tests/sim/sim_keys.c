@@ -70,10 +70,8 @@ void sim_keys_act(struct sim *sim)
     struct sim_node *peer = sim_awake_peer(sim, &keys->rng);
     struct event request = {.kind = EVENT_REQUEST};
 
-    if (!sim->are_clients_on && keys->steps)
-        return;
     sim_after(sim, 1 + prng_below(&keys->rng, 2 * STEP_MEAN_US), SIM_KEYS, SLICE_NONE);
-    if (!peer || keys->ticket)
+    if (!peer || keys->ticket || (!sim->are_clients_on && keys->steps))
         return;
     keys_choose(keys, peer, &request.request.op);
     keys->ticket = request.request.ticket = ++sim->tickets;

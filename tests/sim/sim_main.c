@@ -86,6 +86,7 @@ int main(int argc, char **argv)
     struct sim *sim = calloc(1, sizeof(*sim));
     struct main_args args;
     unsigned passed = 0, failed = 0;
+    uint64_t total_us = 0, suspended_us = 0;
 
     if (!sim || sodium_init() < 0 || !main_parse(argc, argv, &args)) {
         fprintf(stderr, "usage: simtest [--seeds A-B | --seed S] [--profile P] [--verbose] "
@@ -105,6 +106,8 @@ int main(int argc, char **argv)
         sim->without = args.without;
         is_good = sim_swarm_seed(sim, seed, args.profile, args.is_canary);
         trace = sim->trace_hash;
+        total_us += sim->now;
+        suspended_us += sim->suspended_us;
         main_report(sim, seed, &args);
         for (unsigned i = 0; i < TRACE_COUNT; i++)
             args.reached[i] += sim->reached[i];
@@ -120,6 +123,9 @@ int main(int argc, char **argv)
         fflush(stdout);
     }
     main_reached(&args);
+    if (suspended_us > 0)
+        printf("%.1f days of cluster time, of which %.2f hours were not suspended\n",
+               (double)total_us / 86400e6, (double)(total_us - suspended_us) / 3600e6);
     printf("%u passed, %u failed\n", passed, failed);
     free(sim);
     return failed ? 1 : 0;

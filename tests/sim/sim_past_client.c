@@ -274,6 +274,10 @@ static void client_wrote(struct past_world *world, const struct past_actor *acto
     write->state = result->status == STATUS_OK             ? WRITE_ACKED
                    : result->outcome == OUTCOME_NOT_STORED ? WRITE_REFUSED
                                                            : WRITE_UNKNOWN;
+    if (world->sim->is_verbose)
+        fprintf(stderr, "%10.6f past write %u from %.6f at peer-%u: %s, outcome %d\n",
+                (double)world->sim->now / 1e6, actor->write, (double)write->begun / 1e6,
+                actor->peer, status_text(result->status), (int)result->outcome);
     if (write->state != WRITE_ACKED)
         return;
     for (uint8_t i = 0; i < result->route_count; i++)
@@ -357,7 +361,7 @@ static void client_paged(struct past_world *world, struct past_actor *actor,
             client_see_row(world, &actor->found[key], items[i].object);
         else if (key < PAST_KEYS)
             client_see(&actor->found[key], &items[i].value, 0);
-        else if (!is_scan || items[i].ns.data[0] != '_')
+        else if (world->sim->part == 0 && (!is_scan || items[i].ns.data[0] != '_'))
             sim_fail(world->sim, "Y1: a page has a row that no client has written");
     }
     actor->is_continued = is_scan ? result->scan.is_truncated : result->list.is_truncated;

@@ -329,7 +329,7 @@ void past_note_version(struct past_world *world, struct past_actor *walker,
                 listed.value);
     if (walker->newer != 0 && listed.time >= walker->newer)
         sim_fail(world->sim, "Y4: the versions of %s/%s are out of order", NAME(walker->key));
-    if (walker->newer == 0 && !world->sim->are_clients_on)
+    if (walker->newer == 0 && world->is_final)
         world->keys[walker->key].current = listed.time + 1;
     walker->newer = listed.time;
     write = model_write_of(world, walker, version, listed.value);

@@ -8,9 +8,11 @@
 #include "sim_upkeep.h"
 #include "sim_replace.h"
 
+#define STALE_READS_FROM 1000000u /* the seeds that are recorded for planted bugs are smaller */
+
 static const char *const plan_profiles[] = {"store", "membership", "rebalance", "routing"};
 
-extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK;
+extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK, SIM_ALL;
 extern const struct sim_profile SIM_RESIZE, SIM_REGAIN, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS;
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
     SIM_VERSIONS, SIM_CERTS, SIM_TRACKING;
@@ -20,7 +22,7 @@ static const struct sim_profile *const plan_hooks[] = {
     &SIM_FRONTEND, &SIM_UPKEEP,   &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,  &SIM_RESIZE,
     &SIM_REGAIN,   &SIM_TRIPS,    &SIM_QUERY,    &SIM_FILES,   &SIM_SITES, &SIM_AUDIT,
     &SIM_HISTORY,  &SIM_ROLLBACK, &SIM_VERSIONS, &SIM_CERTS,   &SIM_LOCKS, &SIM_EVICT,
-    &SIM_SCRIPTS,  &SIM_TRACKING, NULL,
+    &SIM_SCRIPTS,  &SIM_TRACKING, &SIM_ALL,      NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */
@@ -198,4 +200,5 @@ void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
     plan_draw_hints(seed, plan);
     plan_draw_hooks(seed, plan);
     sim_types_draw(plan);
+    plan->has_stale_reads |= seed > STALE_READS_FROM && seed % 3 != 0;
 }

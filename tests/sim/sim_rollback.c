@@ -204,7 +204,7 @@ static void undo_final(struct sim *sim)
 static void undo_draw(uint64_t seed, struct sim_plan *plan)
 {
     (void)seed;
-    plan->keeps_disks = plan->has_equal_clocks = true;
+    plan->has_rollbacks = plan->keeps_disks = plan->has_equal_clocks = true;
     plan->skew = plan->churn = plan->late = 0;
     plan->clients = 1;
     plan->safety_s = 15;

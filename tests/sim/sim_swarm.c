@@ -65,10 +65,8 @@ static void swarm_warm_up(struct sim *sim)
     sim_strong_warm(sim, sim_samples);
 }
 
-static void swarm_safety(struct sim *sim)
+void sim_swarm_clients(struct sim *sim)
 {
-    instant end = sim->now + INSTANT_S(sim->plan.safety_s);
-
     sim->is_faulty = true;
     sim_relay_cut(sim);
     sim_clients_start(sim);
@@ -84,6 +82,13 @@ static void swarm_safety(struct sim *sim)
     sim_mass_start(sim);
     sim_keys_start(sim);
     sim_services_start(sim);
+}
+
+void sim_swarm_faults(struct sim *sim)
+{
+    instant end = sim->now + INSTANT_S(sim->plan.safety_s);
+
+    sim->is_faulty = true;
     while (sim->now < end && !sim->failure[0]) {
         sim_samples(sim, sim->now +
                              prng_between(&sim->rng, 1, INSTANT_MS(2 * sim->plan.fault_every_ms)));
@@ -92,7 +97,7 @@ static void swarm_safety(struct sim *sim)
     }
 }
 
-static void swarm_heal(struct sim *sim)
+void sim_swarm_heal(struct sim *sim)
 {
     uint64_t incarnations[SIM_PEERS_MAX];
     instant end;
@@ -169,14 +174,16 @@ bool sim_swarm_seed(struct sim *sim, uint64_t seed, const char *profile, bool is
     }
     if (sim->replay)
         sim_replay_play(sim, sim_samples);
-    if (!sim->failure[0] && sim->plan.day_s)
+    if (!sim->failure[0] && sim->plan.day_s) {
         sim_day_live(sim);
-    else if (!sim->failure[0] && sim->plan.replace)
+    } else if (!sim->failure[0] && sim->plan.replace) {
         sim_replace_live(sim, sim_samples);
-    else if (!sim->failure[0] && !sim->replay)
-        swarm_safety(sim);
+    } else if (!sim->failure[0] && !sim->replay) {
+        sim_swarm_clients(sim);
+        sim_swarm_faults(sim);
+    }
     if (!sim->failure[0] && !sim->replay)
-        swarm_heal(sim);
+        sim_swarm_heal(sim);
     if (is_canary)
         sim_fail(sim, "CANARY: this check always fails");
     return sim->failure[0] == 0;

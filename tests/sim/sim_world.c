@@ -57,6 +57,14 @@ void sim_skip(struct sim *sim, uint64_t ms)
     }
 }
 
+void sim_suspend(struct sim *sim, uint64_t us)
+{
+    sim->now += us;
+    sim->suspended_us += us;
+    for (struct sim_node *peer = sim->nodes; peer < sim->nodes + sim->node_count; peer++)
+        peer->base += (uint64_t)((int64_t)us * peer->drift / (1000 + peer->drift)); /* no drift */
+}
+
 /* --- the queue */
 
 struct sim_event *sim_after(struct sim *sim, uint64_t delay_us, enum sim_kind kind,
@@ -66,6 +74,7 @@ struct sim_event *sim_after(struct sim *sim, uint64_t delay_us, enum sim_kind ki
 
     ensure(event != NULL);
     event->kind = kind;
+    event->part = sim->part;
     if (bytes.size)
         memcpy(event->data, bytes.data, bytes.size);
     event->bytes = slice_of(event->data, bytes.size);
@@ -235,12 +244,13 @@ void sim_run(struct sim *sim, instant until)
     while (!sim->failure[0] && (first = heap_first(&sim->queue)) && first->when <= until) {
         struct sim_event *event = (struct sim_event *)(void *)first;
 
-        sim->now = first->when;
+        sim->now = first->when > sim->now ? first->when : sim->now;
         if (world_is_paused(sim, event))
             continue;
         heap_remove(&sim->queue, first);
         if (!world_is_for_nobody(sim, event))
             world_happen(sim, event);
+        free(event->rows);
         free(event);
     }
     if (sim->now < until)
@@ -295,6 +305,7 @@ void sim_close(struct sim *sim)
     }
     while ((first = heap_first(&sim->queue))) {
         heap_remove(&sim->queue, first);
+        free(((struct sim_event *)(void *)first)->rows);
         free(first);
     }
     sim_net_close(sim);

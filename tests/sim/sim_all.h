@@ -1,0 +1,16 @@
+/* sim_all.h: the profile `all`, which runs the clients and invariants of most other profiles in one
+ * cluster (docs/internals/simulator.md#all-features-at-once).
+ *
+ *   sim_all           the plan, the faults and the phases
+ *   sim_all_operator  administrative and diagnostic requests
+ *   sim_all_twins     random Redis commands of every data type */
+#ifndef GOSSAMER_SIM_ALL_H
+#define GOSSAMER_SIM_ALL_H
+
+#include "sim_edge.h"
+
+#define ALL_TWINS_NS "twins"
+
+extern const struct front_workload ALL_OPERATOR, ALL_TWINS;
+
+#endif
