@@ -99,7 +99,7 @@ http:
   # write_timeout: 30s
   # timeout for requests that have no `timeout` parameter
   # request_timeout: 2s
-  # maximum size of a value
+  # maximum size of a value; unless this is set, Redis clients may store 8 MiB
   # value_max: 1MiB
   # serve the web UI at /ui/
   # ui: true
@@ -115,6 +115,8 @@ resp:
   # keyspace notifications for Redis clients of this peer, in the syntax of notify-keyspace-events
   # (`KEA` enables all of them); CONFIG SET overrides this setting
   # notify: 
+  # present the peer as a node of a Redis Cluster, for clients in cluster mode
+  # cluster: false
   # if set to `strong`, the peer makes the namespace of each Redis database strong (linearizable),
   # unless that namespace already has keys or settings; some Redis commands need a strong namespace
   # (none|strong)
@@ -166,6 +168,23 @@ proxy:
   # tcp_ports: []
   # expect a PROXY protocol header (version 1 or 2) on connections from proxy.trusted
   # accepts_proxy_protocol: false
+
+acme:
+  # directory of the ACME certificate authority for routes with --https, such as
+  # https://acme-v02.api.letsencrypt.org/directory; setting it accepts that authority's terms of
+  # service; if unset, this peer contacts no authority
+  # directory: 
+  # contact address that is given to the authority when the account is created
+  # email: 
+  # PEM file with the CA certificates that verify acme.directory; defaults to those of the system
+  # ca_file: 
+  # how the authority validates a name; `auto` uses what this peer's proxy listeners can answer, and
+  # tries the other type after a failure (auto|http-01|tls-alpn-01)
+  # challenge: auto
+  # key identifier for external account binding, which some authorities require
+  # eab_id: 
+  # file with the HMAC key for external account binding in base64url, mode 0600
+  # eab_key_file: 
 
 services:
   # directory of services to register at this peer, as YAML or JSON files; defaults to services.d

@@ -99,6 +99,17 @@ TEST(test_command_line)
     page_end(&page);
 }
 
+/* The packages install this file as /etc/gossamer/gossamer.yaml. */
+TEST(test_example_file)
+{
+    struct page page;
+
+    page_begin(&page, "configs/gossamer.example.yaml",
+               "# Every setting of gossamerd, with its default value. No setting is required.");
+    host_config_example(page.out);
+    page_end(&page);
+}
+
 /* What a function prints. */
 static const char *printed(void (*print)(FILE *out), const char *shell)
 {
