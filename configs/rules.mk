@@ -14,6 +14,8 @@ install deb tar $(MANUAL): export SOURCE_DATE_EPOCH = $(shell git log -1 --forma
 EMPTY :=
 COMMA := ,
 BUILD_DEPENDS = $(subst $(EMPTY) $(EMPTY),$(COMMA) ,$(strip $(DEPS_BUILD)))
+# $(call outdated,prefix,suffix): packages of other versions, which the manual's wildcards would also match.
+outdated = $(filter-out $(BUILD)/$(1)$(VERSION)%,$(wildcard $(BUILD)/$(1)*$(2)))
 
 .PHONY: install deb tar
 
@@ -37,7 +39,7 @@ install: all $(MANUAL) $(CLIENT)/libgossamer.a ## programs, unit, pages, complet
 	@$(call put,644,$(BUILD)/share/daemon.zsh,$(ZSH_DIR)/_gossamerd)
 	@$(call put,644,$(BUILD)/share/complete.fish,$(PREFIX)/share/fish/vendor_completions.d/gossamer.fish)
 	@$(call put,644,$(BUILD)/share/daemon.fish,$(PREFIX)/share/fish/vendor_completions.d/gossamerd.fish)
-	@mkdir -p '$(DESTDIR)$(DOC_DIR)/examples' && cp -r README.md docs '$(DESTDIR)$(DOC_DIR)/'
+	@mkdir -p '$(DESTDIR)$(DOC_DIR)/examples' && cp -r README.md CHANGELOG.md docs '$(DESTDIR)$(DOC_DIR)/'
 	@cp configs/prometheus/gossamer.rules.yml configs/grafana/gossamer.json '$(DESTDIR)$(DOC_DIR)/examples/'
 	@$(call put,644,configs/systemd/gossamer.sysusers,$(PREFIX)/lib/sysusers.d/gossamer.conf)
 	@$(foreach u,$(UNITS),$(call put,644,configs/systemd/$(u),$(UNIT_DIR)/$(u)) &&) true
@@ -62,11 +64,12 @@ deb: all $(MANUAL) ## a Debian package, build/gossamer_*.deb
 		"$$(date -uRd @$(SOURCE_DATE_EPOCH))" >$(DEB)/gossamer/debian/changelog
 	@cd $(DEB)/gossamer && GOSSAMER='$(CURDIR)' BUILD='$(BUILD)' dpkg-buildpackage -b -us -uc >../log 2>&1 || \
 		{ tail -n 30 ../log; false; }
+	@rm -f $(call outdated,gossamer_,.deb) $(call outdated,libgossamer-dev_,.deb)
 	@cp $(DEB)/gossamer_*.deb $(DEB)/libgossamer-dev_*.deb $(BUILD)/ && ls $(BUILD)/gossamer_$(DEB_VERSION)_*.deb
 
 tar: all $(MANUAL) ## both programs with their libraries, for machines without Debian's packages
 	@.ci/deps patchelf
-	@rm -rf $(BUILD)/tar
+	@rm -rf $(BUILD)/tar $(call outdated,gossamer-,.tar.gz)
 	@$(SELF) install PREFIX=/ ETC=/share DESTDIR=$(abspath $(BUILD)/tar/$(TAR)) >/dev/null
 	@strip $(BUILD)/tar/$(TAR)/bin/*
 	@cp LICENSE $(BUILD)/tar/$(TAR)/share/doc/gossamer/

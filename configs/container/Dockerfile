@@ -13,6 +13,10 @@ RUN apt-get update \
     && mv build/tar/gossamer-* /gossamer
 
 FROM debian:12-slim
+# ACME, HTTPS backends and backups to S3 verify servers with the system's CA certificates.
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates \
+    && rm -rf /var/lib/apt/lists/*
 COPY --from=build /gossamer/ /usr/local/
 # Group 0 can write too, for platforms that assign a random user id.
 RUN useradd --uid 10001 --gid 0 --home-dir /var/lib/gossamer gossamer \
