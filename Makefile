@@ -24,7 +24,7 @@ BUILD ?= build
 SAN ?= 1
 ASAN_CC ?= clang
 PREFIX ?= /usr/local
-VERSION := 0.1.0
+VERSION := 0.2.0
 JOBS ?= $(shell nproc)
 ifeq ($(origin CC),default)
 CC := gcc
