@@ -483,6 +483,34 @@ static bool edge_route_promises(struct edge_call *call)
            edge_words_have(call->route->params, slice_text("fence"));
 }
 
+/* Returns false, and sets call->fault, if a write has a condition that its route would ignore. */
+static bool edge_route_conditions(struct edge_call *call)
+{
+#define KEY_ROUTES "/v1/kv/{ns}/{key...} /v1/crdt/{ns}/{key...}"
+#define TAG_ROUTES KEY_ROUTES " /v1/files/{bucket}/{path...}"
+    static const struct {
+        enum edge_field field;
+        const char *name, *patterns;
+    } rows[] = {
+        {EDGE_FIELD_CONTEXT, "Gossamer-Context", KEY_ROUTES},
+        {EDGE_FIELD_IF_MATCH, "If-Match", TAG_ROUTES},
+        {EDGE_FIELD_IF_NONE_MATCH, "If-None-Match", TAG_ROUTES " /v1/redis/{ns}/{key...}"},
+    };
+
+    /* A generated key is new, so If-None-Match always holds for it. */
+    if ((call->head->method & EDGE_SAFE) ||
+        (call->route->build == edge_kv_post && !call->head->seen[EDGE_FIELD_IF_MATCH]))
+        return true;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (call->head->seen[rows[i].field] &&
+            !edge_words_have(rows[i].patterns, slice_text(call->route->pattern))) {
+            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                  "this route does not support the header ", rows[i].name);
+            return false;
+        }
+    return true;
+}
+
 /* A write that is to take effect once however often it is sent. Reads are harmless anyway. */
 static bool edge_route_idempotency(struct edge_call *call)
 {
@@ -565,8 +593,8 @@ enum edge_verdict edge_route_call(struct edge_call *call)
     if (edge_route_is_part(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "Content-Range is not supported: a PUT must send the whole value");
-    if (!edge_route_session(call) || !edge_route_idempotency(call) || !edge_route_balance(call) ||
-        !edge_query_parse(call))
+    if (!edge_route_conditions(call) || !edge_route_session(call) ||
+        !edge_route_idempotency(call) || !edge_route_balance(call) || !edge_query_parse(call))
         return VERDICT_FAULT;
     return edge_auth_reach(call, call->route->build(call));
 }
