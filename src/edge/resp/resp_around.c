@@ -133,8 +133,8 @@ RESP_RENDER(resp_memory)
     return RESP_DONE;
 }
 
-/* --- WAIT replicas ms: a write is answered when a quorum has it, so nothing is waited for. Of its
- * owners one counts as the master. */
+/* --- WAIT replicas ms returns at once, with the number of replicas that every acknowledged write
+ * has reached. One of them counts as the master. */
 
 RESP_BUILD(resp_replicas_build)
 {
@@ -150,11 +150,16 @@ RESP_BUILD(resp_replicas_build)
 
 RESP_RENDER(resp_replicas)
 {
+    const struct space_settings *space;
+    bool is_single;
+
     if (result->status == STATUS_MISSING && call->slot->resp.step == 0)
         return RESP_OP;
     if (result->status != STATUS_OK || result->spaces.count == 0)
         return resp_refused(call, result);
-    resp_put_number(call->out, result->spaces.items[0].full.replicas / 2);
+    space = &result->spaces.items[0].full;
+    is_single = space->consistency == CONSISTENCY_ONE && space->conflict != CONFLICT_STRONG;
+    resp_put_number(call->out, is_single ? 0 : space->replicas / 2);
     return RESP_DONE;
 }
 

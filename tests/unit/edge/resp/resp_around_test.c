@@ -27,6 +27,24 @@ TEST(test_a_key)
     client_close(&client);
 }
 
+TEST(test_wait_counts_no_replica_that_a_write_has_not_waited_for)
+{
+    struct result_space space = {
+        .full = {.replicas = 3, .consistency = CONSISTENCY_ONE, .conflict = CONFLICT_SIBLINGS}};
+    const struct result result = {.kind = OP_SPACE_GET, .spaces.count = 1, .spaces.items = &space};
+    struct client client;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "WAIT 1 0"));
+    redis_reply(&client, &result);
+    redis_hears(&client, ":0\r\n");
+    space.full.conflict = CONFLICT_STRONG; /* its writes always need a quorum */
+    assert_true(redis_ask(&client, "WAIT 1 0"));
+    redis_reply(&client, &result);
+    redis_hears(&client, ":1\r\n");
+    client_close(&client);
+}
+
 TEST(test_owners_and_databases)
 {
     const struct result_space space = {.full = {.replicas = 5}};
