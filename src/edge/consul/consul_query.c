@@ -86,6 +86,12 @@ static bool param_append(struct slice *list, unsigned *count, struct slice value
     return true;
 }
 
+/* Only the default namespace and partition exist. A request for another must not use their data. */
+static bool scope_is_default(struct slice name)
+{
+    return name.size == 0 || slice_equal(name, slice_text("default"));
+}
+
 static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
 {
     void *field = (char *)ask + params[row].at;
@@ -102,8 +108,8 @@ static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
     case PARAM_NUMBER:
         ask->has_cas |= field == &ask->cas;
         return number_read(value, field);
-    case PARAM_SCOPE: /* ignoring it would read or change the data of the only scope there is */
-        return value.size == 0 || slice_equal(value, slice_text("default"));
+    case PARAM_SCOPE:
+        return scope_is_default(value);
     case PARAM_WAIT:
         return consul_duration(value, field);
     case PARAM_TAG:
@@ -152,6 +158,12 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
     call->slot->route_data = ask;
     if (!ask) {
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+        return NULL;
+    }
+    if (!scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_NAMESPACE]) ||
+        !scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_PARTITION])) {
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "X-Consul-Namespace and X-Consul-Partition must be empty or default");
         return NULL;
     }
     if (!strstr(call->slot->route->pattern, "{id...}")) {

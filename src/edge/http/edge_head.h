@@ -57,6 +57,8 @@ enum edge_method {
     EDGE_FIELD(CONTENT_RANGE, "content-range", false)                                              \
     EDGE_FIELD(CONTENT_MD5, "content-md5", false)                                                  \
     EDGE_FIELD(TRACEPARENT, "traceparent", true)                                                   \
+    EDGE_FIELD(CONSUL_NAMESPACE, "x-consul-namespace", false)                                      \
+    EDGE_FIELD(CONSUL_PARTITION, "x-consul-partition", false)                                      \
     EDGE_FIELD(CONSUL_TOKEN, "x-consul-token", false)
 
 enum edge_field {

@@ -403,7 +403,12 @@ TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)
         assert_false(client_ask(&consul.client, lines[i], ""));
         assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
     }
-    assert_true(client_ask(&consul.client, "GET /v1/kv/a?ns=default&peer=", ""));
+    assert_false(client_ask(&consul.client, "DELETE /v1/kv/a", "X-Consul-Namespace: team\r\n"));
+    assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
+    assert_false(client_ask(&consul.client, "GET /v1/kv/a", "X-Consul-Partition: eu\r\n"));
+    assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
+    assert_true(client_ask(&consul.client,
+                           "GET /v1/kv/a?ns=default&peer=", "X-Consul-Namespace: default\r\n"));
     assert_false(found(NULL));
     assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
 }
