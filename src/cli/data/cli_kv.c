@@ -272,8 +272,8 @@ int cli_kv_del(struct cli *cli)
     struct cli_reply seen;
     int code;
 
-    if (cli->options[OPTION_PREFIX] && cli->options[OPTION_FENCE])
-        return cli_fail(CLI_USAGE, NULL, "--fence cannot be used with --prefix");
+    if (cli->options[OPTION_PREFIX] && (cli->options[OPTION_FENCE] || cli->options[OPTION_CONTEXT]))
+        return cli_fail(CLI_USAGE, NULL, "--fence and --context cannot be used with --prefix");
     if (cli->options[OPTION_PREFIX])
         return cli_kv_erase(cli);
     if (cli_key_path(cli, path) != CLI_DONE)
