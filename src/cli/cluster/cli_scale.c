@@ -150,5 +150,5 @@ int cli_service_load(struct cli *cli)
         return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is not a number from 0 to 1000",
                         cli->arguments[1]);
     (void)snprintf(what, sizeof(what), "/load?load=%lu", load);
-    return cli_service_change(cli, "PUT", what, "heard");
+    return cli_service_change(cli, "PUT", what, "reported");
 }

@@ -360,7 +360,7 @@ int cli_service_beat(struct cli *cli)
         return cli_fail(CLI_USAGE, cli->command->example,
                         "invalid state \"%s\": must be passing, warning or critical", state);
     (void)snprintf(path, sizeof(path), "/health?state=%s", state);
-    return cli_service_change(cli, "PUT", service_reason(cli, path, "output", what), "heard");
+    return cli_service_change(cli, "PUT", service_reason(cli, path, "output", what), "reported");
 }
 
 /* --- a new one */

@@ -68,7 +68,7 @@ void resp_count(struct edge *edge, const struct resp_command *command, const cha
 
 void resp_counts_put(struct edge_out *out, const struct edge *edge)
 {
-    EDGE_PUT(out, "# HELP gossamer_resp_commands_total commands of Redis clients\n"
+    EDGE_PUT(out, "# HELP gossamer_resp_commands_total Commands of Redis clients.\n"
                   "# TYPE gossamer_resp_commands_total counter\n");
     for (size_t i = 0; i < RESP_COMMAND_COUNT; i++) {
         EDGE_PUT(out, "gossamer_resp_commands_total{command=\"");

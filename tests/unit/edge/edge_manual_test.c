@@ -334,9 +334,8 @@ TEST(test_limits)
     limit(&page, "namespaces with settings", page_count(NAMESPACES_MAX), "409");
     limit(&page, "uses of one invite", page_count(INVITE_USES_MAX), "400");
     limit(&page, "lifetime of an invite", page_time(INVITE_TTL_MAX_MS), "400");
-    limit(&page, "Redis `SCAN` cursors per peer", page_count(RESP_CURSORS_MAX),
-          "an old cursor becomes invalid");
-    limit(&page, "service instances per cell", page_count(CATALOG_INSTANCES_MAX), "409");
+    limit(&page, "service instances per cell", page_count(CATALOG_INSTANCES_MAX),
+          "409, or 503 from the Consul API");
     limit(&page, "proxy routes per cluster", page_count(CATALOG_ROUTES_MAX), "409");
     limit(&page, "health checks per instance", page_count(SERVICE_CHECKS_MAX), "400");
     limit(&page, "peers per cell (a group in which all peers know each other)",
