@@ -1,7 +1,8 @@
-/* node_evict_policy.c: decides which keys may be evicted. Tables, locks and files never are,
- * because other keys or their holders depend on them. */
+/* node_evict_policy.c: decides which keys may be evicted. Tables, locks, files and scheduled jobs
+ * never are, because other keys or their holders depend on them. */
 #include "files.h"
 #include "node_quota_impl.h"
+#include "txn.h"
 
 /* Returns whether a value has the metadata of a file or of a Consul lock. That of a closed Paxos
  * row is not readable. */
@@ -21,9 +22,8 @@ static bool policy_is_protected(const struct crdt_value *value)
 
 static bool policy_is_reserved(struct slice key)
 {
-    struct slice reserved = slice_text(FILE_RESERVED);
-
-    return key.size >= reserved.size && slice_equal(slice_of(key.data, reserved.size), reserved);
+    return slice_has_prefix(key, slice_text(FILE_RESERVED)) ||
+           slice_has_prefix(key, slice_text(CRON_PREFIX));
 }
 
 bool node_evict_allows(const struct node *node, const struct evictor *evictor, struct slice key,
