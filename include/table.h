@@ -98,12 +98,19 @@ size_t table_encoded_max(struct table *table);
 void table_write(struct table *table, struct writer *out);
 /* Returns the size in bytes of an encoded table without its events. Quotas count this size. */
 size_t table_data_size(struct slice value);
+/* Returns the latest revision at which a lease of an encoded table was granted or renewed, or 0 if
+ * the table has no lease. */
+uint64_t table_last_renewal(struct slice value);
 /* Returns true if an encoded table is a lock that is being held (docs/internals/tables.md#locks).
  * That is the case if TABLE_SEQUENTIAL generated both the name and the lease of its first entry. */
 bool table_is_lock(struct slice value);
 /* Returns false if a valid request, in either branch, would edit the entries of a lock that is
  * being held, or would add a lock's entry to a table that has other entries. */
 bool table_admits(struct slice value, struct slice request);
+/* Computes the table that results if `past` is restored over `present`. The leases stay those of
+ * `present`, and so does each entry that has a lease in either table. The result has no events.
+ * Returns false if it would exceed the limits of a table. */
+bool table_restore(const struct table *past, const struct table *present, struct table *result);
 /* Returns the index of the first entry whose name is not less than `name`, or `entry_count` if
  * there is none. Sets `is_found` to whether that entry has exactly this name. */
 uint32_t table_find(const struct table *table, struct slice name, bool *is_found);

@@ -44,6 +44,15 @@ struct table_entry table_entry_read(struct reader *in)
     return entry;
 }
 
+static struct table_lease table_lease_read(struct reader *in)
+{
+    struct table_lease lease = {.id = read_u64(in)};
+
+    lease.renewed = read_u64(in);
+    lease.ttl_ms = read_u32(in);
+    return lease;
+}
+
 uint32_t table_find(const struct table *table, struct slice name, bool *is_there)
 {
     uint32_t low = 0, high = table->entry_count;
@@ -66,6 +75,32 @@ struct table_lease *table_lease_find(struct table *table, uint64_t id)
         if (table->leases[i].id == id)
             return &table->leases[i];
     return NULL;
+}
+
+bool table_restore(const struct table *past, const struct table *present, struct table *result)
+{
+    uint32_t i = 0, k = 0;
+
+    (void)table_read(SLICE_NONE, result);
+    result->lease_count = present->lease_count;
+    memcpy(result->leases, present->leases, present->lease_count * sizeof(*present->leases));
+    while (i < past->entry_count || k < present->entry_count) {
+        int order = i == past->entry_count ? 1
+                    : k == present->entry_count
+                        ? -1
+                        : slice_compare(past->entries[i].name, present->entries[k].name);
+        const struct table_entry *then = order <= 0 ? &past->entries[i++] : NULL;
+        const struct table_entry *now = order >= 0 ? &present->entries[k++] : NULL;
+        const struct table_entry *entry = (then && then->lease) || (now && now->lease) ? now : then;
+
+        if (!entry)
+            continue;
+        if (result->entry_count == TABLE_ENTRIES_MAX)
+            return false;
+        result->entries[result->entry_count++] = *entry;
+        result->size += entry->name.size + entry->value.size;
+    }
+    return result->size <= TABLE_SIZE_MAX;
 }
 
 /* The entry that an event put there, if nobody has replaced it. */
@@ -127,13 +162,8 @@ bool table_read(struct slice value, struct table *table)
     table->compacted = read_u64(&in);
     count = read_u16(&in);
     in.is_bad |= count > TABLE_LEASES_MAX;
-    for (uint16_t i = 0; i < count && !in.is_bad; i++) {
-        struct table_lease *lease = &table->leases[table->lease_count++];
-
-        *lease = (struct table_lease){.id = read_u64(&in)};
-        lease->renewed = read_u64(&in);
-        lease->ttl_ms = read_u32(&in);
-    }
+    for (uint16_t i = 0; i < count && !in.is_bad; i++)
+        table->leases[table->lease_count++] = table_lease_read(&in);
     read_entries(&in, table);
     count = read_u16(&in);
     in.is_bad |= count > TABLE_EVENTS_MAX;
@@ -151,6 +181,20 @@ size_t table_data_size(struct slice value)
     for (uint16_t left = read_u16(&in); left > 0 && !in.is_bad; left--)
         (void)table_entry_read(&in);
     return value.size - reader_left(&in);
+}
+
+uint64_t table_last_renewal(struct slice value)
+{
+    struct reader in = reader_over(value);
+    uint64_t last = 0;
+
+    (void)read_slice(&in, 1 + sizeof(uint64_t));
+    for (uint16_t left = read_u16(&in); left > 0; left--) {
+        struct table_lease lease = table_lease_read(&in);
+
+        last = lease.renewed > last ? lease.renewed : last;
+    }
+    return last;
 }
 
 /* Decodes only the first entry of an encoded table. Returns false if there is none. */

@@ -156,10 +156,12 @@ bool rollback_key_write(struct rollback_key *key, const struct crdt_value *value
 static bool key_replace_strong(struct rollback_key *key)
 {
     const struct node *node = key->flow.context;
-    const struct crdt_value *past = &key->past.value;
+    const struct crdt_value *past = &key->past.value, *present = &key->present.value;
+    bool ends_leases = past->kind != CRDT_TABLE && present->kind == CRDT_TABLE &&
+                       table_last_renewal(present->body) > 0;
 
     /* With its old record, a scheduled job would run its ticks again. */
-    if (key->past.is_held_lock || key->present.is_held_lock || key->past.is_erased ||
+    if (key->past.is_held_lock || key->present.is_held_lock || key->past.is_erased || ends_leases ||
         slice_has_prefix(key->name, slice_text(CRON_PREFIX))) {
         key->change = ROLLBACK_SKIPPED;
         return rollback_key_finish(key, STATUS_OK);
