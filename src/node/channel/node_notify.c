@@ -131,16 +131,17 @@ static enum key_event notify_event(const struct op *op)
                                     op->kv.update);
     if (op->kv.update == UPDATE_EXPIRY)
         return op->kv.ttl_ms > 0 ? KEY_EVENT_EXPIRE : KEY_EVENT_PERSIST;
-    return op->kv.update == UPDATE_COUNTER   ? KEY_EVENT_INCRBY
-           : op->kv.update == UPDATE_HLL     ? KEY_EVENT_PFADD
-           : op->kv.update == UPDATE_RESTORE ? KEY_EVENT_RESTORE
-                                             : KEY_EVENT_SET;
+    if (op->kv.update == UPDATE_RESTORE)
+        return op->kv.archived.type == TYPE_TOMBSTONE ? KEY_EVENT_DEL : KEY_EVENT_RESTORE;
+    return op->kv.update == UPDATE_COUNTER ? KEY_EVENT_INCRBY
+           : op->kv.update == UPDATE_HLL   ? KEY_EVENT_PFADD
+                                           : KEY_EVENT_SET;
 }
 
 /* Returns that event, followed by `expire` if the write also sets a TTL. */
 static struct slice notify_events(const struct op *op, uint8_t events[2])
 {
-    bool has_ttl = op->kv.ttl_ms > 0 && op->kv.event == KEY_EVENT_NONE;
+    bool has_ttl = op->kind != OP_DELETE && op->kv.ttl_ms > 0 && op->kv.event == KEY_EVENT_NONE;
 
     events[0] = (uint8_t)notify_event(op);
     events[1] = KEY_EVENT_EXPIRE;

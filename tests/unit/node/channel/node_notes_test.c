@@ -52,6 +52,35 @@ TEST(test_what_happened_and_to_which_key)
     net_delete(net);
 }
 
+TEST(test_a_key_that_a_rollback_or_purge_removes_is_reported_as_deleted)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space = {.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG},
+                              .history_ms = 3600000,
+                              .has_history = true}};
+    ticket listener;
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
+    net_run(net, 3000);
+    op = (struct op){.kind = OP_ROLLBACK, .ns = op.ns, .awaits_job = true};
+    op.at = op_time_of(net->peers[0].node->wall_ms);
+    net_run(net, 200);
+    (void)net_put(net, 0, "a", "1");
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 50);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "del"), 1);
+    (void)net_put(net, 0, "b", "1");
+    op = (struct op){.kind = OP_PURGE, .ns = op.ns, .key = slice_text("b")};
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 50);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "del"), 2);
+    assert_int_equal(net->told_count, 4);
+    net_delete(net);
+}
+
 TEST(test_only_what_is_switched_on)
 {
     struct net *net = net_formed(1, 1);
