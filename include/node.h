@@ -123,6 +123,11 @@ bool node_is_isolated(struct node *node);
 const uint64_t *node_script_flushes(const struct node *node);
 /* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
 bool node_is_upgraded(const struct node *node);
+/* node_is_booted returns whether the node has read its stored state, including the API tokens. */
+bool node_is_booted(const struct node *node);
+/* node_config_in_effect sets `weight`, `replicas`, `partition_bits` and `defaults` to the values
+ * that the cluster uses. The node must have joined. */
+void node_config_in_effect(const struct node *node, struct node_config *config);
 /* node_is_joined returns whether the node knows its cluster's peers and namespaces. */
 bool node_is_joined(const struct node *node);
 /* node_tokens returns the API tokens the node knows, for whoever lets clients in; the list lives as

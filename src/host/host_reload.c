@@ -13,6 +13,7 @@
 #include "host_setup.h"
 #include "net/host_tls.h"
 #include "os/host_file.h"
+#include "storage/host_keyring.h"
 
 static bool reload_is_same(const struct host_value *a, const struct host_value *b)
 {
@@ -112,4 +113,49 @@ bool host_reload(void *context, const char *key, const char *text, char why[EDGE
     }
     host_config_delete(fresh);
     return is_good;
+}
+
+static void reload_warn_unless(struct host *host, enum host_setting_id id, uint64_t in_effect,
+                               const char *advice)
+{
+    if (host_config_is_set(host->config, id) && host_config_number(host->config, id) != in_effect)
+        host_log(&host->log, LEVEL_WARN,
+                 "%s has no effect, because the cluster already uses another value; %s",
+                 host_setting(id)->key, advice);
+}
+
+/* A key file of the same cluster may be older than the keys in use, which is not a mistake. */
+static void reload_warn_secret(struct host *host)
+{
+    const char *name = host_config_text(host->config, SETTING_MESH_SECRET_FILE);
+    char path[HOST_PATH_SIZE], detail[HOST_DETAIL_SIZE];
+    struct seal_keyring ring;
+
+    if (name[0] != 0 &&
+        host_keyring_read(&ring, host_setup_secret(name, path), detail) == STATUS_OK &&
+        memcmp(ring.cluster_id, host->keyring.cluster_id, CLUSTER_ID_SIZE) != 0)
+        host_log(&host->log, LEVEL_WARN,
+                 "mesh.secret_file has no effect, because the data directory belongs to another "
+                 "cluster; to join with this key, use an empty directory");
+    seal_keyring_wipe(&ring);
+}
+
+void host_reload_warn_ignored(struct host *host)
+{
+    static const char space[] = "use `gossamer namespaces set _default`";
+    struct node_config used = {0};
+    const struct space_settings *defaults = &used.defaults;
+
+    node_config_in_effect(host->node, &used);
+    reload_warn_unless(host, SETTING_NODE_WEIGHT, used.weight, "use `gossamer weight`");
+    reload_warn_unless(host, SETTING_CLUSTER_PARTITIONS, UINT64_C(1) << used.partition_bits,
+                       "it cannot be changed");
+    reload_warn_unless(host, SETTING_DEFAULTS_REPLICAS, used.replicas, space);
+    reload_warn_unless(host, SETTING_DEFAULTS_CONSISTENCY,
+                       (uint64_t)defaults->consistency - CONSISTENCY_ONE, space);
+    reload_warn_unless(host, SETTING_DEFAULTS_CONFLICT,
+                       (uint64_t)defaults->conflict - CONFLICT_SIBLINGS, space);
+    reload_warn_unless(host, SETTING_DEFAULTS_TTL, defaults->ttl_ms, space);
+    reload_warn_unless(host, SETTING_DEFAULTS_SLOPPY, defaults->sloppy == SLOPPY_YES, space);
+    reload_warn_secret(host);
 }

@@ -13,4 +13,8 @@ struct host;
  * all of them, and describes a failure there. A certificate that cannot be read stays as it was. */
 void host_reload_certificates(struct host *host, char *why);
 
+/* host_reload_warn_ignored warns of each setting that only applies to a new cluster or a new peer,
+ * and differs from the value in effect. The peer must have joined. */
+void host_reload_warn_ignored(struct host *host);
+
 #endif

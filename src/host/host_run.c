@@ -203,9 +203,16 @@ static void host_on_turn(struct ev_loop *loop, ev_prepare *watcher, int events)
     struct host *host = watcher->data;
 
     (void)events;
-    if (!node_is_ready(host->node) && !instant_is_due(host->ready_at, host->now))
+    /* Until the stored tokens are read, the peer would take itself for one that needs none. */
+    host_http_hold(host->http, !node_is_booted(host->node));
+    if (host->ready_at != 0 &&
+        (node_is_ready(host->node) || instant_is_due(host->ready_at, host->now))) {
+        host_notify("READY=1");
+        host->ready_at = 0;
+    }
+    if (host->ready_at != 0 || !node_is_joined(host->node))
         return;
-    host_notify("READY=1");
+    host_reload_warn_ignored(host);
     ev_prepare_stop(loop, watcher);
 }
 

@@ -31,6 +31,32 @@ TEST(test_D1_restart_all)
         assert_int_equal(keys_put(i, &cluster.peers[i % 5]) / 100, 2);
 }
 
+static unsigned count_ignored(const struct peer *peer)
+{
+    FILE *log = fopen(peer->log, "r");
+    char line[4096];
+    unsigned count = 0;
+
+    assert_non_null(log);
+    while (fgets(line, sizeof(line), log))
+        count += strstr(line, " has no effect") != NULL;
+    (void)fclose(log);
+    return count;
+}
+
+TEST(test_a_start_warns_of_settings_that_no_longer_apply)
+{
+    struct peer *peer = &cluster.peers[1];
+
+    peer_kill(peer);
+    peer_start_with(peer, (const char *[]){"--set", "defaults.ttl=1h", "--set", "node.weight=3",
+                                           "--set", "defaults.replicas=3", "--set",
+                                           "defaults.consistency=quorum", NULL});
+    cluster_await_full(5);
+    assert_int_equal(count_ignored(peer), 2);
+    assert_int_equal(count_ignored(&cluster.peers[0]), 0);
+}
+
 /* SIGTERM ends a peer with status 0 and without leaving: the others go on counting it. */
 TEST(test_graceful_stop)
 {

@@ -1,7 +1,10 @@
 /* token_test.c: H5 with three real peers: a token made at one works at another, for its keys only;
  * once revoked it is refused everywhere, also by a peer that was down, and after a restart. */
+#include <time.h>
+
 #include "test.h"
 #include "cluster.h"
+#include "redis.h"
 
 #define MINE "/v1/kv/app/a/1"
 
@@ -67,6 +70,19 @@ static void assert_not_in_logs(const struct made *token)
     cluster_keeps_secret(secret);
 }
 
+/* The request arrives as soon as the port is bound, which is before the store is open. */
+static void assert_first_request_needs_token(struct peer *peer)
+{
+    time_t deadline = time(NULL) + 30;
+    unsigned status = 0;
+
+    peer_kill(peer);
+    peer_start(peer);
+    while (status == 0 && time(NULL) < deadline)
+        status = ask(peer, NULL, "GET", "/v1/config", NULL).status;
+    assert_int_equal(status, 401);
+}
+
 TEST(test_H5_a_token_from_its_making_to_its_end)
 {
     struct peer *peers = cluster.peers;
@@ -103,8 +119,25 @@ TEST(test_H5_a_token_from_its_making_to_its_end)
         assert_int_equal(ask(&peers[i], &app, "GET", MINE, NULL).status, 401);
         assert_int_equal(ask(&peers[i], NULL, "GET", MINE, NULL).status, 401);
     }
+    for (unsigned i = 0; i < 3; i++)
+        assert_first_request_needs_token(&peers[i]);
     assert_not_in_logs(&admin);
     assert_not_in_logs(&app);
+}
+
+TEST(test_a_peer_that_has_not_joined_calls_no_token_invalid)
+{
+    struct peer *silent = cluster_add(), *peer = cluster_add();
+    uint16_t port;
+    int fd;
+
+    peer_knows(peer, silent);
+    port = redis_start(peer, "storage.engine=memory");
+    assert_true(peer_answers(peer));
+    fd = redis_connect(port);
+    assert_non_null(strstr(redis_ask(fd, "AUTH gos_1"), "-LOADING"));
+    assert_non_null(strstr(redis_ask(fd, "AUTH default gos_1"), "-LOADING"));
+    close(fd);
 }
 
 TEST_CLUSTER(3, NULL);

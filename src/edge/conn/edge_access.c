@@ -23,6 +23,11 @@ bool edge_auth_is_required(const struct edge_config *config)
     return edge_auth_has_admin(config) || (config->tokens && tokens_are_asked(config->tokens));
 }
 
+bool edge_auth_is_pending(const struct edge_config *config)
+{
+    return config->joined && !config->joined(config->context);
+}
+
 unsigned edge_auth_granted(const struct token *token)
 {
     return !token ? 0 : token->scopes & TOKEN_ADMIN ? TOKEN_ALL : token->scopes;

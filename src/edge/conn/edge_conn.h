@@ -223,6 +223,9 @@ void edge_budget_reply(struct edge_conn *conn, uint32_t slot, const struct resul
 enum edge_scope { SCOPE_NONE, SCOPE_READ, SCOPE_WRITE, SCOPE_METRICS, SCOPE_ADMIN };
 /* edge_auth_has_admin returns whether an admin token is configured. */
 bool edge_auth_has_admin(const struct edge_config *config);
+/* edge_auth_is_pending returns whether the peer has yet to receive its cluster's tokens, so that
+ * a token that it does not know may be valid. */
+bool edge_auth_is_pending(const struct edge_config *config);
 /* edge_auth_is_required returns whether clients need a token. If not, clients on this machine have
  * every scope, and others have none. */
 bool edge_auth_is_required(const struct edge_config *config);

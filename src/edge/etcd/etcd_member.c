@@ -126,6 +126,8 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
     const json_t *text;
     json_t *json;
 
+    if (edge_auth_is_pending(&call->edge->config))
+        return edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
     if (!edge_auth_is_required(&call->edge->config))
         return edge_call_fault(call, PROBLEM_PRECONDITION_FAILED, etcd_error_text(ETCD_NO_AUTH));
     json = etcd_in_open(&in, call, body);

@@ -181,7 +181,11 @@ static bool edge_auth_scope(struct edge_call *call)
 
     if (edge_auth_permits(scope, scopes, call->fault))
         return true;
-    if (scopes == 0)
+    if (scopes == 0 && edge_auth_is_pending(&call->edge->config) &&
+        (call->head->seen[EDGE_FIELD_AUTHORIZATION] || call->head->seen[EDGE_FIELD_CONSUL_TOKEN]))
+        edge_fault_set(call->fault, PROBLEM_NOT_READY,
+                       "the peer cannot check the token until it has joined its cluster", NULL);
+    else if (scopes == 0)
         edge_fault_hint(call->fault, "send Authorization: Bearer TOKEN", NULL);
     return false;
 }

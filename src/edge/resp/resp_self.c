@@ -80,9 +80,14 @@ static bool self_auth(struct resp_call *call, struct slice user, struct slice te
     bool is_open =
         !edge_auth_is_required(&call->conn->edge->config) && !resp_is_stranger(call->conn);
 
-    if ((is_open && resp_is_word(user, "default")) || resp_show(call->conn, text))
+    if (resp_show(call->conn, text))
         return true;
-    EDGE_PUT(call->out, "-WRONGPASS invalid token\r\n");
+    if (edge_auth_is_pending(&call->conn->edge->config))
+        EDGE_PUT(call->out, "-LOADING the peer cannot check the token until it has joined\r\n");
+    else if (is_open && resp_is_word(user, "default"))
+        return true;
+    else
+        EDGE_PUT(call->out, "-WRONGPASS invalid token\r\n");
     return false;
 }
 

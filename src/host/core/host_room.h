@@ -98,7 +98,7 @@ struct host {
     ev_timer timer, watchdog, look, started, alive;
     ev_async wake;
     ev_signal signals[3];
-    instant ready_at; /* when it is told at the latest */
+    instant ready_at; /* when it is notified at the latest; 0: it has been */
     instant now;      /* read once per turn and after long work */
     uint64_t wall_ms;
     uint16_t wall_us; /* microseconds within that millisecond */

@@ -67,6 +67,7 @@ struct host_http_listener {
 };
 
 struct host_http {
+    bool is_held; /* see host_http_hold */
     struct host *host;
     struct host_http_listener listeners[HOST_CLIENTS_MAX];
     unsigned listener_count;
@@ -138,6 +139,8 @@ void host_http_flush(struct host_http *http);
 edge_clients host_http_clients;
 /* host_http_closed is its edge_closed. */
 edge_closed host_http_closed;
+/* host_http_hold sets whether new clients are left waiting in the listen backlog. */
+void host_http_hold(struct host_http *http, bool is_held);
 /* host_http_expire ends what is too slow. host_http_deadline tells when that is next due. */
 void host_http_expire(struct host_http *http);
 instant host_http_deadline(const struct host_http *http);

@@ -99,6 +99,13 @@ static void host_http_listen(struct host_http *http, bool is_on)
     }
 }
 
+void host_http_hold(struct host_http *http, bool is_held)
+{
+    if (http->is_held != is_held)
+        host_http_listen(http, !is_held);
+    http->is_held = is_held;
+}
+
 /* Says once for many what there is too little of. */
 static void host_http_tell_crowd(struct host_http *http)
 {
@@ -331,7 +338,7 @@ static void host_http_close_listener(struct host_http *http, struct host_http_li
 
     if (!listener->is_unix)
         host_socket_deafen(listener->io.fd);
-    for (unsigned i = 0; i < LAST_TURNS && poll(&waiting, 1, 0) == 1; i++)
+    for (unsigned i = 0; !http->is_held && i < LAST_TURNS && poll(&waiting, 1, 0) == 1; i++)
         host_http_on_accept(http->host->loop, &listener->io, EV_READ);
     ev_io_stop(http->host->loop, &listener->io);
     close(listener->io.fd);

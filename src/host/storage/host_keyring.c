@@ -10,7 +10,7 @@
 
 #define KEYRING_NAME "cluster.key"
 
-static enum status host_keyring_read(struct seal_keyring *ring, const char *path, char *detail)
+enum status host_keyring_read(struct seal_keyring *ring, const char *path, char *detail)
 {
     char text[2 * SEAL_KEYRING_TEXT_MAX + 4]; /* UTF-16 with its mark */
     enum status status = host_secret_text(path, text, sizeof text - 1, detail);

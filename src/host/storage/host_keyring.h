@@ -5,6 +5,8 @@
 #include "os/host_file.h"
 #include "seal.h"
 
+/* host_keyring_read reads a key file. It returns the same statuses as host_keyring_open. */
+enum status host_keyring_read(struct seal_keyring *ring, const char *path, char *detail) MUST_USE;
 /* host_keyring_find is host_keyring_open without writing anything. */
 enum status host_keyring_find(struct seal_keyring *ring, const char *directory,
                               const char *secret_file, bool has_seeds, char *detail) MUST_USE;

@@ -48,6 +48,21 @@ bool node_all_have(const struct node *node, uint32_t feature)
     return true;
 }
 
+bool node_is_booted(const struct node *node)
+{
+    return node->is_booted;
+}
+
+void node_config_in_effect(const struct node *node, struct node_config *config)
+{
+    const struct place_record *record = place_find(node->place, node->self);
+
+    node_space_settings(node, slice_text("_default"), &config->defaults);
+    config->replicas = config->defaults.replicas;
+    config->partition_bits = node->founding.partition_bits;
+    config->weight = record && record->state == PLACE_ACTIVE ? record->weight : node->config.weight;
+}
+
 bool node_is_joined(const struct node *node)
 {
     return node->is_booted && node->is_founded && !node->is_place_due;

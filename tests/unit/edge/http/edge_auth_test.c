@@ -96,6 +96,23 @@ TEST(test_H5_every_route_with_every_scope)
     tokens_delete(tokens);
 }
 
+static bool has_not_joined(void *context)
+{
+    (void)context;
+    return false;
+}
+
+TEST(test_an_unknown_token_may_be_valid_until_the_peer_has_joined)
+{
+    struct client client;
+
+    client_open(&client, "secret");
+    client.edge->config.joined = has_not_joined;
+    assert_false(client_ask(&client, "GET /v1/kv/app/a", "Authorization: Bearer gos_1\r\n"));
+    assert_non_null(strstr(client_take(&client), "HTTP/1.1 503 "));
+    client_close(&client);
+}
+
 TEST(test_H5_a_token_of_some_keys)
 {
     struct tokens *tokens = tokens_new();

@@ -237,6 +237,12 @@ bool node_is_joined(const struct node *node)
     return true;
 }
 
+void node_config_in_effect(const struct node *node, struct node_config *config)
+{
+    (void)node;
+    (void)config;
+}
+
 bool node_is_ready(const struct node *node)
 {
     (void)node;
