@@ -299,8 +299,9 @@ bool catalog_meet(struct catalog *catalog, const struct catalog_peer *peer);
 struct message_service catalog_mark(uint64_t stamp, uint8_t record[CATALOG_MARK_SIZE]);
 /* catalog_marked returns the mark; 0: nothing was forgotten. */
 uint64_t catalog_marked(const struct catalog *catalog);
-/* catalog_crowd returns the mark that is due: of what went before `old`, and of the oldest when
- * more than CATALOG_GONE_MAX are remembered; 0: none is. Who remembers the same finds the same. */
+/* catalog_crowd returns the mark that is due: of what went before `old` and before any deleted
+ * route, and of the oldest when more than CATALOG_GONE_MAX are remembered; 0: none is. Peers with
+ * the same tombstones find the same mark. */
 uint64_t catalog_crowd(const struct catalog *catalog, uint64_t old);
 /* catalog_forget drops what was taken out up to the mark, each after `drop` has seen it. */
 typedef void catalog_drop(void *context, const struct catalog_instance *instance);

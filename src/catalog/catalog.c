@@ -321,8 +321,12 @@ uint64_t catalog_crowd(const struct catalog *catalog, uint64_t old)
     for (uint32_t i = 0; i < catalog->all.count; i++) {
         const struct catalog_instance *instance = &catalog->all.at[i]->shown;
 
-        if (instance->flags & SERVICE_GONE && !is_mark(instance->home, instance->id))
-            stamps[count++] = instance->stamp;
+        if (!(instance->flags & SERVICE_GONE) || is_mark(instance->home, instance->id))
+            continue;
+        stamps[count++] = instance->stamp;
+        /* No peer would delete a route again if it came back, so its tombstone does not expire. */
+        if (instance->home == ROUTE_HOME && instance->stamp < old)
+            old = instance->stamp;
     }
     qsort(stamps, count, sizeof(*stamps), stamp_compare);
     while (due < count && stamps[due] < old)

@@ -68,6 +68,20 @@ TEST(test_what_was_forgotten_is_no_news)
     catalog_delete(catalog);
 }
 
+TEST(test_the_tombstone_of_a_route_does_not_expire)
+{
+    struct catalog *catalog = catalog_new();
+    struct told told[] = {told_service(1, "a", "web", 10), told_service(ROUTE_HOME, "r", "web", 20),
+                          told_service(1, "b", "web", 30)};
+
+    for (unsigned i = 0; i < 3; i++) {
+        told[i].service.flags = SERVICE_GONE;
+        assert_int_equal(told_to(catalog, &told[i]), STATUS_OK);
+    }
+    assert_int_equal(catalog_crowd(catalog, 100), 10);
+    catalog_delete(catalog);
+}
+
 /* Who remembers the same forgets the same, whenever. */
 TEST(test_a_crowd_of_the_gone_has_one_mark)
 {
