@@ -55,7 +55,7 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
             (void)json_object_set_new(names, json_string_value(json_object_get(one, "namespace")),
                                       json_true());
     }
-    *percent = counted ? 100 : 0;
+    *percent = counted && !json_is_true(json_object_get(counted, "truncated")) ? 100 : 0;
     json_decref(counted);
     while (is_good && *percent < 100 && cli_now_s() < until) {
         struct cli_reply reply;

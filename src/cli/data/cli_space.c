@@ -22,7 +22,6 @@ static const struct cli_column space_columns[] = {
     {"BYTES", "bytes", true},
 };
 #define COLUMNS_COUNTED 2 /* the last ones: of a list */
-#define COUNTED_MAX 1024  /* namespaces that a peer counts */
 #define SPACE_NO_DOWNGRADE "the cluster cannot be downgraded to a version without this feature"
 #define SPACES_NOTE                                                                                \
     "note: only namespaces with settings are listed; use --all to include the others\n"
@@ -109,6 +108,7 @@ static int space_table(const struct cli *cli, const json_t *json)
 {
     json_t *all = json_object_get(json, "namespaces"), *rows = json_array(), *row;
     bool is_all = cli->options[OPTION_ALL] != NULL;
+    bool is_truncated = json_is_true(json_object_get(json, "truncated"));
     size_t at;
     int code;
 
@@ -118,7 +118,7 @@ static int space_table(const struct cli *cli, const json_t *json)
             json_object_get(row, "history_since"))
             (void)json_array_append(rows, row);
     }
-    if (is_all && json_array_size(all) >= COUNTED_MAX)
+    if (is_all && is_truncated)
         space_find(cli, rows);
     code =
         cli_list(rows, space_columns, sizeof(space_columns) / sizeof(space_columns[0]),
@@ -131,6 +131,10 @@ static int space_table(const struct cli *cli, const json_t *json)
         fputs("note: some peers are down, still counting or moving data, so the numbers are "
               "estimates\n",
               stderr);
+    if (is_truncated)
+        fputs(
+            "note: a peer has more namespaces than it can count, so some numbers may be too low\n",
+            stderr);
     json_decref(rows);
     return code;
 }

@@ -41,7 +41,8 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
 /* Future and former replicas hold extra copies. Their share is estimated and left out. */
 /* The first byte of a peer's answer. Older peers neither request nor send TTLs. */
 #define SPACES_ESTIMATE 1u
-#define SPACES_TTLS 2u /* each row ends with the two numbers of node_sizes_ttls */
+#define SPACES_TTLS 2u    /* each row ends with the two numbers of node_sizes_ttls */
+#define SPACES_PARTIAL 4u /* the peer holds keys of namespaces that it does not count */
 
 struct slice node_spaces_tell(struct node *node, bool with_ttls)
 {
@@ -55,7 +56,8 @@ struct slice node_spaces_tell(struct node *node, bool with_ttls)
     spaces_shares(node, shares);
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         is_estimate |= shares[i].owned != shares[i].held;
-    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | (with_ttls ? SPACES_TTLS : 0));
+    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | (with_ttls ? SPACES_TTLS : 0) |
+                       (node->sizes->rest.keys > 0 ? SPACES_PARTIAL : 0));
     node_sizes_write(node, &all);
     in = reader_over(writer_done(&all));
     while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
@@ -81,7 +83,7 @@ static int spaces_order(const void *a, const void *b)
 
 /* Appends what the peers hold to the rows, as many as there are: NULL counts them. */
 static uint32_t spaces_read(struct node *node, const struct node_task *task,
-                            struct result_space *rows, bool *is_counting)
+                            struct result_space *rows, struct result *result)
 {
     struct reader all = node_mesh_facts(node, task), in;
     uint32_t count = 0;
@@ -91,7 +93,8 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task,
         struct result_space row = {0};
         unsigned flags = read_u8(&in);
 
-        *is_counting |= (flags & SPACES_ESTIMATE) != 0;
+        result->spaces.is_counting |= (flags & SPACES_ESTIMATE) != 0;
+        result->spaces.is_partial |= (flags & SPACES_PARTIAL) != 0;
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
             if (flags & SPACES_TTLS) {
                 row.expiring = read_u64(&in);
@@ -156,11 +159,11 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
     uint32_t count;
 
     node_space_query(node, &task->op, result); /* those with settings */
-    count = result->spaces.count + spaces_read(node, task, NULL, &result->spaces.is_counting);
+    count = result->spaces.count + spaces_read(node, task, NULL, result);
     rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
     if (result->spaces.count > 0)
         memcpy(rows, result->spaces.items, result->spaces.count * sizeof(*rows));
-    (void)spaces_read(node, task, rows + result->spaces.count, &result->spaces.is_counting);
+    (void)spaces_read(node, task, rows + result->spaces.count, result);
     qsort(rows, count, sizeof(*rows), spaces_order);
     count = spaces_merge(rows, count);
     node_copies_follow(node);

@@ -155,7 +155,8 @@ void node_sums_step(struct node *node, enum status status)
     rows = effects_alloc(node->fx, (pages + 1) * sizeof(*rows));
     for (uint32_t page = 0; page < pages; page++)
         sums_page(node, page, leased, &rows[page]);
-    is_sized = node->sizes->missing_count == 0;
+    /* `rest` is not stored, so the next start would not know that namespaces are missing. */
+    is_sized = node->sizes->missing_count == 0 && node->sizes->rest.keys == 0;
     if (is_sized)
         node_sizes_persist(node, &rows[pages]);
     if (!node_write_start(node, rows, pages + is_sized))

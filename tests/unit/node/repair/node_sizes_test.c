@@ -143,6 +143,10 @@ TEST(test_there_is_an_end_to_namespaces)
     put(net, "new", "k", "v"); /* there is a place, but it may be among the rest */
     assert_int_equal(held(node, "new", &bytes), 0);
     assert_int_equal(node->sizes->rest.keys, 3);
+    stop(net, 0);
+    net_boot(net, 0);
+    net_run(net, 4000);
+    assert_true(node_may_store(net->peers[0].node, slice_text("new")));
     net_delete(net);
 }
 
