@@ -1,4 +1,6 @@
 /* edge_crdt.c: requests for keys of CRDT types become ops (docs/reference/clients.md#types). */
+#include <stdlib.h>
+
 #include "edge_crdt.h"
 
 /* ?ttl= makes an op of its own, which gives the key a time to live; with a change it is a part of
@@ -177,6 +179,36 @@ static bool crdt_place(struct edge_call *call, enum value_type type, struct slic
     return true;
 }
 
+/* An element is also missing if the key has another type, so a miss reads the key itself. */
+static bool crdt_element_read(struct flow *flow, const struct result *result)
+{
+    struct edge_crdt_read *read = (struct edge_crdt_read *)flow;
+    const struct http_slot *slot = flow->context;
+
+    if (result->status != STATUS_MISSING)
+        return false;
+    read->is_missing = true;
+    read->context_size = result->context.size;
+    ensure(read->context_size <= sizeof read->context);
+    if (read->context_size > 0)
+        memcpy(read->context, result->context.data, read->context_size);
+    flow->step = NULL;
+    flow->op.kind = OP_GET;
+    flow->op.key = slot->key;
+    flow->op.kv = (struct op_kv){.has_siblings = true};
+    return true;
+}
+
+static enum edge_verdict crdt_read_element(struct edge_call *call, enum value_type type)
+{
+    struct edge_crdt_read *read = call->slot->route_data = calloc(1, sizeof *read);
+
+    if (!read)
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    call->slot->wanted_type = type;
+    return edge_call_steps(call, &read->flow, crdt_element_read);
+}
+
 enum edge_verdict edge_crdt_get(struct edge_call *call)
 {
     struct slice member, field;
@@ -208,6 +240,8 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
     call->slot->limit = call->op->collection.limit;
     if (has_member)
         call->op->kv = (struct op_kv){.has_siblings = true};
+    if (has_member || has_field)
+        return crdt_read_element(call, has_member ? TYPE_SET : TYPE_MAP);
     call->slot->wanted_type = TYPE_COUNT; /* any but bytes */
     return VERDICT_OP;
 }

@@ -35,4 +35,12 @@ bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct sl
 /* edge_crdt_member appends the change of a set's member at the present place. */
 bool edge_crdt_member(struct edge_changes *changes, enum value_type type, struct slice member);
 
+/* The read of one member or field. */
+struct edge_crdt_read {
+    struct flow flow;
+    bool is_missing; /* the element was not found, and the last result is that of the key itself */
+    size_t context_size;
+    uint8_t context[CONTEXT_SIZE_MAX]; /* of the missing element */
+};
+
 #endif

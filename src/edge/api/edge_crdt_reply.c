@@ -246,12 +246,15 @@ static void crdt_one_field(struct edge_answer *answer, const struct result *resu
 }
 
 /* ?member=: whether it is there. */
-static void crdt_one_member(struct edge_answer *answer, const struct result *result)
+static void crdt_one_member(struct edge_answer *answer, const struct result *result,
+                            const struct edge_crdt_read *read)
 {
+    struct slice context =
+        read->is_missing ? slice_of(read->context, read->context_size) : result->context;
     json_t *body = json_object();
 
-    edge_json_put(body, "present", json_boolean(result->status == STATUS_OK));
-    edge_json_put(body, "context", edge_json_text(result->context));
+    edge_json_put(body, "present", json_boolean(!read->is_missing));
+    edge_json_put(body, "context", edge_json_text(context));
     edge_json_reply(answer, 200, result, body);
 }
 
@@ -314,10 +317,16 @@ static void crdt_answer(struct edge_answer *answer, const struct result *result)
 
 void edge_crdt_reply_read(struct edge_answer *answer, const struct result *result)
 {
+    const struct edge_crdt_read *read = answer->slot->route_data;
     bool is_member = answer->slot->form == FORM_ONE;
 
-    if (is_member && (result->status == STATUS_OK || result->status == STATUS_MISSING)) {
-        crdt_one_member(answer, result);
+    if (read && result->status == STATUS_OK && (read->is_missing || !is_member) &&
+        !(result->types & 1u << answer->slot->wanted_type)) {
+        edge_crdt_mismatch(answer, result);
+    } else if (is_member && (result->status == STATUS_OK || result->status == STATUS_MISSING)) {
+        crdt_one_member(answer, result, read);
+    } else if (read && read->is_missing && result->status == STATUS_OK) {
+        crdt_missing(answer, result, "the map has no such field");
     } else if (result->status == STATUS_MISSING) {
         crdt_missing(answer, result, "the key has no value");
     } else if (result->status != STATUS_OK) {
