@@ -9,7 +9,7 @@
 #define ERASE_LOG_S 10 /* between lines of progress, if standard error is not a terminal */
 
 /* /v1/kv/NS?confirm=NS&prefix=PREFIX of NS or NS/PREFIX. */
-static int erase_path(const struct cli *cli, char path[CLI_URL_MAX])
+static int erase_path(const struct cli *cli, bool awaits, char path[CLI_URL_MAX])
 {
     struct writer out = writer_over(path, CLI_URL_MAX - 1);
     const char *text = cli->arguments[0];
@@ -17,7 +17,7 @@ static int erase_path(const struct cli *cli, char path[CLI_URL_MAX])
 
     write_slice(&out, slice_text("/v1/kv/"));
     cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("?confirm="));
+    write_slice(&out, slice_text(awaits ? "?await=true&confirm=" : "?confirm="));
     cli_escape(&out, ns, false);
     write_slice(&out, slice_text("&prefix="));
     cli_escape(&out, slice_text(text + ns.size + (text[ns.size] == '/')), false);
@@ -66,12 +66,31 @@ static int erase_consent(const struct cli *cli)
     return code;
 }
 
-/* Asks to begin, and takes the answer for the first look at the job. */
+/* Returns whether the token may not read jobs, for example because it is limited to a prefix. */
+static bool erase_cannot_poll(const struct cli *cli)
+{
+    struct cli_request request = {.method = "GET", .path = "/v1/jobs", .is_quiet = true};
+    struct cli_reply reply;
+    bool is_forbidden = cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 403;
+
+    cli_reply_close(&reply);
+    return is_forbidden;
+}
+
+static void erase_no_timeout(void *taker, CURL *curl)
+{
+    (void)taker;
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+}
+
+/* Starts the job and returns its first state, or its last if the job cannot be polled. */
 static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *reply)
 {
     char path[CLI_URL_MAX];
-    struct cli_request request = {.method = "DELETE", .path = path};
-    int code = erase_path(cli, path);
+    bool awaits = erase_cannot_poll(cli);
+    struct cli_request request = {
+        .method = "DELETE", .path = path, .prepare = awaits ? erase_no_timeout : NULL};
+    int code = erase_path(cli, awaits, path);
 
     if (code == CLI_DONE)
         code = cli_consent_known(cli, !cli->is_short);

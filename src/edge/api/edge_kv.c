@@ -1,5 +1,7 @@
 /* edge_kv.c: key/value requests become ops. */
 #include "hash.h"
+#include <md5.h>
+#include <sodium.h>
 #include <strings.h>
 #include "edge_api_impl.h"
 
@@ -126,7 +128,24 @@ static bool edge_kv_meta(struct edge_call *call)
     if (!edge_query_ttl(call, &call->op->kv.ttl_ms) || !edge_meta_encode(call, &call->slot->meta))
         return false;
     call->op->kv.meta = call->slot->meta;
+    call->slot->md5 = edge_call_copy(call, call->head->fields[EDGE_FIELD_CONTENT_MD5]);
     return true;
+}
+
+/* Returns whether `text` is the MD5 of a body in base64. */
+static bool edge_kv_has_md5(struct slice body, struct slice text)
+{
+    uint8_t digest[MD5_DIGEST_LENGTH];
+    char encoded[sodium_base64_ENCODED_LEN(MD5_DIGEST_LENGTH, sodium_base64_VARIANT_ORIGINAL)];
+    MD5_CTX md5;
+
+    MD5Init(&md5);
+    if (body.size > 0)
+        MD5Update(&md5, body.data, body.size);
+    MD5Final(digest, &md5);
+    (void)sodium_bin2base64(encoded, sizeof encoded, digest, sizeof digest,
+                            sodium_base64_VARIANT_ORIGINAL);
+    return slice_equal(text, slice_text(encoded));
 }
 
 enum edge_verdict edge_kv_put(struct edge_call *call)
@@ -174,6 +193,8 @@ enum edge_verdict edge_kv_post(struct edge_call *call)
 
 enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body)
 {
+    if (call->slot->md5.size > 0 && !edge_kv_has_md5(body, call->slot->md5))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the body does not match Content-MD5");
     call->op->kv.body = body;
     call->slot->body_size = body.size;
     if ((call->slot->is_echo || call->slot->unmodified || call->slot->route_data) &&
@@ -275,10 +296,13 @@ enum edge_verdict edge_kv_list(struct edge_call *call)
 enum edge_verdict edge_kv_erase(struct edge_call *call)
 {
     struct op *op = call->op;
+    int awaits = edge_query_choice(call, "await", "false true");
     struct slice confirm;
 
     edge_kv_kind(call, OP_ERASE);
-    if (!edge_path_ns(call, call->parts[0], &call->slot->ns) || !edge_kv_common(call))
+    op->awaits_job = awaits == 1;
+    if (awaits == -2 || !edge_path_ns(call, call->parts[0], &call->slot->ns) ||
+        !edge_kv_common(call))
         return VERDICT_FAULT;
     op->ns = call->slot->ns;
     if (edge_query_get(call, "prefix", &op->erase.prefix) && op->erase.prefix.size &&

@@ -168,6 +168,7 @@ struct http_slot {
     struct slice instance, ns, key, prefix; /* in `text` */
     struct slice filter;            /* of a member listing, one member, or a delimiter; in `text` */
     struct slice type, meta;        /* of a write, in `text` */
+    struct slice md5;               /* Content-MD5 of a write, in `text` */
     struct slice range, if_range;   /* of a GET, in `text` */
     struct slice origin;            /* of a page that may call, in `text` */
     struct slice tags;              /* of If-None-Match, in `text` */
