@@ -36,17 +36,20 @@ static void run(const char *line)
         fail_msg("%s: %s", line, said);
 }
 
-/* The third peer takes all requests, and also those of Redis. */
+/* The third peer takes all requests, and also those of Redis and etcd. */
 FIXTURE(history_up)
 {
-    char text[64];
+    char text[64], etcd[64];
     struct peer *peer;
 
     cluster_open(2);
     peer = cluster_add();
     snprintf(text, sizeof text, "resp.listen=127.0.0.1:%u", proc_port());
     setenv("REDIS_PORT", strchr(text, ':') + 1, 1);
-    peer_start_with(peer, (const char *[]){"--set", text, NULL});
+    snprintf(etcd, sizeof etcd, "etcd.listen=127.0.0.1:%u", proc_port());
+    setenv("ETCD_ADDR", strchr(etcd, '=') + 1, 1);
+    setenv("SCRATCH", cluster.directory, 1);
+    peer_start_with(peer, (const char *[]){"--set", text, "--set", etcd, NULL});
     cluster_await_full(3);
     snprintf(text, sizeof text, "127.0.0.1:%u", peer->http);
     setenv("GOSSAMER_ADDR", text, 1);
@@ -110,6 +113,64 @@ TEST(test_a_restore_does_not_change_the_past)
         "says 404 http kv/loose/r?at=$t; says 404 http crdt/loose/rn?at=$t");
 }
 
+/* Requests to the etcd listener. `is` compares all values, followed by the ids of all leases. */
+#define TABLE                                                                                      \
+    "e() { curl -s -H \"Authorization: $GOSSAMER_TOKEN\" $ETCD_ADDR/v3/$1 -d \"$2\"; }; "          \
+    "b() { printf $1 | base64; }; "                                                                \
+    "put() { e kv/put '{\"key\":\"'$(b $1)'\",\"value\":\"'$(b $2)'\",\"lease\":'${3:-0}'}'; }; "  \
+    "grant() { e lease/grant '{\"TTL\":600,\"ID\":'$1'}'; }; "                                     \
+    "is() { says \"<$1>\" echo \"<$(e kv/range '{\"key\":\"YQ==\",\"range_end\":\"eg==\"}' | "     \
+    "jq -j '.kvs[].value | @base64d')$(e lease/leases {} | jq -j '.leases[]?.ID')>\"; }; "
+
+TEST(test_rollbacks_and_restores_neither_revoke_nor_revive_a_lease)
+{
+    run(TABLE "gossamer namespaces set etcd conflict=strong history=1d; t0=$(moment); "
+              "put config old; t1=$(moment); gossamer backup $SCRATCH/1 --ns etcd; "
+              "grant 1; put leader A 1; put config new; t2=$(moment); "
+              "gossamer backup $SCRATCH/2 --ns etcd; "
+              "says skipped gossamer rollback etcd --to $t0 --yes; is newA1; "
+              "gossamer rollback etcd --to $t1 --yes; is oldA1; "
+              "says '0 overwritten' gossamer rollback etcd --to $t1 --yes; "
+              "e lease/revoke '{\"ID\":1}'; gossamer rollback etcd --to $t2 --yes; is new; "
+              "grant 2; put leader B 2; gossamer restore $SCRATCH/1 --replace --yes; is oldB2; "
+              "gossamer restore $SCRATCH/2 --replace --yes; is newB2");
+}
+
+TEST(test_a_restore_explains_why_it_cannot_make_a_namespace_strong)
+{
+    run("gossamer namespaces set kind conflict=strong; gossamer backup $SCRATCH/kind --ns kind; "
+        "gossamer namespaces del kind; gossamer put kind/early x; "
+        "says 'only while a namespace is empty' gossamer restore $SCRATCH/kind");
+}
+
+TEST(test_a_token_with_a_prefix_can_delete_by_prefix)
+{
+    run("for k in 1 2 3; do gossamer put loose/ci/$k v; done; "
+        "export GOSSAMER_TOKEN=$(gossamer token add ci read,write loose/ci/); "
+        "says 'deleted 3 keys' gossamer del loose/ci/ --prefix --yes; "
+        "gossamer del loose/ci/ --prefix --yes");
+}
+
+TEST(test_content_md5_is_verified)
+{
+    run("md5='Content-MD5: ndTkYSaMgDT1yFZOFVxnpg=='; "
+        "says 'does not match' http kv/loose/md5 -XPUT -d y -H \"$md5\"; "
+        "says 'does not match' http kv/loose -d y -H \"$md5\"; says ' 404 ' http kv/loose/md5; "
+        "says ' 201 ' http kv/loose/md5 -XPUT -d x -H \"$md5\"");
+}
+
+TEST(test_an_element_of_another_type_is_a_mismatch)
+{
+    run("for ns in loose order; do c=crdt/$ns/el; http $c-n?add=1 -XPOST; "
+        "says type-mismatch http $c-n?member=x; says type-mismatch http $c-n?field=x; "
+        "says '\"present\":false' http $c-0?member=x; says ' 404 ' http $c-0?field=x; done; "
+        "c=crdt/loose/el; http $c-s?add_member=a -XPOST; says type-mismatch http $c-s?field=a; "
+        "says '\"present\":true' http $c-s?member=a; says '\"present\":false' http $c-s?member=b; "
+        "http $c-m -d '{\"map\":{\"update\":{\"f\":{\"counter\":{\"add\":1}}}}}'; "
+        "says type-mismatch http $c-m?member=f; says '\"value\":1' http $c-m?field=f; "
+        "says ' 404 ' http $c-m?field=g");
+}
+
 TEST(test_sql_reads_one_moment)
 {
     run("for ns in loose order; do for i in 1 2 3; do gossamer put $ns/q/$i \"{\\\"n\\\":$i}\"; "
@@ -137,6 +198,14 @@ TEST(test_requests_that_cannot_read_the_past_are_refused)
         "says 'cannot be used' http kv/loose/c?at=$t -H 'Gossamer-Session: new'; "
         "says unknown-parameter http kv/loose/c?at=$t -XDELETE; says unknown-parameter http "
         "watch/loose?at=$t");
+}
+
+TEST(test_namespaces_that_no_peer_counts_are_listed)
+{
+    run("for i in 1 2; do jq -n '{ops: [range(520) | {op: \"put\", ns: \"many'$i'-\\(.)\", "
+        "key: \"k\", data: \"1\"}]}' | says ' 200 ' http batch --json @-; done; "
+        "says '\"truncated\":true' http namespaces?sizes=true; "
+        "test $(gossamer namespaces list --all --timeout 1m | grep -c ^many) = 1040");
 }
 
 TEST(test_purge_needs_an_admin_and_all_replicas)

@@ -254,6 +254,8 @@ static void status_warnings(const json_t *warnings)
         cli_paint(stdout, "yellow", "warning:");
         putchar(' ');
         cli_plain(stdout, slice_text(cli_text(warning, "text", room[0])), false);
+        if (json_object_get(warning, "code"))
+            printf(" [%s]", cli_text(warning, "code", room[0]));
         printf("\n   next: %s\n", cli_say(cli_text(warning, "next", room[1]), next));
     }
 }

@@ -164,10 +164,11 @@ static int rollback_report(const struct rollback *rollback)
                rollback_count(rollback, "deleted"));
     fflush(stdout);
     if (rollback_count(rollback, "skipped") > 0)
-        fprintf(stderr,
-                "note: %lld keys were skipped: held locks, scheduled jobs, or versions that S3 has "
-                "deleted\n",
-                rollback_count(rollback, "skipped"));
+        fprintf(
+            stderr,
+            "note: %lld keys were skipped: held locks or leases, scheduled jobs, or versions that "
+            "S3 has deleted\n",
+            rollback_count(rollback, "skipped"));
     if (rollback_is(rollback, "done"))
         return CLI_DONE;
     if (rollback_count(rollback, "failed") > 0)
@@ -200,7 +201,8 @@ static int rollback_poll(struct rollback *rollback)
         !rollback_same_field(job, rollback->job, "prefix")) {
         json_decref(job);
         return cli_fail(CLI_PARTIAL, "check `gossamer jobs`; it is safe to run the rollback again",
-                        "lost track of the job, so the rollback may be incomplete");
+                        "lost track of the job%s, so the rollback may be incomplete",
+                        code == CLI_DONE ? " because the peer has started another one" : "");
     }
     json_decref(rollback->job);
     rollback->job = job;

@@ -123,22 +123,20 @@ static bool settings_send_with_history(const struct cli *cli, const char *path, 
 
 /* A cluster that does not support history still gets the other settings. */
 static int settings_send(const struct cli *cli, const char *name, json_t *own, json_t *history,
-                         long *status)
+                         struct cli_reply *reply)
 {
     char path[CLI_URL_MAX], *text = json_dumps(own, JSON_COMPACT);
     struct cli_request request = {
         .method = "PUT", .path = path, .type = "application/json", .expected = 409};
-    struct cli_reply reply;
     int code = text ? cli_space_path(name, path) : CLI_FAILURE;
 
-    *status = 0;
+    cli_reply_close(reply);
+    *reply = (struct cli_reply){0};
     if (code == CLI_DONE && !(history && settings_send_with_history(cli, path, own, history))) {
         request.body = slice_text(text);
-        code = cli_ask_patiently(cli, &request, &reply);
-        *status = reply.status;
-        cli_reply_close(&reply);
+        code = cli_ask_patiently(cli, &request, reply);
     }
-    if (history && *status / 100 == 2)
+    if (history && reply->status / 100 == 2)
         fprintf(stderr,
                 "warning: the cluster refused the history setting of %s; to see why, run "
                 "`gossamer namespaces set %s history=%s`\n",
@@ -194,7 +192,7 @@ static int settings_set(const struct cli *cli, const json_t *space)
     json_t *own = json_deep_copy(json_object_get(space, "settings"));
     json_t *history = json_object_get(space, "history");
     bool has_history, would_resize;
-    long status = 0;
+    struct cli_reply reply = {0};
     int code;
 
     if (!name || !json_is_object(own)) {
@@ -206,20 +204,21 @@ static int settings_set(const struct cli *cli, const json_t *space)
     code = settings_read(cli, name, own, &has_history, &would_resize);
     if (has_history)
         history = NULL;
-    if (would_resize)
-        status = 409;
-    else if (code == CLI_DONE)
-        code = settings_send(cli, name, own, history, &status);
-    if (code == CLI_DONE && status == 409 && !cli_census_is_empty(cli, name)) {
+    if (code == CLI_DONE && !would_resize)
+        code = settings_send(cli, name, own, history, &reply);
+    if (code == CLI_DONE &&
+        (would_resize || (reply.status == 409 && json_object_get(own, "replicas") &&
+                          !cli_census_is_empty(cli, name)))) {
         fprintf(stderr, "note: %s already has keys, so its number of replicas was not changed\n",
                 name);
         json_object_del(own, "replicas");
-        code = settings_send(cli, name, own, history, &status);
+        code = settings_send(cli, name, own, history, &reply);
     }
-    if (code == CLI_DONE && status == 409)
-        code = cli_fail(CLI_FAILURE,
-                        "check `gossamer namespaces list` and `gossamer jobs`, then restore again",
-                        "cannot apply settings to namespace %s", name);
+    if (code == CLI_DONE && reply.status == 409) {
+        (void)cli_problem(cli, &reply);
+        code = cli_fail(CLI_FAILURE, NULL, "cannot apply settings to namespace %s", name);
+    }
+    cli_reply_close(&reply);
     json_decref(own);
     return code;
 }

@@ -240,14 +240,15 @@ static bool stub_is_cut; /* as of stub_open: the peer is cut off from the others
 static inline void stub_cluster(int fd)
 {
     stub_json(fd, "200 OK",
-              stub_is_cut ? "{\"health\":\"cut\",\"parted\":true,\"away\":[\"peer-9\"],"
-                            "\"partitions\":{\"unavailable\":7}}"
-                          : "{\"health\":\"healthy\",\"keys\":{\"total\":9,\"full\":7,\"fewer\":2},"
-                            "\"away\":[\"peer-9\"],\"replicas\":3,"
-                            "\"forgetting\":{\"peer\":\"peer-9\",\"waits_for\":\"more\"},"
-                            "\"leases\":{\"tables\":3,\"ended\":2,\"ended_s\":12},"
-                            "\"members\":{\"alive\":5},\"partitions\":{\"total\":16384},"
-                            "\"warnings\":[{\"text\":\"two\",\"next\":\"three\"}]}");
+              stub_is_cut
+                  ? "{\"health\":\"cut\",\"parted\":true,\"away\":[\"peer-9\"],"
+                    "\"partitions\":{\"unavailable\":7}}"
+                  : "{\"health\":\"healthy\",\"keys\":{\"total\":9,\"full\":7,\"fewer\":2},"
+                    "\"away\":[\"peer-9\"],\"replicas\":3,"
+                    "\"forgetting\":{\"peer\":\"peer-9\",\"waits_for\":\"more\"},"
+                    "\"leases\":{\"tables\":3,\"ended\":2,\"ended_s\":12},"
+                    "\"members\":{\"alive\":5},\"partitions\":{\"total\":16384},"
+                    "\"warnings\":[{\"code\":\"one\",\"text\":\"two\",\"next\":\"three\"}]}");
 }
 
 /* A token that says what was asked for. */

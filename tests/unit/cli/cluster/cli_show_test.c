@@ -24,7 +24,7 @@ TEST(test_tables)
     assert_has(told.out, "down        peer-9; forgetting peer-9 is waiting for more\n");
     assert_has(told.out, "leases      in 3 tables and locks; 2 expired without being renewed, most "
                          "recently 12 s ago\n");
-    assert_has(told.out, "warning: two\n   next: three");
+    assert_has(told.out, "warning: two [one]\n   next: three");
     tool(&told, "events", "--addr", stub.addr, NULL);
     assert_has(told.out, "warn  member 7 is dead\n");
     tool(&told, "config", "show", "--addr", stub.addr, NULL);
