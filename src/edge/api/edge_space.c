@@ -467,8 +467,8 @@ void edge_space_list_reply(struct edge_answer *answer, const struct result *resu
     edge_json_put(body, "namespaces", rows);
     if (is_sized) {
         edge_json_put(body, "counting", json_boolean(result->spaces.is_counting));
-        edge_json_put(body, "truncated", json_boolean(result->spaces.is_partial));
         edge_json_put(body, "peers_silent", json_integer(result->silent_count));
+        edge_json_put(body, "truncated", json_boolean(result->spaces.is_partial));
     }
     edge_json_reply(answer, 200, result, body);
 }

@@ -28,6 +28,7 @@ struct stub_value {
 static struct stub_value stub_values[STUB_VALUES]; /* of the child */
 static bool stub_is_split;                         /* same: one peer is away */
 static unsigned stub_looks;                        /* same: at jobs */
+static unsigned stub_polls;                        /* same: of a deletion */
 static const char *stub_head;                      /* same: of the request */
 
 /* --- the peer */
@@ -184,7 +185,7 @@ static inline bool stub_moves(int fd, const char *path, const char *body)
                   "\"partitions\":{\"done\":3,\"total\":12}}],\"peers_silent\":0}");
     else if (strcmp(path, "/v1/jobs/delete-peer-1") == 0) /* the second one fails */
         stub_json(fd, "200 OK",
-                  ++stub_looks == 1 ? "{\"state\":\"done\",\"unit\":\"keys\",\"done\":1234}"
+                  ++stub_polls == 1 ? "{\"state\":\"done\",\"unit\":\"keys\",\"done\":1234}"
                                     : "{\"state\":\"failed\",\"unit\":\"keys\",\"done\":5}");
     else if (strcmp(path, "/v1/ring/preview?add=1&weight=p%3A2") == 0 ||
              strcmp(path, "/v1/ring/preview?remove=peer-6") == 0)

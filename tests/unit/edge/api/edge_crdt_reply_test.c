@@ -6,6 +6,8 @@ static const char *reply(struct client *client, const char *line, const struct r
     client_open(client, NULL);
     assert_true(client_ask(client, line, ""));
     client_reply(client, result);
+    if (result->status == STATUS_MISSING && client_send(client, "")) /* an element, then its key */
+        client_reply(client, result);
     return client_take(client);
 }
 
