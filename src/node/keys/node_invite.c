@@ -109,7 +109,9 @@ static void invite_ask(struct node *node, struct node_link *link, enum op_kind k
         op.condition = CONDITION_ABSENT;
         op.idempotency = slice_text("seat");
         op.kv.body = slice_of(guest.bytes, sizeof(guest.bytes));
-        op.kv.ttl_ms = shown->expires - node_wall_ms(node) + INVITE_KEPT_MS;
+        /* A retry must have the same TTL, so the TTL cannot depend on this member's clock. */
+        op.kv.ttl_ms = INVITE_TTL_MAX_MS + INVITE_KEPT_MS;
+        op.kv.expires_ms = shown->expires + INVITE_KEPT_MS;
     }
     task = node_task_for(node, TASK_CLIENT, &op);
     if (!task) {

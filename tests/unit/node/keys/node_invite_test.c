@@ -92,6 +92,23 @@ TEST(test_who_lost_the_answer_has_its_seat)
     net_delete(net);
 }
 
+/* The invited peer asks all members at once, so their writes must be retries of one request. */
+TEST(test_members_with_different_clocks_reserve_the_same_seat)
+{
+    struct net *net = invite_net();
+    char text[SEAL_INVITE_TEXT_MAX];
+
+    invite(net, 0, 3600000, 1, text);
+    net->wall_ahead_ms[1] = 3;
+    net->wall_ahead_ms[2] = 7;
+    net_kill(net, 0);
+    net_run(net, 20000);
+    guest_begins(net, 3, text);
+    net_run(net, 20000);
+    assert_is_in(net, 3);
+    net_delete(net);
+}
+
 TEST(test_an_old_invite_is_worth_nothing)
 {
     struct net *net = invite_net();
