@@ -112,11 +112,12 @@ enum status node_services_change(struct node *node, struct message_service *told
 }
 
 /* Whoever was away for long brings back what was forgotten meanwhile. All take it, for its home may
- * be dead; a home that lives says that it is gone. */
+ * be dead; a home that lives says that it is gone. A home that has lost its store cannot tell, so
+ * it must first have agreed with another peer's catalog. */
 static bool service_is_ghost(const struct node *node, const struct message_service *told)
 {
-    return told->home == node->self && !(told->flags & SERVICE_GONE) &&
-           told->stamp <= catalog_marked(node->catalog) &&
+    return told->home == node->self && node->services->has_agreed &&
+           !(told->flags & SERVICE_GONE) && told->stamp <= catalog_marked(node->catalog) &&
            !catalog_find(node->catalog, told->home, told->id);
 }
 
@@ -224,6 +225,8 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
     const struct swim_view *view = swim_find(node->swim, id8);
     struct node_peer *peer = node_peer(node, id8);
 
+    node->services->has_agreed |=
+        digest == catalog_digest(node->catalog) && catalog_all(node->catalog) > 0;
     if (digest == catalog_digest(node->catalog) || !peer || peer->services_at > node->now ||
         !view || !(view->record->features & FEATURE_SERVICES))
         return;

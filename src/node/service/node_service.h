@@ -32,6 +32,7 @@ struct node_services {
     uint32_t turn;
     bool is_stale;     /* who checks what has to be found anew */
     instant forget_at; /* what was taken out long ago is dropped */
+    bool has_agreed;   /* another peer has had the same catalog since this one started */
 };
 
 /* --- node_service.c */

@@ -166,3 +166,22 @@ TEST(test_a_conditional_registration_replaces_only_what_was_read)
     assert_int_equal(catalog_count(node_catalog(net->peers[1].node)), 0);
     net_delete(net);
 }
+
+TEST(test_A2_a_home_that_lost_its_store_keeps_its_old_registrations)
+{
+    struct net *net = net_formed(3, 3);
+    uint8_t record[CATALOG_MARK_SIZE];
+    struct message_service mark;
+
+    service_put(net, 1, "web-1", CHECK_HTTP);
+    net_run(net, 1000);
+    net_kill(net, 1);
+    store_memory_delete(net->peers[1].memory);
+    net->peers[1].memory = store_memory_new(1u << 30);
+    net_boot(net, 1);
+    mark = catalog_mark(net->peers[0].node->clock.last, record);
+    assert_int_equal(catalog_take(net->peers[1].node->catalog, &mark), STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(service_health(net, 0, "web-1"), HEALTH_PASSING);
+    net_delete(net);
+}
