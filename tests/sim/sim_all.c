@@ -57,12 +57,17 @@ static const struct sim_profile ALL_TRANSACTIONS = FRONT_PART(all_start_transact
 /* --- the plan */
 
 /* The invariants of some clients need right clocks, and those of others intact disks. So a run has
- * at most one of these faults, and leaves out the clients that cannot judge it. */
-enum all_hazard { HAZARD_NONE, HAZARD_DISKS, HAZARD_NONE_TOO, HAZARD_CLOCK, HAZARDS };
+ * at most one of these hazards, and leaves out the clients that cannot judge it. */
+enum all_hazard { HAZARD_NONE, HAZARD_LOST_DISKS, HAZARD_FAILED_SYNCS, HAZARD_ROT, HAZARD_CLOCK };
+
+static enum all_hazard all_hazard(uint64_t seed)
+{
+    return seed % 2 ? (enum all_hazard)(HAZARD_LOST_DISKS + seed / 2 % 4) : HAZARD_NONE;
+}
 
 static void all_draw(uint64_t seed, struct sim_plan *plan)
 {
-    enum all_hazard hazard = (enum all_hazard)(seed % HAZARDS);
+    enum all_hazard hazard = all_hazard(seed);
     struct prng rng;
 
     prng_init(&rng, seed ^ 0xa11a11ull);
@@ -83,10 +88,12 @@ static void all_draw(uint64_t seed, struct sim_plan *plan)
     plan->weighs = prng_chance(&rng, 1, 2);
     plan->stops = prng_chance(&rng, 1, 2);
     plan->has_keys = !plan->elastic; /* W6 includes the key files of peers that have left */
-    plan->keeps_disks = hazard != HAZARD_DISKS;
+    plan->keeps_disks = hazard != HAZARD_LOST_DISKS;
     plan->skew = hazard == HAZARD_CLOCK;
     plan->has_equal_clocks = !plan->skew;
-    plan->sync_fail = 0;
+    plan->sync_fail = hazard == HAZARD_FAILED_SYNCS ? (uint32_t)prng_between(&rng, 20, 300) : 0;
+    plan->has_rot = hazard == HAZARD_ROT;
+    plan->sessions = hazard == HAZARD_NONE ? 2 : 0;
     plan->clients = 1;
     plan->strong = 3;
     plan->has_reader = plan->has_types = plan->has_watchers = plan->has_quota = true;
@@ -97,7 +104,7 @@ static void all_draw(uint64_t seed, struct sim_plan *plan)
 
 static void all_configure(const struct sim_node *peer, struct node_config *config)
 {
-    config->scrub_period_s = peer->sim->seed / HAZARDS % 2 ? 10 : 24 * 3600;
+    config->scrub_period_s = peer->sim->seed / 8 % 2 || peer->sim->plan.has_rot ? 10 : 24 * 3600;
     config->operations_max = 1024;
 }
 
@@ -108,7 +115,7 @@ static const struct sim_profile *all_part(const struct sim *sim, uint32_t index)
 {
     static const struct sim_profile *const files[] = {&SIM_FILES, &SIM_VERSIONS, &SIM_FILES,
                                                       &SIM_SITES, &SIM_FILES};
-    bool is_plain = sim->plan.keeps_disks && !sim->plan.skew;
+    bool is_plain = all_hazard(sim->seed) == HAZARD_NONE;
     const struct sim_profile *const parts[SIM_PARTS_MAX] = {NULL,
                                                             is_plain ? &SIM_ROLLBACK : NULL,
                                                             is_plain ? &SIM_EVICT : NULL,

@@ -237,7 +237,8 @@ static void services_judge(struct sim *sim, const struct sim_node *viewer, uint3
     if (!app->is_in && seen >= 0)
         sim_fail(sim, "A2: peer-%u knows app-%u, which was taken out", viewer->index, index);
     else if (app->is_in && seen < 0)
-        sim_fail(sim, "A2: peer-%u does not know app-%u", viewer->index, index);
+        sim_fail(sim, "A2: peer-%u does not know app-%u, which registered at peer-%u at %.3f s",
+                 viewer->index, index, app->home, (double)app->told_at / 1e6);
     else if (app->is_in && sim->now > app->turned_at + FOUND_US &&
              sim->now > app->told_at + FOUND_US && (seen == HEALTH_PASSING) != app->is_up)
         sim_fail(sim, "A1: peer-%u takes app-%u for %s", viewer->index, index,
@@ -275,6 +276,13 @@ void sim_services_reply(struct sim *sim, const struct sim_node *peer, ticket ask
 
         if (app->ticket != asked || app->node != peer->index)
             continue;
+        if (sim->is_verbose)
+            fprintf(stderr, "%10.6f app-%u at peer-%u: %s: %s\n", (double)sim->now / 1e6, i,
+                    peer->index,
+                    app->is_drained ? "drain"
+                    : app->is_in    ? "register"
+                                    : "remove",
+                    status_text(result->status));
         app->ticket = 0;
         app->told_at = sim->now;
         app->is_unsure = result->status != STATUS_OK && result->status != STATUS_BUSY;
