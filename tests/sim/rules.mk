@@ -15,7 +15,7 @@ LIMIT_sim-meta := 120
 LIMIT_sim-check := 1500
 LIMIT_sim-mutants := 1500
 PROVIDES += soak mutants
-.PHONY: deletes replay day
+.PHONY: deletes replay day year
 
 SIM_RELEASE := $(BUILD)/release/simtest
 SIM_ASAN := $(BUILD)/asan/simtest
@@ -49,6 +49,9 @@ replay: $(SIM_RELEASE) ## a million recorded packets again: in order, shuffled, 
 DAYS ?= 1-200
 day: $(SIM_RELEASE) ## seeds DAYS of profile day, each a simulated day of 16 peers
 	@DAY_HOURS=24 $(SIM_RELEASE) --profile day --seeds $(DAYS)
+
+year: $(SIM_RELEASE) ## seeds of profile all, until their clocks have advanced by a year
+	@FROM=$(FROM) tests/sim/swarm.sh year $(BUILD)
 
 soak: $(SIM_RELEASE) $(SIM_ASAN) ## fresh simulator seeds for SOAK_HOURS
 	@SOAK_HOURS=$(SOAK_HOURS) FROM=$(FROM) tests/sim/swarm.sh soak $(BUILD)

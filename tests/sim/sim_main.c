@@ -124,7 +124,7 @@ int main(int argc, char **argv)
     }
     main_reached(&args);
     if (suspended_us > 0)
-        printf("%.1f days of cluster time, of which %.2f hours were not suspended\n",
+        printf("%.1f days of cluster time, of which %.3f hours were not suspended\n",
                (double)total_us / 86400e6, (double)(total_us - suspended_us) / 3600e6);
     printf("%u passed, %u failed\n", passed, failed);
     free(sim);

@@ -340,7 +340,8 @@ static bool txn_ring(struct sim *sim, struct sim_node *const peers[2], bool has_
     bell_ask(sim, 0, peers[0]);
     for (unsigned i = 0; i < 500 && !sim->txn->revision; i++)
         samples(sim, sim->now + INSTANT_MS(10));
-    samples(sim, sim->now + INSTANT_MS(100));
+    /* In the profile `all`, both peers may keep proposing for themselves. The waiter then polls. */
+    samples(sim, sim->now + INSTANT_MS(strcmp(sim->plan.profile, "all") ? 100 : WAIT_MS / 4));
     return !sim->txn->revision || !sim->txn->bell[1];
 }
 

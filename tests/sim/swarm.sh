@@ -2,6 +2,7 @@
 # tests/sim/swarm.sh check BUILD SEEDS ASAN_SEEDS   fixed seeds in both builds, seeds.txt, rare paths
 # tests/sim/swarm.sh meta BUILD                     canary; equal seeds give equal traces
 # tests/sim/swarm.sh deletes BUILD                 seeds of profile deletes up to DELETES rows
+# tests/sim/swarm.sh year BUILD                    seeds of profile all up to 365 days
 # tests/sim/swarm.sh soak BUILD                     fresh seeds for SOAK_HOURS, from FROM on
 #
 # Two processes at a time: the machine that runs `make check` is promised no more.
@@ -171,6 +172,25 @@ deletes() {
         [ $((seed % 10)) -eq 0 ] && echo "$sum deletes in $SECONDS s"
     done
     echo "$sum deletes in $SECONDS s"
+    finish
+}
+
+# Seeds of profile all, two at a time, until their clocks have advanced by a year.
+year() {
+    local seed=${FROM:-1} days=0 hours one
+    rm -f "$log"/year-*.log
+    while [ "$days" -lt 365 ]; do
+        for one in "$seed" $((seed + 1)); do
+            (ulimit -v 4000000 && "$release" --profile all --seed "$one") >"$log/year-$one.log" 2>&1 &
+        done
+        wait
+        count "seed $seed" "$log/year-$seed.log"
+        count "seed $((seed + 1))" "$log/year-$((seed + 1)).log"
+        read -r days hours < <(awk '$2 == "days" {d += $1; h += $8} END {print int(d), h + 0}' "$log"/year-*.log)
+        seed=$((seed + 2))
+        [ "$failed" -eq 0 ] || break
+    done
+    echo "$days days of cluster time, of which $hours hours were not suspended"
     finish
 }
 
