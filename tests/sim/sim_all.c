@@ -42,7 +42,8 @@ static void all_start_operator(struct sim *sim)
     front->strong = strong;
     front->expects_rejections = true;
     front_add_clients(front, &ALL_TWINS, 3);
-    front_add_clients(front, &ALL_OPERATOR, 2);
+    for (uint32_t i = 0; i < ALL_OPERATOR_COUNT; i++)
+        front_add_clients(front, &ALL_OPERATORS[i], i == 0 ? 2 : 1);
     front_make_strong(front);
 }
 
@@ -269,6 +270,8 @@ static void all_run(struct sim *sim)
     FOR_PARTS(sim, !sim->failure[0], part->start(sim));
     if (sim->failure[0])
         return;
+    /* Each part has its own front end at a peer, and only one of those can have subscribers. */
+    FOR_PARTS(sim, part == &SIM_TRACKING, front_add_clients(sim->state, &FRONT_PUBSUB, 6));
     sim_swarm_clients(sim);
     FOR_PARTS(sim, all_is_front(sim, part), ((struct front *)sim->state)->think_us += THINK_US);
     all_recover(sim);

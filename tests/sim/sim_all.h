@@ -10,7 +10,8 @@
 #include "sim_edge.h"
 
 #define ALL_TWINS_NS "twins"
+#define ALL_OPERATOR_COUNT 4u
 
-extern const struct front_workload ALL_OPERATOR, ALL_TWINS;
+extern const struct front_workload ALL_OPERATORS[ALL_OPERATOR_COUNT], ALL_TWINS;
 
 #endif

@@ -1,6 +1,6 @@
-/* sim_all_operator.c: an operator sends random administrative and diagnostic requests through HTTP
- * (sim_all.h). None of them may change what the clients of other workloads see, so their invariants
- * judge the results. A request may be rejected, but must be answered (F8, F9). */
+/* sim_all_operator.c: operators send random administrative and diagnostic requests in every
+ * protocol (sim_all.h). None of them may change what the clients of other workloads see, so their
+ * invariants judge the results. A request may be rejected, but must be answered (F8, F9). */
 #include "sim_all.h"
 #include "sim_strong.h"
 
@@ -36,6 +36,18 @@ static const char *const COMMANDS[] = {
     "POST /v1/cluster/invite {}",
     "POST /v1/sql {\"sql\":\"SELECT count(*), max(key) FROM $n\"}",
     "POST /v1/sql?at=now {\"sql\":\"SELECT key FROM " FRONT_NS " ORDER BY key LIMIT $d\"}",
+    "POST /v1/crdt/scratch/sum?add=1\r\nIdempotency-Key:\t$d$d",
+    "POST /v1/crdt/scratch/map {\"map\":{\"update\":{\"t$d\":{\"set\":{\"add\":[\"$d\"]}}}}}",
+    "POST /v1/crdt/scratch/map {\"map\":{\"remove\":[\"t$d\"]}}",
+    "POST /v1/txn/" ALL_TWINS_NS "/table {\"then\":[{\"put\":\"$d\",\"data\":\"1\"}]}",
+    "POST /v1/txn/" ALL_TWINS_NS
+    "\r\nIdempotency-Key:\t$d$d {\"then\":[{\"put\":\"x\",\"data\":\"1\"},"
+    "{\"delete\":\"y\"}]}",
+    "PUT /v1/services/job/j$d {\"port\":1,\"tags\":[\"t\"],\"checks\":[{\"ttl\":\"1$ds\"}]}",
+    "PUT /v1/services/job/j$d/health?state=passing",
+    "PUT /v1/services/job/j$d/load?load=$d0",
+    "POST /v1/services/job/j$d/maintenance?reason=$d",
+    "DELETE /v1/services/job/j$d",
     "POST /v1/batch {\"ops\":[{\"op\":\"get\",\"ns\":\"$n\",\"key\":\"k$d\"}]}",
 };
 static const char *const REPORTS[] = {
@@ -67,7 +79,65 @@ static const char *const REPORTS[] = {
     "/v1/debug/hotkeys",
     "/v1/debug/conflicts",
     "/v1/debug/gossip",
+    "/v1/crdt/scratch/map",
+    "/v1/crdt/scratch/set?limit=$d",
+    "/v1/txn/" ALL_TWINS_NS "/table",
+    "/v1/redis/" ALL_TWINS_NS "/0:$d:0?do=TYPE",
+    "/v1/kv/scratch/none?wait=1$d0ms",
+    "/v1/locks/" FRONT_NS "/mutex",
+    "/v1/files/bucket?delimiter=/",
+    "/v1/debug/traces",
+    "/metrics",
     "/readyz?verbose",
+};
+static const char *const CONSUL[] = {
+    "PUT /v1/agent/service/register "
+    "{\"Name\":\"c$d\",\"Tags\":[\"t\"],\"Check\":{\"TTL\":\"1$ds\"}}",
+    "PUT /v1/agent/service/deregister/c$d",
+    "PUT /v1/agent/check/warn/service:c$d",
+    "PUT /v1/catalog/register "
+    "{\"Node\":\"x$d\",\"Address\":\"x\",\"Service\":{\"Service\":\"c$d\"}}",
+    "PUT /v1/catalog/deregister {\"Node\":\"x$d\"}",
+    "PUT /v1/kv/scratch/$d/$d?flags=$d $d",
+    "DELETE /v1/kv/scratch/$d?recurse",
+    "GET /v1/kv/scratch/?keys&separator=/",
+    "GET /v1/health/service/c$d?filter=%22t%22%20in%20Service.Tags",
+    "GET /v1/health/service/c$d?index=99999999999999999&wait=1$d0ms",
+    "GET /v1/health/state/any",
+    "GET /v1/catalog/services",
+    "GET /v1/catalog/node/$p",
+    "GET /v1/agent/services",
+    "GET /v1/agent/members",
+    "GET /v1/session/list",
+};
+static const char *const ETCD[] = {
+    "POST /v3/lease/grant {\"TTL\":1$d,\"ID\":1$d}",
+    "POST /v3/lease/revoke {\"ID\":1$d}",
+    "POST /v3/lease/timetolive {\"ID\":1$d,\"keys\":true}",
+    "POST /v3/kv/put {\"key\":\"enp$d\",\"value\":\"MQ==\",\"lease\":1$d,\"prev_kv\":true}",
+    "POST /v3/kv/range {\"key\":\"eg==\",\"range_end\":\"ew==\",\"limit\":$d}",
+    "POST /v3/kv/deleterange {\"key\":\"enp$d\",\"range_end\":\"ew==\"}",
+    "POST /v3/cluster/member/list {}",
+    "POST /v3/maintenance/status {}",
+};
+/* These run in a database of their own, which has the default settings. */
+static const char *const REDIS[] = {
+    "CONFIG SET notify-keyspace-events KEA",
+    "CONFIG GET *",
+    "INFO everything",
+    "CLIENT LIST",
+    "ROLE",
+    "PUBSUB CHANNELS",
+    "SLOWLOG GET",
+    "SET v$d $d PX 1$d00",
+    "DEL v$d s$d",
+    "SADD s$d $d $d",
+    "SCARD s$d",
+    "HSET h$d $d $d",
+    "HGETALL h$d",
+    "PFADD p $d$d",
+    "SCAN 0 COUNT 1$d",
+    "DBSIZE",
 };
 
 static void operator_expand(struct front_client *client, const char *pattern, char *text)
@@ -93,25 +163,42 @@ static void operator_on_reply(struct front_client *client, uint32_t tag,
                               const struct front_reply *reply)
 {
     (void)tag;
-    client->successes += reply->status / 100 == 2;
+    client->successes += reply->outcome == FRONT_DONE && reply->status < 300;
 }
 
-static void operator_next(struct front_client *client)
+static void operator_send(struct front_client *client, const char *prefix,
+                          const char *const *patterns, uint32_t count)
 {
-    struct front *front = client->front;
     struct front_request on = FRONT_ON(operator_on_reply, 0);
     char text[FRONT_TEXT_SIZE] = "", *body;
 
-    if (client->rank > 0 || front->is_ending) {
-        operator_expand(client, REPORTS[prng_below(&front->rng, FRONT_COUNT(REPORTS))], text);
-        front_http(client, on, "", "GET %s", text);
+    front_add(text, "%s", prefix);
+    operator_expand(client, patterns[prng_below(&client->front->rng, count)], text);
+    if (client->workload->protocol == FRONT_RESP) {
+        front_resp(client, FRONT_IGNORE, "SELECT spare");
+        front_resp(client, on, "%s", text);
         return;
     }
-    operator_expand(client, COMMANDS[prng_below(&front->rng, FRONT_COUNT(COMMANDS))], text);
     body = strchr(strchr(text, ' ') + 1, ' ');
     if (body)
         *body++ = 0;
     front_http(client, on, body ? body : "", "%s", text);
+}
+
+static void operator_next(struct front_client *client)
+{
+    enum front_protocol protocol = client->workload->protocol;
+
+    if (protocol == FRONT_RESP)
+        operator_send(client, "", REDIS, FRONT_COUNT(REDIS));
+    else if (protocol == FRONT_CONSUL)
+        operator_send(client, "", CONSUL, FRONT_COUNT(CONSUL));
+    else if (protocol == FRONT_ETCD)
+        operator_send(client, "", ETCD, FRONT_COUNT(ETCD));
+    else if (client->rank > 0 || client->front->is_ending)
+        operator_send(client, "GET ", REPORTS, FRONT_COUNT(REPORTS));
+    else
+        operator_send(client, "", COMMANDS, FRONT_COUNT(COMMANDS));
 }
 
 static void operator_end_history(struct front_client *client, uint32_t index)
@@ -130,5 +217,8 @@ static void operator_audit(struct front_client *client)
         (void)front_await(client, operator_end_history, i);
 }
 
-const struct front_workload ALL_OPERATOR = {"operator", FRONT_HTTP, 1, operator_next,
-                                            operator_audit};
+const struct front_workload ALL_OPERATORS[ALL_OPERATOR_COUNT] = {
+    {"operator", FRONT_HTTP, 1, operator_next, operator_audit},
+    {"consul-operator", FRONT_CONSUL, 1, operator_next, NULL},
+    {"etcd-operator", FRONT_ETCD, 1, operator_next, NULL},
+    {"redis-operator", FRONT_RESP, 1, operator_next, NULL}};
