@@ -197,7 +197,8 @@ static bool all_fault(struct sim *sim)
 static bool all_is_healthy(struct sim *sim)
 {
     for (const struct sim_node *peer = sim->nodes; peer < sim->nodes + sim->node_count; peer++)
-        if (!peer->node || peer->paused_until > sim->now || node_is_recovering(peer->node))
+        if (!peer->node || peer->paused_until > sim->now || node_is_recovering(peer->node) ||
+            node_place_state(peer->node) != PLACE_ACTIVE)
             return false;
     return sim_check_is_settled(sim);
 }
