@@ -102,7 +102,7 @@ uint32_t node_evict_longest_idle(const struct node *node, const struct evictor *
 }
 
 /* The keys of a burst have almost the same age, and evicting a large one out of order can empty the
- * namespace. The exact order takes a sum for each key, so it is given up if the excess is large. */
+ * namespace. The exact order takes a sum for each key, so it is not kept if the excess is large. */
 static bool share_waits(const struct node *node, const struct evictor *evictor,
                         const struct evict_entry *entry, uint64_t limit)
 {
