@@ -172,13 +172,16 @@ TEST(test_transactions)
 TEST(test_the_commands_of_a_script_are_counted_once)
 {
     static const struct step steps[] = {
-        {"EVAL for~i=1,3~do~redis.call('setbit',KEYS[1],i,1)~end 1 bits", "$-1\r\n"}};
+        {"CONFIG RESETSTAT", "+OK"},
+        {"CONFIG RESETSTAT", "+OK"},
+        {"CONFIG RESETSTAT", "+OK"},
+        {"EVAL for~i=1,3~do~redis.call('hstrlen',KEYS[1],i)~end 1 counted", "$-1\r\n"}};
     unsigned calls = 0;
 
     run_steps(steps, sizeof steps / sizeof steps[0]);
     for (unsigned i = 0; i < PEERS; i++) {
         int fd = redis_connect(ports[i]);
-        const char *line = strstr(redis_ask(fd, "INFO commandstats"), "cmdstat_setbit:");
+        const char *line = strstr(redis_ask(fd, "INFO commandstats"), "cmdstat_hstrlen:");
 
         calls += line ? (unsigned)strtoul(strchr(line, '=') + 1, NULL, 10) : 0;
         close(fd);
