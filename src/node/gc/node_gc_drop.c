@@ -3,7 +3,6 @@
  * (an empty record in store_pending), clients still see what was there. */
 #include "node_gc_impl.h"
 #include "quota/node_quota.h"
-#include "repair/node_repair.h"
 
 /* Row of `sys` with the ballot of a partition: gc/<partition u16>: ballot | purging u8. */
 void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync_ballot *ballot,
@@ -121,7 +120,7 @@ static void drop_more(struct node *node, struct gc_round *round)
         return;
     }
     if (node->is_read_only || node->phase != NODE_OPEN ||
-        node_recount_is_running(node, round->partition) ||
+        node->above->is_recounting(node, round->partition) ||
         (is_own && !drop_number(node, round, &rows[count++]))) {
         node_gc_fail(node, round, STATUS_STALE);
         return;
