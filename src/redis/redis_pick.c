@@ -144,6 +144,7 @@ void redis_scan(struct redis_call *call, enum redis_type type,
                 void (*tell)(struct redis_call *call, struct slice item))
 {
     struct slice match = slice_text("*");
+    struct glob pattern;
     struct redis_at from, at;
     struct redis_parts parts;
     const struct redis_seq *seq = &parts.seqs[0];
@@ -168,14 +169,18 @@ void redis_scan(struct redis_call *call, enum redis_type type,
     covered =
         pick_stop(seq, from, end, wanted > PAGE_LEAST ? (uint64_t)wanted : PAGE_LEAST, &cursor);
     at = from;
+    if (match.size <= KEY_SIZE_MAX)
+        glob_read(&pattern, match);
+    else
+        covered = 0; /* a longer pattern matches nothing */
     for (uint64_t i = 0; i < covered && redis_seq_read(seq, &at); i++, redis_seq_next(seq, &at))
-        count += glob_matches(match, at.key);
+        count += glob_fits(&pattern, at.key);
     reply_list(call, 2);
     reply_bulk(call, redis_digits((int64_t)cursor, room));
     reply_list(call, tell ? 2 * count : count);
     at = from;
     for (uint64_t i = 0; i < covered && redis_seq_read(seq, &at); i++, redis_seq_next(seq, &at)) {
-        if (!glob_matches(match, at.key))
+        if (!glob_fits(&pattern, at.key))
             continue;
         reply_bulk(call, at.key);
         if (tell)
