@@ -145,6 +145,16 @@ static bool names_command(const char *text)
 
 static unsigned mentions;
 
+/* Counts the spaces and line breaks at `text`. Under ASan, strspn would read the whole file. */
+static size_t gap_at(const char *text)
+{
+    size_t size = 0;
+
+    while (text[size] == ' ' || text[size] == '\\' || text[size] == '\n')
+        size++;
+    return size;
+}
+
 /* Checks every "gossamer ..." in a source file. */
 static int check_mentions(const char *path, const struct stat *about, int kind)
 {
@@ -159,10 +169,10 @@ static int check_mentions(const char *path, const struct stat *about, int kind)
     assert_int_equal(size, about->st_size);
     text[size] = 0;
     for (size_t i = 0; i < size; i++) { /* drop comments, and join strings across lines */
-        size_t gap = strspn(text + i + 1, " \\\n");
+        size_t gap = text[i] == '"' ? gap_at(text + i + 1) : 0;
         const char *close = text[i] == ' ' || text[i] == '\n' || i == 0 ? text + i + (i > 0) : "";
 
-        close = strncmp(close, "/*", 2) == 0 ? strstr(close, "*/") : NULL;
+        close = close[0] == '/' && close[1] == '*' ? strstr(close, "*/") : NULL;
         if (close)
             i = (size_t)(close - text) + 1;
         else if (text[i] == '"' && memchr(text + i + 1, '\n', gap) && text[i + 1 + gap] == '"')

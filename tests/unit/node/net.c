@@ -154,7 +154,7 @@ void net_delete(struct net *net)
         store_memory_delete(net->peers[i].memory);
     }
     for (; net->first != net->last; net->first++)
-        net_item_free(&net->items[net->first % NET_ITEMS]);
+        net_item_free(net->items[net->first % NET_ITEMS]);
     effects_close(&net->fx);
     place_cache_delete(net->tables);
     free(net);

@@ -184,7 +184,7 @@ struct net {
     struct effects fx;
     struct seal_keyring keyring;
     struct place_cache *tables;
-    struct net_item items[NET_ITEMS];
+    struct net_item *items[NET_ITEMS];
     uint32_t first, last; /* of items: they are handled in the order they were asked for */
     uint32_t numbers;
     struct spent spent; /* the last that any peer told its proxy */

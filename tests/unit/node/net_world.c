@@ -22,7 +22,7 @@ static unsigned net_at(const struct net *net, const struct address *address)
 
 struct net_item *net_push(struct net *net, enum net_kind kind, unsigned peer, struct slice bytes)
 {
-    struct net_item *item = &net->items[net->last % NET_ITEMS];
+    struct net_item *item = malloc(sizeof *item);
 
     assert_true(net->last - net->first < NET_ITEMS);
     *item = (struct net_item){.kind = kind,
@@ -34,7 +34,7 @@ struct net_item *net_push(struct net *net, enum net_kind kind, unsigned peer, st
     item->bytes = malloc(bytes.size + 1);
     if (bytes.size)
         memcpy(item->bytes, bytes.data, bytes.size);
-    net->last++;
+    net->items[net->last++ % NET_ITEMS] = item;
     return item;
 }
 
@@ -46,7 +46,7 @@ void net_item_free(struct net_item *item)
     }
     free(item->rows);
     free(item->bytes);
-    *item = (struct net_item){0};
+    free(item);
 }
 
 static struct slice net_copy(struct slice bytes)
@@ -666,8 +666,8 @@ static bool net_is_early(const struct net *net, const struct net_item *item)
     if (net->peers[item->peer].sleeps_until + INSTANT_MS(20) <= net->now)
         return false;
     for (uint32_t i = net->first; i != net->last; i++)
-        if (net->items[i % NET_ITEMS].peer == item->peer &&
-            net->items[i % NET_ITEMS].number < item->number)
+        if (net->items[i % NET_ITEMS]->peer == item->peer &&
+            net->items[i % NET_ITEMS]->number < item->number)
             return true;
     return false;
 }
@@ -680,7 +680,7 @@ static bool net_is_disk_busy(const struct net *net, const struct net_item *item)
     if (peer->is_held || peer->held_until > net->now)
         return true;
     for (uint32_t i = net->first; peer->sync_ms > 0 && i != net->last; i++) {
-        const struct net_item *other = &net->items[i % NET_ITEMS];
+        const struct net_item *other = net->items[i % NET_ITEMS];
 
         if (other->kind == NET_STORED && other->peer == item->peer && other->number < item->number)
             return true;
@@ -690,29 +690,28 @@ static bool net_is_disk_busy(const struct net *net, const struct net_item *item)
 
 bool net_turn(struct net *net)
 {
-    struct net_item *item = &net->items[net->first % NET_ITEMS];
-    const struct net_peer *peer = &net->peers[item->peer];
-    struct net_item taken;
+    struct net_item *item = net->items[net->first % NET_ITEMS];
+    const struct net_peer *peer;
 
     if (net->first == net->last || item->due > net->now)
         return false;
-    taken = *item;
+    peer = &net->peers[item->peer];
     net->first++;
-    if (peer->sleeps_until <= net->now && net_is_early(net, &taken)) {
-        net->items[net->last++ % NET_ITEMS] = taken;
+    if (peer->sleeps_until <= net->now && net_is_early(net, item)) {
+        net->items[net->last++ % NET_ITEMS] = item;
         return true;
     }
-    if ((taken.kind == NET_STORED && net_is_disk_busy(net, &taken)) ||
-        (taken.wire && (taken.arrives > net->now || taken.position != taken.wire->delivered)) ||
-        peer->sleeps_until > net->now) {
-        taken.due = net->now + INSTANT_MS(1);
-        net->items[net->last++ % NET_ITEMS] = taken;
+    if (peer->sleeps_until > net->now ||
+        (item->kind == NET_STORED && net_is_disk_busy(net, item)) ||
+        (item->wire && (item->arrives > net->now || item->position != item->wire->delivered))) {
+        item->due = net->now + INSTANT_MS(1);
+        net->items[net->last++ % NET_ITEMS] = item;
         return true;
     }
-    if (taken.wire)
-        taken.wire->delivered++;
-    if (peer->node && peer->life == taken.life)
-        net_happen(net, &taken);
-    net_item_free(&taken);
+    if (item->wire)
+        item->wire->delivered++;
+    if (peer->node && peer->life == item->life)
+        net_happen(net, item);
+    net_item_free(item);
     return true;
 }

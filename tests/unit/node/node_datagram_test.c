@@ -49,7 +49,7 @@ TEST(test_junk_is_counted_and_answered_by_nothing)
 static struct net_item *datagram_to(struct net *net, unsigned peer)
 {
     for (uint32_t at = net->first; at != net->last; at++) {
-        struct net_item *item = &net->items[at % NET_ITEMS];
+        struct net_item *item = net->items[at % NET_ITEMS];
 
         if (item->kind == NET_DATAGRAM && item->peer == peer)
             return item;

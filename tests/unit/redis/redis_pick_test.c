@@ -34,8 +34,12 @@ static unsigned walk(void (*between)(unsigned first, unsigned last))
         at = call(line);
         cursor = strtoull(strchr(at + 3, ' '), NULL, 10);
         assert_in_range(cursor, 0, 1ull << 53);
-        while ((at = strchr(at + 1, ':'))) {
-            met[last = (unsigned)strtoul(at + 1, NULL, 10)]++;
+        for (; *at; at++) {
+            char digits[6] = {0}; /* a copy, because ASan makes strtoul read the whole reply */
+
+            if (*at != ':')
+                continue;
+            met[last = (unsigned)strtoul(memcpy(digits, at + 1, 5), NULL, 10)]++;
             first = first < last ? first : last;
         }
         if (between && cursor > 0)

@@ -52,8 +52,8 @@ static bool uses_reserve(struct net *net, const struct op *op)
     net->peers[0].is_held = true;
     (void)net_ask(net, 0, op);
     for (uint32_t at = net->first; at != net->last; at++)
-        if (net->items[at % NET_ITEMS].kind == NET_STORED)
-            item = &net->items[at % NET_ITEMS];
+        if (net->items[at % NET_ITEMS]->kind == NET_STORED)
+            item = net->items[at % NET_ITEMS];
     assert_non_null(item);
     net->peers[0].is_held = false;
     for (uint32_t i = 1; i < item->count; i++)
