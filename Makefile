@@ -4,6 +4,7 @@
 #   CC=gcc       compiler of the release build               ASAN_CC=clang          of the other one
 #   CC=aarch64-linux-gnu-gcc  cross-compiles (docs/how-to/install.md#cross-compile-for-arm64)
 #   SAN=1|0      tests with sanitizers, or on the release build
+#   DEBUG=-g     describes variables to a debugger in the build with sanitizers
 #
 # $(BUILD)/lto/ is the programs that are shipped, optimised across files and compiled by the folder;
 # $(BUILD)/release/ the same code as ordinary objects, which tests link in no time; $(BUILD)/asan/ is clang -O1
@@ -11,8 +12,9 @@
 # Sources are found by wildcard, dependencies are written by the compiler.
 #
 # A directory under tests/ that needs more than this file gives has its own tests/<x>/rules.mk:
-#   CHECK_STEPS += x            `make check` gains the step x, which runs `make x`
-#   CHECK_BESIDE += x           the same, of a step that may run beside others: it heeds no clock
+#   CHECK_STEPS += x            `make check` gains the step x, which runs `make x`; two run at a time
+#   CHECK_ALONE += x            the same, for a step that runs several programs at a time itself
+#   CHECK_BESIDE += x           the same, for a step that ignores the clock and gets the spare CPU time
 #   LIMIT_x := 40               seconds after which the step fails (600)
 #   CHECK_BUILDS += file        what `make check` builds beforehand, in parallel
 #   PROVIDES += x               when x is one of bench fuzz chaos soak mutants
@@ -47,14 +49,19 @@ COMMON := -std=c11 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Ip
 CC_release = $(CC)
 CC_lto = $(CC)
 CC_asan = $(ASAN_CC)
-FLAGS_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
+DEBUG ?= -g1
+FLAGS_asan := $(DEBUG) -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 # Unit tests are compiled once and run once. gcc warns of other things when it does not optimise, and
 # else of texts that might not fit.
 UNIT_asan := -O0
 UNIT_release := -O2 -Wno-format-truncation
 # Tests are many programs, and lld links one in a third of the time.
 LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld)
-LINK_asan := $(LLD) -Wl,--as-needed -fsanitize=address,undefined
+LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
+# tests/lib/sanitizer.c replaces this function of ASan.
+ASAN_FLUSH := _ZN6__asan29FlushUnneededASanShadowMemoryEmm
+ASAN_LINK := $(LLD) -Wl,--wrap=$(ASAN_FLUSH),-u,__wrap_$(ASAN_FLUSH)
+is_sanitized = $(findstring -fsanitize=,$(FLAGS_$(1)))
 # The functions of base are small and everywhere, so gcc optimises the programs across files. `make LTO=`
 # makes them of the ordinary objects, for quick links.
 LTO := $(if $(findstring gcc,$(notdir $(CC))),-flto)
@@ -68,7 +75,7 @@ CPU_x86_64 := -fcf-protection=full
 CPU_aarch64 := -mbranch-protection=standard -fsigned-char
 HARDENED := -D_FORTIFY_SOURCE=3 -fstack-protector-strong -fstack-clash-protection \
 	$(CPU_$(ARCHITECTURE)) -ftrivial-auto-var-init=zero -fPIE $(STRUCTS_$(ARCHITECTURE))
-# Lines for a backtrace. Where variables are is told by the build with sanitizers, and takes gcc long.
+# -g1 gives the lines of a backtrace. Describing variables takes gcc much longer.
 FLAGS_release := -g1 -O2 $(HARDENED)
 FLAGS_lto := -g1 -O3 $(HARDENED) $(LTO)
 LINK_hardened := -pie -Wl,--as-needed,-z,relro,-z,now,-z,noexecstack
@@ -108,7 +115,11 @@ DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsod
 	libcurl4-openssl-dev libsmartcols-dev libssl-dev libxxhash-dev libzstd-dev zlib1g-dev libnghttp2-dev \
 	liblua5.1-0-dev libhiredis-dev
 DEPS_TEST := clang lld llvm libclang-rt-14-dev clang-format libcmocka-dev python3 jq iproute2 shellcheck \
-	python3-venv mypy bind9-dnsutils nghttp2-client redis-tools
+	python3-venv mypy bind9-dnsutils nghttp2-client redis-tools util-linux xdg-utils zsh fish chromium docker-compose
+# Debian's packages of these programs conflict with their makers' own, so any installed version is accepted.
+unless_installed = $(if $(shell command -v $(1)),,$(2))
+DEPS_PROGRAMS = $(call unless_installed,npm,npm) $(call unless_installed,kubectl,kubernetes-client)
+TOOLS := $(BUILD)/tools
 
 # ---------------------------------------------------------------- files
 core_sources = $(foreach r,$(ROOMS),$(wildcard src/$(r)/*.c src/$(r)/*/*.c))
@@ -130,6 +141,8 @@ folders = $(patsubst %/,%,$(sort $(dir $(1))))
 product_objects = $(if $(filter lto,$(1)),$(patsubst %,$(BUILD)/lto/obj/%/folder.o,$(call folders,$(2))),$(call objects,$(1),$(2)))
 RUN := tests/run -l $(BUILD)/log
 SELF := $(MAKE) --no-print-directory
+# Compilers and the simulator spend less time in page faults if malloc uses transparent huge pages.
+HUGE_PAGES := GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 
 .SUFFIXES:
 .SECONDARY:
@@ -169,10 +182,11 @@ $(BUILD)/$(1)/obj/llhttp/%.o: $(LLHTTP)/%.c $(BUILD)/$(1)/flags.list
 
 LIBCORE_$(1) := $$(call product_objects,$(1),$$(CORE_SOURCES)) \
 	$$(patsubst $(LLHTTP)/%.c,$(BUILD)/$(1)/obj/llhttp/%.o,$$(LLHTTP_SOURCES)) \
-	$$(patsubst %.S,$(BUILD)/$(1)/obj/%.o,$$(UI_SOURCES))
+	$$(patsubst %.S,$(BUILD)/$(1)/obj/%.o,$$(UI_SOURCES)) \
+	$(if $(call is_sanitized,$(1)),$(call objects,$(1),tests/lib/sanitizer.c))
 LIBHOST_$(1) := $$(call product_objects,$(1),$$(HOST_SOURCES))
 LIBCLI_$(1) := $$(call product_objects,$(1),$$(CLI_SOURCES))
-LIBTEST_$(1) := $$(call objects,$(1),$$(wildcard tests/lib/*.c) $$(filter-out %_test.c,$$(wildcard tests/unit/*/*.c)))
+LIBTEST_$(1) := $$(call objects,$(1),$$(filter-out %_test.c %/sanitizer.c,$$(wildcard tests/lib/*.c tests/unit/*/*.c)))
 
 $(BUILD)/$(1)/libcore.a: $$(LIBCORE_$(1)) $(BUILD)/$(1)/libcore.list
 $(BUILD)/$(1)/libhost.a: $$(LIBHOST_$(1)) $(BUILD)/$(1)/libhost.list
@@ -195,7 +209,7 @@ $(BUILD)/$(1)/%.list: FORCE
 
 # $$(call link_$(1),libraries) links everything the rule names.
 link_$(1) = @mkdir -p $$(@D) && echo "  LINK  $$@" && \
-	$$(CC_$(1)) $$(LINK_$(1)) $$(filter %.o,$$^) $$(filter %.a,$$^) -o $$@ $$(1)
+	$$(CC_$(1)) $$(LINK_$(1)) $(if $(call is_sanitized,$(1)),$$(ASAN_LINK)) $$(filter %.o,$$^) $$(filter %.a,$$^) -o $$@ $$(1)
 
 $(BUILD)/$(1)/gossamerd: $(BUILD)/$(1)/obj/src/gossamerd.o $(BUILD)/$(1)/libhost.a $(BUILD)/$(1)/libcore.a
 	$$(call link_$(1),$$(ROCKSDB_$(1)) $(LIBS_host))
@@ -218,8 +232,8 @@ $(foreach f,asan release lto,$(eval $(call flavor_rules,$(f))))
 define folder_rule
 $(BUILD)/lto/obj/$(1)/folder.c: FORCE
 	@mkdir -p $$(@D)
-	@sed -nE '1F; s/^# *define (\w+).*/#undef \1/p' -s $(wildcard $(1)/*.c) | sed 's/^src.*/#include "&"/' >$$@.new
-	@cmp -s $$@.new $$@ || cp $$@.new $$@
+	@text=$$$$(sed -nE '1F; s/^# *define (\w+).*/#undef \1/p' -s $(wildcard $(1)/*.c) | sed 's/^src.*/#include "&"/'); \
+		echo "$$$$text" | cmp -s - $$@ || echo "$$$$text" >$$@
 $(BUILD)/lto/obj/$(1)/folder.o: $(BUILD)/lto/obj/$(1)/folder.c $(BUILD)/lto/flags.list
 	@echo "  CC    lto $(1)"
 	@$$(CC_lto) $$(COMMON) $$(WARNINGS) $$(FLAGS_lto) -iquote . -ffile-prefix-map=./= \
@@ -277,7 +291,8 @@ tidy: ## format, limits, include direction, purity
 tidy-report: ## measured sizes of files and functions
 	@python3 tests/tidy/tidy.py --report
 
-CHECK_STEPS := tidy unit $(if $(LAWS),laws)
+CHECK_STEPS := tidy
+CHECK_ALONE := unit $(if $(LAWS),laws)
 CHECK_BESIDE :=
 CHECK_BUILDS := all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtest $(BUILD)/release/simtest)
 PROVIDES :=
@@ -294,8 +309,10 @@ check-builds: $(CHECK_BUILDS)
 check_item = '$(1):$(or $(LIMIT_$(1)),600)=$(SELF) $(1)'
 check quick: export WERROR := -Werror
 check: deps ## everything; the last line is `N passed, N failed`
-	@$(RUN) -v $(foreach s,$(CHECK_BESIDE),-b $(call check_item,$(s))) \
-		'build:$(LIMIT_build)=$(SELF) -j$(JOBS) check-builds' $(foreach s,$(CHECK_STEPS),$(call check_item,$(s)))
+	@$(RUN) -v -j 2 -a 'build:$(LIMIT_build)=$(HUGE_PAGES) $(SELF) -j$(JOBS) check-builds' \
+		$(foreach s,$(CHECK_ALONE),-a $(call check_item,$(s))) \
+		$(foreach s,$(CHECK_BESIDE),-b $(call check_item,$(s))) \
+		$(foreach s,$(CHECK_STEPS),$(call check_item,$(s)))
 
 # tidy needs the release objects anyway, and tests run several times faster without sanitizers.
 .PHONY: quick quick-steps quick-builds
@@ -314,10 +331,23 @@ $(MISSING_TARGETS):
 	@echo "make $@: not part of this tree yet (it would come from tests/*/rules.mk)"; false
 
 # ---------------------------------------------------------------- running and installing
-deps: ## install the Debian packages that are missing, for building and testing
-	@.ci/deps $(DEPS_BUILD) $(DEPS_TEST)
+deps: ## install the missing packages, for building and testing
+	@.ci/deps $(DEPS_BUILD) $(DEPS_TEST) $(DEPS_PROGRAMS)
+	@$(SELF) -s $(TOOLS)/installed $(TOOLS)/bin/promtool
 deps-build:
 	@.ci/deps $(DEPS_BUILD)
+
+$(TOOLS)/installed: tests/requirements.txt
+	@echo "  PIP   $(TOOLS)"
+	@python3 -m venv $(TOOLS)
+	@$(TOOLS)/bin/pip install -q --disable-pip-version-check --no-compile --only-binary :all: -r $<
+	@touch $@
+# Installing the package would also start a Prometheus server, so only this program is unpacked.
+$(TOOLS)/bin/promtool:
+	@echo "  APT   $@"
+	@mkdir -p $(@D) && cd $(TOOLS) && apt-get -qq download prometheus
+	@dpkg-deb --fsys-tarfile $(TOOLS)/prometheus_*.deb | tar -x -C $(TOOLS) --strip-components 2 ./usr/bin/promtool
+	@rm $(TOOLS)/prometheus_*.deb
 
 up: deps-build ## build and start five peers on this machine
 	@$(SELF) -j$(JOBS) all
@@ -332,6 +362,6 @@ clean: ## remove $(BUILD)
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(filter-out %.d,$(MAKEFILE_LIST))
 
-find_built = $(shell find -H $(BUILD) \( -path $(BUILD)/roots -o -path $(BUILD)/old \) -prune -o $(1) -type f -print 2>/dev/null)
+find_built = $(shell find -H $(BUILD) \( -path $(BUILD)/roots -o -path $(BUILD)/old -o -path $(TOOLS) \) -prune -o $(1) -type f -print 2>/dev/null)
 $(if $(WERROR),$(basename $(call find_built,-name '*.warnings' -size +0))): FORCE
 -include $(call find_built,-name '*.d')

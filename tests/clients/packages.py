@@ -86,11 +86,7 @@ def main() -> int:
         run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
             "-nodes", "-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
             "-keyout", f"{name}.key", "-out", f"{name}.pem")
-    tests: list[Callable[[list[str], str], None]] = [python, c]
-    if shutil.which("npm"):
-        tests.append(javascript)
-    else:
-        print("SKIP client-packages javascript: npm is not installed")
+    tests: list[Callable[[list[str], str], None]] = [python, c, javascript]
     failed = 0
     with daemon(work, "peer", f"http.tls.cert_file={work}/ours.pem",
                 f"http.tls.key_file={work}/ours.key") as peer:

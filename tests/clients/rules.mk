@@ -1,5 +1,6 @@
 # The clients of src/client and their examples, with real peers.
 CHECK_STEPS += clients
+CHECK_BUILDS += $(CLIENT_PROGRAMS)
 LIMIT_clients := 300
 
 .PHONY: clients

@@ -96,11 +96,6 @@ TEST_WITH(test_directory_not_writable, setup, cluster_down)
     snprintf(mesh, sizeof mesh, "127.0.0.1:%u", peer->mesh);
     assert_int_equal(chmod(cluster.directory, 0755), 0);
     assert_int_equal(mkdir(directory, 0555), 0);
-    if (geteuid() == 0 && access(argv[0], X_OK) != 0) {
-        printf(
-            "SKIP cluster fault directory_not_writable: needs setpriv; apt install util-linux\n");
-        return;
-    }
     peer->pid = proc_start(geteuid() == 0 ? argv : argv + 4, peer->log);
     must_refuse(peer, 77, directory);
 }

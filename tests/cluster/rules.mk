@@ -3,7 +3,7 @@
 CLUSTER_TESTS := $(call test_programs,tests/cluster/*_test.c)
 CLUSTER_LIB := $(call objects,$(FLAVOR),tests/cluster/cluster.c tests/cluster/client.c tests/cluster/capture.c \
 	tests/cluster/scripts.c)
-CHECK_STEPS += cluster
+CHECK_ALONE += cluster
 CLUSTER_SHIM := $(BUILD)/eio_shim.so
 CHECK_BUILDS += $(CLUSTER_TESTS) $(CLUSTER_SHIM) $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer
 LIMIT_cluster := 600

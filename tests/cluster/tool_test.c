@@ -65,14 +65,6 @@ static void expect(const char *line, int code, const char *text)
         fail_msg("%s: status %d, not %d with \"%s\": %s", line, status, code, text, said);
 }
 
-static bool has(const char *program)
-{
-    char line[100];
-
-    snprintf(line, sizeof line, "command -v %s", program);
-    return shell(line) == 0;
-}
-
 /* --- completion */
 
 /* Types a line with a tab in it until it does what the whole line would. */
@@ -116,15 +108,13 @@ TEST_WITH(test_zsh_completes, find_tool, NULL)
 {
     char *argv[] = {"zsh", "-f", "-i", NULL};
 
-    if (!has("zsh"))
-        skip();
+    expect("zsh --version", 0, "zsh");
     complete_in(argv, "autoload -U compinit; compinit -u -D; source <(gossamer completion zsh)\n");
 }
 
 TEST_WITH(test_fish_completes, find_tool, NULL)
 {
-    if (!has("fish"))
-        skip();
+    expect("fish --version", 0, "fish");
     expect("gossamer set app/greeting good-day", 0, "");
     for (unsigned i = 0; i < TRIES; i++)
         if (shell("fish --no-config -c 'gossamer completion fish | source; "
@@ -138,14 +128,12 @@ TEST_WITH(test_fish_completes, find_tool, NULL)
 TEST_WITH(test_completion_of_the_daemon, find_tool, NULL)
 {
     expect("source <(gossamerd completion bash); complete -p gossamerd", 0, "keygen");
-    if (has("zsh"))
-        expect("zsh -f -c 'autoload -U compinit; compinit -u -D; "
-               "source <(gossamerd completion zsh); echo $_comps[gossamerd]'",
-               0, "_gossamerd");
-    if (has("fish"))
-        expect("fish --no-config -c 'gossamerd completion fish | source; "
-               "complete -C \"gossamerd key\"'",
-               0, "keygen");
+    expect("zsh -f -c 'autoload -U compinit; compinit -u -D; "
+           "source <(gossamerd completion zsh); echo $_comps[gossamerd]'",
+           0, "_gossamerd");
+    expect("fish --no-config -c 'gossamerd completion fish | source; "
+           "complete -C \"gossamerd key\"'",
+           0, "keygen");
 }
 
 /* --- several values */
@@ -251,8 +239,7 @@ TEST_WITH(test_page, find_tool, NULL)
     expect(line, 2, "No such file");
     snprintf(line, sizeof line, "%s gossamer ui; %s", desktop, wait);
     expect_shown(line, 80, "opened http://127.0.0.1:");
-    if (!has("xdg-open"))
-        return;
+    expect("command -v xdg-open", 0, "xdg-open");
     snprintf(line, sizeof line,
              "rm $TMPDIR/opened; DISPLAY= WAYLAND_DISPLAY= BROWSER=$TMPDIR/bin/browser "
              "gossamer ui; %s",

@@ -3,5 +3,5 @@ CHECK_STEPS += configs
 LIMIT_configs := 60
 
 .PHONY: configs
-configs: ## alerts, dashboard and container files, by the tools they are for
-	@PYTHONDONTWRITEBYTECODE=1 tests/configs/formats
+configs: $(TOOLS)/installed $(TOOLS)/bin/promtool ## alerts, dashboard and container files, by the tools they are for
+	@PATH="$$PATH:$(abspath $(TOOLS))/bin" PYTHONDONTWRITEBYTECODE=1 tests/configs/formats

@@ -24,7 +24,7 @@ release=$build/release
 jobs=${JOBS:-2}
 seed_limit=60 # seconds of processor time for one seed; a mutant that never ends is found, too
 within() {
-    (ulimit -t "$seed_limit" && exec timeout $((10 * seed_limit)) "$@")
+    (ulimit -c 0 -t "$seed_limit" && exec timeout $((10 * seed_limit)) "$@")
 }
 
 # Compiles one mutant and links the program its killers run in. Prints why if that fails.
@@ -56,7 +56,7 @@ build_mutant() { # name files killer
         libs=${TEST_LIBS:?}
     fi
     # shellcheck disable=SC2086 # the environment gives lists of words
-    if ! $CC "$dir"/*.o $objects "$release/libtest.a" "$release/libcore.a" -pie -o "$dir/program" \
+    if ! $CC "$dir"/*.o $objects "$release/libtest.a" "$release/libcore.a" -o "$dir/program" \
         $libs 2>"$dir/link.log"; then
         echo "does not link: $(head -3 "$dir/link.log" | tr '\n' ' ')"
         return 1
@@ -75,7 +75,8 @@ run_kills() { # name killer seed
         # shellcheck disable=SC2046 # two words or none
         within "$dir/program" --seed "$3" $(profile_of "$2") >"$dir/run.log" 2>&1
     else
-        within "$dir/program" >"$dir/run.log" 2>&1
+        # The first failed test ends the program.
+        CMOCKA_TEST_ABORT=1 within "$dir/program" >"$dir/run.log" 2>&1
     fi
     code=$?
     [ "$code" -ne 0 ] && [ "$code" -ne 2 ] # 2: the program ran no test
@@ -84,8 +85,8 @@ run_kills() { # name killer seed
 # How the killer said it: the broken invariant, the failed test, or the way the process ended.
 cause() { # name
     local dir=$scratch/$1 line
-    line=$(grep -m1 -oE '(: [A-Z][A-Z0-9]*: .*)|(\[  FAILED  \] [a-zA-Z].*)|(broken invariant.*)' \
-        "$dir/run.log" | head -1)
+    line=$(sed -n 's/^\[ RUN      \] //p' "$dir/run.log" | tail -1)
+    [ -n "$line" ] || line=$(grep -m1 -oE '(: [A-Z][A-Z0-9]*: .*)|(broken invariant.*)' "$dir/run.log" | head -1)
     echo "${line:-ended with status $code}" | sed 's/^: //' | cut -c1-70
 }
 

@@ -26,13 +26,15 @@ SIM_KILLER_OBJECTS := $(SIM_KILLERS:%=$(BUILD)/release/obj/tests/unit/%.o)
 SIM_MUTANT_NEEDS := $(SIM_RELEASE) $(BUILD)/release/libtest.a $(SIM_KILLER_OBJECTS)
 CHECK_BUILDS += $(SIM_KILLER_OBJECTS)
 
+# A mutant runs only briefly, so it is built for a short compilation and link.
+MUTANT_LINK := $(LLD) $(if $(LLD),-Xlinker --threads=1) -s -no-pie -Wl,--build-id=none
 SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
-	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -isystem $(LLHTTP_INCLUDE) -Isrc/node -Isrc/edge' \
-	LIBS='$(LLD) $(LIBS_core)' TEST_LIBS='$(LLD) $(LIBS_test) $(LIBS_core)'
+	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -Og -isystem $(LLHTTP_INCLUDE) -Isrc/node -Isrc/edge' \
+	LIBS='$(MUTANT_LINK) $(LIBS_core)' TEST_LIBS='$(MUTANT_LINK) $(LIBS_test) $(LIBS_core)'
 
 .PHONY: sim-check sim-meta sim-mutants
 sim-check: $(SIM_RELEASE) $(SIM_ASAN) ## the simulator over its fixed seeds, both builds
-	@tests/sim/swarm.sh check $(BUILD) $(SIM_SEEDS) $(SIM_ASAN_SEEDS)
+	@$(HUGE_PAGES) tests/sim/swarm.sh check $(BUILD) $(SIM_SEEDS) $(SIM_ASAN_SEEDS)
 
 sim-meta: $(SIM_RELEASE) $(SIM_ASAN) ## tests of the simulator: canary, equal runs, rare paths
 	@tests/sim/swarm.sh meta $(BUILD)

@@ -12,7 +12,6 @@ import glob
 import operator
 import os
 import re
-import shutil
 import statistics
 import subprocess
 import sys
@@ -417,10 +416,7 @@ class Tidy:
                 yield path, 0, "executable stack"
 
     def run(self):
-        if shutil.which("clang-format"):
-            self.rule("format", self.format())
-        else:
-            print("SKIP tidy format: no clang-format")
+        self.rule("format", self.format())
         for path, line, text in self.file_size():
             print(f"{path}:{line}: file-size: warning: {text}")
         for method in (self.function_size, self.parameters, self.line_width,

@@ -488,8 +488,8 @@ def test_silence(browser: Browser) -> None:
 def main() -> int:
     """Runs all; ends with how many passed."""
     if not program():
-        print("SKIP ui: no chromium")
-        return 0
+        print("FAIL ui: chromium is not installed; run `make deps`")
+        return 1
     PICTURES.mkdir(parents=True, exist_ok=True)
     alone: list[Callable[[Browser], None]] = [test_size, test_sentences, test_fifty, test_token]
     alone += [test_silence, test_charts, test_certificates]

@@ -1,4 +1,4 @@
-# The page at /ui/ in headless Chromium, where there is one. Pictures of it are in $(BUILD)/ui.
+# The page at /ui/ in headless Chromium. Pictures of it are in $(BUILD)/ui.
 CHECK_STEPS += ui
 LIMIT_ui := 360
 

@@ -1,0 +1,23 @@
+/* sanitizer.c: makes AddressSanitizer keep its shadow memory mapped. It is linked into every
+ * program that is built with sanitizers.
+ *
+ * By default, ASan returns the shadow pages of each large allocation to the kernel, and faults them
+ * in again for the next one. Peers, connections and scripts reserve large buffers, so those faults
+ * took half of the time of many tests. The content of the shadow memory is the same either way. */
+#include <stdint.h>
+
+const char *__asan_default_options(void);
+void __wrap__ZN6__asan29FlushUnneededASanShadowMemoryEmm(uintptr_t address, uintptr_t size);
+
+/* Clears up to 64 MiB of shadow memory with memset instead of mapping new pages. */
+const char *__asan_default_options(void)
+{
+    return "clear_shadow_mmap_threshold=67108864";
+}
+
+/* Replaces the function that releases shadow pages after they have been cleared. */
+void __wrap__ZN6__asan29FlushUnneededASanShadowMemoryEmm(uintptr_t address, uintptr_t size)
+{
+    (void)address;
+    (void)size;
+}
