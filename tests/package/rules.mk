@@ -1,6 +1,6 @@
 # What `make deb` and `make tar` make, on clean machines. Not in `make check`: it wants to be root.
 .PHONY: package-test
-package-test: ## run the production guide on three clean Debian machines, in containers
+package-test: ## run the README and the production guide on three clean Debian machines, in containers
 	@.ci/deps debootstrap systemd-container lintian jq
 	@$(SELF) deb DEB_VERSION=$(VERSION)+newer
 	@$(SELF) deb tar
