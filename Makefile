@@ -54,9 +54,11 @@ FLAGS_asan := $(DEBUG) -O1 -fsanitize=address,undefined -fno-sanitize-recover=al
 # Unit tests are compiled once and run once. gcc warns of other things when it does not optimise, and
 # else of texts that might not fit.
 UNIT_asan := -O0
+# Optimising these files for the sanitizer build also takes longer than it saves.
+UNOPTIMISED_asan := src/cli/% src/host/% tests/cluster/%
 UNIT_release := -O2 -Wno-format-truncation
-# Tests are many programs, and lld links one in a third of the time.
-LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld)
+# Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
+LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1)
 LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
 # tests/lib/sanitizer.c replaces this function of ASan.
 ASAN_FLUSH := _ZN6__asan29FlushUnneededASanShadowMemoryEmm
@@ -167,7 +169,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
 	@$$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(call extra_flags,$$<) \
-		$$(if $$(filter tests/unit/%,$$<),$$(UNIT_$(1))) -c $$< -o $$@ $$(SAVE_WARNINGS)
+		$$(if $$(filter tests/unit/% $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -c $$< -o $$@ $$(SAVE_WARNINGS)
 
 $(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)

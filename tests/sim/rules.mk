@@ -27,7 +27,7 @@ SIM_MUTANT_NEEDS := $(SIM_RELEASE) $(BUILD)/release/libtest.a $(SIM_KILLER_OBJEC
 CHECK_BUILDS += $(SIM_KILLER_OBJECTS)
 
 # A mutant runs only briefly, so it is built for a short compilation and link.
-MUTANT_LINK := $(LLD) $(if $(LLD),-Xlinker --threads=1) -s -no-pie -Wl,--build-id=none
+MUTANT_LINK := $(LLD) -s -no-pie -Wl,--build-id=none
 SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
 	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -Og -isystem $(LLHTTP_INCLUDE) -Isrc/node -Isrc/edge' \
 	LIBS='$(MUTANT_LINK) $(LIBS_core)' TEST_LIBS='$(MUTANT_LINK) $(LIBS_test) $(LIBS_core)'

@@ -89,8 +89,9 @@ check() {
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
     echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
-    "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1
+    "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1 &
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
+    turn
     "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
     turn
     "$release" --reached --profile frontend --seeds 11-150 >"$log/release-frontend-more.log" 2>&1 &
@@ -132,11 +133,11 @@ hashes() { # program seeds...
 
 meta() {
     local seeds=(1 2 4 6 7 9 12 13) once again other
-    "$release" --canary --seed 1 >"$log/canary.log" 2>&1
+    "$release" --canary --seed 1 >"$log/canary" 2>&1
     verdict "the canary is not reported" $((!($? == 1)))
-    grep -q '^FAIL .*CANARY' "$log/canary.log"
+    grep -q '^FAIL .*CANARY' "$log/canary"
     verdict "the canary's report does not name it" $?
-    grep -qx '0 passed, 1 failed' "$log/canary.log"
+    grep -qx '0 passed, 1 failed' "$log/canary"
     verdict "the canary is not counted" $?
     hashes "$release" "${seeds[@]}" >"$log/trace-once" &
     hashes "$asan" "${seeds[@]}" >"$log/trace-asan" &

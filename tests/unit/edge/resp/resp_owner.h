@@ -58,9 +58,12 @@ static inline struct crdt_object *owner_object(struct owner *owner, struct slice
 
     while (owner->keys[at] && !slice_equal(slice_text(owner->keys[at]->name), name))
         at = (at + 1) % OWNER_KEYS;
-    if (!owner->keys[at])
-        owner->keys[at] = calloc(1, sizeof(struct owner_key));
-    assert_true(owner->keys[at] && name.size < sizeof owner->keys[at]->name);
+    if (!owner->keys[at]) { /* calloc would touch every page of a large object */
+        assert_non_null(owner->keys[at] = malloc(sizeof(struct owner_key)));
+        memset(owner->keys[at]->name, 0, sizeof owner->keys[at]->name);
+        crdt_object_clear(&owner->keys[at]->object);
+    }
+    assert_true(name.size < sizeof owner->keys[at]->name);
     memcpy(owner->keys[at]->name, name.data, name.size);
     return &owner->keys[at]->object;
 }
