@@ -1,5 +1,6 @@
 # The page at /ui/ in headless Chromium. Pictures of it are in $(BUILD)/ui.
-CHECK_STEPS += ui
+# The longest step starts first.
+CHECK_STEPS := ui $(CHECK_STEPS)
 LIMIT_ui := 360
 
 .PHONY: ui
