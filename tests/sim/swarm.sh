@@ -91,6 +91,8 @@ check() {
     echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
     "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1 &
+    "$release" --reached --profile all --seeds 2-3 >"$log/release-all.log" 2>&1 &
+    turn
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
     turn
     "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
@@ -110,6 +112,7 @@ check() {
     done < <(recorded)
     wait
     echo "profiles $profiles deletes and seeds.txt in $((SECONDS - seconds)) s"
+    count "profile all" "$log/release-all.log"
     count "profile trips" "$log/release-trips.log"
     count "profile upkeep, more seeds" "$log/release-upkeep-more.log"
     count "profile frontend, more seeds" "$log/release-frontend-more.log"

@@ -41,6 +41,7 @@ struct node_above {
     /* Garbage collection has removed a row, or tried to: sql/node_sql.c */
     void (*row_collected)(struct node *node, struct slice row_key, uint32_t partition,
                           bool is_dropped);
+    /* Returns whether the rows of a partition are being counted: repair/node_recount.c */
     bool (*is_recounting)(const struct node *node, uint32_t partition);
     /* It has removed an expired key or a retained version: repair/node_sizes.c */
     void (*live_collected)(struct node *node, struct slice row_key, uint32_t partition,
