@@ -298,8 +298,8 @@ rebalance:
   # rate_max: 32MiB/s
 
 hints:
-  # maximum number of hints (writes to deliver to a replica that was down) that a peer keeps;
-  # anti-entropy repairs any further missed writes
+  # maximum number of hints (missed writes) that a peer keeps for each replica; anti-entropy repairs
+  # any further missed writes
   # count_max: 1000000
   # discard hints (writes kept for a replica that was down) that are older than this; anti-entropy
   # then repairs their keys
