@@ -2,6 +2,7 @@
 # tests/sim/swarm.sh check BUILD SEEDS ASAN_SEEDS   fixed seeds in both builds, seeds.txt, rare paths
 # tests/sim/swarm.sh meta BUILD                     canary; equal seeds give equal traces
 # tests/sim/swarm.sh deletes BUILD                 seeds of profile deletes up to DELETES rows
+# tests/sim/swarm.sh year BUILD                    seeds of profile all up to 365 days
 # tests/sim/swarm.sh soak BUILD                     fresh seeds for SOAK_HOURS, from FROM on
 #
 # Two processes at a time: the machine that runs `make check` is promised no more.
@@ -89,8 +90,11 @@ check() {
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
     echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
-    "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1
+    "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1 &
+    "$release" --reached --profile all --seeds 2-3 >"$log/release-all.log" 2>&1 &
+    turn
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
+    turn
     "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
     turn
     "$release" --reached --profile frontend --seeds 11-150 >"$log/release-frontend-more.log" 2>&1 &
@@ -108,6 +112,7 @@ check() {
     done < <(recorded)
     wait
     echo "profiles $profiles deletes and seeds.txt in $((SECONDS - seconds)) s"
+    count "profile all" "$log/release-all.log"
     count "profile trips" "$log/release-trips.log"
     count "profile upkeep, more seeds" "$log/release-upkeep-more.log"
     count "profile frontend, more seeds" "$log/release-frontend-more.log"
@@ -132,11 +137,11 @@ hashes() { # program seeds...
 
 meta() {
     local seeds=(1 2 4 6 7 9 12 13) once again other
-    "$release" --canary --seed 1 >"$log/canary.log" 2>&1
+    "$release" --canary --seed 1 >"$log/canary" 2>&1
     verdict "the canary is not reported" $((!($? == 1)))
-    grep -q '^FAIL .*CANARY' "$log/canary.log"
+    grep -q '^FAIL .*CANARY' "$log/canary"
     verdict "the canary's report does not name it" $?
-    grep -qx '0 passed, 1 failed' "$log/canary.log"
+    grep -qx '0 passed, 1 failed' "$log/canary"
     verdict "the canary is not counted" $?
     hashes "$release" "${seeds[@]}" >"$log/trace-once" &
     hashes "$asan" "${seeds[@]}" >"$log/trace-asan" &
@@ -171,6 +176,25 @@ deletes() {
         [ $((seed % 10)) -eq 0 ] && echo "$sum deletes in $SECONDS s"
     done
     echo "$sum deletes in $SECONDS s"
+    finish
+}
+
+# Seeds of profile all, two at a time, until their clocks have advanced by a year.
+year() {
+    local seed=${FROM:-1} days=0 hours one
+    rm -f "$log"/year-*.log
+    while [ "$days" -lt 365 ]; do
+        for one in "$seed" $((seed + 1)); do
+            (ulimit -v 4000000 && "$release" --profile all --seed "$one") >"$log/year-$one.log" 2>&1 &
+        done
+        wait
+        count "seed $seed" "$log/year-$seed.log"
+        count "seed $((seed + 1))" "$log/year-$((seed + 1)).log"
+        read -r days hours < <(awk '$2 == "days" {d += $1; h += $8} END {print int(d), h + 0}' "$log"/year-*.log)
+        seed=$((seed + 2))
+        [ "$failed" -eq 0 ] || break
+    done
+    echo "$days days of cluster time, of which $hours hours were not suspended"
     finish
 }
 
