@@ -873,6 +873,7 @@ struct result {
             const struct result_space *items; /* in ascending order of names */
             uint32_t count;
             bool is_counting; /* a peer has not counted all its rows yet */
+            bool is_partial;  /* a peer has more namespaces than it can count */
         } spaces;
         struct {
             const struct result_heard *heard; /* with is_more: a message for a subscriber */

@@ -73,17 +73,17 @@ struct slice rollback_rename_chunks(struct node *node, struct slice body, uint64
     return copy;
 }
 
-/* Events and revisions do not count. */
+/* Events and revisions do not count. Nor do entries with a lease, which a rollback leaves alone. */
 static bool tables_equal(struct slice a_body, struct slice b_body)
 {
-    SCRATCH struct table a, b;
+    SCRATCH struct table past, a, b;
 
-    if (!table_read(a_body, &a) || !table_read(b_body, &b) || a.entry_count != b.entry_count)
+    if (!table_read(a_body, &past) || !table_read(b_body, &b) || !table_restore(&past, &b, &a) ||
+        a.entry_count != b.entry_count)
         return false;
     for (uint32_t i = 0; i < a.entry_count; i++)
         if (!slice_equal(a.entries[i].name, b.entries[i].name) ||
-            !slice_equal(a.entries[i].value, b.entries[i].value) ||
-            a.entries[i].lease != b.entries[i].lease)
+            !slice_equal(a.entries[i].value, b.entries[i].value))
             return false;
     return true;
 }

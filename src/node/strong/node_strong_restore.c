@@ -18,6 +18,23 @@ static bool archived_is_absent(const struct crdt_object *object)
              (table.entry_count == 1 && slice_equal(table.entries[0].name, slice_of("", 1)))));
 }
 
+/* Returns whether the key holds what the restore of an older backup wrote. */
+static bool archived_follows(const struct op *op, const struct crdt_order *order)
+{
+    return crdt_order_origin(order) != order->revision &&
+           crdt_order_origin(order) <= op->kv.archived.revision;
+}
+
+/* Returns whether the key is a table with a lease that does not come from an older backup. */
+static bool archived_meets_lease(const struct op *op, const struct crdt_object *object,
+                                 const struct crdt_order *order)
+{
+    uint64_t restored = archived_follows(op, order) ? crdt_order_origin(order) : 0;
+
+    return !crdt_object_is_dead(object, 0) && object->values[0].kind == CRDT_TABLE &&
+           table_last_renewal(object->values[0].body) > restored;
+}
+
 /* Returns the answer if the key is to be left alone, or NULL if `value` is to be written. */
 static const char *archived_refusal(const struct op *op, const struct crdt_value *value,
                                     const struct crdt_object *object,
@@ -32,9 +49,9 @@ static const char *archived_refusal(const struct op *op, const struct crdt_value
     if (present->kind == CRDT_TABLE && table_is_lock(present->body))
         return SAVED_KEPT;
     /* A key that has changed its Consul lock stays, unless it comes from an older backup. */
-    if (!slice_equal(node_created_holder(present), holder) &&
-        (crdt_order_origin(order) == order->revision ||
-         crdt_order_origin(order) > op->kv.archived.revision))
+    if (!slice_equal(node_created_holder(present), holder) && !archived_follows(op, order))
+        return SAVED_KEPT;
+    if (value->kind != CRDT_TABLE && archived_meets_lease(op, object, order))
         return SAVED_KEPT;
     if (op->kv.archived.replaces)
         return NULL;
@@ -47,22 +64,40 @@ static const char *archived_refusal(const struct op *op, const struct crdt_value
     return crdt_order_origin(order) > op->kv.archived.revision ? SAVED_KEPT : NULL;
 }
 
-/* Drops the events of an archived table. They do not lead from what a watcher has seen to the
- * restored state, so every watcher must list the table again. False: `value` is not a table. */
-static bool archived_drop_events(struct node *node, struct crdt_value *value, uint64_t revision)
+/* Returns whether a restored table keeps the leases that the key has now. Those of a backup are
+ * used only in place of a table that is absent, such as in a new cluster. */
+static bool archived_keeps_leases(const struct op *op, const struct crdt_object *object,
+                                  const struct crdt_order *order)
 {
-    SCRATCH struct table table;
+    bool is_rollback = op->kv.archived.revision == order->revision;
+
+    return is_rollback || archived_meets_lease(op, object, order) ||
+           (!archived_is_absent(object) && !archived_follows(op, order));
+}
+
+/* Prepares an archived table for being written. Its events are dropped, because they do not lead
+ * from what a watcher has seen to the restored state: every watcher must list the table again. */
+static enum status archived_table(struct node *node, const struct node_task *task,
+                                  const struct crdt_object *object, const struct crdt_order *order,
+                                  struct crdt_value *value)
+{
+    SCRATCH struct table past, present, merged;
+    bool is_table = !crdt_object_is_dead(object, 0) && object->values[0].kind == CRDT_TABLE;
+    struct table *table = archived_keeps_leases(&task->op, object, order) ? &merged : &past;
     struct writer out;
 
-    if (!table_read(value->body, &table))
-        return false;
-    table.compacted = revision;
-    table.event_count = 0;
-    out = effects_writer(node->fx, table_encoded_max(&table));
-    table_write(&table, &out);
+    if (!table_read(value->body, &past) ||
+        !table_read(is_table ? object->values[0].body : SLICE_NONE, &present))
+        return STATUS_BAD;
+    if (table == &merged && !table_restore(&past, &present, &merged))
+        return STATUS_TOO_LARGE;
+    table->compacted = task->coord.next.stamp;
+    table->event_count = 0;
+    out = effects_writer(node->fx, table_encoded_max(table));
+    table_write(table, &out);
     value->body = writer_done(&out);
     value->body_size = (uint32_t)value->body.size;
-    return true;
+    return STATUS_OK;
 }
 
 /* A restore never grants a Consul lock. As after any release, the namespace's TTL then starts. */
@@ -105,8 +140,10 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
     }
     if ((op->condition & CONDITION_MATCH) && order->revision != op->kv.archived.revision)
         return STATUS_PRECONDITION; /* a rollback has compared another revision */
-    if (value.kind == CRDT_TABLE && !archived_drop_events(node, &value, revision))
-        return STATUS_BAD;
+    status =
+        value.kind == CRDT_TABLE ? archived_table(node, task, object, order, &value) : STATUS_OK;
+    if (status != STATUS_OK)
+        return status;
     if (node_strong_lacks_space(node, task))
         return STATUS_NO_SPACE;
     status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, revision, &value);

@@ -190,6 +190,16 @@ TEST(test_a_key_that_lacks_a_ttl_only_briefly_fills_nothing)
     net_delete(net);
 }
 
+TEST(test_a_scheduled_job_is_protected)
+{
+    struct net *net = cache_new(3, EVICTION_TTL_ONLY, CONFLICT_STRONG);
+
+    assert_int_equal(cache_put(net, ".cron/job", 0, true), STATUS_OK);
+    cache_fill(net, 0, 100);
+    assert_int_equal(cache_count(net, ".cron/job", 0, 1), 1);
+    net_delete(net);
+}
+
 TEST(test_a_key_with_a_consul_lock_is_protected)
 {
     struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
