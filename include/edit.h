@@ -43,6 +43,8 @@ enum edit_kind {
 #define EDIT_EVENT 32u
 #define EDIT_PERSIST 64u    /* EDIT_META also removes the expiry */
 #define EDIT_TOMBSTONE 128u /* EDIT_META of an absent key writes a tombstone with that metadata */
+/* With a condition as the first step: the steps come from files.h, and may change a manifest. */
+#define EDIT_OF_FILE 64u
 
 struct edit_step {
     enum edit_kind kind;

@@ -24,6 +24,7 @@
 
 #include "flow.h"
 #include "prng.h"
+#include "txn.h"
 
 #define FILE_BYTES_MAX (UINT64_C(1) << 40) /* bytes */
 #define FILE_PARTS_MAX 10000u              /* of a multipart upload */
@@ -31,8 +32,6 @@
 #define FILE_MD5_SIZE 16u
 #define FILE_ETAG_SIZE 40u /* bytes of an entity tag without quotes, with its terminator */
 #define FILE_KEY_SIZE 128u /* bytes of the key of a chunk, a record or a part */
-/* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */
-#define FILE_RESERVED "\1\1files/"
 #define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests to a bucket */
 #define FILE_VERSIONING_KEY FILE_RESERVED "versioning"
 
@@ -113,6 +112,20 @@ bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *
  * values, file_values_equal compares everything but the names of chunks and of versions. */
 bool file_value_is_file(struct slice meta);
 bool file_values_equal(const struct result_value *a, const struct result_value *b);
+
+/* --- protection from other APIs (docs/internals/files.md#other-apis) */
+
+/* A manifest is stored as a TYPE_VALUE, but `types` in a result has this bit instead. */
+#define TYPE_MANIFEST (TYPE_COUNT + 1)
+
+/* file_value_is_manifest returns whether a value with this metadata is a manifest. */
+bool file_value_is_manifest(struct slice meta);
+/* file_steps_are_own returns whether the steps of an edit come from a flow of this module. */
+bool file_steps_are_own(struct slice steps);
+/* file_key_is_setting returns whether a key holds a setting of its bucket. */
+bool file_key_is_setting(struct slice key);
+/* file_put_permanently exempts an OP_PUT from the TTL of its namespace. */
+void file_put_permanently(struct op *op);
 
 /* file_record_key returns the key of an upload record or a garbage record for the extents of a
  * file. file_record_value replaces the contents of `out` by its value, and returns them. */
@@ -218,6 +231,7 @@ struct file_write {
     uint64_t upload_revision;
     instant renewed;
     bool is_ended;
+    bool is_permanent; /* the file that file_revert copies had no expiry */
 };
 
 /* file_write_start begins to store a file, or a part. The flow then wants content. */

@@ -83,6 +83,8 @@ uint8_t txn_record_replicas(struct slice ns);
 #define RESP_NAMESPACE "_resp"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
+/* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */
+#define FILE_RESERVED "\1\1files/"
 /* The scheduled job NS/NAME is stored in the key NS/.cron/NAME. */
 #define CRON_PREFIX ".cron/"
 

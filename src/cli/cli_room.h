@@ -324,9 +324,6 @@ int cli_key_route(const struct cli *cli, const char *route, char path[CLI_URL_MA
 /* cli_is_missing tells whether there certainly is no key NS/KEY, the first argument, of any type.
  */
 bool cli_is_missing(const struct cli *cli);
-/* cli_refuse_manifest prints an error and fails if a reply shows that the key NS/KEY is a large
- * file. Changing such a key through /v1/kv would leave the file's chunks on the disk. */
-int cli_refuse_manifest(const struct cli *cli, const struct cli_reply *reply, const char *hint);
 /* cli_value makes the body of a request of a text, - for standard input or @FILE, which goes into
  * `file`; false after telling. */
 bool cli_value(const char *value, struct buffer *file, struct cli_request *request);

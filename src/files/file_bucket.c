@@ -40,6 +40,11 @@ void file_bucket_create(struct file_flow *flow)
 
 static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {FILE_CORS_KEY, FILE_VERSIONING_KEY};
 
+bool file_key_is_setting(struct slice key)
+{
+    return slice_equal(key, slice_text(SETTINGS[0])) || slice_equal(key, slice_text(SETTINGS[1]));
+}
+
 static bool bucket_take_setting(struct file_bucket_delete *deletion);
 
 static bool bucket_setting_deleted(struct flow *flow, const struct result *result)
@@ -151,7 +156,7 @@ bool file_bucket_restore(struct file_bucket_delete *deletion)
             slice_text(SETTINGS[--deletion->taken]));
     base->flow.op.condition = CONDITION_ABSENT;
     base->flow.op.kv.body = buffer_slice(&deletion->settings[deletion->taken]);
-    base->flow.op.kv.ttl_ms = TTL_MAX_MS; /* not the TTL of the bucket */
+    file_put_permanently(&base->flow.op);
     return true;
 }
 

@@ -199,9 +199,10 @@ static bool commit_done(struct flow *flow, const struct result *result)
 static bool commit_write(struct file_write *write, const struct result_value *old,
                          struct slice garbage)
 {
-    /* New attributes must not give a file the TTL that its namespace has acquired meanwhile. */
+    /* A revert or new attributes must not give a file a TTL that its namespace acquired later. */
     bool stays_permanent =
-        write->kind == WRITE_UPDATE && !write->touches && old && old->expires_ms == 0;
+        (write->kind == WRITE_REVERT && write->is_permanent) ||
+        (write->kind == WRITE_UPDATE && !write->touches && old && old->expires_ms == 0);
     struct file_flow *base = &write->base;
     struct change target = commit_target(write);
     struct manifest manifest = {.attributes = write->attributes,
@@ -224,7 +225,7 @@ static bool commit_write(struct file_write *write, const struct result_value *ol
         target.value = write->info.is_chunked ? manifest_encode(&write->value, &manifest)
                                               : buffer_slice(&write->chunk);
     target.may_expire = !write->info.is_chunked && !stays_permanent;
-    if (garbage.size > 0 || !target.may_expire || write->pinned != 0 ||
+    if ((old && file_value_is_manifest(old->meta)) || !target.may_expire || write->pinned != 0 ||
         commit_keeps_tombstone(write))
         return commit_txn(write, &target, garbage);
     file_op(base, commit_done, target.action == DO_SET ? OP_PUT : OP_DELETE, target.ns, target.key);

@@ -1,4 +1,4 @@
-/* file_equal.c: recognizes a file that file_revert has written again. */
+/* file_equal.c: recognizes the value of a file, also after file_revert has written it again. */
 #include "files_impl.h"
 
 bool file_value_is_file(struct slice meta)
@@ -6,6 +6,16 @@ bool file_value_is_file(struct slice meta)
     struct file_info info;
 
     return file_info_decode(&(struct result_value){.meta = meta}, &info).size < meta.size;
+}
+
+bool file_value_is_manifest(struct slice meta)
+{
+    struct file_info info;
+
+    if (meta.size == 0)
+        return false;
+    (void)file_info_decode(&(struct result_value){.meta = meta}, &info);
+    return info.is_chunked;
 }
 
 bool file_values_equal(const struct result_value *a, const struct result_value *b)

@@ -8,6 +8,7 @@
 #define GRACE_MS 120000u
 #define OP_TIMEOUT_MS 10000u /* a transfer should outlast the failover to another replica */
 #define STEPS_MAX 3u         /* of one key of a transaction */
+#define NEVER_MS UINT64_C(253402300799000) /* the end of the year 9999 */
 
 void file_flow_begin(struct file_flow *flow)
 {
@@ -61,6 +62,12 @@ bool file_get(struct file_flow *flow, flow_step *step, const struct file_past *p
     else
         op->at = past->at;
     return true;
+}
+
+void file_put_permanently(struct op *op)
+{
+    op->kv.ttl_ms = TTL_MAX_MS;
+    op->kv.expires_ms = NEVER_MS;
 }
 
 bool file_record_put(struct file_flow *flow, flow_step *step, struct slice key,
@@ -138,6 +145,7 @@ static void txn_put_steps(struct writer *out, const struct change *change)
 
     if (change->condition == IF_REVISION)
         test = (struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)change->revision};
+    test.flags |= EDIT_OF_FILE;
     if (change->condition != IF_ANY)
         edit_put(out, &test);
     if (change->action == DO_SET)
@@ -148,6 +156,15 @@ static void txn_put_steps(struct writer *out, const struct change *change)
     }
     if (change->action == DO_SET || change->action == DO_TOUCH || change->meta.size > 0)
         edit_put(out, &meta);
+}
+
+bool file_steps_are_own(struct slice steps)
+{
+    struct reader in = reader_over(steps);
+    struct edit_step first = edit_take(&in);
+
+    return (first.kind == EDIT_IF_EXISTS || first.kind == EDIT_IF_REVISION) &&
+           first.flags & EDIT_OF_FILE;
 }
 
 bool file_txn(struct file_flow *flow, flow_step *step, const struct change *changes, size_t count)

@@ -82,8 +82,13 @@ const conflictOf = (ns) =>
       () => "lww",
     );
 
+const MANIFEST = "application/vnd.gossamer.manifest";
+
 async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
-  const reply = await read(`${pathOf(ns, key)}?siblings=all`, { patience: patienceFor(size) }),
+  const reply = await read(`${pathOf(ns, key)}?siblings=all`, {
+      patience: patienceFor(size),
+      headers: { Accept: `${MANIFEST}, */*` },
+    }),
     path = pathOf(ns, key);
   if (reply.status === 300)
     return showValues(root, { path, place, name }, await reply.json(), reopen);
@@ -92,8 +97,7 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
     type = headers.get("Content-Type"),
     text = textOf(data),
     [fields] = kept(headers);
-  /* Changing this key would leave the file's chunks on the disk. */
-  if (type === "application/vnd.gossamer.manifest")
+  if (type === MANIFEST)
     return void root.append(
       el(
         "p",

@@ -215,8 +215,6 @@ int cli_edit(struct cli *cli)
         code = cli_ask(cli, &request, &reply);
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(cli, &reply);
-    if (code == CLI_DONE)
-        code = cli_refuse_manifest(cli, &reply, "use `gossamer file get` and `gossamer file put`");
     if (code == CLI_DONE && reply.siblings[0])
         code = cli_fail(CLI_CONFLICT, "gossamer resolve NS/KEY", "%s has %s conflicting values",
                         cli->arguments[0], reply.siblings);

@@ -1,6 +1,5 @@
 /* cli_kv.c: one key: get, put, delete; and lists of keys. */
 #include "cli_room.h"
-#include "txn.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -103,15 +102,6 @@ static void kv_near(const struct cli *cli)
     fputc('\n', stderr);
 }
 
-int cli_refuse_manifest(const struct cli *cli, const struct cli_reply *reply, const char *hint)
-{
-    if (strcmp(reply->type, FILE_MANIFEST_TYPE) != 0)
-        return CLI_DONE;
-    return cli_fail(CLI_FAILURE, hint,
-                    "%s is a large file, and its key holds only a list of chunks",
-                    cli->arguments[0]);
-}
-
 int cli_kv_get(struct cli *cli)
 {
     struct cli_request request = {.method = "GET"};
@@ -123,8 +113,6 @@ int cli_kv_get(struct cli *cli)
         code = kv_ask(cli, &request, &reply);
     if (code == CLI_NOT_FOUND && reply.status == 404 && !is_past)
         kv_near(cli);
-    if (code == CLI_DONE)
-        code = cli_refuse_manifest(cli, &reply, "download it with `gossamer file get`");
     if (code == CLI_DONE && isatty(STDOUT_FILENO) && !cli->is_json)
         kv_show(cli, &reply);
     else if (code == CLI_DONE && reply.body.size &&
@@ -191,9 +179,9 @@ static int kv_replace(struct cli *cli, struct cli_request *request)
 {
     struct cli_reply seen = {0};
     unsigned long count = kv_values(cli, &seen);
-    int code = cli_refuse_manifest(cli, &seen, "replace it with `gossamer file put`");
+    int code = CLI_DONE;
 
-    if (code != CLI_DONE || cli->options[OPTION_CONTEXT])
+    if (cli->options[OPTION_CONTEXT])
         count = 0;
     if (count > 1 && cli_is_asked(cli)) {
         code = cli_consent(
@@ -279,9 +267,7 @@ int cli_kv_del(struct cli *cli)
     if (cli_key_path(cli, path) != CLI_DONE)
         return CLI_USAGE;
     (void)kv_values(cli, &seen);
-    code = cli_refuse_manifest(cli, &seen, "delete it with `gossamer file rm`");
-    if (code == CLI_DONE)
-        code = kv_written(cli, &request, seen.status == 404 ? "no such key:" : "deleted");
+    code = kv_written(cli, &request, seen.status == 404 ? "no such key:" : "deleted");
     cli_reply_close(&seen);
     return code;
 }

@@ -62,9 +62,9 @@ int cli_file_download(struct file_client *client, const struct file_name *name, 
 #define CLI_FILE_412_OR(status) (-(status))
 int cli_file_ask(struct file_client *client, const struct cli_request *request,
                  struct cli_reply *reply, long expected);
-/* cli_file_try sends a request without a body, and prints nothing. It returns the status, or 0 if
+/* cli_file_try sends a request, and prints nothing. It returns the status, or 0 if
  * no complete response has arrived. The caller closes `reply`. */
-long cli_file_try(struct file_client *client, const char *method, const char *path,
+long cli_file_try(struct file_client *client, const struct cli_request *request,
                   struct cli_reply *reply);
 /* cli_file_is_missing returns true if a peer replies that the file does not exist. */
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name);

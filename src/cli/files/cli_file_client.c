@@ -125,13 +125,12 @@ int cli_file_ask(struct file_client *client, const struct cli_request *request,
     return is_expected ? CLI_DONE : client_check(client, outcome, reply);
 }
 
-long cli_file_try(struct file_client *client, const char *method, const char *path,
+long cli_file_try(struct file_client *client, const struct cli_request *request,
                   struct cli_reply *reply)
 {
-    struct cli_request request = {.method = method, .path = path};
     unsigned failures = 0;
 
-    return client_ask(client, &request, reply, &failures) == CURLE_OK ? reply->status : 0;
+    return client_ask(client, request, reply, &failures) == CURLE_OK ? reply->status : 0;
 }
 
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name)
@@ -141,7 +140,7 @@ bool cli_file_is_missing(struct file_client *client, const struct file_name *nam
     long status;
 
     cli_file_url(name, url);
-    status = cli_file_try(client, "HEAD", url, &reply);
+    status = cli_file_try(client, &(struct cli_request){.method = "HEAD", .path = url}, &reply);
     cli_reply_close(&reply);
     return status == 404;
 }

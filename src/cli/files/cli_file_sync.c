@@ -112,6 +112,8 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
 {
     char url[CLI_URL_MAX], path[CLI_URL_MAX], local[FILE_MD5_SIZE], remote[FILE_MD5_SIZE];
     const char *etag = cli_file_text(file, "etag");
+    struct cli_request request = {
+        .method = "GET", .path = path, .accept = FILE_MANIFEST_TYPE ", */*"};
     struct file_name name = sync->folder;
     struct cli_reply reply;
     bool is_read;
@@ -120,7 +122,7 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
     snprintf(name.path, sizeof(name.path), "%s", cli_file_text(file, "path"));
     cli_file_url(&name, url);
     snprintf(path, sizeof(path), "/v1/kv%s", url + strlen("/v1/files"));
-    is_read = cli_file_try(client, "GET", path, &reply) == 200;
+    is_read = cli_file_try(client, &request, &reply) == 200;
     if (strcmp(reply.type, FILE_MANIFEST_TYPE) == 0) {
         snprintf(remote, sizeof(remote), "%s", etag);
         is_read = is_read && sync_md5_of_parts(fd, slice_of(reply.body.data, reply.body.size),

@@ -341,7 +341,8 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
     }
     /* What would be no success without conditions is the same with them (RFC 9110 section 13.2.1).
      */
-    if (status != STATUS_MISSING && (result->types & ~(1u << TYPE_VALUE))) {
+    if (status != STATUS_MISSING &&
+        (result->types & ~(1u << TYPE_VALUE | 1u << answer->slot->wanted_type))) {
         edge_crdt_mismatch(answer, result);
         return;
     }

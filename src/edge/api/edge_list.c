@@ -5,6 +5,7 @@
  *   a  img/1  img/2  img/3 | img/4 ... img/9999  note      limit=3
  *   items a, prefixes img/, next "p1.img/" --------> note */
 #include "edge_crdt.h"
+#include "files.h"
 #include "keyname.h"
 
 static json_t *edge_list_item(const struct result_item *item, bool has_values)
@@ -22,7 +23,8 @@ static json_t *edge_list_item(const struct result_item *item, bool has_values)
     edge_json_put(object, "siblings", json_integer(item->siblings));
     if (has_values && type.size)
         edge_json_put(object, "content_type", edge_json_text(type));
-    if (has_values && item->value.type == TYPE_VALUE && item->value.body.size == item->value.size)
+    if (has_values && item->value.type == TYPE_VALUE && item->value.body.size == item->value.size &&
+        !file_value_is_manifest(item->value.meta))
         edge_json_data(object, item->value.body);
     return object;
 }

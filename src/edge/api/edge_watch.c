@@ -8,6 +8,7 @@
  * The id is where the watcher is. It may be presented to any peer, as `since` or as Last-Event-ID,
  * which browsers send by themselves when they lost the stream. */
 #include "edge_crdt.h"
+#include "files.h"
 
 #define CURSOR_SIZE 17 /* stamp 8, missing 1, scope 8 */
 
@@ -136,7 +137,7 @@ static void edge_watch_value(const struct edge_answer *answer, const struct resu
         edge_json_put(data, "expires", edge_json_time(value->expires_ms));
     edge_json_put(data, "siblings", json_integer(result->value_count));
     if (answer->slot->has_values && value->type == TYPE_VALUE &&
-        value->body.size <= WATCH_VALUE_MAX)
+        value->body.size <= WATCH_VALUE_MAX && !file_value_is_manifest(value->meta))
         edge_json_data(data, value->body);
 }
 

@@ -146,9 +146,10 @@ static void kv_mismatch(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
 
-    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds a counter, set or other type",
-                   NULL);
-    edge_fault_hint(&fault, "read or change this key through /v1/crdt/ in Gossamer's own API",
+    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH,
+                   "the key holds a counter, set, large file or other type", NULL);
+    edge_fault_hint(&fault,
+                    "read or change this key through /v1/crdt/ or /v1/files/ in Gossamer's own API",
                     NULL);
     edge_answer_fault(answer, &fault, result);
 }

@@ -12,6 +12,7 @@
  * After the first pass, the sessions that hold any of the keys are checked (consul_holder.c). */
 #include "consul_impl.h"
 
+#include "files.h"
 #include "hash.h"
 
 #define REPEATS_MAX 3u  /* passes before the lock is taken */
@@ -136,7 +137,7 @@ static bool list_gather(struct http_slot *slot, struct consul_ask *ask, const st
         /* A small value has no body if its key was deleted before the value was read. */
         bool lacks_body = !ask->is_keys && item->value.body.size != item->value.size;
 
-        if (item->value.type != TYPE_VALUE)
+        if (item->value.type != TYPE_VALUE || file_value_is_manifest(item->value.meta))
             ask->keys.listed++;
         else if (!lacks_body)
             list_take(slot, ask, item->key, &item->value);

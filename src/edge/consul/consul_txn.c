@@ -12,6 +12,7 @@
 
 #include "consul_txn.h"
 #include "edit.h"
+#include "files.h"
 
 #define RETRY_US INSTANT_S(5) /* no attempt starts later */
 
@@ -337,7 +338,8 @@ static bool txn_key_found(struct flow *flow, const struct result *result)
 
     if (result->status == STATUS_TYPE ||
         (result->status == STATUS_OK && result->types & ~(1u << TYPE_VALUE)))
-        return consul_fail(flow, PROBLEM_TYPE_MISMATCH, "a key holds a counter, set or other type");
+        return consul_fail(flow, PROBLEM_TYPE_MISMATCH,
+                           "a key holds a counter, set, large file or other type");
     if (!consul_is_read(result))
         return false;
     blob_drop(&key->stored);
@@ -426,7 +428,8 @@ static bool txn_listed(struct flow *flow, const struct result *result)
     for (uint32_t i = 0; i < result->list.item_count; i++) {
         const struct result_item *item = &result->list.items[i];
 
-        if (item->value.type == TYPE_VALUE && !txn_insert(flow, item->key))
+        if (item->value.type == TYPE_VALUE && !file_value_is_manifest(item->value.meta) &&
+            !txn_insert(flow, item->key))
             return false;
         if (result->list.is_truncated && item->key.size <= KEY_SIZE_MAX)
             memcpy(keys->last, item->key.data, keys->last_size = item->key.size);

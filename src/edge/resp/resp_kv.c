@@ -1,5 +1,6 @@
 /* resp_kv.c: commands about values: what /v1/kv holds, as Redis clients see it. */
 #include <stdlib.h>
+#include "files.h"
 #include "keyname.h"
 #include "resp.h"
 
@@ -40,12 +41,15 @@ enum resp_verdict resp_other_type(struct resp_call *call, const struct result *r
     if (type == TYPE_REDIS)
         return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                           "Operation against a key holding the wrong kind of value");
+    if (type == TYPE_MANIFEST)
+        return resp_fault(call, PROBLEM_TYPE_MISMATCH,
+                          "The key holds a large file: use /v1/files, S3 or `gossamer file`");
     if (result->types & (result->types - 1))
         return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                           "Concurrent writes have given this key several types: DEL removes them");
     return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                       "Operation against a key holding the wrong kind of value: a ",
-                      edge_type_text(type));
+                      result->types ? edge_type_text(type) : "large file, table or CRDT");
 }
 
 enum resp_verdict resp_no_reply(struct resp_call *call)
@@ -515,7 +519,7 @@ static bool modify_fits(const struct modify_rule *rule, unsigned types)
 {
     if (types == 1u << TYPE_VALUE)
         return true;
-    if ((types & (types - 1)) != 0 || rule->kind == MODIFY_STORE)
+    if ((types & (types - 1)) != 0 || types == 1u << TYPE_MANIFEST || rule->kind == MODIFY_STORE)
         return false;
     if (rule->kind == MODIFY_TAKE || rule->kind == MODIFY_LOOK)
         return types == 1u << TYPE_COUNTER;

@@ -3,6 +3,7 @@
  *
  *   {"key": "celery%06%163", "key_b64": "Y2VsZXJ5BhYz"} */
 #include "edge_text.h"
+#include "files.h"
 #include "keyname.h"
 
 /* Runs an appender over a key that is no text, in place. */
@@ -79,5 +80,7 @@ static const char *const EDGE_TYPES[TYPE_COUNT] = {
 
 const char *edge_type_text(unsigned type)
 {
+    if (type == TYPE_MANIFEST)
+        return "file";
     return type < TYPE_COUNT && EDGE_TYPES[type] ? EDGE_TYPES[type] : "unknown";
 }

@@ -233,7 +233,8 @@ bool node_group_intercepts(struct node *node, struct node_task *task, enum statu
         return false;
     }
     if (task->op.kind != OP_DELETE || status != STATUS_TYPE ||
-        (task->done && !task->op.kv.is_multi_row))
+        (task->done && !task->op.kv.is_multi_row) ||
+        node_space_is_strong(node, task->op.ns, task->op.key)) /* which has no sets or maps */
         return false;
     node_group_begin(node, task);
     return true;

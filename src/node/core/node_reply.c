@@ -1,5 +1,6 @@
 /* node_reply.c: telling the outcome, to the client of this peer or to the edge that asked us. What
  * a client is shown of an object, and which context goes with it, is decided here, at the edge. */
+#include "files.h"
 #include "node_core_impl.h"
 
 void node_session_put(struct node *node, const struct crdt_session *session, struct slice *text)
@@ -22,10 +23,15 @@ struct slice node_session_same(struct node *node, const struct op *op)
     return text;
 }
 
+static unsigned reply_types(const struct crdt_object *object)
+{
+    return node_value_is_manifest(object) ? 1u << TYPE_MANIFEST : crdt_object_types(object);
+}
+
 /* The reading of a typed object, beside its values. */
 void node_update_show(const struct crdt_object *object, struct result *result)
 {
-    result->types = crdt_object_types(object);
+    result->types = reply_types(object);
     if (result->types & 1u << CRDT_COUNTER)
         result->is_beyond = crdt_counter_value(object, &result->number) != STATUS_OK;
     else if (result->types & 1u << CRDT_HLL) {
@@ -203,7 +209,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
         reply_route(node, outcome, result);
     if (outcome->status == STATUS_TYPE &&
         crdt_object_decode_head(outcome->object, &node->object_c) == STATUS_OK)
-        result->types = crdt_object_types(&node->object_c);
+        result->types = reply_types(&node->object_c);
     if ((op->kind == OP_GET && outcome->status == STATUS_OK) ||
         (op->kind == OP_UPDATE && op->kv.returns_value && outcome->status == STATUS_OK) ||
         outcome->status == STATUS_PRECONDITION) {

@@ -1,4 +1,5 @@
 /* node_value.c: helpers for working with values through the node's value type (value_type.h). */
+#include "files.h"
 #include "node_core.h"
 
 struct blob *node_object_blob(const struct crdt_object *object)
@@ -38,6 +39,28 @@ struct slice node_value_body(const struct node *node, const struct crdt_object *
 bool node_value_has_chunks(const struct node *node, const struct crdt_object *object)
 {
     return node->value_type->has_chunks(node_value_body(node, object));
+}
+
+bool node_value_is_manifest(const struct crdt_object *object)
+{
+    const struct crdt_value *value = object->values;
+
+    return object->value_count == 1 && value->kind == CRDT_VALUE &&
+           value->actor == CRDT_SHOWN_ACTOR && file_value_is_manifest(value->meta);
+}
+
+bool node_value_survives_flush(const struct node *node, struct slice ns, struct slice key)
+{
+    return file_key_is_setting(key) && node_history_is_set(node, ns);
+}
+
+enum status node_value_apply(const struct node *node, struct crdt_object *object,
+                             const struct dot *dot, const struct value_call *call,
+                             struct buffer *answers)
+{
+    if (node_value_is_manifest(object) && !file_steps_are_own(call->steps))
+        return STATUS_TYPE;
+    return node->value_type->apply(object, dot, call, answers);
 }
 
 static void *value_alloc(void *effects, size_t size)

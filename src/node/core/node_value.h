@@ -12,6 +12,16 @@ void node_task_answer(struct node_task *task, struct slice answers, uint64_t rev
 /* Returns the body of an object's only value, or an empty slice if that is not of the type. */
 struct slice node_value_body(const struct node *node, const struct crdt_object *object);
 bool node_value_has_chunks(const struct node *node, const struct crdt_object *object);
+/* Returns whether an object is a strong key that holds the manifest of a large file. */
+bool node_value_is_manifest(const struct crdt_object *object);
+/* Returns whether a key stays when all keys of its namespace are deleted. A bucket with history
+ * keeps its settings, because its versions need them and a rollback does not restore them. */
+bool node_value_survives_flush(const struct node *node, struct slice ns, struct slice key);
+/* Applies steps through the value type. To all but those of files.h, a manifest has another type.
+ */
+enum status node_value_apply(const struct node *node, struct crdt_object *object,
+                             const struct dot *dot, const struct value_call *call,
+                             struct buffer *answers);
 /* Returns a call without steps or chunks. What it allocates lasts for the current event. */
 struct value_call node_value_call(struct node *node, uint64_t wall_ms);
 /* Returns the default expiry of a value that is created in `ns` at `wall_ms`, or 0 for none. */

@@ -189,7 +189,7 @@ static enum status copy_run(struct node *node, const struct working_copy *copy,
     call.steps = work->steps;
     call.default_expiry = node_value_expiry(node, part.ns, node_wall_ms(node));
     call.chunks = node_replica_chunks(node, &part);
-    status = node->value_type->apply(&object, &dot, &call, answers);
+    status = node_value_apply(node, &object, &dot, &call, answers);
     if (status == STATUS_COLD)
         node_replica_prefetch(call.chunks);
     if (status != STATUS_OK || !updated)
