@@ -7,11 +7,12 @@
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
  * Under the lock, ERASE empties all strong databases while their clients continue (node_flush.c).
- * It also replaces TXN for ASYNC, for large values, and after a transaction was refused. Without
- * the lock, TXN runs without a record in the last two cases (txn.h). Keys that are written after
- * the reply stay. */
+ * It also replaces TXN for ASYNC, for a bucket with settings, for large values, and after a
+ * transaction was refused. Without the lock, TXN runs without a record in the last two cases
+ * (txn.h). Keys that are written after the reply stay. */
 #include <stdlib.h>
 
+#include "files.h"
 #include "keyname.h"
 #include "resp.h"
 #include "txn.h"
@@ -165,6 +166,8 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
             struct slice key = result->list.items[i].key;
             uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
+            if (file_key_is_setting(key))
+                continue; /* the bucket may have history (node_value_survives_flush) */
             if (!buffer_append(text, size, 2) || !buffer_append(text, key.data, key.size))
                 return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         }
@@ -195,7 +198,7 @@ static bool flush_group(struct resp_call *call, struct resp_flush *flush,
                                      keyname_key(result->list.items[i].key, buffer)};
         struct slice name;
 
-        is_good = resp_key_name(call, args[1], &name) &&
+        is_good = resp_key_name(call, args[1], &name) && !file_key_is_setting(name) &&
                   slice_equal(name, result->list.items[i].key) && resp_group_add(call, args, 2);
     }
     return is_good;
@@ -215,7 +218,7 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         return RESP_OP;
     }
     if (flush->phase == FLUSH_TXN && result->status == STATUS_TYPE) {
-        flush->phase = FLUSH_ERASE; /* the database holds a lock of the HTTP API */
+        flush->phase = FLUSH_ERASE; /* the database holds a lock of the HTTP API, or a large file */
         return RESP_OP;
     }
     if (flush->phase == FLUSH_LIST && result->status == STATUS_DEADLINE &&

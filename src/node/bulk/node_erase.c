@@ -11,7 +11,6 @@
  * Nothing is kept on disk. What is deleted is not listed again, so whoever asks again after a
  * crash, here or elsewhere, goes on where it ended. Keys written meanwhile may go or stay. */
 #include "node_bulk_impl.h"
-#include "files.h"
 
 #define ERASE_PAGE 256u                  /* keys of a turn */
 #define ERASE_TURN_US INSTANT_MS(100)    /* so at most 2,560 a second: clients go on */
@@ -221,13 +220,6 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     return true;
 }
 
-/* Without this key, a bucket would no longer show or protect the versions in its history. */
-static bool erase_spares(const struct node *node, const struct op *op)
-{
-    return slice_equal(op->key, slice_text(FILE_VERSIONING_KEY)) &&
-           node_history_is_set(node, op->ns);
-}
-
 /* Starts what can be started of the present page; false: nothing can. */
 bool node_erase_step(struct node *node, struct node_group *group)
 {
@@ -245,7 +237,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
         op.kv.only_type = group->parent->op.erase.only_type;
         op.kv.returns_value = group->parent->op.erase.returns_value;
         op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
-        if (!erase_spares(node, &op) && !node_group_child(node, group, &op))
+        if (!node_value_survives_flush(node, op.ns, op.key) && !node_group_child(node, group, &op))
             return false;
         group->name_at = in.at;
         return true;

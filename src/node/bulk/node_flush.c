@@ -141,7 +141,8 @@ void node_flush_wanted(struct node *node, struct nslock_holder *holder, struct s
         struct slice digest = node_flush_digest(node, ns, key, &hash);
         bool is_deleting = map_get(&flush->deleting, digest);
 
-        if (!is_deleting && (flush_has_passed(flush, ns, key) || map_get(&flush->wanted, digest))) {
+        if (!is_deleting && (flush_has_passed(flush, ns, key) || map_get(&flush->wanted, digest) ||
+                             node_value_survives_flush(node, ns, key))) {
             flush_announce(flush, digest);
         } else if (flush->urgent.keys.size < FLUSH_BYTES_MAX / 2 &&
                    map_put(&flush->wanted, digest, flush) == STATUS_OK && !is_deleting &&
@@ -268,7 +269,8 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
     in.at = queue->at;
     (void)flush_take(&in, &op.ns, &op.key);
     digest = node_flush_digest(node, op.ns, op.key, &hash);
-    if (!is_urgent && map_get(&flush->wanted, digest)) {
+    if (!is_urgent &&
+        (map_get(&flush->wanted, digest) || node_value_survives_flush(node, op.ns, op.key))) {
         queue->at = in.at;
     } else if ((child = flush_child(node, holder, op, is_urgent))) {
         if (map_put(&flush->deleting, digest, flush) != STATUS_OK)
