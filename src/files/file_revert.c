@@ -33,8 +33,6 @@ static bool revert_chunk_stored(struct flow *flow, const struct result *result)
         return true;
     if (result->status != STATUS_OK)
         return file_write_fail(write, result);
-    if (result->expires_ms != 0)
-        return revert_fail(write, FILE_HAS_TTL);
     if (++write->written > (extent.size - 1) / extent.chunk_size) {
         write->parts_read++;
         write->written = 0;
@@ -59,6 +57,7 @@ static bool revert_chunk_found(struct flow *flow, const struct result *result)
     revert_chunk_op(write, revert_chunk_stored, OP_PUT, buffer_slice(&write->extents));
     flow->op.kv.body = file_keep(&write->chunk, result->values[0].body);
     flow->op.kv.is_exclusive = true;
+    file_put_permanently(&flow->op);
     return true;
 }
 
@@ -75,8 +74,11 @@ static bool revert_record_created(struct flow *flow, const struct result *result
 {
     struct file_write *write = (struct file_write *)flow;
 
-    return result->status == STATUS_OK ? file_marker_put(&write->base, revert_stored, write->id)
-                                       : file_write_fail(write, result);
+    if (result->status != STATUS_OK)
+        return file_write_fail(write, result);
+    file_marker_put(&write->base, revert_stored, write->id);
+    file_put_permanently(&flow->op);
+    return true;
 }
 
 static bool revert_record(struct file_write *write)
@@ -139,6 +141,7 @@ static bool revert_found(struct flow *flow, const struct result *result)
     if (content.path.size == FILE_ID_SIZE)
         memcpy(write->upload, content.path.data, FILE_ID_SIZE);
     write->attributes = content.attributes;
+    write->is_permanent = result->values[0].expires_ms == 0;
     write->source = content.extents;
     revert_rename(write);
     return revert_next(write);

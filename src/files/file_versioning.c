@@ -62,7 +62,7 @@ static bool versioning_store(struct flow *flow, const struct result *result)
     bytes_store_u64(value + 1, base->versioned_ms);
     file_op(base, versioning_stored, OP_PUT, base->bucket, slice_text(FILE_VERSIONING_KEY));
     flow->op.kv.body = file_keep(&base->request, slice_of(value, sizeof value));
-    flow->op.kv.ttl_ms = TTL_MAX_MS; /* not the TTL of the bucket */
+    file_put_permanently(&flow->op);
     return true;
 }
 

@@ -136,8 +136,6 @@ static const char *rollback_error(const struct result_rollback *rollback)
         return "the history does not have this version, or some of its chunks";
     if (rollback->status == STATUS_PRECONDITION)
         return "clients kept changing the key";
-    if (rollback->status == STATUS_UNSUPPORTED)
-        return "a large file cannot be stored in a namespace with a TTL";
     if (rollback->status == STATUS_TYPE)
         return "a version of a set or map does not include its elements; roll back to a time";
     return status_text(rollback->status);

@@ -163,7 +163,7 @@ bool s3_put_cors(struct s3_request *request)
                        "AllowedMethod of " METHODS);
     s3_run_op(request, cors_written, OP_PUT, request->bucket, slice_text(FILE_CORS_KEY));
     request->transfer.flow.op.kv.body = s3_trim(s3_slice(&request->document));
-    request->transfer.flow.op.kv.ttl_ms = TTL_MAX_MS; /* not the TTL of the bucket */
+    file_put_permanently(&request->transfer.flow.op);
     return true;
 }
 

@@ -116,8 +116,6 @@ static bool file_resumed(struct flow *flow, const struct result *result)
         return rollback_key_finish(key, file->error.status);
     if (file->outcome == FILE_CHUNK_GONE)
         return rollback_key_finish(key, STATUS_MISSING);
-    if (file->outcome == FILE_HAS_TTL)
-        return rollback_key_finish(key, STATUS_UNSUPPORTED);
     /* Otherwise a client has interfered, or a deleted file has made way for another kind of value.
      */
     if (file->outcome != FILE_OK || (key->file->kind == WRITE_DELETE && key->past.is_live))
