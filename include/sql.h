@@ -56,7 +56,7 @@ struct sql_space {
     uint8_t seed[HASH_SEED_SIZE];
     struct prefix_cut cut;
     uint8_t class;
-    bool is_lww;
+    bool is_lww, is_strong;
     uint64_t keys, store_rows, store_bytes; /* estimates, which only affect the speed */
 };
 

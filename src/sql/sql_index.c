@@ -64,16 +64,21 @@ void sql_index_hashes(struct slice object, struct slice field, sql_index_visit *
                       void *context)
 {
     SCRATCH struct crdt_object row;
+    SCRATCH struct crdt_order order;
 
     if (crdt_object_decode(object, &row) != STATUS_OK || crdt_order_is_locked(&row)) {
         visit(context, SQL_INDEX_ANY);
         return;
     }
+    if (crdt_order_is_closed(&row))
+        crdt_order_open(&row, &order);
     for (unsigned i = 0; i < row.value_count; i++) {
         const struct crdt_value *value = &row.values[i];
 
-        if (value->kind == CRDT_VALUE || value->kind == CRDT_REGISTER ||
-            value->kind == CRDT_MVREGISTER) {
+        if (sql_is_manifest(value)) {
+            visit(context, SQL_INDEX_ANY);
+        } else if (value->kind == CRDT_VALUE || value->kind == CRDT_REGISTER ||
+                   value->kind == CRDT_MVREGISTER) {
             index_document(value->body, field, visit, context);
         } else if (value->kind == CRDT_MAP || sql_is_hash(value)) {
             struct sql_json json;

@@ -6,7 +6,6 @@
  * be chosen. Otherwise they are left out, because replicas drop them at different times. */
 #include "date.h"
 #include "keyname.h"
-#include "op.h"
 #include "redis.h"
 #include "sql_private.h"
 #include "txn.h"
@@ -197,8 +196,9 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
 {
     bool has_bytes = value->type == SQLITE_TEXT;
 
-    if (value->type == SQL_UNREADABLE && (column == SQL_VALUE || column == SQL_SIZE ||
-                                          (column >= SQL_BUILT_IN && sql_is_hash(&x->winner))))
+    if (value->type == SQL_UNREADABLE &&
+        (column == SQL_VALUE || column == SQL_SIZE ||
+         (column >= SQL_BUILT_IN && (sql_is_hash(&x->winner) || sql_is_manifest(&x->winner)))))
         return x->omits_large ? (struct sql_cell){.type = SQLITE_NULL} : *value;
     switch (column) {
     case SQL_KEY:
@@ -299,15 +299,6 @@ static bool extractor_show(struct sql_extractor *x)
     return crdt_object_types(object) != 0;
 }
 
-/* The media type is the first tag of the metadata (enum meta_tag). */
-static bool value_is_manifest(const struct crdt_value *value)
-{
-    struct reader in = reader_over(crdt_copy_meta(value));
-
-    return read_u8(&in) == META_CONTENT_TYPE &&
-           slice_equal(read_slice(&in, read_u16(&in)), slice_text(FILE_MANIFEST_TYPE));
-}
-
 static void document_begin(struct sql_extractor *x, struct slice name)
 {
     struct crdt_object *object = &x->object;
@@ -315,6 +306,8 @@ static void document_begin(struct sql_extractor *x, struct slice name)
     SCRATCH struct crdt_order order;
     uint16_t index;
 
+    if (x->space->is_strong && slice_has_prefix(name, slice_text(FILE_RESERVED)))
+        return; /* a chunk of a file, or a setting of the bucket */
     if (crdt_order_is_locked(object) && !x->is_final) { /* a read may pass a lock */
         document_defer(x, name);
         return;
@@ -335,8 +328,11 @@ static void document_begin(struct sql_extractor *x, struct slice name)
             document_put(x, &value);
         else if (!sql_json_begin(&x->json, x->winner.kind))
             x->status = STATUS_TOO_LARGE;
-    } else if (value_is_manifest(&x->winner)) {
-        document_put(x, &(struct sql_cell){.type = SQL_UNREADABLE, .bytes = name});
+    } else if (sql_is_manifest(&x->winner)) {
+        if (x->is_final || !extractor_needs_contents(x, true))
+            document_put(x, &(struct sql_cell){.type = SQL_UNREADABLE, .bytes = name});
+        else
+            document_defer(x, name); /* only the entry peer knows whether to omit it */
     } else if (x->winner.kind == CRDT_REDIS &&
                extractor_needs_contents(x, sql_is_hash(&x->winner))) {
         if (redis_has_chunks(x->winner.body) && x->is_final)

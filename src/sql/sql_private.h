@@ -248,6 +248,8 @@ bool sql_json_redis(struct sql_json *json, struct slice body);
 /* Reads a counter, flag or HyperLogLog. Returns false for other types. */
 bool sql_value_number(const struct crdt_object *object, enum crdt_kind kind, struct sql_cell *cell);
 bool sql_is_hash(const struct crdt_value *value);
+/* Returns whether a value lists the chunks of a file. Its row must not be a closed one. */
+bool sql_is_manifest(const struct crdt_value *value);
 
 /* --- sql_part.c */
 

@@ -462,11 +462,11 @@ static int cursor_is_done(sqlite3_vtab_cursor *base)
 
 static void cursor_refuse(const struct table *table, sqlite3_context *context, struct slice key)
 {
-    (void)sql_fail(
-        table->engine->error, STATUS_TOO_LARGE,
-        "the file or Redis collection \"%.*s\" exceeds %u MiB, so a query cannot read its "
-        "contents or size; exclude that key with WHERE",
-        (int)key.size, key.data, VALUE_INLINED_MAX >> 20);
+    (void)sql_fail(table->engine->error, STATUS_TOO_LARGE,
+                   "the file or Redis collection \"%.*s\" exceeds %u MiB or was uploaded in parts, "
+                   "so a query cannot read its "
+                   "contents or size; exclude that key with WHERE",
+                   (int)key.size, key.data, VALUE_INLINED_MAX >> 20);
     sqlite3_result_error_toobig(context);
 }
 

@@ -2,8 +2,10 @@
 #include <stdio.h>
 
 #include "ensure.h"
+#include "op.h"
 #include "redis.h"
 #include "sql_private.h"
+#include "txn.h"
 
 static bool json_put(struct sql_json *json, const char *text)
 {
@@ -117,6 +119,15 @@ bool sql_json_element(struct sql_json *json, struct slice path, const struct crd
             return false;
     }
     return jsonscan_quote(&json->text, slice_of(path.data + at + 1, path.size - at - 1));
+}
+
+/* The media type is the first tag of the metadata (enum meta_tag). */
+bool sql_is_manifest(const struct crdt_value *value)
+{
+    struct reader in = reader_over(crdt_copy_meta(value));
+
+    return read_u8(&in) == META_CONTENT_TYPE &&
+           slice_equal(read_slice(&in, read_u16(&in)), slice_text(FILE_MANIFEST_TYPE));
 }
 
 /* --- Redis collections */

@@ -78,6 +78,7 @@ struct sql_space node_sql_space(struct node *node, struct slice ns)
                               .cut = node_cut(node),
                               .class = (uint8_t)node_class(node, ns),
                               .is_lww = node_space_is_lww(node, ns, SLICE_NONE),
+                              .is_strong = node_space_is_strong(node, ns, SLICE_NONE),
                               .keys = size && size->keys > 0 ? (uint64_t)size->keys : 0,
                               .store_rows = node->keys,
                               .store_bytes = node->bytes};
