@@ -171,6 +171,41 @@ def test_other_apis_do_not_lose_versions(c):
     refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="unversioned")
 
 
+def test_a_flush_keeps_the_settings_of_a_bucket_with_versions(c):
+    set_versioning(c, "flushed")
+    rules = [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]
+    c.s3.put_bucket_cors(Bucket="flushed", CORSConfiguration={"CORSRules": rules})
+    for line, body in (("FLUSHDB", b"1"), ("FLUSHDB", BIG), ("FLUSHDB ASYNC", b"2")):
+        version = put(c, "flushed", "k", body)
+        assert c.command(line, "flushed") == b"+OK"
+        assert c.other.get_bucket_versioning(Bucket="flushed").get("Status") == "Enabled"
+        assert c.other.get_bucket_cors(Bucket="flushed")["CORSRules"] == rules
+        refused("NoSuchKey", c.read, bucket="flushed", key="k")
+        assert c.read("flushed", "k", VersionId=version) == body
+
+
+def test_versioning_is_refused_with_eviction(c):
+    c.tool("namespaces", "set", "cache", "conflict=strong", "quota_bytes=1GB",
+           "eviction=allkeys-lru")
+    assert "eviction" in refused("InvalidRequest", c.s3.put_bucket_versioning, Bucket="cache",
+                                 VersioningConfiguration={"Status": "Enabled"})
+
+
+def test_a_later_ttl_does_not_apply_to_files_that_come_back(c):
+    set_versioning(c, "aged")
+    bodies = {"small": b"1", "large": BIG, "marked": BIG}
+    for key, body in bodies.items():
+        put(c, "aged", key, body)
+    then = json.loads(c.api("/v1/history/aged/marked")[2])["versions"][0]["time"]
+    markers = [c.s3.delete_object(Bucket="aged", Key=key)["VersionId"] for key in bodies]
+    c.tool("namespaces", "set", "aged", "ttl=1s")
+    c.s3.delete_object(Bucket="aged", Key="marked", VersionId=markers[2])
+    c.tool("rollback", "aged", "--to", then, "--yes")
+    put(c, "aged", "new", b"2")
+    wait_until("the new file expires", lambda: c.api("/v1/files/aged/new")[0] == 404)
+    assert {key: c.read("aged", key) for key in bodies} == bodies
+
+
 def test_files_can_be_read_at_a_past_time(c):
     c.tool("namespaces", "set", "past", "conflict=strong", "history=1h")
     c.api("/v1/files/past/f", "PUT", BIG)

@@ -59,6 +59,9 @@ static bool versioning_stored(struct s3_request *request)
 {
     if (request->versioning.base.error.status == STATUS_FOREIGN)
         return s3_fail(request, S3_InvalidRequest, "some peers run a version without history");
+    if (request->versioning.base.error.status == STATUS_BAD)
+        return s3_fail(request, S3_InvalidRequest,
+                       "versioning cannot be combined with the namespace's eviction setting");
     (void)s3_succeeded(request, &request->versioning.base);
     return false;
 }
