@@ -44,12 +44,13 @@ def fetch(url, method="GET", body=None, **headers):
 
 
 def refused(code, call, **arguments):
+    """Returns the message of the expected error."""
     try:
         call(**arguments)
     except ClientError as error:
         assert error.response["Error"]["Code"] == code, error.response["Error"]
-    else:
-        raise AssertionError(f"expected {code}")
+        return error.response["Error"]["Message"]
+    raise AssertionError(f"expected {code}")
 
 
 @contextlib.contextmanager
@@ -93,6 +94,14 @@ class Cluster:
 
     def keys(self, bucket):
         return json.loads(self.api(f"/v1/kv/{bucket}")[2])["items"]
+
+    def command(self, line, ns="edited"):
+        """Returns the first line of the reply to a Redis command."""
+        with socket.create_connection(("127.0.0.1", self.redis)) as link:
+            link.sendall(f"SELECT {ns}\r\n{line}\r\n".encode())
+            with link.makefile("rb") as replies:
+                assert replies.readline() == b"+OK\r\n"
+                return replies.readline().rstrip()
 
     def tool(self, *words, code=0, port=None):
         address = f"127.0.0.1:{port or self.peers[0].http}"
@@ -628,6 +637,9 @@ def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
     def content():
         yield LARGE[:MIB + 1]
         wait_until("a chunk is stored", lambda: len(c.keys("emptied")) == 4)
+        # A listing may show a write that only one replica has. A read completes that write.
+        wait_until("a quorum has it", lambda: all(
+            c.api("/v1/kv/emptied/" + item["key"], "HEAD")[0] == 200 for item in c.keys("emptied")))
         c.api("/v1/kv/emptied?confirm=emptied", "DELETE")
         wait_until("the bucket is empty", lambda: not c.keys("emptied"))
         yield b"end"
@@ -663,20 +675,75 @@ def test_paths_with_control_characters_are_listed_as_they_are(c):
 
 def test_an_edit_through_redis_changes_the_entity_tag(c):
     etag = c.api("/v1/files/edited/n", "PUT", b"1")[1]["ETag"]
-    with socket.create_connection(("127.0.0.1", c.redis)) as link:
-        link.sendall(b"INCR n\r\n")
-        assert link.recv(99) == b":2\r\n"
+    assert c.command("INCR n") == b":2"
     assert c.api("/v1/files/edited/n", If_None_Match=etag)[::2] == (200, b"2")
 
 
-def test_the_commands_for_keys_refuse_a_large_file(c):
+def test_redis_refuses_a_large_file(c):
+    c.api("/v1/files/edited/f", "PUT", LARGE[:2 * MIB])
+    assert c.command("SET s 1") == b"+OK"
+    for line in ("GET f", "STRLEN f", "GETRANGE f 0 9", "DUMP f", "SET f x", "APPEND f x", "DEL f",
+                 "GETDEL f", "EXPIRE f 1", "EXPIRE f -1", "INCR f", "COPY f g", "RENAME f g",
+                 "RENAME s f", "MSET s 2 f x", "DEL f g", "LPUSH f x",
+                 """EVAL "return redis.call('GET', KEYS[1])" 1 f"""):
+        reply = c.command(line)
+        assert b"WRONGTYPE" in reply and b"large file" in reply, (line, reply)
+    assert [c.command(line) for line in ("TYPE f", "EXISTS f s g", "TTL f", "INCR s")] == [
+        b"+file", b":2", b":-1", b":2"]
+    assert c.read("edited", "f") == LARGE[:2 * MIB]
+    assert c.command("FLUSHDB") == b"+OK"
+    assert not c.keys("edited")
+
+
+def test_the_routes_and_commands_for_keys_refuse_a_large_file(c):
     c.api("/v1/files/keyed/f", "PUT", LARGE[:2 * MIB])
-    context = c.api("/v1/kv/keyed/f")[1]["Gossamer-Context"]
-    for hint, *words in ((b"file put", "put", "keyed/f", "x"), (b"file rm", "del", "keyed/f"),
-                         (b"file put", "put", "keyed/f", "x", "--context", context),
-                         (b"file put", "edit", "keyed/f")):
-        assert hint in c.tool(*words, code=1).stderr
+    fields = c.api("/v1/kv/keyed/f", Accept=MANIFEST)[1]
+    for method in ("GET", "PUT", "DELETE"):
+        for condition in ({}, {"If_Match": fields["ETag"]},
+                          {"Gossamer_Context": fields["Gossamer-Context"]}):
+            status, _, body = c.api("/v1/kv/keyed/f", method, **condition)
+            assert status == 409 and b"large file" in body, (method, condition, body)
+    [item] = json.loads(c.api("/v1/kv/keyed?prefix=f&values=true")[2])["items"]
+    assert not [name for name in item if name.startswith("value")], item
+    for words in (("get", "keyed/f"), ("put", "keyed/f", "x"), ("del", "keyed/f"),
+                  ("edit", "keyed/f")):
+        assert b"gossamer file get" in c.tool(*words, code=4).stderr
     assert c.read("keyed", "f") == LARGE[:2 * MIB]
+    c.s3.put_object(Bucket="keyed", Key="empty", Metadata={"long": "x" * 2000},
+                    ContentDisposition="x" * 2000)  # a manifest without chunks
+    assert c.api("/v1/kv/keyed/empty")[0] == 409
+    assert c.api("/v1/files/keyed/empty", "PUT", b"x")[0] == 200
+
+
+def test_an_export_skips_a_large_file_and_its_chunks(c):
+    c.api("/v1/files/exported/large", "PUT", LARGE[:2 * MIB])
+    c.api("/v1/files/exported/small", "PUT", b"text")
+    done = c.tool("export", "exported", code=8)
+    assert [json.loads(line)["key"] for line in done.stdout.splitlines()] == ["small"]
+    assert b"skipped: large" in done.stderr
+
+
+def test_sql_neither_reads_chunks_nor_omits_a_file_that_has_them(c):
+    c.tool("namespaces", "set", "queried", "conflict=strong", "history=1h")
+    c.tool("index", "add", "queried", "city")
+    document = b'{"city": "Oslo", "total": 1}'
+    c.s3.put_object(Bucket="queried", Key="whole", Body=document)
+    upload = {"Bucket": "queried", "Key": "parts"}
+    upload["UploadId"] = c.s3.create_multipart_upload(**upload)["UploadId"]
+    etag = c.s3.upload_part(**upload, PartNumber=1, Body=document)["ETag"]
+    statements = ["SELECT sum(total) FROM queried" + end for end in ("", " WHERE city = 'Oslo'")]
+
+    def query(statement, end=""):
+        body = json.dumps({"sql": statement}).encode()
+        return json.loads(c.api("/v1/sql" + end, "POST", body)[2])
+    assert [query(statement)["rows"] for statement in statements] == [[[1]], [[1]]]
+    c.s3.complete_multipart_upload(
+        **upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
+    for statement in statements:
+        assert "uploaded in parts" in query(statement).get("detail", ""), statement
+    now = json.loads(c.api("/v1/history/queried/parts")[2])["versions"][0]["time"]
+    for end in ("", f"?at={now}"):
+        assert query("SELECT key FROM queried ORDER BY key", end)["rows"] == [["parts"], ["whole"]]
 
 
 def test_a_later_ttl_does_not_apply_to_a_large_file(c):

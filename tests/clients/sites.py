@@ -150,6 +150,19 @@ def test_rollback_undoes_deployments_and_old_ones_are_deleted(c):
     assert not c.stored(host) and c.get(host, "/", peer=0)[0] == 404
 
 
+def test_a_rollback_of_the_bucket_only_restores_missing_files(c):
+    host = "undone.example"
+    c.tool("namespaces", "set", "sites", "conflict=strong", "history=1h")
+    first = c.deploy(host, {"index.html": b"1"})
+    then = json.loads(c.api(f"/v1/history/sites/{host}/{first}")[2])["versions"][0]["time"]
+    c.deploy(host, {"index.html": b"2"})
+    c.api(f"/v1/files/sites/{host}/{first}/files/index.html", "DELETE")
+    c.tool("rollback", f"sites/{host}/", "--to", then, "--yes")
+    assert c.get(host, "/")[::2] == (200, b"2")
+    assert c.switch("rollback", host) == first and c.get(host, "/")[::2] == (200, b"1")
+    c.tool("namespaces", "set", "sites", "history=off", "--yes")
+
+
 def test_parallel_uploads_count_every_file_and_report_a_failure(c):
     files = {f"{i % 7}/{i}.txt": b"x" * i for i in range(50)}
     report = c.tool("site", "deploy", c.write(files), "many.example")
