@@ -713,6 +713,8 @@ def test_the_routes_and_commands_for_keys_refuse_a_large_file(c):
                     ContentDisposition="x" * 2000)  # a manifest without chunks
     assert c.api("/v1/kv/keyed/empty")[0] == 409
     assert c.api("/v1/files/keyed/empty", "PUT", b"x")[0] == 200
+    c.tool("purge", "keyed/f", "--yes")
+    assert [item["key"] for item in c.keys("keyed")] == ["empty"]
 
 
 def test_an_export_skips_a_large_file_and_its_chunks(c):
@@ -739,7 +741,7 @@ def test_sql_neither_reads_chunks_nor_omits_a_file_that_has_them(c):
     assert [query(statement)["rows"] for statement in statements] == [[[1]], [[1]]]
     c.s3.complete_multipart_upload(
         **upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
-    for statement in statements:
+    for statement in (*statements, "SELECT size FROM queried"):
         assert "uploaded in parts" in query(statement).get("detail", ""), statement
     now = json.loads(c.api("/v1/history/queried/parts")[2])["versions"][0]["time"]
     for end in ("", f"?at={now}"):

@@ -50,14 +50,14 @@ static enum status apply_admitted(struct node *node, struct node_task *task,
 }
 
 /* Returns whether a plain write would replace a manifest, and so leave its chunks behind. A delete
- * without any condition is part of a flush or a purge (see edge_protect_locks). */
+ * without any condition is part of a flush (see edge_protect_locks). */
 static bool apply_damages_file(const struct op *op, const struct crdt_object *object)
 {
     bool is_bulk = op->kind == OP_DELETE && op->condition == 0 && op->kv.context.size == 0 &&
                    op->kv.only_type == 0 && op->kv.fence.stamp == 0;
 
     return node_value_is_manifest(object) && !node_op_is_edit(op) && !is_bulk &&
-           node_condition_holds(op, object);
+           !node_op_is_purge(op) && node_condition_holds(op, object);
 }
 
 static enum status apply_change(struct node *node, struct node_task *task,

@@ -561,7 +561,6 @@ TEST(test_a_manifest_is_not_taken_for_the_content_of_its_file)
                                          .body = slice_text("text")});
     expect("SELECT size FROM other", "[[4]]");
     expect("SELECT key FROM bucket", "[['large']]");
-    expect_error("SELECT size FROM bucket", STATUS_TOO_LARGE, "exceeds 1 MiB", "");
     sql_fixture_close(&fixture);
 }
 
