@@ -166,8 +166,8 @@ static int rollback_report(const struct rollback *rollback)
     if (rollback_count(rollback, "skipped") > 0)
         fprintf(
             stderr,
-            "note: %lld keys were skipped: held locks or leases, scheduled jobs, or versions that "
-            "S3 has deleted\n",
+            "note: %lld keys were skipped: held locks or leases, scheduled jobs, files of sites, "
+            "or versions that S3 has deleted\n",
             rollback_count(rollback, "skipped"));
     if (rollback_is(rollback, "done"))
         return CLI_DONE;

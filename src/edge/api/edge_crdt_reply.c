@@ -1,6 +1,7 @@
 /* edge_crdt_reply.c: answers about keys of CRDT types: {"type","value","context"}. */
 #include "edge_crdt.h"
 #include "edge_redis.h"
+#include "files.h"
 
 /* Tells whether a partition left the key with several types. */
 static bool crdt_is_mixed(unsigned types)
@@ -211,6 +212,10 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
                                                    : "value",
                    NULL);
     crdt_point(&fault, types, ns);
+    if (types == 1u << TYPE_MANIFEST) {
+        edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds a large file", NULL);
+        edge_fault_hint(&fault, "use /v1/files/", ns, "/PATH, S3 or `gossamer file`", NULL);
+    }
     edge_answer_fault(answer, &fault, result);
 }
 
@@ -333,7 +338,8 @@ void edge_crdt_reply_read(struct edge_answer *answer, const struct result *resul
         edge_answer_refuse(answer, result);
     } else if (crdt_is_mixed(result->types)) {
         crdt_parts(answer, result);
-    } else if ((result->types & ~(1u << TYPE_VALUE | 1u << TYPE_TABLE)) == 0) {
+    } else if ((result->types & ~(1u << TYPE_VALUE | 1u << TYPE_TABLE | 1u << TYPE_MANIFEST)) ==
+               0) {
         edge_crdt_mismatch(answer, result);
     } else {
         crdt_answer(answer, result);

@@ -1,4 +1,5 @@
 /* edge_kv.c: key/value requests become ops. */
+#include "files.h"
 #include "hash.h"
 #include <md5.h>
 #include <sodium.h>
@@ -104,6 +105,8 @@ enum edge_verdict edge_kv_get(struct edge_call *call)
         !edge_query_version(call))
         return VERDICT_FAULT;
     edge_since_parse(call);
+    if (slice_has_prefix(call->head->fields[EDGE_FIELD_ACCEPT], slice_text(FILE_MANIFEST_TYPE)))
+        call->slot->wanted_type = TYPE_MANIFEST;
     call->slot->tags = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_NONE_MATCH]);
     call->op->kv.is_fresh = edge_kv_is_fresh(call->head->fields[EDGE_FIELD_CACHE_CONTROL]);
     call->slot->is_stream = call->op->wait_ms > 0; /* nothing is read behind it meanwhile */

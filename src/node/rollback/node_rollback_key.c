@@ -9,6 +9,7 @@
  * attempt finds the remaining elements. */
 #include <stdlib.h>
 
+#include "catalog.h"
 #include "node_rollback_impl.h"
 #include "rows.h"
 #include "txn.h"
@@ -309,6 +310,12 @@ static bool key_compare(struct rollback_key *key, struct slice present_bytes)
     if (is_same)
         return key->past.is_collection ? key_scan_elements(key)
                                        : rollback_key_finish(key, STATUS_OK);
+    /* Routes are not rolled back, so they may still name any deployment of a site. */
+    if (key_is_strong(key) && key->present.is_live &&
+        slice_equal(key->request->ns, slice_text(SITE_BUCKET))) {
+        key->change = ROLLBACK_SKIPPED;
+        return rollback_key_finish(key, STATUS_OK);
+    }
     if (key_is_strong(key))
         return key_replace_strong(key);
     key_note_change(key);

@@ -51,7 +51,7 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     events.count = 0;
     if (!crdt_object_is_dead(object, call.wall_ms))
         old = object->values[0];
-    status = node->value_type->apply(object, &task->coord.next, &call, &answers->bytes);
+    status = node_value_apply(node, object, &task->coord.next, &call, &answers->bytes);
     if (status == STATUS_OK) {
         struct crdt_value *value = object->values;
 
