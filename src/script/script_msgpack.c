@@ -117,7 +117,6 @@ static int pack_pack(lua_State *lua)
 struct packed {
     lua_State *lua;
     struct reader in;
-    bool is_wrong;
     int level;
 };
 
@@ -135,7 +134,7 @@ static void packed_push_table(struct packed *packed, size_t count, bool is_map)
     if (++packed->level > SCRIPT_LEVELS_MAX || !lua_checkstack(packed->lua, 4))
         luaL_error(packed->lua, "Bad data format in input.");
     lua_newtable(packed->lua);
-    for (size_t i = 1; i <= count && !packed->in.is_bad && !packed->is_wrong; i++) {
+    for (size_t i = 1; i <= count && !packed->in.is_bad; i++) {
         script_work(script_of(packed->lua), 3);
         packed_push(packed);
         if (!is_map) {
@@ -144,7 +143,7 @@ static void packed_push_table(struct packed *packed, size_t count, bool is_map)
         }
         packed_push(packed);
         if (lua_isnil(packed->lua, -2) ||
-            lua_tonumber(packed->lua, -2) != lua_tonumber(packed->lua, -2))
+            (lua_type(packed->lua, -2) == LUA_TNUMBER && isnan(lua_tonumber(packed->lua, -2))))
             luaL_error(packed->lua, "table index is nil or NaN");
         lua_rawset(packed->lua, -3);
     }
@@ -206,9 +205,7 @@ static void packed_push_long(struct packed *packed, uint8_t kind)
     else if (kind >= 0xDC)
         packed_push_table(packed, packed_read(packed, 1 + (kind & 1u)), kind >= 0xDE);
     else
-        packed->is_wrong = true;
-    if (packed->is_wrong)
-        lua_pushnil(packed->lua);
+        luaL_error(packed->lua, "Bad data format in input.");
 }
 
 /* Pushes one value, whatever is there. */
@@ -249,8 +246,6 @@ static int pack_read(lua_State *lua, int limit, int offset, bool has_end)
         packed_push(&packed);
         if (packed.in.is_bad)
             return luaL_error(lua, "Missing bytes in input.");
-        if (packed.is_wrong)
-            return luaL_error(lua, "Bad data format in input.");
     }
     if (has_end) {
         lua_pushinteger(lua, packed.in.at == size ? -1 : (lua_Integer)packed.in.at);
