@@ -53,17 +53,20 @@ int script_error_handler(lua_State *lua)
 void script_say_failure(struct script *script, lua_State *lua)
 {
     struct script_text text = {NULL, 0, 0};
+    bool is_table = lua_istable(lua, -1);
 
     script->said.size = 0; /* a list that has begun */
-    if (lua_istable(lua, -1)) {
-        lua_getfield(lua, -1, "where");
-        lua_getfield(lua, -2, "err");
+    if (is_table) { /* without metamethods, because nothing would catch their errors */
+        lua_pushliteral(lua, "where");
+        lua_rawget(lua, -2);
+        lua_pushliteral(lua, "err");
+        lua_rawget(lua, -3);
     }
     script_put(script, &text,
                slice_text(lua_isstring(lua, -1) ? lua_tostring(lua, -1) : "ERR unknown error"));
     if (!script->is_ours)
         script_put_format(script, &text, " script: %s", script->name);
-    if (!script->is_ours && lua_istable(lua, -3) && lua_isstring(lua, -2))
+    if (!script->is_ours && is_table && lua_isstring(lua, -2))
         script_put_format(script, &text, ", on %s.", lua_tostring(lua, -2));
     script_say_error(script, slice_of(text.data, text.size));
 }

@@ -126,8 +126,10 @@ static bool say_verbatim(struct script *script, lua_State *lua)
 {
     struct slice text, format;
 
-    lua_getfield(lua, -1, "string");
-    lua_getfield(lua, -2, "format");
+    lua_pushliteral(lua, "string");
+    lua_rawget(lua, -2);
+    lua_pushliteral(lua, "format");
+    lua_rawget(lua, -3);
     text = say_text_at(lua, -2);
     format = say_text_at(lua, -1);
     lua_pop(lua, 2);
