@@ -64,14 +64,14 @@ static size_t line_size(const struct piece *piece)
 static bool chunk_line(struct proxy_body *body, struct piece *piece, size_t size)
 {
     const uint8_t *line = piece->bytes + piece->at;
-    size_t digits = field_hex(slice_of(line, size), &body->left);
+    size_t digits = field_hex(slice_of(line, size), &body->left), at = digits;
 
-    if (digits == 0 || digits > CHUNK_DIGITS_MAX || size < digits + 2 || line[size - 2] != '\r' ||
-        (size > digits + 2 && line[digits] != ';' && line[digits] != ' ' && line[digits] != '\t'))
+    if (digits == 0 || digits > CHUNK_DIGITS_MAX || size < digits + 2 || line[size - 2] != '\r')
         return false;
-    for (size_t i = digits; i < size - 2; i++)
-        if (line[i] < ' ' && line[i] != '\t')
-            return false;
+    while (line[at] == ' ' || line[at] == '\t') /* some servers pad the size */
+        at++;
+    if (at < size - 2 && (line[at] != ';' || !field_is_value(slice_of(line + at, size - 2 - at))))
+        return false;
     body->is_too_large = body->is_limited && body->left > body->allowed;
     if (body->is_too_large)
         return false;
@@ -109,11 +109,9 @@ static bool chunk_trailer(struct proxy_body *body, struct piece *piece, size_t s
     body->is_too_large = body->left > PROXY_HEAD_MAX;
     if (body->is_too_large)
         return false;
-    if (!body->is_done && (!colon || colon == line))
+    if (!body->is_done && (!colon || !field_is_token(slice_of(line, (size_t)(colon - line))) ||
+                           !field_is_value(slice_of(line, size - 2))))
         return false;
-    for (size_t i = 0; i < size - 2; i++)
-        if ((line[i] <= ' ' && line + i < colon) || (line[i] < ' ' && line[i] != '\t'))
-            return false;
     if (!body->is_plain && trailer_passes(line, size))
         piece_keep(piece, piece->at, size);
     return true;

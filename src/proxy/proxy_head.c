@@ -272,27 +272,36 @@ static struct slice host_of(struct slice authority)
     return slice_of(authority.data, size);
 }
 
+/* Returns the size of "http://" or "https://", in any case, at the start of a target, or 0. */
+static size_t target_scheme_size(struct slice target)
+{
+    if (target.size >= 7 && proxy_is_word(slice_of(target.data, 7), "http://"))
+        return 7;
+    return target.size >= 8 && proxy_is_word(slice_of(target.data, 8), "https://") ? 8 : 0;
+}
+
 /* "http://shop.example/path" says the host itself, and Host nothing (RFC 9112 section 3.2.2). */
 static enum status target_read(struct proxy_head *head)
 {
     struct slice target = head->target;
+    size_t scheme = target_scheme_size(target);
     const uint8_t *slash;
 
-    if (slice_has_prefix(target, slice_text("http://")) ||
-        slice_has_prefix(target, slice_text("https://"))) {
-        size_t scheme = target.data[4] == 's' ? 8 : 7;
-
+    if (!head->authority.data && !head->is_http10)
+        return head_refuse(head, 400, "missing Host header");
+    if (scheme > 0) {
         target = slice_of(target.data + scheme, target.size - scheme);
         slash = memchr(target.data, '/', target.size);
         head->authority =
             slice_of(target.data, slash ? (size_t)(slash - target.data) : target.size);
         head->target =
             slash ? slice_of(slash, target.size - head->authority.size) : slice_text("/");
-    } else if (target.data[0] != '/' && !slice_equal(target, slice_text("*"))) {
+        if (host_of(head->authority).size == 0)
+            return head_refuse(head, 400, "the request target has no host");
+    } else if (target.data[0] != '/' && !(slice_equal(target, slice_text("*")) &&
+                                          slice_equal(head->method, slice_text("OPTIONS")))) {
         return head_refuse(head, 400, "the request target is not a path");
     }
-    if (!head->authority.data)
-        return head->is_http10 ? STATUS_OK : head_refuse(head, 400, "missing Host header");
     for (size_t i = 0; i < head->authority.size; i++)
         if (head->authority.data[i] <= ' ' || head->authority.data[i] >= 0x7f ||
             strchr(head->authority.data[0] == '[' ? ",/@?#\\" : ",/@?#\\%",

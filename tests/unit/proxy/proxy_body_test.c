@@ -33,7 +33,7 @@ static const char *pass(struct proxy_body body, const char *text, size_t piece)
 
 TEST(test_chunks_are_framed_anew)
 {
-    static const char text[] = "5;a=\"b\"\r\nhello\r\n0a\r\n0123456789\r\n0 ;x\r\nX-Sum: 1\r\n"
+    static const char text[] = "5;a=\"b\"\r\nhello\r\n0a \r\n0123456789\r\n0 ;x\r\nX-Sum: 1\r\n"
                                "Content-Length: 9\r\n\r\nGET /next";
 
     for (size_t piece = 1; piece <= sizeof text; piece++) {
@@ -52,6 +52,10 @@ TEST(test_malformed_chunks_are_refused)
                                       "\r\n",
                                       "-5\r\n",
                                       "5 5\n",
+                                      "5 5\r\nhello\r\n",
+                                      "5;\177\r\nhello\r\n",
+                                      "0\r\na(b: c\r\n\r\n",
+                                      "0\r\na: \177\r\n\r\n",
                                       "5\r\nhelloX\r\n",
                                       "5x\r\nhello\r\n",
                                       "00000000000005\r\nhello\r\n",

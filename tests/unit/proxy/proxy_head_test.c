@@ -32,6 +32,9 @@ TEST(test_a_request_is_read)
     assert_true(is(head.host, "a.example") && is(head.target, "/x"));
     assert_int_equal(request("GET http://a.example HTTP/1.1\r\nHost: b\r\n\r\n"), STATUS_OK);
     assert_true(is(head.target, "/"));
+    assert_int_equal(request("GET HTTPS://a.example/x HTTP/1.1\r\nHost: b\r\n\r\n"), STATUS_OK);
+    assert_true(is(head.host, "a.example") && is(head.target, "/x"));
+    assert_int_equal(request("OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n"), STATUS_OK);
     assert_int_equal(request("GET / HTTP/1.1\r\nHost: [::1]:80\r\n\r\n"), STATUS_OK);
     assert_true(is(head.host, "[::1]") && proxy_is_idempotent(&head));
     assert_int_equal(request("GET / HTTP/1.0\r\n\r\n"), STATUS_OK);
@@ -71,6 +74,10 @@ TEST(test_what_smuggles_is_refused)
         "GET a HTTP/1.1\r\nHost: a\r\n\r\n",
         "GET / x HTTP/1.1\r\nHost: a\r\n\r\n",
         "GET /\r\n\r\n",
+        "GET * HTTP/1.1\r\nHost: a\r\n\r\n",
+        "GET http://a/ HTTP/1.1\r\n\r\n",
+        "GET http:///x HTTP/1.1\r\nHost: a\r\n\r\n",
+        "GET http://:80/x HTTP/1.1\r\nHost: a\r\n\r\n",
     };
 
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {

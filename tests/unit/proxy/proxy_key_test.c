@@ -30,11 +30,11 @@ static struct slice key_of(const char *line, const char *fields, bool is_tls)
 /* An application that sends its clients to https must not be shown its own redirect there. */
 TEST_ANEW(test_urls)
 {
-    struct slice one = key_of("http://a.example/x", "", false);
+    struct slice one = key_of("http://a.example/x", "Host: b\r\n", false);
 
-    assert_true(slice_equal(one, key_of("http://A.Example/x", "", false)));
-    assert_false(slice_equal(one, key_of("http://a.example/X", "", false)));
-    assert_false(slice_equal(one, key_of("http://a.example/x", "", true)));
+    assert_true(slice_equal(one, key_of("http://A.Example/x", "Host: b\r\n", false)));
+    assert_false(slice_equal(one, key_of("http://a.example/X", "Host: b\r\n", false)));
+    assert_false(slice_equal(one, key_of("http://a.example/x", "Host: b\r\n", true)));
     one = key_of("/", "Host: a\r\nX-Forwarded-Proto: https\r\n", false);
     assert_false(slice_equal(one, key_of("/", "Host: a\r\nX-Forwarded-Proto: http\r\n", false)));
 }
