@@ -382,3 +382,55 @@ bool stream_drop_pending(struct stream *stream, uint32_t group, stream_id id)
     (void)stream_drop(&stream->parts.seqs[STREAM_THEIRS], stream_key(room, pending.consumer, id));
     return true;
 }
+
+/* --- payloads */
+
+static bool stream_has_keys_of(const struct redis_seq *seq, size_t size)
+{
+    for (struct redis_at at = {0}; redis_seq_read(seq, &at); redis_seq_next(seq, &at))
+        if (at.key.size != size)
+            return false;
+    return true;
+}
+
+/* Adds the entries of a consumer to `count`. Returns false unless its group lists each of them. */
+static bool stream_count_owned(const struct stream *stream, uint32_t group, uint32_t consumer,
+                               uint64_t *count)
+{
+    const struct redis_seq *theirs = &stream->parts.seqs[STREAM_THEIRS];
+    uint64_t left = stream_count(theirs, consumer, 0, STREAM_ID_MAX);
+    uint8_t buffer[STREAM_KEY_SIZE];
+    struct stream_pending pending;
+    struct redis_at at;
+
+    *count += left;
+    (void)redis_seq_find(theirs, stream_key(buffer, consumer, 0), &at);
+    for (; left > 0 && redis_seq_read(theirs, &at); left--, redis_seq_next(theirs, &at))
+        if (!stream_pending(stream, group, stream_key_id(at.key), &pending) ||
+            pending.consumer != consumer)
+            return false;
+    return *count <= theirs->count;
+}
+
+bool stream_is_valid(struct stream *stream)
+{
+    const struct redis_seq *seqs = stream->parts.seqs;
+    struct stream_consumer consumer;
+    struct stream_group group;
+    uint64_t count = 0;
+
+    if (!stream_has_keys_of(&seqs[STREAM_ENTRIES], sizeof(stream_id)) ||
+        !stream_has_keys_of(&seqs[STREAM_PENDING], STREAM_KEY_SIZE) ||
+        !stream_has_keys_of(&seqs[STREAM_THEIRS], STREAM_KEY_SIZE))
+        return false;
+    for (struct redis_at at = stream_groups(stream); stream_each_group(stream, &at, &group);) {
+        struct redis_at member = stream_consumers(stream, &group);
+
+        if (group.number == 0)
+            return false;
+        while (stream_each_consumer(stream, &group, &member, &consumer))
+            if (!stream_count_owned(stream, group.number, consumer.number, &count))
+                return false;
+    }
+    return count == seqs[STREAM_PENDING].count && count == seqs[STREAM_THEIRS].count;
+}

@@ -61,6 +61,8 @@ struct stream_subcommand {
  * again. */
 bool stream_open(struct redis_call *call, struct stream *stream);
 void stream_close(struct stream *stream);
+/* stream_is_valid returns whether the sequences of a DUMP payload agree with each other. */
+bool stream_is_valid(struct stream *stream);
 /* stream_key writes the key of what is pending, the last 16 bytes of which are that of an entry. */
 struct slice stream_key(uint8_t *room, uint32_t number, stream_id id);
 stream_id stream_key_id(struct slice key);

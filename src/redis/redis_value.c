@@ -8,6 +8,7 @@
  * It is taken apart for the first command that looks into it, and put together behind the last: a
  * step costs what it changes, however many there are. */
 #include "ensure.h"
+#include "redis_stream.h"
 #include "redis_zset.h"
 
 void *redis_room(const struct redis_call *call, size_t size)
@@ -90,17 +91,34 @@ static bool value_read(const struct redis_call *call, enum redis_type type, stru
     return is_good && reader_is_done(&in);
 }
 
+/* Returns whether the keys are in strictly ascending order, which every lookup relies on. */
+static bool value_is_sorted(const struct redis_seq *seq)
+{
+    struct slice previous = SLICE_NONE;
+
+    for (struct redis_at at = {0}; redis_seq_read(seq, &at); redis_seq_next(seq, &at)) {
+        if (previous.data && slice_compare(previous, at.key) >= 0)
+            return false;
+        previous = at.key;
+    }
+    return true;
+}
+
 bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct slice body)
 {
+    struct redis_call unmetered = {.edit = call->edit}; /* a script pays only for the bytes */
     struct redis_parts parts;
 
     if (type == REDIS_STRING)
         return true;
-    if (body.size == 0 || redis_has_chunks(body) || !value_read(call, type, body, &parts))
+    if (body.size == 0 || redis_has_chunks(body) || !value_read(&unmetered, type, body, &parts))
         return false;
     for (uint32_t i = 0; i < parts.count; i++)
-        if (!redis_seq_is_sound(&parts.seqs[i]))
+        if (!redis_seq_is_sound(&parts.seqs[i]) ||
+            (type != REDIS_LIST && !value_is_sorted(&parts.seqs[i])))
             return false;
+    if (type == REDIS_STREAM)
+        return stream_is_valid(&(struct stream){.call = &unmetered, .parts = parts});
     return type != REDIS_ZSET || zset_is_sound(&parts);
 }
 

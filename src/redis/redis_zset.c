@@ -5,6 +5,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "hash.h"
+
 static bool zset_open(struct redis_call *call, struct redis_parts *zset)
 {
     return redis_open(call, REDIS_ZSET, zset);
@@ -58,14 +60,20 @@ struct zset_entry zset_read(const struct redis_parts *zset, const struct redis_s
 bool zset_is_sound(const struct redis_parts *zset)
 {
     struct redis_at named = {0}, sorted = {0};
+    uint64_t difference = 0; /* of the sums of the hashes: 0 if both have the same entries */
 
     while (redis_seq_read(&zset->seqs[0], &named) && redis_seq_read(&zset->seqs[1], &sorted)) {
         if (named.item.size != ZSET_SCORE_SIZE || sorted.key.size < ZSET_SCORE_SIZE)
             return false;
+        if (isnan(zset_score(bytes_load_u64(named.item.data))))
+            return false;
+        difference += hash_xxh64(bytes_load_u64(named.item.data), named.key.data, named.key.size) -
+                      hash_xxh64(bytes_load_u64(sorted.key.data), sorted.key.data + ZSET_SCORE_SIZE,
+                                 sorted.key.size - ZSET_SCORE_SIZE);
         redis_seq_next(&zset->seqs[0], &named);
         redis_seq_next(&zset->seqs[1], &sorted);
     }
-    return zset->seqs[0].count == zset->seqs[1].count;
+    return difference == 0 && zset->seqs[0].count == zset->seqs[1].count;
 }
 
 bool zset_find(const struct redis_parts *zset, struct slice member, double *score)

@@ -55,6 +55,51 @@ TEST(test_dump_and_restore)
     }
 }
 
+/* Runs a command, and restores the key after changing the first byte `from` of its payload. */
+static const char *restore_changed(const char *command, uint8_t from, uint8_t to)
+{
+    static uint8_t bytes[512];
+    static char result[64];
+    struct slice args[] = {slice_text("restore"), slice_text("k"), slice_text("0"), SLICE_NONE};
+    const char *reply;
+    size_t size;
+
+    (void)call(command);
+    reply = call("dump k");
+    size = strtoul(reply + 1, NULL, 10);
+    assert_in_range(size, 10, sizeof bytes);
+    memcpy(bytes, strchr(reply, ' ') + 1, size);
+    *(uint8_t *)memchr(bytes, from, size) = to;
+    args[3] = slice_of(bytes, size);
+    call_new();
+    snprintf(result, sizeof result, "%s", call_bytes(args, 4));
+    call_new();
+    return result;
+}
+
+/* Such a value would list members that no lookup finds. */
+TEST(test_restore_refuses_inconsistent_collections)
+{
+    static const char refusal[] = "-ERR DUMP payload version or checksum are wrong";
+
+    call_new();
+    assert_string_equal(restore_changed("sadd k b c", 'b', 'a'), "+OK");
+    assert_string_equal(restore_changed("rpush k b c", 'b', 'd'), "+OK");
+    assert_string_equal(restore_changed("sadd k b c", 'b', 'c'), refusal);
+    assert_string_equal(restore_changed("hset k b 1 c 2", 'b', 'd'), refusal);
+    assert_string_equal(restore_changed("zadd k 1 b 2 c", 'b', 'a'), refusal);
+    assert_string_equal(restore_changed("zadd k 1 b 2 c", 0xf0, 0xf1), refusal);
+    for (uint8_t id = 77; id <= 78; id++) { /* only the list of the group has the changed id */
+        SAYS("xadd k 77-0 a b", "$4 77-0");
+        SAYS("xgroup create k g 0", "+OK");
+        (void)call("xreadgroupof k g c >");
+        SAYS("xdel k 77-0", ":1");
+        SAYS("xsetid k 99-0 maxdeletedid 88-0", "+OK");
+        assert_string_equal(restore_changed("xgroup setid k g 0", 77, id),
+                            id == 77 ? "+OK" : refusal);
+    }
+}
+
 TEST(test_types)
 {
     call_new();
