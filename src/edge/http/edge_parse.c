@@ -103,6 +103,21 @@ static int edge_head_join(struct edge_head *head, struct slice *field, struct sl
     return 0;
 }
 
+/* Returns whether a Connection header lists "close". llhttp misses it if a tab follows. */
+static bool edge_lists_close(struct slice list)
+{
+    for (size_t start = 0, end = 0; start < list.size; start = ++end) {
+        struct slice word;
+
+        while (end < list.size && list.data[end] != ',')
+            end++;
+        word = edge_trim((const char *)list.data + start, end - start);
+        if (word.size == 5 && edge_name_is(word, "close", 5))
+            return true;
+    }
+    return false;
+}
+
 static int edge_on_value(llhttp_t *parser, const char *text, size_t size)
 {
     struct edge_head *head = parser->data;
@@ -123,6 +138,8 @@ static int edge_on_value(llhttp_t *parser, const char *text, size_t size)
     }
     if (edge_name_is(head->name, EDGE_USER_PREFIX, sizeof EDGE_USER_PREFIX - 1))
         return edge_on_user(head, value);
+    if (head->name.size == 10 && edge_name_is(head->name, "connection", 10))
+        head->is_closing |= edge_lists_close(value);
     return 0;
 }
 
@@ -286,7 +303,7 @@ enum status edge_head_parse(struct edge_head *head, const struct edge_scan *scan
         edge_head_refuse(head, PROBLEM_BAD_REQUEST, "the request header is not valid HTTP/1.1");
         return STATUS_BAD;
     }
-    if ((parser->flags & F_CONNECTION_CLOSE) || head->seen[EDGE_FIELD_UPGRADE])
+    if (head->seen[EDGE_FIELD_UPGRADE])
         head->is_closing = true;
     edge_head_remember(head, scan, bytes);
     return STATUS_OK;

@@ -29,6 +29,14 @@ TEST(test_facts)
     assert_slice(head.users[0].value, "me");
 }
 
+TEST(test_close_is_found_anywhere_in_the_connection_header)
+{
+    assert_int_equal(parse("GET / HTTP/1.1\r\nConnection: a,,\tClose\t, b\r\n\r\n"), STATUS_OK);
+    assert_true(head.is_closing);
+    assert_int_equal(parse("GET / HTTP/1.1\r\nConnection: closed, a close\r\n\r\n"), STATUS_OK);
+    assert_false(head.is_closing);
+}
+
 TEST(test_absolute_target)
 {
     assert_int_equal(parse("GET http://x:1/a?b HTTP/1.1\r\nHost: x:1\r\n\r\n"), STATUS_OK);
