@@ -56,7 +56,7 @@ void script_say_failure(struct script *script, lua_State *lua)
     bool is_table = lua_istable(lua, -1);
 
     script->said.size = 0; /* a list that has begun */
-    if (is_table) { /* without metamethods, because nothing would catch their errors */
+    if (is_table) {        /* without metamethods, because nothing would catch their errors */
         lua_pushliteral(lua, "where");
         lua_rawget(lua, -2);
         lua_pushliteral(lua, "err");
