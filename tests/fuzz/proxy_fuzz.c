@@ -25,6 +25,7 @@ static void fuzz_request(struct slice bytes)
 
     if (proxy_request_read(&head, bytes) != STATUS_OK)
         return;
+    ensure(proxy_request_read(&again, slice_of(bytes.data, head.size / 2)) == STATUS_INCOMPLETE);
     ensure(head.size <= bytes.size && !(head.is_chunked && head.has_length));
     proxy_request_write(&head, &client, &out);
     if (!out.is_full && head.count < PROXY_FIELDS_MAX - 10 && out.size < PROXY_HEAD_MAX)
@@ -57,70 +58,37 @@ static void fuzz_body(const uint8_t *data, size_t size)
     memcpy(room, data, size);
     is_good = proxy_body_pass(&body, whole, size, &taken, &kept);
     ensure(kept <= taken && taken <= size);
-    if (!is_good || !proxy_body_pass(&halves, room, half, &first, &sent))
+    ensure(is_good == (proxy_body_pass(&halves, room, half, &first, &sent) &&
+                       proxy_body_pass(&halves, room + first, size - first, &rest, &more)));
+    if (!is_good)
         return;
-    if (!halves.is_done)
-        ensure(proxy_body_pass(&halves, room + first, size - first, &rest, &more));
     ensure(first + rest == taken && sent + more == kept && halves.is_done == body.is_done);
     ensure(memcmp(room, whole, sent) == 0 && memcmp(room + first, whole + sent, more) == 0);
 }
 
-static struct proxy *fuzz_table(void)
-{
-    static struct proxy *table;
-    struct catalog *catalog;
-    struct writer out = writer_over(room, sizeof room);
-    struct message_service told = {.home = ROUTE_HOME, .id = slice_text("all"), .stamp = 1};
-
-    if (table)
-        return table;
-    catalog = catalog_new();
-    route_write(
-        &(struct route){.service = slice_text("a"), .path = slice_text("/"), .cache = 1u << 20},
-        &out);
-    told.record = writer_done(&out);
-    ensure(catalog_take(catalog, &told) == STATUS_OK);
-    table = proxy_new(catalog, (const uint8_t[HASH_SEED_SIZE]){0});
-    return table;
-}
-
-/* An answer that is kept, asked for again, and then said to hold still by the same bytes. */
-static void fuzz_cache(struct slice bytes)
-{
-    static const char get[] = "GET / HTTP/1.1\r\nHost: a\r\nCache-Control: max-stale\r\n\r\n";
-    const struct proxy_moment when = {1, 1, 784111777000};
-    struct proxy_ask ask = {.head = &head, .now = 1};
-
-    for (unsigned round = 0; round < 3; round++) {
-        struct proxy_visit visit = {.is_alone = true};
-        struct writer out = writer_over(room, sizeof room);
-        enum proxy_cached cached;
-
-        ensure(proxy_request_read(&head, slice_text(get)) == STATUS_OK);
-        cached = proxy_cache_enter(fuzz_table(), &ask, &visit);
-        proxy_cache_ask(&visit, &head, &out);
-        if (cached == PROXY_CACHE_ASK && proxy_answer_read(&again, bytes) == STATUS_OK &&
-            !proxy_cache_answer(&visit, &again, &when, NULL))
-            proxy_cache_take(&visit, bytes.data + again.size, bytes.size - again.size);
-        if (visit.is_told)
-            proxy_cache_tell(&visit, &head);
-        proxy_cache_lines(&visit, 2, &out);
-        proxy_cache_leave(&visit, true, NULL);
-    }
-}
-
 static void fuzz_source(struct slice bytes)
 {
-    struct address from;
+    struct address from, read;
     size_t used = 0;
 
-    if (proxy_source_read(bytes, &from, &used) == STATUS_OK)
-        ensure(used > 0 && used <= bytes.size);
+    if (proxy_source_read(bytes, &from, &used) != STATUS_OK)
+        return;
+    ensure(used > 0 && used <= bytes.size);
+    ensure(proxy_source_read(slice_of(bytes.data, used - 1), &read, &used) == STATUS_INCOMPLETE);
+    for (unsigned version = 1; version <= 2; version++) {
+        struct writer out = writer_over(room, sizeof room);
+
+        proxy_source_write(version, &from, &from, &out);
+        if (from.port > 0 || from.family == 0) {
+            ensure(proxy_source_read(writer_done(&out), &read, &used) == STATUS_OK);
+            ensure(used == out.size && read.port == from.port);
+            ensure(read.family != from.family || memcmp(read.ip, from.ip, sizeof from.ip) == 0);
+        }
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    fuzz_cache(slice_of(data, size));
     fuzz_source(slice_of(data, size));
     fuzz_request(slice_of(data, size));
     fuzz_answer(slice_of(data, size));

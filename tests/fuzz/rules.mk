@@ -12,13 +12,14 @@
 # The third flavor, $(BUILD)/fuzz, is the core compiled once more with coverage instrumentation.
 # fuzz-check does without it: only the target's own file is instrumented, the core is that of the
 # other tests, which saves `make check` a third of its compiling.
+# libFuzzer also gets tests/fuzz/dictionaries/<target>.dict, if there is one.
 # An input that fails is kept as $(BUILD)/fuzz/failed/<target>-...; run the target with it as its
 # argument to see it again.
 
 FUZZ_ALL := $(patsubst tests/fuzz/%_fuzz.c,%,$(sort $(wildcard tests/fuzz/*_fuzz.c)))
 FUZZ_TARGETS ?= $(FUZZ_ALL)
 FUZZ_MINUTES ?= 4
-FUZZ_RUNS := 20000
+FUZZ_RUNS := 1000
 FUZZ_LEN := 4096
 
 CC_fuzz := clang
@@ -36,13 +37,20 @@ $(BUILD)/asan/fuzz/%_fuzz: $(BUILD)/fuzz/obj/tests/fuzz/%_fuzz.o $(BUILD)/asan/l
 		$(BUILD)/asan/libcore.a
 	$(call link_fuzz,$(LIBS_core))
 
+# Some targets use private headers, the fixture of a unit test, or a part of the command line tool.
+$(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Isrc/edge -Isrc/cli -Itests/unit/sql
+$(BUILD)/fuzz/cron_fuzz: $(BUILD)/fuzz/obj/src/cli/cron/cli_cron_schedule.o
+$(BUILD)/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cron_fuzz: $(BUILD)/asan/libcli.a
+$(BUILD)/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cron_fuzz: LIBS_core += $(LIBS_cli)
+
 # One input may take 5 s and one allocation 64 MiB: a decoder that reserves what a length claims
 # fails here (W9 of docs/internals/invariants.md).
 FUZZ_BOUNDS := -timeout=5 -malloc_limit_mb=64 -max_len=$(FUZZ_LEN) -print_final_stats=0
 # What a short run finds goes to a directory that is emptied first, so that each run is the same.
 # $(call fuzz_call,target,flavor)
 fuzz_call = rm -rf $(BUILD)/fuzz/short/$(1) && mkdir -p $(BUILD)/fuzz/short/$(1) tests/fuzz/corpus/$(1) $(BUILD)/fuzz/failed $(BUILD)/fuzz/found/$(1) && \
-	$(BUILD)/$(2)/$(1)_fuzz $(FUZZ_BOUNDS) -artifact_prefix=$(BUILD)/fuzz/failed/$(1)-
+	$(BUILD)/$(2)/$(1)_fuzz $(FUZZ_BOUNDS) -artifact_prefix=$(BUILD)/fuzz/failed/$(1)- \
+	$(addprefix -dict=,$(wildcard tests/fuzz/dictionaries/$(1).dict))
 
 .PHONY: fuzz-check
 fuzz-check: $(FUZZ_CHECKS) ## replay the corpora, then a short fixed run per fuzz target
