@@ -161,6 +161,27 @@ static bool may_be_json(const struct sql_token *from, const struct sql_token *to
     return false;
 }
 
+/* Returns whether an alias of a JSON value appears within a JSON function in a clause. */
+static bool split_has_json_alias(const struct splitter *splitter, enum clause clause)
+{
+    struct span items = splitter->clauses[ITEMS], span = splitter->clauses[clause];
+
+    for (const struct sql_token *item = items.from, *end; item < items.to; item = end + 1) {
+        end = comma(item, items.to);
+        if (sql_token_is(end - 1, ")") || !may_be_json(item, end))
+            continue;
+        for (const struct sql_token *token = span.from, *call; token < span.to; token++) {
+            if (!is_json_call(token))
+                continue;
+            call = token;
+            token = closing(call + 1);
+            if (sql_tokens_name(call, token, end[-1].name))
+                return true;
+        }
+    }
+    return false;
+}
+
 static void split_survey(struct splitter *splitter, struct span span)
 {
     const struct sql_token *json_end = span.from;
@@ -429,6 +450,8 @@ bool sql_split(struct sql_plan *plan)
     for (unsigned clause = ITEMS; clause < CLAUSES; clause++)
         if (clause != WHERE)
             split_survey(&splitter, clauses[clause]);
+    splitter.needs_rows |=
+        split_has_json_alias(&splitter, HAVING) || split_has_json_alias(&splitter, ORDER);
     splitter.is_grouping = (splitter.has_aggregates || clauses[GROUP].from) &&
                            !splitter.needs_rows && !splitter.is_random;
     splitter.map = sqlite3_str_new(NULL);

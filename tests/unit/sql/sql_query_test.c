@@ -679,3 +679,11 @@ TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
     expect_error("SELECT count(DISTINCT v) FROM maps", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
 }
+
+TEST(test_an_aggregate_is_still_json_behind_its_alias)
+{
+    open_users();
+    expect("SELECT max(json(tags)) AS m FROM users HAVING json_array(m) = '[[1,2]]'",
+           "[['[1,2]']]");
+    sql_fixture_close(&fixture);
+}
