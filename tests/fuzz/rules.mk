@@ -25,7 +25,7 @@ FUZZ_LEN := 4096
 CC_fuzz := clang
 FLAGS_fuzz := -O1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all \
 	-fno-omit-frame-pointer
-LINK_fuzz := -fsanitize=fuzzer,address,undefined
+LINK_fuzz := -fuse-ld=lld -fsanitize=fuzzer,address,undefined
 $(eval $(call flavor_rules,fuzz))
 
 FUZZ_PROGRAMS := $(FUZZ_TARGETS:%=$(BUILD)/fuzz/%_fuzz)
@@ -39,8 +39,8 @@ $(BUILD)/asan/fuzz/%_fuzz: $(BUILD)/fuzz/obj/tests/fuzz/%_fuzz.o $(BUILD)/asan/l
 
 # Some targets use private headers, the fixture of a unit test, or a part of the command line tool.
 $(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Isrc/edge -Isrc/cli -Itests/unit/sql
-$(BUILD)/fuzz/cron_fuzz: $(BUILD)/fuzz/obj/src/cli/cron/cli_cron_schedule.o
-$(BUILD)/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cron_fuzz: $(BUILD)/asan/libcli.a
+$(BUILD)/fuzz/cron_fuzz: $(BUILD)/fuzz/libcli.a
+$(BUILD)/asan/fuzz/cron_fuzz: $(BUILD)/asan/libcli.a
 $(BUILD)/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cron_fuzz: LIBS_core += $(LIBS_cli)
 
 # One input may take 5 s and one allocation 64 MiB: a decoder that reserves what a length claims

@@ -399,8 +399,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         body_size = client_make(mode, input);
     peer_run(EDGE_INPUT_SLACK, &whole);
     peer_run(1u + data[1], &other);
-    if (getenv("FUZZ_SHOW"))
-        fprintf(stderr, "%s\n%s\n%s\n", request.data, whole.response.data, other.response.data);
     ensure(strcmp(summary(&whole, one), summary(&other, two)) == 0);
     ensure(slice_equal(text_of(&whole.stored), text_of(&other.stored)));
     ensure(mode != RAW || whole.writes == 0);

@@ -201,8 +201,7 @@ static void fuzz_compare(const char *statement, sqlite3_stmt *query, bool is_ord
     for (size_t i = 0; i < ours.count || i < theirs.count; i++)
         fprintf(stderr, "%-50s SQLite: %s\n", i < ours.count ? ours.lines[i] : "",
                 i < theirs.count ? theirs.lines[i] : "");
-    if (!getenv("FUZZ_SOFT"))
-        ensure_unreachable();
+    ensure_unreachable();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
