@@ -204,6 +204,11 @@ uint8_t node_op_type_byte(const struct op *op);
 /* Names the operation: equal for every try, different for every namespace, key and client token.
  * All clients are one as long as there is one token. */
 void node_idempotency_name(struct node *node, struct node_task *task);
+/* Returns that hash for the Idempotency-Key `text` of a request. */
+struct hash16 node_idempotency_hash(const struct node *node, struct slice ns, struct slice key,
+                                    struct slice text);
+/* Returns the hash for one row of a request for several, whose own hash is `request`. */
+struct hash16 node_idempotency_row_hash(struct node *node, struct slice request, struct slice name);
 /* Returns whether it is a delete that leaves no history. */
 bool node_op_is_purge(const struct op *op);
 /* Tells whether an operation writes: it has an outcome, and may have an idempotency key. */
@@ -402,9 +407,11 @@ void node_session_put(struct node *node, const struct crdt_session *session, str
 /* --- node_retain.c */
 
 /* Retains a copy from another replica that will not become the head here. `head` is what does.
- * It may overwrite the node's scratch objects. */
-void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
+ * It may overwrite the node's scratch objects. If the task is writing the head, the copy waits for
+ * node_retain_stored: a write that the disk refuses must not become a version. */
+void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,
                       const struct crdt_object *head);
+void node_retain_stored(struct node *node, const struct node_task *task, enum status status);
 /* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
 bool node_policy_mark(struct history_policy *policy, struct history_mark mark);
 uint64_t node_policy_bytes(const struct history_policy *policy);

@@ -60,10 +60,11 @@ void node_retain_written(struct node *node, const struct node_task *task,
     if (store_name_is_version(name)) {
         if (node_version_locate(name, &head_hash, &time))
             retain_note(node, head_hash, time);
-    } else if (time == 0 ? node_history_is_on(node, task->op.ns)
-                         : next_time < time || time > node->clock.last ||
-                               (next_time == time && is_retained)) {
-        retain_note(node, hash_xxh64(0, name.data, name.size), time ? time : node->clock.last);
+    } else if (time == 0) {
+        if (node_history_is_on(node, task->op.ns))
+            retain_note(node, hash_xxh64(0, name.data, name.size), node->clock.last);
+    } else if (next_time < time || time > node->clock.last || (next_time == time && is_retained)) {
+        retain_note(node, hash_xxh64(0, name.data, name.size), time);
     }
 }
 
@@ -238,7 +239,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }
 
-void node_retain_copy(struct node *node, const struct node_task *task, struct slice copy,
+void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,
                       const struct crdt_object *head)
 {
     SCRATCH uint8_t name[VERSION_NAME_MAX];
@@ -256,7 +257,20 @@ void node_retain_copy(struct node *node, const struct node_task *task, struct sl
     if (!merge)
         return; /* the sender has it too */
     merge->gc = task->gc;
-    node_task_load(node, merge);
+    if (task->step == STEP_WRITE)
+        task->old.copy_task = merge->id;
+    else
+        node_task_load(node, merge);
+}
+
+void node_retain_stored(struct node *node, const struct node_task *task, enum status status)
+{
+    struct node_task *merge = node_task_find(node, task->old.copy_task);
+
+    if (merge && status == STATUS_OK)
+        node_task_load(node, merge);
+    else if (merge)
+        node_task_end(node, merge);
 }
 
 /* --- retained rows of a former replica. A purge has not reached them. */

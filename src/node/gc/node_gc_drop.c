@@ -120,6 +120,7 @@ static void drop_more(struct node *node, struct gc_round *round)
         return;
     }
     if (node->is_read_only || node->phase != NODE_OPEN ||
+        node->above->is_recounting(node, round->partition) ||
         (is_own && !drop_number(node, round, &rows[count++]))) {
         node_gc_fail(node, round, STATUS_STALE);
         return;
@@ -165,6 +166,13 @@ void node_gc_drop(struct node *node, struct gc_round *round)
     node_gc_progress(node, round, round->state == GC_PURGE_READ ? GC_PURGE_DROP : GC_DROP);
     round->at = round->end = 0;
     drop_more(node, round);
+}
+
+bool node_gc_is_dropping(struct node *node, uint32_t partition)
+{
+    const struct gc_round *round = node_gc_round_of(node, partition);
+
+    return round && (round->state == GC_DROP || round->state == GC_PURGE_DROP);
 }
 
 /* --- durable */
