@@ -54,6 +54,13 @@ static struct node_check *check_find(struct node *node, const struct catalog_ins
     return map_get(&node->services->checks, check_key(instance->home, instance->id, check, room));
 }
 
+/* Ignores the result of the probe that is running, if there is one. */
+static void check_abandon(struct node *node, struct node_check *check)
+{
+    if (check->asked)
+        (void)map_remove(&node->services->asked, slice_of(&check->asked, sizeof(check->asked)));
+}
+
 static void check_delete(struct node *node, struct node_check *check)
 {
     struct node_services *services = node->services;
@@ -62,8 +69,7 @@ static void check_delete(struct node *node, struct node_check *check)
     heap_remove(&services->due, &check->in_due);
     (void)map_remove(&services->checks,
                      check_key(check->home, blob_slice(check->id), blob_slice(check->check), room));
-    if (check->asked)
-        (void)map_remove(&services->asked, slice_of(&check->asked, sizeof(check->asked)));
+    check_abandon(node, check);
     blob_drop(&check->id);
     blob_drop(&check->check);
     blob_drop(&check->output);
@@ -418,6 +424,7 @@ static void check_look(struct node *node, const struct catalog_instance *instanc
 {
     struct effect *effect = effects_push(node->fx, EFFECT_CHECK);
 
+    check_abandon(node, check);
     check->asked = ++node->services->number;
     if (map_put(&node->services->asked, slice_of(&check->asked, sizeof(check->asked)), check) !=
         STATUS_OK)

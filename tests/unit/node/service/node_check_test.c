@@ -1,6 +1,8 @@
 /* node_check_test.c: who looks at an application, and what it takes to change a state. */
 #include "service_net.h"
 
+#include "service/node_service.h"
+
 TEST(test_one_failure_is_none)
 {
     struct net *net = net_formed(3, 3);
@@ -156,5 +158,21 @@ TEST(test_a_reason_with_other_numbers_is_no_news)
     before = changed_by(net, "HTTP/1.1 500 Oh 12:30");
     assert_int_equal(changed_by(net, "HTTP/1.1 500 Oh 9:45"), before);
     assert_true(changed_by(net, "HTTP/1.1 503 Oh 9:45") > before);
+    net_delete(net);
+}
+
+/* The peer was paused during a probe. A late result must not find a check that may be freed. */
+TEST(test_a_probe_that_is_repeated_is_no_longer_awaited)
+{
+    struct net *net = net_formed(1, 1);
+    struct net_peer *peer = &net->peers[0];
+
+    service_put(net, 0, "web-1", CHECK_HTTP);
+    for (uint32_t looks = peer->looks, i = 0; i < 3; i++) {
+        net->now += INSTANT_S(60);
+        net_step(net, peer, &(struct event){.kind = EVENT_TIMER});
+        assert_int_equal(peer->looks, ++looks);
+    }
+    assert_int_equal(peer->node->services->asked.count, 1);
     net_delete(net);
 }
