@@ -2,13 +2,16 @@
  * protocol (sim_all.h). None of them may change what the clients of other workloads see, so their
  * invariants judge the results. A request may be rejected, but must be answered (F8, F9). */
 #include "sim_all.h"
-#include "sim_strong.h"
 
-/* These belong to other workloads and have default settings, apart from `conflict=strong`. */
-static const char *const NAMESPACES[] = {"sim", "docs", "brief", "rows", "counters", ALL_TWINS_NS};
+/* These belong to other workloads. The operator changes the first few, which have default settings
+ * apart from `conflict=strong`. The clients of the others need their history until the end. */
+#define NAMESPACES_CHANGED 6u
+static const char *const NAMESPACES[] = {"sim",           "docs",        "brief",
+                                         "rows",          "counters",    ALL_TWINS_NS,
+                                         "undo-eventual", "undo-strong", "bucket"};
 
-/* In a request, $n stands for one of those, $p for a peer, $r for a number of replicas, and $d for
- * a digit. A space separates the body from the target. */
+/* In a request, $n stands for such a namespace, $p for a peer, $r for a number of replicas, and $d
+ * for a digit. A space separates the body from the target. */
 static const char *const COMMANDS[] = {
     "PUT /v1/namespaces/_default?force=true {\"replicas\":$r}",
     "PUT /v1/namespaces/$n?dry_run=true {\"replicas\":$r}",
@@ -31,11 +34,11 @@ static const char *const COMMANDS[] = {
     "DELETE /v1/self/drain",
     "PUT /v1/routes/r$d {\"host\":\"h$d.example\",\"service\":\"web\"}",
     "DELETE /v1/routes/r$d",
-    "PUT /v1/s3/keys/K$d {}",
-    "DELETE /v1/s3/keys/K$d",
+    "PUT /v1/s3/keys/key$d {}",
+    "DELETE /v1/s3/keys/key$d",
     "POST /v1/cluster/invite {}",
     "POST /v1/sql {\"sql\":\"SELECT count(*), max(key) FROM $n\"}",
-    "POST /v1/sql?at=now {\"sql\":\"SELECT key FROM " FRONT_NS " ORDER BY key LIMIT $d\"}",
+    "POST /v1/sql {\"sql\":\"SELECT key FROM " FRONT_NS " ORDER BY key LIMIT $d\"}",
     "POST /v1/crdt/scratch/sum?add=1\r\nIdempotency-Key:\t$d$d",
     "POST /v1/crdt/scratch/map {\"map\":{\"update\":{\"t$d\":{\"set\":{\"add\":[\"$d\"]}}}}}",
     "POST /v1/crdt/scratch/map {\"map\":{\"remove\":[\"t$d\"]}}",
@@ -67,7 +70,7 @@ static const char *const REPORTS[] = {
     "/v1/overlay/lookup?ns=$n&key=k$d",
     "/v1/namespaces?sizes=true",
     "/v1/namespaces/$n",
-    "/v1/kv/$n?delimiter=/&values=true&limit=$d",
+    "/v1/kv/$n?delimiter=/&values=true&limit=1$d",
     "/v1/history/$n/k$d",
     "/v1/indexes",
     "/v1/services",
@@ -80,9 +83,9 @@ static const char *const REPORTS[] = {
     "/v1/debug/conflicts",
     "/v1/debug/gossip",
     "/v1/crdt/scratch/map",
-    "/v1/crdt/scratch/set?limit=$d",
+    "/v1/crdt/scratch/set?limit=1$d",
     "/v1/txn/" ALL_TWINS_NS "/table",
-    "/v1/redis/" ALL_TWINS_NS "/0:$d:0?do=TYPE",
+    "/v1/redis/" ALL_TWINS_NS "/0:$d:0?do=%5B%5B%22TYPE%22%5D%5D",
     "/v1/kv/scratch/none?wait=1$d0ms",
     "/v1/locks/" FRONT_NS "/mutex",
     "/v1/files/bucket?delimiter=/",
@@ -149,7 +152,7 @@ static void operator_expand(struct front_client *client, const char *pattern, ch
         if (*at != '$')
             front_add(text, "%c", *at);
         else if (*++at == 'n')
-            front_add(text, "%s", NAMESPACES[prng_below(rng, FRONT_COUNT(NAMESPACES))]);
+            front_add(text, "%s", NAMESPACES[prng_below(rng, NAMESPACES_CHANGED)]);
         else if (*at == 'p')
             front_add(text, "peer-%u", (unsigned)prng_below(rng, sim->node_count));
         else if (*at == 'r')
@@ -203,17 +206,14 @@ static void operator_next(struct front_client *client)
 
 static void operator_end_history(struct front_client *client, uint32_t index)
 {
-    static const char *const others[] = {"undo-eventual", "undo-strong", "bucket"};
-
     front_http(client, FRONT_ON(front_keep, 0), "{\"history\":\"off\"}", "PUT /v1/namespaces/%s",
-               index < FRONT_COUNT(others) ? others[index]
-                                           : NAMESPACES[index - FRONT_COUNT(others)]);
+               NAMESPACES[index]);
 }
 
 /* The final checks require that no retained version and no tombstone is left. */
 static void operator_audit(struct front_client *client)
 {
-    for (uint32_t i = 0; i < 3 + FRONT_COUNT(NAMESPACES); i++)
+    for (uint32_t i = 0; i < FRONT_COUNT(NAMESPACES); i++)
         (void)front_await(client, operator_end_history, i);
 }
 

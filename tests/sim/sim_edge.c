@@ -90,8 +90,10 @@ static bool front_wait(struct front *front, bool (*holds)(const struct front *),
 
 void front_make_strong(struct front *front)
 {
+    static const char *const usual[] = {FRONT_NS, NULL};
     struct sim *sim = front->sim;
 
+    front->strong = front->strong ? front->strong : usual;
     for (const char *const *ns = front->strong; *ns; ns++) {
         struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
 
@@ -130,7 +132,6 @@ void front_add_clients(struct front *front, const struct front_workload *workloa
 
 struct front *front_open(struct sim *sim)
 {
-    static const char *const strong[] = {FRONT_NS, NULL};
     struct front *front = calloc(1, sizeof(*front));
     struct prng *rng;
 
@@ -138,7 +139,6 @@ struct front *front_open(struct sim *sim)
     sim->state = front;
     sim->plan.strong += !sim->plan.strong; /* so sim_fault.c wipes only one disk at a time */
     front->sim = sim;
-    front->strong = strong;
     rng = &front->rng;
     prng_init(rng, sim->seed ^ 0xf407e4eull);
     front->is_clustered = prng_chance(rng, 1, 2);
