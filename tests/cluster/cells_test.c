@@ -3,7 +3,7 @@
  *
  * Then some leave until two cells are too small, and merge.
  *
- *   CELLS_PEERS=64 CELLS_KEYS=1000   how many; `make cells` */
+ *   CELLS_PEERS=64 CELLS_KEYS=1000   how many; `make cells`, which merges as well */
 #include "test.h"
 #include "cluster.h"
 #include "proc.h"
@@ -211,6 +211,8 @@ TEST_WITH(test_D1_small_cells_merge, setup, cluster_down)
     unsigned sides[2] = {0}, small, left = 0;
     uint64_t begun;
 
+    if (!getenv("CELLS_PEERS"))
+        skip(); /* a minute more: `make cells` */
     peers = SMALL_PEERS;
     grow();
     for (unsigned k = 0; k < count; k++)
