@@ -61,8 +61,10 @@ void sim_suspend(struct sim *sim, uint64_t us)
 {
     sim->now += us;
     sim->suspended_us += us;
-    for (struct sim_node *peer = sim->nodes; peer < sim->nodes + sim->node_count; peer++)
+    for (struct sim_node *peer = sim->nodes; peer < sim->nodes + sim->node_count; peer++) {
         peer->base += (uint64_t)((int64_t)us * peer->drift / (1000 + peer->drift)); /* no drift */
+        peer->paused_until = peer->paused_until > sim->now ? peer->paused_until : sim->now;
+    }
 }
 
 /* --- the queue */
