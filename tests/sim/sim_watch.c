@@ -200,6 +200,8 @@ static void watch_event(struct sim *sim, struct watch_actor *actor, const struct
         actor->ticket = 0;
         return;
     }
+    if (result->watch.cursor.stamp == CRDT_STAMP_MAX)
+        sim_fail(sim, "E1: a cursor is after all future changes");
     if (result->watch.cursor.stamp)
         actor->cursor = result->watch.cursor;
     if (result->watch.event == WATCH_RESET ||

@@ -156,8 +156,8 @@ static void watch_go_live(struct node *node, struct node_watch *watch,
     bool is_new = watch->turn == 0, is_ours;
     uint32_t missing = count->listed - count->known + cursor->missing;
 
-    watch->stamp = count->stamp;
     watch->turn = node->watches->turn;
+    watch->stamp = watch_count(node, watch).stamp; /* `count` omits the peers that had a gap */
     watch->missing = watch_missing(count->listed - count->heard);
     watch->scope = watch_scope(node, &watch->op);
     is_ours = is_new && cursor->scope == watch->scope && node_cell_depth(node) == 0;
