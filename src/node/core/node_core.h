@@ -366,6 +366,12 @@ struct store_range node_partition_rows(const struct node *node, uint32_t partiti
  * NULL: no room for a read. */
 struct node_read *node_read_counted(struct node *node, enum node_read_kind kind, uint32_t partition,
                                     const struct blob *cursor);
+/* Returns how long such a count leaves the disk to clients after a read that began at `began`. The
+ * pause is limited, because the machine may have been suspended during the read. */
+static inline uint64_t node_count_pause(const struct node *node, instant began)
+{
+    return pool_used(&node->tasks) > 0 ? instant_min(3 * (node->now - began), INSTANT_S(30)) : 0;
+}
 /* How the row keys of the cluster begin. */
 struct prefix_cut node_cut(const struct node *node);
 /* Goes on with a read. */

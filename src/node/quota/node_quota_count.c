@@ -13,7 +13,6 @@
 
 #define COUNT_AGAIN_US INSTANT_MS(10) /* no room for a read */
 #define COUNT_ERROR_US INSTANT_S(1)   /* the disk refused a page */
-#define COUNT_SHARE 3u                /* clients have the disk so much longer than we do */
 #define COUNT_TRIES 8u
 
 /* A namespace that evicts counts neither tombstones nor the versions that a backup retains.
@@ -235,8 +234,7 @@ void node_quota_loaded(struct node *node, struct node_read *read, const struct e
         return;
     }
     quotas->is_reading = false;
-    quotas->page_at =
-        node->now + (pool_used(&node->tasks) > 0 ? COUNT_SHARE * (node->now - quotas->asked) : 0);
+    quotas->page_at = node->now + node_count_pause(node, quotas->asked);
     if (status != STATUS_OK && status != STATUS_END) {
         quotas->page_at = node->now + COUNT_ERROR_US;
     } else if (count_is_unsure(node) && quotas->tries < COUNT_TRIES) {

@@ -16,7 +16,6 @@
 
 #define RECOUNT_AGAIN_US INSTANT_MS(10) /* no room for a read */
 #define RECOUNT_ERROR_US INSTANT_S(1)   /* the disk refused a page */
-#define RECOUNT_SHARE 3u                /* clients have the disk so much longer than we do */
 
 static void recount_wait(struct node *node, uint64_t delay)
 {
@@ -180,7 +179,6 @@ void node_recount_loaded(struct node *node, struct node_read *read, const struct
     struct node_recount *recount = node->recount;
     enum status status = event->loaded.status;
     bool is_ours = recount->is_running && read->request == recount->generation;
-    uint64_t took = node->now - recount->asked;
 
     node_read_end(node, read);
     if (!is_ours)
@@ -198,6 +196,5 @@ void node_recount_loaded(struct node *node, struct node_read *read, const struct
     if (status != STATUS_OK)
         recount_end(node);
     /* An empty page costs the disk nothing: its time was spent in queues. */
-    recount_wait(node,
-                 event->loaded.count > 0 && pool_used(&node->tasks) > 0 ? RECOUNT_SHARE * took : 0);
+    recount_wait(node, event->loaded.count > 0 ? node_count_pause(node, recount->asked) : 0);
 }

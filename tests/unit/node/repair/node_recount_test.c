@@ -118,3 +118,23 @@ TEST(test_a_recount_waits_for_rows_that_are_being_collected)
     assert_int_equal(gc_left(net, 0), 0);
     net_delete(net);
 }
+
+TEST(test_a_count_continues_soon_after_a_suspension_during_a_read)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+    struct node_task *task = node_task_new(node, TASK_CLIENT);
+
+    net_fill(net, 1, 40);
+    node->fx = &net->fx;
+    node_recount_all(node);
+    gc_flush(net, 0);
+    for (unsigned ms = 0; ms < NET_FOREVER && !node->recount->is_reading; ms++)
+        net_run(net, 1);
+    assert_true(node->recount->is_reading);
+    net->now += INSTANT_S(3600);
+    net_run(net, 40000);
+    assert_true(node_is_counted(node));
+    node_task_end(node, task);
+    net_delete(net);
+}
