@@ -139,6 +139,8 @@ static enum status coord_change(struct node *node, struct node_task *task,
 /* Keeps the new state with the task: a retry sends the same bytes under the same dot. */
 static void coord_encode(struct node *node, struct node_task *task, struct crdt_object *object)
 {
+    if (task->op.writer != 0 && crdt_object_stamp_max(object) > task->coord.dot.stamp)
+        task->op.writer = 0; /* history must not record this token for another client's write */
     node_space_resolve(node, &task->op, object);
 
     struct blob *bytes = node_object_blob(object);
