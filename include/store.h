@@ -39,6 +39,23 @@ struct store_row {
     struct blob *blob;  /* borrowed; the value, for an engine that keeps it; NULL: it copies */
 };
 
+/* How much of a nearly full disk a write may use (docs/internals/storage.md#full-disks). */
+enum store_reserve { STORE_RESERVE_ALL, STORE_RESERVE_REPAIRS, STORE_RESERVE_NONE };
+
+/* Returns the limit of a batch, which is that of its most restricted row. */
+static inline enum store_reserve store_reserve_of(const struct store_row *rows, uint32_t count)
+{
+    enum store_reserve reserve = STORE_RESERVE_ALL;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!rows[i].is_delete && !rows[i].may_use_reserve)
+            return STORE_RESERVE_NONE;
+        if (rows[i].adds_data)
+            reserve = STORE_RESERVE_REPAIRS;
+    }
+    return reserve;
+}
+
 /* A row that stays in place until released: a block of the cache, or memory of the engine. */
 struct store_pin {
     struct slice value; /* record */

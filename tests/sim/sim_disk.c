@@ -72,22 +72,16 @@ enum sim_space_left sim_disk_level(const struct sim_node *peer)
     return disk_level_with(peer, 0);
 }
 
-/* The row that needs the most free space decides for the whole batch. */
 static bool disk_has_space(const struct sim_node *peer, const struct sim_batch *batch)
 {
-    enum sim_space_left needed = SPACE_SCARCE;
+    static const enum sim_space_left NEEDED[] = {[STORE_RESERVE_ALL] = SPACE_SCARCE,
+                                                 [STORE_RESERVE_REPAIRS] = SPACE_RESERVE,
+                                                 [STORE_RESERVE_NONE] = SPACE_AMPLE};
     uint64_t bytes = 0;
 
-    for (uint32_t i = 0; i < batch->count; i++) {
-        const struct store_row *row = &batch->rows[i];
-
-        bytes += row->key.size + row->value.size;
-        if (!row->is_delete && !row->may_use_reserve)
-            needed = SPACE_AMPLE;
-        else if (row->adds_data && needed > SPACE_RESERVE)
-            needed = SPACE_RESERVE;
-    }
-    return disk_level_with(peer, bytes) <= needed;
+    for (uint32_t i = 0; i < batch->count; i++)
+        bytes += batch->rows[i].key.size + batch->rows[i].value.size;
+    return disk_level_with(peer, bytes) <= NEEDED[store_reserve_of(batch->rows, batch->count)];
 }
 
 /* Looks at a batch as the checks do that know what a node may write. */

@@ -249,14 +249,14 @@ static void host_commit_keep(struct store_row *kept, const struct store_row *row
     kept->value = row->blob ? row->value : host_commit_copy(at, row->value);
 }
 
-/* Returns the free space below which a row is refused (docs/internals/storage.md#full-disks). */
-static uint64_t host_commit_floor(const struct host_commit *commit, const struct store_row *row)
+/* Returns the free space below which a write is refused. */
+static uint64_t host_commit_floor(const struct host_commit *commit, enum store_reserve reserve)
 {
     uint64_t min_free = commit->config.min_free;
 
-    if (!row->is_delete && !row->may_use_reserve)
+    if (reserve == STORE_RESERVE_NONE)
         return min_free;
-    return row->adds_data ? min_free / 2 : min_free / 8 * 3;
+    return reserve == STORE_RESERVE_REPAIRS ? min_free / 2 : min_free / 8 * 3;
 }
 
 void host_commit_write(struct host_commit *commit, uint64_t write, const struct store_row *rows,
@@ -275,12 +275,10 @@ void host_commit_write(struct host_commit *commit, uint64_t write, const struct 
     *request = (struct host_commit_request){
         .write = write, .status = STATUS_UNKNOWN_OUTCOME, .count = count, .size = size};
     at = (uint8_t *)(request->rows + count);
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t floor = host_commit_floor(commit, &rows[i]);
-
+    for (uint32_t i = 0; i < count; i++)
         host_commit_keep(&request->rows[i], &rows[i], &at);
-        request->floor = floor > request->floor ? floor : request->floor;
-    }
+    if (count > 0)
+        request->floor = host_commit_floor(commit, store_reserve_of(rows, count));
     request->queued = host_clock_now();
     list_init(&request->in_queued);
     list_push_back(&commit->queued, &request->in_queued);

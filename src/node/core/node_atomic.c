@@ -9,18 +9,12 @@
 
 static void atomic_limit_reserve(struct node *node, const struct effect *joined)
 {
-    bool has_new_data = false, has_repair = false;
+    enum store_reserve reserve = store_reserve_of(joined->write.rows, joined->write.count);
     struct node_write *write;
 
-    for (uint32_t i = 0; i < joined->write.count; i++) {
-        const struct store_row *row = &joined->write.rows[i];
-
-        has_new_data |= !row->is_delete && !row->may_use_reserve;
-        has_repair |= row->adds_data;
-    }
     for (uint64_t next = joined->write.write; next != 0; next = write->next_joined) {
         write = pool_at(&node->writes, (uint32_t)next);
-        write->reserve = has_new_data ? RESERVE_NONE : has_repair ? RESERVE_REPAIRS : RESERVE_ANY;
+        write->reserve = reserve;
     }
 }
 

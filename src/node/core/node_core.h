@@ -370,7 +370,11 @@ struct node_read *node_read_counted(struct node *node, enum node_read_kind kind,
  * pause is limited, because the machine may have been suspended during the read. */
 static inline uint64_t node_count_pause(const struct node *node, instant began)
 {
-    return pool_used(&node->tasks) > 0 ? instant_min(3 * (node->now - began), INSTANT_S(30)) : 0;
+    const uint64_t pause_per_read_time = 3, pause_max = INSTANT_S(30);
+
+    if (pool_used(&node->tasks) == 0)
+        return 0;
+    return instant_min(pause_per_read_time * (node->now - began), pause_max);
 }
 /* How the row keys of the cluster begin. */
 struct prefix_cut node_cut(const struct node *node);

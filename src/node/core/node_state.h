@@ -76,7 +76,7 @@ struct node_write {
     bool is_isolated;      /* and tasks wait for its row until it has finished */
     /* The most of the disk's reserve that this atomic write may use. A write of the row that is
      * queued behind it gets no more, because it would store this row without the others. */
-    enum { RESERVE_ANY, RESERVE_REPAIRS, RESERVE_NONE } reserve : 8;
+    enum store_reserve reserve : 8;
     bool is_object;
     bool is_delete; /* of the row and its index row; `record` is empty */
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */

@@ -165,8 +165,8 @@ static void write_rows(const struct node_write *write, const struct node_task *t
                                  .value = blob_slice(write->record),
                                  .blob = write->record};
     write_reserve(task, object, &rows[0]);
-    rows[0].may_use_reserve &= write->reserve != RESERVE_NONE;
-    rows[0].adds_data |= write->reserve == RESERVE_REPAIRS;
+    rows[0].may_use_reserve &= write->reserve != STORE_RESERVE_NONE;
+    rows[0].adds_data |= write->reserve == STORE_RESERVE_REPAIRS;
     if (out->own_count > 1) {
         rows[1] = (struct store_row){.family = STORE_IDX, .key = store_key_listed(row_key)};
         rows[1].value = store_index_value(rows[1].key, crdt_object_gone(object), out->index);
@@ -201,7 +201,7 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
         blob_drop(&record);
         return STATUS_OVERLOAD;
     }
-    write->reserve = ahead ? ahead->reserve : RESERVE_ANY;
+    write->reserve = ahead ? ahead->reserve : STORE_RESERVE_ALL;
     write->row_key = blob_keep(row_key);
     if (store_pending_put(node->pending, write->row_key, record, write->ticket) != STATUS_OK)
         ensure_unreachable(); /* as many places as writes */

@@ -224,11 +224,11 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
 {
     const struct swim_view *view = swim_find(node->swim, id8);
     struct node_peer *peer = node_peer(node, id8);
+    bool is_equal = digest == catalog_digest(node->catalog);
 
-    node->services->has_agreed |=
-        digest == catalog_digest(node->catalog) && catalog_all(node->catalog) > 0;
-    if (digest == catalog_digest(node->catalog) || !peer || peer->services_at > node->now ||
-        !view || !(view->record->features & FEATURE_SERVICES))
+    node->services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
+    if (is_equal || !peer || peer->services_at > node->now || !view ||
+        !(view->record->features & FEATURE_SERVICES))
         return;
     peer->services_at = node->now + AGAIN_US;
     services_brief(node, id8, false);
