@@ -97,10 +97,10 @@ static uint64_t job_row_size(const struct node *node)
     return node->keys ? node->bytes / node->keys : 0;
 }
 
-/* What the job has done since the start of this process, in bytes. */
+/* Returns the progress since the start of this process: rows of a handoff, otherwise bytes. */
 static uint64_t job_counter(const struct node *node, enum job_kind kind)
 {
-    return kind == JOB_HAND_OFF ? node->handoffs->dropped * job_row_size(node) : node->taken;
+    return kind == JOB_HAND_OFF ? node->handoffs->dropped : node->taken;
 }
 
 static void job_measure(struct node *node, struct result_job *job)
@@ -112,6 +112,7 @@ static void job_measure(struct node *node, struct result_job *job)
 
     job->done = job_counter(node, job->kind) - node->jobs->clocks[job->kind].from;
     if (job->kind == JOB_HAND_OFF) {
+        job->done *= job_row_size(node);
         job->total = job->done + job_left(node, &job->parts_total) * job_row_size(node);
         return;
     }

@@ -69,3 +69,20 @@ TEST(test_the_wait_for_another_join_does_not_lower_the_rate)
     assert_in_range(seen[0].rate, 400000, 1000000);
     net_delete(net);
 }
+
+TEST(test_the_progress_of_a_handoff_does_not_wrap_when_rows_get_smaller)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+
+    net_fill(net, 1, 40);
+    node->handoffs->dropped = 1000; /* by earlier jobs */
+    node->handoffs->items[0].is_active = true;
+    node_jobs_watch(node);
+    node->bytes /= 2;
+    assert_int_equal(jobs(net, 0), 1);
+    assert_int_equal(seen[0].kind, JOB_HAND_OFF);
+    assert_int_equal(seen[0].done, 0);
+    node->handoffs->items[0].is_active = false;
+    net_delete(net);
+}
