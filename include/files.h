@@ -132,6 +132,10 @@ void file_put_permanently(struct op *op);
 struct slice file_record_key(uint8_t key[FILE_KEY_SIZE], bool is_garbage, struct slice bucket,
                              struct slice extents);
 struct slice file_record_value(struct buffer *out, struct slice path, struct slice extents);
+/* file_garbage_put prepares the write of a garbage record for the manifest that `deletion` removes.
+ * `put` then points into `key` and `value`. It returns false if the file has no chunks. */
+bool file_garbage_put(struct op *put, const struct op *deletion, struct slice manifest,
+                      uint8_t key[FILE_KEY_SIZE], struct buffer *value);
 
 /* --- what all flows have in common */
 

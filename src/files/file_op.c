@@ -79,6 +79,21 @@ bool file_record_put(struct file_flow *flow, flow_step *step, struct slice key,
     return true;
 }
 
+bool file_garbage_put(struct op *put, const struct op *deletion, struct slice manifest,
+                      uint8_t key[FILE_KEY_SIZE], struct buffer *value)
+{
+    struct manifest file;
+
+    if (!manifest_decode(manifest, &file) || file.extents.size == 0)
+        return false;
+    *put = (struct op){.kind = OP_PUT,
+                       .ns = files_ns(),
+                       .key = file_record_key(key, true, deletion->ns, file.extents),
+                       .kv = {.body = file_record_value(value, deletion->key, file.extents),
+                              .ttl_ms = TTL_MAX_MS}};
+    return true;
+}
+
 bool file_marker_put(struct file_flow *flow, flow_step *step, const uint8_t id[FILE_ID_SIZE])
 {
     return file_op(flow, step, OP_PUT, flow->bucket, marker_key(flow->key, id));

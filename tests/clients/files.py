@@ -717,6 +717,15 @@ def test_the_routes_and_commands_for_keys_refuse_a_large_file(c):
     assert [item["key"] for item in c.keys("keyed")] == ["empty"]
 
 
+def test_deletions_by_prefix_free_the_chunks_of_large_files(c):
+    for path in "kept", "job/1", "job/2", "waited/1":
+        c.api(f"/v1/files/pruned/{path}", "PUT", LARGE[:2 * MIB])
+    c.tool("del", "pruned/job/", "--prefix", "--yes")
+    assert c.api("/v1/kv/pruned?confirm=pruned&prefix=waited/&await=true", "DELETE")[0] == 200
+    wait_until("one file and its chunks are left", lambda: len(c.keys("pruned")) == 3)
+    assert c.read("pruned", "kept") == LARGE[:2 * MIB]
+
+
 def test_an_export_skips_a_large_file_and_its_chunks(c):
     c.api("/v1/files/exported/large", "PUT", LARGE[:2 * MIB])
     c.api("/v1/files/exported/small", "PUT", b"text")

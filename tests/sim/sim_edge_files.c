@@ -401,6 +401,12 @@ static void audit_list(struct front_client *client, uint32_t tag)
     front_http(client, FRONT_ON(front_keep, tag), "", "GET /v1/kv/" FILES_BUCKET "?limit=1");
 }
 
+static void audit_delete_by_prefix(struct front_client *client, uint32_t tag)
+{
+    front_http(client, FRONT_ON(front_keep, tag), "",
+               "DELETE /v1/kv/" FILES_BUCKET "?confirm=" FILES_BUCKET "&prefix=f&await=true");
+}
+
 /* The collectors first get the time to delete whatever they take for garbage. */
 static void files_audit(struct front_client *client)
 {
@@ -409,8 +415,12 @@ static void files_audit(struct front_client *client)
 
     sim_samples(sim, sim->now + INSTANT_MS(3 * FILES_GRACE_MS));
     for (uint32_t path = 0; path <= FIXED_PATH; path++)
-        if (!front_await(client, audit_read, path) || !front_await(client, files_delete, path))
+        if (!front_await(client, audit_read, path) ||
+            (path < FIXED_PATH && !front_await(client, files_delete, path)))
             return;
+    if (!front_await(client, audit_delete_by_prefix, 0))
+        return;
+    sim_samples(sim, sim->now + INSTANT_S(1)); /* its record is written in the background */
     if (!files_has_grace(sim))
         return; /* a chunk may arrive after an early collector has finished */
     files_wait_for_collectors(sim);

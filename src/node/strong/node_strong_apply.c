@@ -49,27 +49,16 @@ static enum status apply_admitted(struct node *node, struct node_task *task,
     return status;
 }
 
-/* Returns whether a plain write would replace a manifest, and so leave its chunks behind. A delete
- * without any condition is part of a flush (see edge_protect_locks). */
-static bool apply_damages_file(const struct op *op, const struct crdt_object *object)
-{
-    bool is_bulk = op->kind == OP_DELETE && op->condition == 0 && op->kv.context.size == 0 &&
-                   op->kv.only_type == 0 && op->kv.fence.stamp == 0;
-
-    return node_value_is_manifest(object) && !node_op_is_edit(op) && !is_bulk &&
-           !node_op_is_purge(op) && node_condition_holds(op, object);
-}
-
 static enum status apply_change(struct node *node, struct node_task *task,
                                 struct crdt_object *object)
 {
     struct slice context = task->op.kv.context;
     enum status status = apply_check_context(node, &task->op, object);
 
+    if (status == STATUS_OK)
+        status = node_strong_file_admits(node, &task->op, object);
     if (status != STATUS_OK)
         return status;
-    if (apply_damages_file(&task->op, object))
-        return STATUS_TYPE;
     if (task->op.kind == OP_DELETE && !node_op_is_purge(&task->op) &&
         crdt_object_is_dead(object, node_wall_ms(node)))
         return node_condition_holds(&task->op, node_seen(node, &task->op, object))

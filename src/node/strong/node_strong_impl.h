@@ -152,6 +152,13 @@ struct table;
 /* Fills in how long ago this owner saw each lease of a task's table renewed. */
 void node_leases_elapsed(struct node *node, const struct node_task *task, struct table *table);
 
+/* --- node_strong_file.c */
+
+/* Returns TYPE if a plain write would replace a manifest, and so leave its chunks behind. A delete
+ * that is part of a flush is admitted, and a garbage record is written beside it. */
+enum status node_strong_file_admits(struct node *node, const struct op *op,
+                                    const struct crdt_object *object);
+
 /* --- node_strong_space.c */
 
 /* Returns whether too few replicas of a task's key have space for new data. */
