@@ -113,6 +113,7 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
+#define CRDT_RESTORE_ACTOR UINT64_C(0xFFFFFFFFFFF9) /* seen: the number of restores */
 #define CRDT_AHEAD_ACTOR UINT64_C(0xFFFFFFFFFFFA)   /* seen: the last stamp that was too late */
 #define CRDT_TIME_ACTOR UINT64_C(0xFFFFFFFFFFFB)    /* seen: the true time of that write */
 #define CRDT_PURGE_ACTOR UINT64_C(0xFFFFFFFFFFFC)   /* seen: the stamp of the latest purge */
@@ -195,6 +196,10 @@ bool crdt_object_is_purged(const struct crdt_object *object);
  * key its revision; 0: there was none. */
 enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp) MUST_USE;
 uint64_t crdt_object_last_purge(const struct crdt_object *object);
+/* In a namespace with history, an eventual key counts how often a restore has replaced it.
+ * crdt_object_count_restore fails like a merge. */
+uint64_t crdt_object_restores(const struct crdt_object *object);
+enum status crdt_object_count_restore(struct crdt_object *object) MUST_USE;
 /* The answer of an operation that restored a value: this text, then the archived revision (u64). */
 #define CRDT_RESTORED "restored"
 #define CRDT_RESTORED_SIZE (sizeof(CRDT_RESTORED) - 1)

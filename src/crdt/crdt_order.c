@@ -410,6 +410,16 @@ uint64_t crdt_object_last_purge(const struct crdt_object *object)
     return order.purged;
 }
 
+uint64_t crdt_object_restores(const struct crdt_object *object)
+{
+    return order_seen(object, CRDT_RESTORE_ACTOR);
+}
+
+enum status crdt_object_count_restore(struct crdt_object *object)
+{
+    return order_note(object, CRDT_RESTORE_ACTOR, crdt_object_restores(object) + 1);
+}
+
 /* --- operations that are in the value */
 
 const struct crdt_once *crdt_order_find(const struct crdt_order *order, const struct dot *id)

@@ -28,7 +28,7 @@ static const struct crdt_value *settle_total(const struct crdt_object *object,
 static bool settle_is_bare(const struct crdt_entry *entry)
 {
     return entry->value_count == 0 &&
-           (entry->actor < CRDT_AHEAD_ACTOR || entry->actor > CRDT_PURGE_ACTOR);
+           (entry->actor < CRDT_RESTORE_ACTOR || entry->actor > CRDT_PURGE_ACTOR);
 }
 
 bool crdt_object_is_wide(const struct crdt_object *object, unsigned owners)

@@ -176,16 +176,18 @@ static enum status plan_decode(struct slice bytes, struct crdt_object *object)
 
 /* Adds the removal of the counter that a restore has replaced, so that a concurrent increment does
  * not bring it back. Its actor depends on its contents, because two attempts may differ. It is left
- * out if the archive continues one of the listed totals. */
+ * out if the archive continues one of the listed totals. It is older than the restored value, which
+ * last-writer-wins would otherwise discard. */
 static void plan_add_removal(struct node *node, uint64_t number, struct slice removal)
 {
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
     struct crdt_object *with = &node->object_c;
     struct crdt_value tombstone = crdt_value_of_removal(removal);
     uint64_t actor = replace_actor(number, hash_xxh64(0, removal.data, removal.size));
+    uint64_t stamp = plan_newest(archive) > 1 ? plan_newest(archive) - 1 : 1;
 
     crdt_object_clear(with);
-    if (crdt_object_write(with, NULL, actor, plan_newest(archive), &tombstone) == STATUS_OK &&
+    if (crdt_object_write(with, NULL, actor, stamp, &tombstone) == STATUS_OK &&
         crdt_object_merge(with, present) == STATUS_OK && plan_is_same(with, archive))
         crdt_object_copy(present, with);
 }
@@ -217,7 +219,8 @@ static void plan_renew(struct node *node, bool keeps_actors)
 }
 
 /* Writes the archived values under new actors. The row may have discarded those of an earlier
- * restore with the same number; the next number is tried then. */
+ * restore with the same number; the next number is tried then. Retained versions remember discarded
+ * dots that the row has pruned, so with history the number also depends on a count of restores. */
 static enum status plan_replace(struct node *node, struct restore_plan *plan)
 {
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
@@ -235,8 +238,10 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     if (stamp > plan_newest(archive) && archive->value_count == 1 &&
         archive->values[0].kind == CRDT_VALUE)
         archive->values[0].stamp = stamp;
-    if (plan->has_history)
+    if (plan->has_history) {
+        number += crdt_object_restores(present) * UINT64_C(0xc2b2ae3d27d4eb4f);
         plan_renew(node, false);
+    }
     for (unsigned tries = 0; tries <= OBJECT_ENTRIES_MAX && status != STATUS_TOO_LARGE; tries++) {
         status = plan_decode(plan->present, present);
         if (status == STATUS_OK)
@@ -245,7 +250,7 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
             continue;
         if (removal.size > 0)
             plan_add_removal(node, number, removal);
-        return STATUS_OK;
+        return plan->has_history ? crdt_object_count_restore(present) : STATUS_OK;
     }
     return STATUS_TOO_LARGE;
 }
@@ -254,6 +259,7 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
 static enum status plan_merge(struct node *node, struct restore_plan *plan)
 {
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
+    unsigned types = crdt_object_types(present) | crdt_object_types(archive);
     unsigned values = 0, superseded = 0;
     enum status status;
 
@@ -263,7 +269,9 @@ static enum status plan_merge(struct node *node, struct restore_plan *plan)
         values++;
         superseded += plan_is_superseded(archive, &present->values[i]);
     }
-    if (superseded == values)
+    /* By last-writer-wins the archive wins a merge, but would lose to plan_renew's tombstone. */
+    if (superseded == values ||
+        (plan->has_history && plan->stamp != 0 && types == 1u << CRDT_VALUE))
         return plan_replace(node, plan);
     plan->step = RESTORE_KEEP;
     if (superseded > 0) /* a merge would count the restored part of a counter twice */

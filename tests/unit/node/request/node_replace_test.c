@@ -89,6 +89,30 @@ TEST_ANEW(test_S8_a_tombstone_comes_back_alone)
     assert_int_equal(node->object_a.value_count, 1);
 }
 
+static struct slice encoded(const struct crdt_object *object, struct writer out)
+{
+    assert_int_equal(crdt_object_encode(object, &out), STATUS_OK);
+    return writer_done(&out);
+}
+
+TEST_ANEW(test_S8_a_newer_archive_wins_by_last_writer_wins_with_history)
+{
+    struct restore_plan plan = {.stamp = 500, .has_history = true};
+    struct net *net = net_formed(1, 1);
+    uint8_t present[256], archived[256];
+
+    node->fx = &net->fx;
+    add(&node->object_a, 7, 100, "older");
+    add(&node->object_b, 9, 200, "newer");
+    plan.present = encoded(&node->object_a, writer_over(present, sizeof(present)));
+    plan.archived = encoded(&node->object_b, writer_over(archived, sizeof(archived)));
+    assert_int_equal(node_restore_plan(node, &plan), STATUS_OK);
+    assert_int_equal(plan.step, RESTORE_WRITE);
+    assert_int_equal(crdt_object_newest(&node->object_a), STATUS_OK);
+    assert_string_equal(shown(), "newer ");
+    net_delete(net);
+}
+
 TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
 {
     struct net *net = strong_net(3);

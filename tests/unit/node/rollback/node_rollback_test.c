@@ -90,3 +90,58 @@ TEST(test_a_key_that_a_consul_session_holds_is_skipped)
     assert_string_equal(history_do(net, OP_GET, "strong", "a/lock", 0)->bodies[0], "held");
     net_delete(net);
 }
+
+static void increment(struct net *net, unsigned peer, const char *key)
+{
+    static const uint8_t one[8] = {[7] = 1};
+    struct op op = {.kind = OP_UPDATE,
+                    .ns = slice_text("eventual"),
+                    .key = slice_text(key),
+                    .kv = {.update = (uint8_t)TYPE_COUNTER, .body = slice_of(one, sizeof(one))}};
+
+    assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+}
+
+TEST(test_the_removal_of_a_counter_does_not_win_against_the_restored_value)
+{
+    static const char *const keys[] = {"a/0", "a/1", "a/2", "a/3", "a/4", "a/5", "a/6", "a/7"};
+    struct net *net = history_net();
+    struct op lww = {.kind = OP_SPACE_PUT,
+                     .ns = slice_text("eventual"),
+                     .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW}};
+    uint64_t then;
+
+    assert_int_equal(net_do(net, 0, &lww)->status, STATUS_OK);
+    for (unsigned i = 0; i < 8; i++)
+        history_put(net, "eventual", keys[i], "old");
+    then = history_moment(net);
+    for (unsigned i = 0; i < 8; i++) {
+        assert_int_equal(history_do(net, OP_DELETE, "eventual", keys[i], 0)->status, STATUS_OK);
+        increment(net, 0, keys[i]);
+    }
+    assert_int_equal(roll_back(net, "eventual", then, false), STATUS_OK);
+    for (unsigned i = 0; i < 8; i++)
+        assert_int_equal(history_do(net, OP_GET, "eventual", keys[i], 0)->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_counter_stays_in_the_history_after_repeated_rollbacks_to_one_time)
+{
+    struct net *net = history_net();
+    uint64_t first, second, between;
+
+    for (unsigned i = 0; i < net->count; i++)
+        gc_on(net, i);
+    increment(net, 0, "a/n");
+    first = history_moment(net);
+    increment(net, 0, "a/n");
+    second = history_moment(net);
+    for (unsigned round = 0; round < 3; round++) {
+        assert_int_equal(roll_back(net, "eventual", first, false), STATUS_OK);
+        between = history_moment(net);
+        assert_int_equal(roll_back(net, "eventual", second, false), STATUS_OK);
+        assert_int_equal(history_do(net, OP_GET, "eventual", "a/n", between)->number, 1);
+        net_run(net, 10000); /* the version vector is pruned */
+    }
+    net_delete(net);
+}
