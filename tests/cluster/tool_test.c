@@ -497,7 +497,7 @@ TEST_WITH(test_convert, find_tool, NULL)
 {
     assert_int_equal(
         shell("P=http://127.0.0.1:$GOSSAMER_ADDR/v1; set -e;"
-              "gossamer set old/text hello; gossamer set old/brief x --ttl 1h;"
+              "gossamer set old/text hello; gossamer set old/brief x --ttl 90d;"
               "head -c 100000 /dev/urandom >$TMPDIR/big; curl -sfT $TMPDIR/big $P/kv/old/big;"
               "gossamer crdt incr old/count 41; gossamer crdt sadd old/set a 'b c';"
               "gossamer crdt hset old/hash f v; gossamer crdt flag old/flag true;"

@@ -147,14 +147,14 @@ static int convert_made(struct convert *convert, const json_t *item,
 
 /* --- strings */
 
-/* "?ttl=1500ms": what is left of its life. */
-static void convert_life(struct writer *out, const json_t *item)
+/* Writes the remaining TTL as "?ttl=1500ms". False: it is too long for that parameter. */
+static bool convert_life(struct writer *out, const json_t *item)
 {
     const char *expires = json_string_value(json_object_get(item, "expires"));
     struct timespec now;
     struct tm utc = {0};
     long ms = 0;
-    long long left;
+    long long left = 0;
     char text[40] = "";
 
     if (expires && sscanf(expires, "%d-%d-%dT%d:%d:%d.%ldZ", &utc.tm_year, &utc.tm_mon,
@@ -166,6 +166,7 @@ static void convert_life(struct writer *out, const json_t *item)
         snprintf(text, sizeof(text), "?ttl=%lldms", left > LEAST_MS ? left : LEAST_MS);
     }
     write_slice(out, slice_text(text));
+    return left <= (long long)TTL_MAX_MS;
 }
 
 static int convert_put(struct convert *convert, const json_t *item, struct slice body,
@@ -179,7 +180,10 @@ static int convert_put(struct convert *convert, const json_t *item, struct slice
         request.type = read->type[0] ? read->type : NULL;
         request.fields = read->kept;
     }
-    convert_life(&out, item);
+    if (!convert_life(&out, item)) {
+        convert_leave(convert, item, "its TTL exceeds 3650 days; use `gossamer redis copy`");
+        return CLI_DONE;
+    }
     path[out.size] = 0;
     return convert_made(convert, item, &request);
 }

@@ -175,14 +175,14 @@ int edge_query_choice(struct edge_call *call, const char *name, const char *word
     return -2;
 }
 
-/* Digits at the start of `text`; at most 9, so that nothing overflows. Returns how many. */
-static size_t edge_digits(struct slice text, uint32_t *number)
+/* Reads the digits at the start of `text`, but at most 18. Returns how many it has read. */
+static size_t edge_digits(struct slice text, uint64_t *number)
 {
     size_t at = 0;
 
     *number = 0;
-    for (; at < text.size && at < 9 && text.data[at] >= '0' && text.data[at] <= '9'; at++)
-        *number = *number * 10 + (uint32_t)(text.data[at] - '0');
+    for (; at < text.size && at < 18 && text.data[at] >= '0' && text.data[at] <= '9'; at++)
+        *number = *number * 10 + (uint64_t)(text.data[at] - '0');
     return at;
 }
 
@@ -193,7 +193,7 @@ static const struct {
 
 bool edge_duration_ms(struct slice text, uint64_t *ms)
 {
-    uint32_t number;
+    uint64_t number;
     size_t digits = edge_digits(text, &number);
     struct slice unit = {text.data + digits, text.size - digits};
 
@@ -201,7 +201,7 @@ bool edge_duration_ms(struct slice text, uint64_t *ms)
         if (!slice_equal(unit, slice_text(EDGE_UNITS[i].unit)))
             continue;
         *ms = number * EDGE_UNITS[i].ms;
-        return true;
+        return number <= INT64_MAX / EDGE_UNITS[i].ms;
     }
     return false;
 }
@@ -265,12 +265,14 @@ bool edge_query_number(struct edge_call *call, const char *name, uint32_t max, u
 {
     struct slice value;
     char most[EDGE_NUMBER_TEXT];
+    uint64_t wide;
 
     if (!edge_query_get(call, name, &value))
         return true;
-    if (value.size > 0 && edge_digits(value, number) == value.size && *number >= 1 &&
-        *number <= max)
+    if (edge_digits(value, &wide) == value.size && wide >= 1 && wide <= max) {
+        *number = (uint32_t)wide;
         return true;
+    }
     edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the parameter \"", name,
                    "\" must be a number from 1 to ", edge_text_number(most, max), NULL);
     return false;

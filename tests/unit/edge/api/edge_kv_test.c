@@ -56,6 +56,8 @@ TEST(test_a_time_to_live)
     assert_true(client.op.kv.ttl_ms == 30000);
     assert_true(client_ask(&client, "POST /v1/kv/app?ttl=3650d", ""));
     assert_true(client.op.kv.ttl_ms == TTL_MAX_MS);
+    assert_true(client_ask(&client, "PUT /v1/kv/app/a?ttl=315359999999ms", ""));
+    assert_true(client.op.kv.ttl_ms == TTL_MAX_MS - 1);
     assert_true(client_ask(&client, "PUT /v1/kv/app/a", ""));
     assert_true(client.op.kv.ttl_ms == 0);
     client_close(&client);

@@ -22,6 +22,7 @@ TEST(test_refusals)
     expect("GET /v1/kv/a/b?timeout=", "must be a duration");
     expect("GET /v1/kv/a/b?timeout=1y", "must be a duration");
     expect("GET /v1/kv/a/b?timeout=4294967296ms", "must be a duration");
+    expect("PUT /v1/kv/a/b?ttl=18014398509481985d", "must be a duration"); /* 1d modulo 2^64 */
     expect("GET /v1/kv/a?limit=", "must be a number");
     expect("PUT /v1/kv/a/b?sloppy=yes", "allowed: false true");
     expect("GET /v1/kv/a/b?sloppy=true", "unknown-parameter"); /* for writes */
