@@ -235,7 +235,7 @@ struct file_write {
     uint64_t upload_revision;
     instant renewed;
     bool is_ended;
-    bool is_permanent; /* the file that file_revert copies had no expiry */
+    uint64_t expires_ms; /* of the file that file_revert copies; 0: none */
 };
 
 /* file_write_start begins to store a file, or a part. The flow then wants content. */

@@ -195,14 +195,24 @@ static bool commit_done(struct flow *flow, const struct result *result)
                                        : commit_error(write, result);
 }
 
+/* A revert or new attributes do not change when a file expires, unless that time has passed. */
+static bool commit_keeps_expiry(const struct file_write *write, const struct result_value *old,
+                                struct change *target)
+{
+    if (write->kind == WRITE_REVERT)
+        target->expires_ms = write->expires_ms;
+    else if (write->kind == WRITE_UPDATE && !write->touches && old)
+        target->expires_ms = old->expires_ms;
+    else
+        return false;
+    return target->expires_ms == 0 ||
+           target->expires_ms > write->base.wall_ms + write->base.flow.elapsed / 1000;
+}
+
 /* Replaces `old`, which is NULL if there is no value. Its extents `garbage` are no longer used. */
 static bool commit_write(struct file_write *write, const struct result_value *old,
                          struct slice garbage)
 {
-    /* A revert or new attributes must not give a file a TTL that its namespace acquired later. */
-    bool stays_permanent =
-        (write->kind == WRITE_REVERT && write->is_permanent) ||
-        (write->kind == WRITE_UPDATE && !write->touches && old && old->expires_ms == 0);
     struct file_flow *base = &write->base;
     struct change target = commit_target(write);
     struct manifest manifest = {.attributes = write->attributes,
@@ -224,7 +234,7 @@ static bool commit_write(struct file_write *write, const struct result_value *ol
     if (target.action == DO_SET)
         target.value = write->info.is_chunked ? manifest_encode(&write->value, &manifest)
                                               : buffer_slice(&write->chunk);
-    target.may_expire = !write->info.is_chunked && !stays_permanent;
+    target.may_expire = !write->info.is_chunked && !commit_keeps_expiry(write, old, &target);
     if ((old && file_value_is_manifest(old->meta)) || !target.may_expire || write->pinned != 0 ||
         commit_keeps_tombstone(write))
         return commit_txn(write, &target, garbage);

@@ -155,8 +155,10 @@ static void txn_put_steps(struct writer *out, const struct change *change)
 {
     struct edit_step test = {.kind = EDIT_IF_EXISTS,
                              .flags = change->condition == IF_ABSENT ? EDIT_NX : 0};
-    struct edit_step meta = {
-        .kind = EDIT_META, .flags = change->may_expire ? 0 : EDIT_PERSIST, .text = change->meta};
+    struct edit_step meta = {.kind = EDIT_META,
+                             .flags = change->may_expire ? 0 : EDIT_EXPIRY,
+                             .number = (int64_t)change->expires_ms,
+                             .text = change->meta};
 
     if (change->condition == IF_REVISION)
         test = (struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)change->revision};

@@ -141,7 +141,7 @@ static bool revert_found(struct flow *flow, const struct result *result)
     if (content.path.size == FILE_ID_SIZE)
         memcpy(write->upload, content.path.data, FILE_ID_SIZE);
     write->attributes = content.attributes;
-    write->is_permanent = result->values[0].expires_ms == 0;
+    write->expires_ms = result->values[0].expires_ms;
     write->source = content.extents;
     revert_rename(write);
     return revert_next(write);

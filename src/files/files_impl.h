@@ -101,7 +101,8 @@ struct change {
     /* DO_DELETE with `meta` always writes a tombstone. DO_TOUCH gives the key a new revision. */
     enum { DO_SET, DO_DELETE, DO_TOUCH, DO_NOTHING } action;
     struct slice meta, value;
-    bool may_expire; /* it gets the TTL of its namespace */
+    bool may_expire;     /* it gets the TTL of its namespace */
+    uint64_t expires_ms; /* otherwise its expiry; 0: none */
 };
 /* file_txn prepares a transaction. file_txn_is_applied returns whether its conditions held, if the
  * result is STATUS_OK. */

@@ -84,7 +84,7 @@ static void edit_meta(struct edit_work *work, const struct edit_step *step)
         work->tombstone_meta = step->text;
     else
         work->value.meta = step->text;
-    work->value.expires = step->flags & EDIT_PERSIST ? 0 : work->value.expires;
+    work->value.expires = step->flags & EDIT_EXPIRY ? (uint64_t)step->number : work->value.expires;
     work->value.is_changed = true;
 }
 

@@ -206,6 +206,17 @@ def test_a_later_ttl_does_not_apply_to_files_that_come_back(c):
     assert {key: c.read("aged", key) for key in bodies} == bodies
 
 
+def test_a_file_keeps_its_expiry_when_it_comes_back_or_gets_tags(c):
+    set_versioning(c, "timed")
+    c.api("/v1/kv/timed/f?ttl=1h", "PUT", b"1")
+    expires = c.keys("timed")[-1]["expires"]
+    later = c.s3.put_object(Bucket="timed", Key="f", Body=b"2")["VersionId"]
+    c.s3.delete_object(Bucket="timed", Key="f", VersionId=later)
+    assert c.keys("timed")[-1]["expires"] == expires
+    c.s3.put_object_tagging(Bucket="timed", Key="f", Tagging={"TagSet": []})
+    assert c.keys("timed")[-1]["expires"] == expires
+
+
 def test_files_can_be_read_at_a_past_time(c):
     c.tool("namespaces", "set", "past", "conflict=strong", "history=1h")
     c.api("/v1/files/past/f", "PUT", BIG)
