@@ -113,4 +113,13 @@ bool node_values_show(struct node *node, struct node_group *group);
 /* Returns the name that an archived row has in this cluster (node_restore_name.c). */
 struct slice node_restore_name(struct node *node, const struct row *row);
 
+/* --- node_restore_counter.c */
+
+/* Called when a row has been written. Returns true if it is a counter, which is then read again. */
+bool node_restore_counter_rereads(struct node *node, struct node_task *child,
+                                  struct slice archived);
+/* Called with the result of that read in object_a, and the archived row in object_b. Returns true
+ * if the row must be written again now. Otherwise the task has ended, or will read again. */
+bool node_restore_counter_repeats(struct node *node, struct node_task *child);
+
 #endif

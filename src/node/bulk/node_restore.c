@@ -519,6 +519,8 @@ static void restore_decide(struct node *node, struct node_task *child,
             restore_propose(node, child);
         return;
     }
+    if (child->row.first_stamp != 0 && !node_restore_counter_repeats(node, child))
+        return;
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->row.read_stamp;
@@ -540,6 +542,15 @@ static void restore_decide(struct node *node, struct node_task *child,
         restore_leave(node, child, is_live && plan.step == RESTORE_KEEP);
 }
 
+static bool restore_rereads(struct node *node, struct node_task *child)
+{
+    const struct node_task *task =
+        child->row.is_carried ? NULL : node_task_find(node, child->origin);
+
+    return task && node_restore_counter_rereads(
+                       node, child, restore_row_at(task, (uint32_t)child->request).object);
+}
+
 void node_restore_done(struct node *node, struct node_task *child, const struct quorum_output *done)
 {
     enum status status = done->status;
@@ -552,6 +563,8 @@ void node_restore_done(struct node *node, struct node_task *child, const struct 
         node_task_pause(node, child);
     else if (status == STATUS_OK && child->step == STEP_READ)
         restore_decide(node, child, done);
+    else if (status == STATUS_OK && restore_rereads(node, child))
+        return;
     else if (status != STATUS_CONFLICT || !restore_is_ordered(node, child))
         node_restore_ended(node, child, status);
     else if (child->row.is_carried)

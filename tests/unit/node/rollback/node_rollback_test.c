@@ -145,3 +145,23 @@ TEST(test_a_counter_stays_in_the_history_after_repeated_rollbacks_to_one_time)
     }
     net_delete(net);
 }
+
+TEST(test_concurrent_rollbacks_to_different_times_do_not_add_up_a_counter)
+{
+    struct net *net = history_net();
+    struct op op = {.kind = OP_ROLLBACK, .ns = slice_text("eventual"), .awaits_job = true};
+    uint64_t times[2];
+
+    increment(net, 0, "a/n");
+    for (unsigned i = 0; i < 2; i++)
+        times[i] = history_moment(net);
+    increment(net, 0, "a/n");
+    increment(net, 0, "a/n");
+    for (unsigned i = 0; i < 2; i++) {
+        op.at = times[i];
+        (void)net_ask(net, i, &op);
+    }
+    net_run(net, 2000);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "a/n", 0)->number, 1);
+    net_delete(net);
+}
