@@ -519,6 +519,12 @@ static bool edge_route_idempotency(struct edge_call *call)
 
     if (!call->head->seen[EDGE_FIELD_IDEMPOTENCY_KEY] || (call->head->method & EDGE_SAFE))
         return true;
+    if (edge_words_have("/v1/files/{bucket}/{path...} /v1/history/{ns}/{key...} /v1/rollback/{ns}",
+                        slice_text(call->route->pattern))) {
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "this route does not support the header Idempotency-Key");
+        return false;
+    }
     for (size_t i = 0; i < key.size; i++)
         is_good = is_good && key.data[i] > 0x20 && key.data[i] < 0x7f;
     if (is_good)
