@@ -82,14 +82,40 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
     }
     for (const struct sql_token *token = plan->given.first; is_ok && token < plan->given.end;
          token++) {
-        if (sql_token_is(token - 1, "from join") && sql_name_equal(token->name, name) &&
-            !slice_equal(token->name, slice_text(name)))
+        if (sql_name_equal(token->name, name) && !slice_equal(token->name, slice_text(name)) &&
+            sql_token_is_table(token))
             return sql_fail(error, STATUS_BAD, "the namespace %s appears in two spellings", name);
         if (token_may_be_column(token) && !sql_column_find(&input->table, token->name))
             is_ok = sql_column_add(&input->table, token->name, COLUMN_WATCHED);
     }
     return is_ok || sql_fail(error, STATUS_TOO_LARGE, "a statement may have at most %u names",
                              SQL_COLUMNS_MAX - SQL_BUILT_IN);
+}
+
+/* Fails if SQLite would take the name of a namespace for a table of its own, which is empty. */
+static bool plan_check_reserved(const struct sql_text *text, struct sql_error *error)
+{
+    static const char *const RESERVED[] = {
+        "json_each",          "json_tree",         "split", "sqlite_master", "sqlite_schema",
+        "sqlite_temp_master", "sqlite_temp_schema"};
+
+    for (size_t i = 0; i < sizeof(RESERVED) / sizeof(RESERVED[0]); i++) {
+        bool is_table = false, is_defined = false;
+
+        for (const struct sql_token *token = text->first; token < text->end; token++) {
+            if (!sql_name_equal(token->name, RESERVED[i]))
+                continue;
+            is_table |= sql_token_is_table(token);
+            is_defined |= sql_token_is(token - 1, "with recursive") ||
+                          (sql_token_is(token + 1, "as") && sql_token_is(token + 2, "("));
+        }
+        if (is_table && !is_defined)
+            return sql_fail(error, STATUS_BAD,
+                            "no such table: %s is a reserved name, so SQL cannot read a namespace "
+                            "that has it",
+                            RESERVED[i]);
+    }
+    return true;
 }
 
 /* --- columns */
@@ -496,7 +522,9 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
         for (uint32_t i = 0; i < table->count; i++)
             table->columns[i].is_needed = false;
     }
-    statement = plan_prepare(plan, engine, wanted);
+    statement = plan_check_reserved(&plan->given, engine->error)
+                    ? plan_prepare(plan, engine, wanted)
+                    : NULL;
     if (statement && !plan_name_columns(plan, statement, columns))
         (void)sql_fail_rows(engine->error);
     else if (statement && plan->is_map_reduce)

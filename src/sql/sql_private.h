@@ -367,6 +367,8 @@ const struct sql_token *sql_tokens_name(const struct sql_token *from, const stru
                                         struct slice name);
 /* Returns whether the token stands for all columns. */
 bool sql_token_is_star(const struct sql_token *token);
+/* Returns whether a name of a valid statement is that of a table. */
+bool sql_token_is_table(const struct sql_token *token);
 void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct sql_token *to);
 
 /* --- sql_usage.c */

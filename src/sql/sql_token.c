@@ -157,6 +157,36 @@ bool sql_token_is_star(const struct sql_token *token)
     return sql_token_is(token, "*") && sql_token_is(token - 1, "select distinct all , .");
 }
 
+static bool token_is_from(const struct sql_token *token)
+{
+    return sql_token_is(token, "from join") && !sql_token_is(token - 1, "distinct");
+}
+
+/* Returns the keyword or the parenthesis that begins the list in which a comma is. */
+static const struct sql_token *token_list_start(const struct sql_token *comma)
+{
+    const struct sql_token *at = comma;
+
+    while (at->kind != TOKEN_END && at != comma->open &&
+           (at->open != comma->open ||
+            !(token_is_from(at) || sql_token_is(at, "select by limit values"))))
+        at--;
+    return at;
+}
+
+bool sql_token_is_table(const struct sql_token *token)
+{
+    const struct sql_token *before = sql_token_is(token - 1, ".") ? token - 3 : token - 1;
+
+    if (sql_token_is(token + 1, "( ."))
+        return false;
+    if (sql_token_is(before, "in"))
+        return true;
+    while (sql_token_is(before, ", ("))
+        before = sql_token_is(before, ",") ? token_list_start(before) : before - 1;
+    return token_is_from(before);
+}
+
 const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,
                                         const char *words)
 {

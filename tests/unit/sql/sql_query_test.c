@@ -391,6 +391,12 @@ TEST(test_errors)
     expect_error("EXPLAIN SELECT count(*) FROM usres", STATUS_BAD, "no such namespace",
                  "\"users\"");
     expect_error("EXPLAIN SELECT citty FROM users", STATUS_BAD, "no such column", "\"city\"");
+    expect_error("SELECT 1 FROM users a, Users b", STATUS_BAD, "two spellings", "");
+    expect_error("SELECT 1 FROM users a JOIN orders ON 1, (main.Users)", STATUS_BAD,
+                 "two spellings", "");
+    expect("SELECT count(*), 1 Users FROM users WHERE 0 GROUP BY 2, Users", "[]");
+    expect_error("SELECT count(*) FROM \"json_each\"", STATUS_BAD, "reserved name", "");
+    expect("WITH split(n) AS (SELECT 1) SELECT n FROM split", "[[1]]");
     expect_error("SELECT 1 FROM _txn", STATUS_BAD, "no such namespace", "");
     expect_error("SELECT 1; SELECT 2", STATUS_BAD, "one statement", "");
     expect_error("ATTACH 'x' AS y", STATUS_BAD, "only read", "");
