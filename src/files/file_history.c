@@ -15,9 +15,10 @@ bool file_version_is_null(const struct file_version *version)
     return memcmp(version->id, null, FILE_ID_SIZE) == 0;
 }
 
+/* Just after a restart, all writes may be dated in the millisecond in which versioning began. */
 void file_version_resolve(struct file_info *info, uint64_t versioned_ms)
 {
-    if (!info->version.has_id && versioned_ms != 0 && info->written_ms > versioned_ms)
+    if (!info->version.has_id && versioned_ms != 0 && info->written_ms >= versioned_ms)
         bytes_store_u64(info->version.id + 8, info->revision);
     info->version.has_id = true;
 }

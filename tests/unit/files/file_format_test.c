@@ -90,3 +90,14 @@ TEST(test_conditions)
         assert_int_equal(file_condition_check(&condition, NULL), rows[i].absent);
     }
 }
+
+TEST(test_a_write_in_the_first_millisecond_of_versioning_is_a_version)
+{
+    struct file_info before = {.written_ms = 99, .revision = 5}, first = before;
+
+    first.written_ms = 100;
+    file_version_resolve(&before, 100);
+    file_version_resolve(&first, 100);
+    assert_true(file_version_is_null(&before.version));
+    assert_false(file_version_is_null(&first.version));
+}
