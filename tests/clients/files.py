@@ -162,6 +162,15 @@ def test_both_apis_see_the_same_file_with_ranges_and_conditions(c):
     assert c.api("/v1/files/same/a%20b/%C3%A4+", "PUT", b"x", If_Match='"other"')[0] == 412
 
 
+def test_an_empty_upload_gets_the_100_continue_that_botocore_needs(c):
+    with socket.create_connection(("127.0.0.1", c.peers[0].http)) as link:
+        link.sendall(b"PUT /v1/files/empty/f HTTP/1.1\r\nHost: localhost\r\n"
+                     b"Expect: 100-continue\r\nContent-Length: 0\r\n\r\n")
+        with link.makefile("rb") as reply:
+            assert [reply.readline()[:12] for _ in range(3)] == [
+                b"HTTP/1.1 100", b"\r\n", b"HTTP/1.1 201"]
+
+
 def test_one_of_several_clients_creates_a_file(c):
     def create(i):
         return c.api("/v1/files/race/f", "PUT", LARGE[i:MIB * (i % 2) + 99], peer=i % 3,

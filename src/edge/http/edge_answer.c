@@ -26,13 +26,18 @@ void edge_conn_finish(struct edge_conn *conn, struct edge_answer *answer, bool i
     edge_conn_continue(conn);
 }
 
+void edge_conn_put_continue(struct edge_conn *conn)
+{
+    (void)buffer_append(&conn->output, "HTTP/1.1 100 Continue\r\n\r\n", 25);
+}
+
 void edge_conn_continue(struct edge_conn *conn)
 {
     if (!http_conn(conn)->wants_continue || conn->ring.head != conn->number)
         return;
     http_conn(conn)->wants_continue = false;
     if (conn->phase == PHASE_BODY)
-        (void)buffer_append(&conn->output, "HTTP/1.1 100 Continue\r\n\r\n", 25);
+        edge_conn_put_continue(conn);
 }
 
 void edge_conn_refuse(struct edge_conn *conn, uint32_t number, const struct edge_fault *fault,

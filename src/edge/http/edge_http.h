@@ -13,6 +13,7 @@
 void edge_conn_answer(struct edge_conn *conn, uint32_t number, struct edge_answer *answer,
                       size_t size);
 void edge_conn_finish(struct edge_conn *conn, struct edge_answer *answer, bool is_more);
+void edge_conn_put_continue(struct edge_conn *conn);
 /* edge_conn_continue sends the 100 Continue that is owed, unless earlier responses are missing. */
 void edge_conn_continue(struct edge_conn *conn);
 /* edge_conn_refuse answers a request with a problem, and stops reading if `is_closing`.

@@ -72,6 +72,10 @@ void edge_transfer_begin(struct edge_conn *conn, const struct edge_head *head)
     slot->transfer->is_body_complete = conn->phase != PHASE_BODY;
     slot->transfer->expects_continue =
         head->seen[EDGE_FIELD_EXPECT] && !head->is_http10 && edge_conn_unread(conn).size == 0;
+    /* HTTP needs no 100 for an empty body, but without one botocore misreads the next response. */
+    if (slot->transfer->expects_continue && slot->transfer->is_body_complete &&
+        conn->ring.head == conn->number)
+        edge_conn_put_continue(conn);
     transfer_schedule(conn, slot);
 }
 
