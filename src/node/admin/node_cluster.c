@@ -121,7 +121,7 @@ void node_query_cluster(struct node *node, struct result *result)
                        ? node->too_old
                        : (struct label){0},
         .is_split = node->now < node->split_until,
-        .key_id_seen = node->key_state->seen,
+        .key_id_seen = node->now < node->key_state->seen_until ? node->key_state->seen : 0,
         .key_id_ours = node->keyring.keys[0].id,
         .key_from = node->key_state->from};
     result->view.digest = node_digest(node);

@@ -148,6 +148,7 @@ void node_keys_tick(struct node *node)
 void node_keys_foreign(struct node *node, uint16_t key_id, const struct address *from)
 {
     node->key_state->seen = key_id;
+    node->key_state->seen_until = node->now + INSTANT_S(60);
     node->key_state->from = *from;
     metric_add(&node->metrics, METRIC_DROP_UNKNOWN_KEY, 1);
 }

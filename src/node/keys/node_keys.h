@@ -16,7 +16,8 @@ struct node_keys {
         uint32_t round;
     } askers[NODE_KEYS_ASKERS];
     uint32_t asker_count;
-    uint64_t seen; /* a key id that somebody used and we lack */
+    uint64_t seen;      /* a key id that another peer has used, and this one lacks */
+    instant seen_until; /* when it is no longer reported */
     struct address from;
 };
 
