@@ -113,8 +113,10 @@ bool node_values_show(struct node *node, struct node_group *group);
 /* Returns the name that an archived row has in this cluster (node_restore_name.c). */
 struct slice node_restore_name(struct node *node, const struct row *row);
 
-/* --- node_restore_counter.c */
+/* --- node_restore_crdt.c */
 
+/* Returns true if a set or map is in the way, and the task starts again once that is deleted. */
+bool node_restore_deletes_collection(struct node *node, struct node_task *child);
 /* Called when a row has been written. Returns true if it is a counter, which is then read again. */
 bool node_restore_counter_rereads(struct node *node, struct node_task *child,
                                   struct slice archived);

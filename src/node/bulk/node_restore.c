@@ -519,7 +519,8 @@ static void restore_decide(struct node *node, struct node_task *child,
             restore_propose(node, child);
         return;
     }
-    if (child->row.first_stamp != 0 && !node_restore_counter_repeats(node, child))
+    if (child->row.first_stamp != 0 ? !node_restore_counter_repeats(node, child)
+                                    : node_restore_deletes_collection(node, child))
         return;
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))

@@ -2,6 +2,7 @@
 #include "gc_net.h"
 #include "strong/strong_net.h"
 #include "net.h"
+#include "rows.h"
 
 static struct node *node;
 
@@ -140,5 +141,34 @@ TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
     gc_flush(net, 0);
     assert_int_equal(net->reply.ticket, asked);
     assert_int_equal(net->reply.status, STATUS_FOREIGN);
+    net_delete(net);
+}
+
+TEST(test_S8_a_value_that_replaces_a_set_removes_its_members)
+{
+    static const char member[] = "k\0\3m";
+    const struct crdt_value value = {.kind = CRDT_VALUE, .body = slice_text("v"), .body_size = 1};
+    struct net *net = net_formed(3, 3);
+    struct op op = net_op(OP_UPDATE, "", NULL);
+    struct row row = {.ns = op.ns, .name = slice_text("k")};
+    static struct crdt_object object;
+    uint8_t bytes[128], rows[256];
+    struct writer out = writer_over(rows, sizeof(rows));
+
+    op.key = slice_of(member, sizeof(member) - 1);
+    op.kv.update = (uint8_t)TYPE_SET;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(crdt_object_write(&object, NULL, 7, 100, &value), STATUS_OK);
+    row.object = encoded(&object, writer_over(bytes, sizeof(bytes)));
+    row_write(&out, &row);
+    assert_int_equal(net_do(net, 1,
+                            &(struct op){.kind = OP_RESTORE,
+                                         .restore = {.rows = writer_done(&out), .replace_id = 5}})
+                         ->status,
+                     STATUS_OK);
+    assert_string_equal(net_value(net, 2, "k")->bodies[0], "v");
+    op.kind = OP_GET;
+    op.kv.update = 0;
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_MISSING);
     net_delete(net);
 }

@@ -155,13 +155,16 @@ TEST(test_concurrent_rollbacks_to_different_times_do_not_add_up_a_counter)
     increment(net, 0, "a/n");
     for (unsigned i = 0; i < 2; i++)
         times[i] = history_moment(net);
-    increment(net, 0, "a/n");
-    increment(net, 0, "a/n");
-    for (unsigned i = 0; i < 2; i++) {
-        op.at = times[i];
-        (void)net_ask(net, i, &op);
+    net->delay_ms = 10;
+    for (unsigned lead_ms = 0; lead_ms < 60; lead_ms += 10) { /* with some, the writes cross */
+        increment(net, 0, "a/n");
+        increment(net, 0, "a/n");
+        for (unsigned i = 0; i < 2; i++) {
+            op.at = times[i];
+            (void)net_ask(net, 1 - i, &op);
+            net_run(net, i == 0 ? lead_ms : 2000);
+        }
+        assert_int_equal(history_do(net, OP_GET, "eventual", "a/n", 0)->number, 1);
     }
-    net_run(net, 2000);
-    assert_int_equal(history_do(net, OP_GET, "eventual", "a/n", 0)->number, 1);
     net_delete(net);
 }

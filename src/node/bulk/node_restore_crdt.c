@@ -1,0 +1,84 @@
+/* node_restore_crdt.c: the cases in which replacing a row of an eventual key takes more than one
+ * write. In each, node->object_a is the present row and node->object_b the archived one. */
+#include "node_bulk_impl.h"
+
+#define PAUSE_MAX_US INSTANT_MS(50)
+
+/* --- sets and maps. Their elements would outlive a root that is replaced by another type. */
+
+static void collection_deleted(struct node *node, struct node_task *deletion,
+                               const struct node_outcome *outcome)
+{
+    struct node_task *child = node_task_find(node, deletion->parent);
+
+    node_task_end(node, deletion);
+    if (child && outcome->status == STATUS_OK)
+        node_task_pause(node, child);
+    else if (child)
+        node_restore_ended(node, child, outcome->status);
+}
+
+bool node_restore_deletes_collection(struct node *node, struct node_task *child)
+{
+    unsigned types =
+        crdt_object_types(&node->object_a) & ~crdt_object_types(&node->object_b) & CRDT_ROOT_TYPES;
+    struct op op = {
+        .kind = OP_DELETE,
+        .ns = child->op.ns,
+        .key = child->op.key,
+        .writer = child->op.writer,
+        .kv = {.only_type = types >> TYPE_SET & 1 ? TYPE_SET : TYPE_MAP, .is_multi_row = true}};
+    struct node_task *deletion;
+
+    if (types == 0 || !child->op.restore.replace_id || store_name_is_element(child->op.key))
+        return false;
+    deletion = node_own_task(node, &op, child->deadline);
+    if (!deletion) {
+        node_task_pause(node, child);
+        return true;
+    }
+    node_task_child(deletion, collection_deleted, child->id, 0);
+    node_group_begin(node, deletion);
+    return true;
+}
+
+/* --- counters. Concurrent rollbacks to different times write a counter under different actors, so
+ * its totals add up. Each therefore reads the row again after its write. The last one to finish
+ * sees both writes, and replaces them. */
+
+static unsigned counter_totals(const struct crdt_object *object, uint64_t before)
+{
+    unsigned count = 0;
+
+    for (uint16_t i = 0; i < object->value_count; i++)
+        count += object->values[i].kind == CRDT_COUNTER && object->values[i].stamp < before;
+    return count;
+}
+
+bool node_restore_counter_rereads(struct node *node, struct node_task *child, struct slice archived)
+{
+    if (!child->op.restore.replace_id || !node_history_is_on(node, child->op.ns) ||
+        crdt_object_decode(archived, &node->object_b) != STATUS_OK ||
+        crdt_order_is_closed(&node->object_b) || counter_totals(&node->object_b, UINT64_MAX) == 0)
+        return false;
+    blob_drop(&child->object);
+    child->object = blob_keep(archived);
+    if (child->row.first_stamp == 0)
+        child->row.first_stamp = child->row.read_stamp;
+    child->row.is_read = false;
+    node_task_pause_for(node, child, 0);
+    return true;
+}
+
+/* Totals that clients have written since the restore began do not count. */
+bool node_restore_counter_repeats(struct node *node, struct node_task *child)
+{
+    if (counter_totals(&node->object_a, child->row.first_stamp) <=
+        counter_totals(&node->object_b, UINT64_MAX))
+        node_restore_ended(node, child, STATUS_OK);
+    else if (prng_chance(&node->prng, 1, 2)) /* or two rollbacks would collide again */
+        node_task_pause_for(node, child, prng_below(&node->prng, PAUSE_MAX_US));
+    else
+        return true;
+    return false;
+}
