@@ -307,6 +307,17 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
 
 /* --- all keys */
 
+static void convert_note_siblings(const json_t *item)
+{
+    const json_t *key = json_object_get(item, "key");
+
+    flockfile(stderr);
+    fputs("warning: only the newest of its conflicting values is copied: ", stderr);
+    cli_plain(stderr, slice_of(json_string_value(key), json_string_length(key)), false);
+    fputc('\n', stderr);
+    funlockfile(stderr);
+}
+
 static int convert_key(struct convert *convert, const json_t *item)
 {
     const char *type = json_string_value(json_object_get(item, "type"));
@@ -317,6 +328,9 @@ static int convert_key(struct convert *convert, const json_t *item)
                       "the empty key cannot be addressed over HTTP; use `gossamer redis copy`");
         return CLI_DONE;
     }
+    if ((!type || strcmp(type, "value") == 0) &&
+        json_integer_value(json_object_get(item, "siblings")) > 1)
+        convert_note_siblings(item);
     if (!type || strcmp(type, "value") == 0)
         return convert_value(convert, item);
     if (strcmp(type, "counter") == 0 || strcmp(type, "set") == 0 || strcmp(type, "map") == 0)

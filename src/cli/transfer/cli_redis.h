@@ -23,8 +23,9 @@ struct copy_link {
 /* Two servers, and what has become of the keys of one. */
 struct copy {
     struct copy_link *old, *new;
-    bool is_apart, is_same; /* it has shown that they have other data, or the same */
-    bool needs_password;    /* the new server has replied NOAUTH */
+    bool is_apart, is_same;   /* it has shown that they have other data, or the same */
+    bool needs_password;      /* the new server has replied NOAUTH */
+    long long default_ttl_ms; /* that the new server gives to new keys; not positive: none */
     unsigned long copied;
     json_t *left; /* {"key", "why"} each: what stays behind */
 };

@@ -62,6 +62,7 @@ struct copy_key {
     bool is_begun;               /* `to` is ours: something has been sent there */
     bool is_in_place;            /* RENAME was refused */
     long long ttl_ms;
+    double began_s;          /* when its first page was sent */
     char from[COPY_ID_SIZE]; /* where the next page begins; empty: at the first */
     size_t rank;
     unsigned items, sent, tries;
@@ -108,7 +109,7 @@ static void key_leave(struct copy *copy, struct copy_key *key, const char *why)
 static void key_probe(struct copy *copy, struct copy_key *key)
 {
     uint64_t number = 0;
-    redisReply *seen = NULL;
+    redisReply *seen = NULL, *ttl;
     struct slice probe;
     unsigned tries = 0;
 
@@ -117,6 +118,10 @@ static void key_probe(struct copy *copy, struct copy_key *key)
     do {
         cli_redis_rest(tries);
         key->why[0] = 0;
+        freeReplyObject(cli_redis_ask(copy->new, key->why, "SET %b 1", probe.data, probe.size));
+        ttl = cli_redis_ask(copy->new, key->why, "PTTL %b", probe.data, probe.size);
+        copy->default_ttl_ms = !ttl ? 0 : ttl->integer == TTL_GONE ? 1 : ttl->integer;
+        freeReplyObject(ttl);
         freeReplyObject(
             cli_redis_ask(copy->new, key->why, "SET %b 1 PX 60000", probe.data, probe.size));
         seen = cli_redis_ask(copy->old, key->why, "EXISTS %b", probe.data, probe.size);
@@ -215,6 +220,8 @@ static void key_write_value(const struct copy *copy, struct copy_key *key, const
 /* Sends what was read. Returns whether there is more. */
 static bool key_write_page(const struct copy *copy, struct copy_key *key, const redisReply *page)
 {
+    if (!key->from[0])
+        key->began_s = cli_now_s();
     if (!key->from[0] && key->kind->way != WAY_VALUE) {
         key_say(copy, key, "DEL", 0);
         key->is_begun = true;
@@ -380,6 +387,16 @@ static void key_cleared(struct copy *copy, struct copy_key *key)
     }
 }
 
+/* Fails a key that may have expired between two pieces, and was then created again. */
+static void key_check_time(const struct copy *copy, struct copy_key *key)
+{
+    double took_ms = (cli_now_s() - key->began_s) * 1000;
+
+    if (key->is_begun && !key->why[0] && key->stage <= STAGE_END && copy->default_ttl_ms > 0 &&
+        2 * took_ms >= (double)copy->default_ttl_ms)
+        snprintf(key->why, sizeof key->why, "it takes too long for the `ttl` of the target");
+}
+
 /* Tells what comes next. Returns after how many tries it has to rest, 0: it has not. */
 static unsigned key_turn(struct copy *copy, struct copy_key *key)
 {
@@ -422,6 +439,7 @@ static bool keys_round(struct copy *copy, struct copy_key *keys, size_t count)
 
         if (key->stage == STAGE_PAGES && key->next == STAGE_END && key->kind->way == WAY_ENTRY)
             cli_redis_stream(copy, key->name, key->to, key->why);
+        key_check_time(copy, key);
         tries = key->stage == STAGE_OVER ? 0 : key_turn(copy, key);
         rest = tries > rest ? tries : rest;
         key->why[0] = 0;
