@@ -208,6 +208,10 @@ static inline bool op_is_token(const struct dot *fence)
 
 /* --- requests */
 
+/* As kv.expires_ms of a PUT without kv.ttl_ms: the TTL of the namespace does not apply. An older
+ * peer applies it, but with this time as the expiry. */
+#define OP_EXPIRES_NEVER UINT64_MAX
+
 /* Whether a write of an eventual key only changes the expiry of the value that it has read. */
 enum op_retime {
     RETIME_NO,

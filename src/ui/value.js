@@ -16,7 +16,7 @@ export function kept(headers) {
     if (headers.get(name)) fields[name] = headers.get(name);
   return [
     fields,
-    ends ? `?ttl=${Math.max(1, Math.round((new Date(ends) - Date.now()) / 1000))}s` : "",
+    ends ? `?ttl=${Math.max(1, Math.round((new Date(ends) - Date.now()) / 1000))}s` : "?ttl=none",
   ];
 }
 

@@ -209,6 +209,15 @@ TEST_WITH(test_a_changed_value_keeps_its_fields_and_its_time_to_live, find_tool,
     expect_kept();
 }
 
+TEST_WITH(test_a_changed_value_does_not_get_a_later_ttl_of_its_namespace, find_tool, NULL)
+{
+    expect("gossamer set aging/k v; gossamer namespaces set aging ttl=1h;"
+           "VISUAL='echo other >' gossamer edit aging/k && "
+           "curl -si http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/aging/k",
+           0, "other");
+    assert_null(strstr(said, "Gossamer-Expires"));
+}
+
 /* --- at a terminal */
 
 static void expect_shown(const char *line, unsigned columns, const char *text)
@@ -360,6 +369,28 @@ static void expect_same(const char *const *commands)
 }
 
 #define COMMANDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+TEST_WITH(test_keepttl_does_not_add_the_ttl_of_an_eventual_namespace, find_servers, NULL)
+{
+    int client = redis_connect(copy_ports[0]);
+
+    write_all(client, COMMANDS("SELECT later", "SET k 1"));
+    expect("gossamer namespaces set later ttl=1h", 0, "");
+    write_all(client, COMMANDS("SET k 2 KEEPTTL"));
+    assert_string_equal(redis_ask(client, "TTL k"), ":-1\r\n");
+    close(client);
+}
+
+/* The list takes 1,000 synced writes in a row. */
+TEST_WITH(test_redis_copy_skips_a_key_that_could_expire_on_the_way, find_servers, NULL)
+{
+    for (unsigned i = 0; i < 40; i++)
+        write_all(old, COMMANDS("EVAL local~t={}for~i=1,5000~do~t[i]=i~end~"
+                                "return~redis.call('rpush',KEYS[1],unpack(t)) 1 long"));
+    expect("gossamer namespaces set to ttl=1s", 0, "");
+    expect_copy("", 8, "too long for the `ttl`");
+    expect("gossamer namespaces set to ttl=none", 0, "");
+}
 
 /* What Redis clients see at both servers after it. */
 TEST_WITH(test_redis_copy, find_servers, NULL)

@@ -131,14 +131,14 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
                     error.column);
 }
 
-/* Writes the parameter for what a value has left of its life, by the clock of the peer. */
+/* Writes the parameter for the remaining TTL of a value, by the clock of the peer. */
 static void edit_ttl(const struct cli_reply *reply, char query[40])
 {
     const int64_t least = TTL_MIN_MS / 1000, most = TTL_MAX_MS / 1000;
     struct tm ends = {0}, now = {0};
     int64_t left;
 
-    query[0] = 0;
+    snprintf(query, 40, "%s", reply->status == 0 ? "" : "?ttl=none");
     if (!strptime(reply->expires, "%Y-%m-%dT%H:%M:%S", &ends))
         return;
     left = timegm(&ends) -
@@ -152,7 +152,7 @@ static void edit_ttl(const struct cli_reply *reply, char query[40])
 int cli_rewrite(const struct cli *cli, const struct cli_request *request, const char *etag,
                 const char *done)
 {
-    char path[CLI_URL_MAX + 40], query[40];
+    char path[CLI_URL_MAX + 40], query[40] = "";
     struct cli_request asked = {.method = "HEAD", .path = path};
     struct cli_reply old = {0}, reply = {0};
     int code = CLI_DONE;
@@ -170,6 +170,11 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
         asked = *request;
         asked.path = path;
         asked.fields = old.kept;
+        code = cli_ask(cli, &asked, &reply);
+    }
+    if (code == CLI_DONE && reply.status == 400 && strcmp(query, "?ttl=none") == 0) {
+        cli_reply_close(&reply); /* version 0.1.0 refuses that parameter */
+        asked.path = request->path;
         code = cli_ask(cli, &asked, &reply);
     }
     if (code == CLI_DONE && (old.status == 404 || reply.status == 412))

@@ -128,7 +128,13 @@ static bool edge_kv_return(struct edge_call *call)
 /* What a body is stored with: how long, and its fields. */
 static bool edge_kv_meta(struct edge_call *call)
 {
-    if (!edge_query_ttl(call, &call->op->kv.ttl_ms) || !edge_meta_encode(call, &call->slot->meta))
+    struct slice ttl;
+
+    if (edge_query_get(call, "ttl", &ttl) && slice_equal(ttl, slice_text("none")))
+        call->op->kv.expires_ms = OP_EXPIRES_NEVER;
+    else if (!edge_query_ttl(call, &call->op->kv.ttl_ms))
+        return false;
+    if (!edge_meta_encode(call, &call->slot->meta))
         return false;
     call->op->kv.meta = call->slot->meta;
     call->slot->md5 = edge_call_copy(call, call->head->fields[EDGE_FIELD_CONTENT_MD5]);

@@ -345,6 +345,7 @@ struct modify_plan {
     int64_t at_ms;             /* PUT: when it ends, 0: never */
     unsigned unit;             /* how that was said: an option, 0: it ended then before */
     struct slice context, meta, body;
+    bool stays_permanent; /* KEEPTTL has found a key without an expiry */
 };
 
 static const struct modify_rule *modify_rule(const struct resp_call *call)
@@ -418,6 +419,8 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
         op->kv.event = plan.at_ms ? KEY_EVENT_EXPIRE : KEY_EVENT_PERSIST;
     else if (is_put && !plan.unit)
         op->kv.event = KEY_EVENT_SET; /* a TTL that is kept causes no event */
+    if (is_put && plan.stays_permanent)
+        op->kv.expires_ms = OP_EXPIRES_NEVER;
     if (plan.is_typed && is_put) {
         op->kind = OP_UPDATE;
         op->kv.update = UPDATE_EXPIRY;
@@ -502,6 +505,7 @@ static void modify_decide(struct resp_call *call, const struct modify_rule *rule
         if ((options.has & (plan->is_there ? OPTION_NX : OPTION_XX)) == 0)
             plan->change = PLAN_PUT;
         plan->at_ms = options.has & OPTION_KEEPTTL ? ends : at_ms;
+        plan->stays_permanent = (options.has & OPTION_KEEPTTL) && plan->is_there && ends == 0;
     } else if (!plan->is_there) {
         return;
     } else if (rule->kind == MODIFY_TAKE) {

@@ -38,7 +38,8 @@ void node_space_complete(const struct node *node, struct op *op)
     node_space_settings(node, op->ns, &settings);
     if (op->consistency == CONSISTENCY_DEFAULT)
         op->consistency = (enum consistency)settings.consistency;
-    if (op->kind == OP_PUT && op->kv.ttl_ms == 0 && !op->kv.retime) /* PERSIST */
+    if (op->kind == OP_PUT && op->kv.ttl_ms == 0 && !op->kv.retime && /* PERSIST */
+        op->kv.expires_ms != OP_EXPIRES_NEVER)
         op->kv.ttl_ms = settings.ttl_ms;
     if (op->sloppy == SLOPPY_DEFAULT)
         op->sloppy = settings.sloppy;
