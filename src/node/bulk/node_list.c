@@ -186,8 +186,8 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
     else if (task->list.is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
-    else
-        return false;
+    else /* it may have begun when no other peer could be asked for the time */
+        return status == STATUS_OK && task->kind == TASK_CLIENT && node_clock_holds(node, task);
     return true;
 }
 
