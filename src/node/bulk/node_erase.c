@@ -195,6 +195,8 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     if (!node_erase_is_due(node, group) ||
         (group->sum.status == STATUS_OK && group->stage == GROUP_DONE))
         return false;
+    if (group->is_root_sent && !group->is_root_deleted && !parent->done)
+        return false;   /* a job could not find out whether this request counts the key */
     if (parent->done) { /* it is one of a job, which does it again */
         node->erase->moved = node->now;
         return false;
