@@ -110,6 +110,8 @@ void node_values_scanned(struct node *node, struct node_group *group, uint32_t p
 bool node_values_step(struct node *node, struct node_group *group);
 bool node_values_show(struct node *node, struct node_group *group);
 
+/* Returns the row at an offset in the body of an OP_RESTORE (node_restore.c). */
+struct row node_restore_row_at(const struct node_task *task, uint32_t offset);
 /* Returns the name that an archived row has in this cluster (node_restore_name.c). */
 struct slice node_restore_name(struct node *node, const struct row *row);
 
@@ -118,8 +120,7 @@ struct slice node_restore_name(struct node *node, const struct row *row);
 /* Returns true if a set or map is in the way, and the task starts again once that is deleted. */
 bool node_restore_deletes_collection(struct node *node, struct node_task *child);
 /* Called when a row has been written. Returns true if it is a counter, which is then read again. */
-bool node_restore_counter_rereads(struct node *node, struct node_task *child,
-                                  struct slice archived);
+bool node_restore_counter_rereads(struct node *node, struct node_task *child);
 /* Called with the result of that read in object_a, and the archived row in object_b. Returns true
  * if the row must be written again now. Otherwise the task has ended, or will read again. */
 bool node_restore_counter_repeats(struct node *node, struct node_task *child);

@@ -195,12 +195,12 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     if (!node_erase_is_due(node, group) ||
         (group->sum.status == STATUS_OK && group->stage == GROUP_DONE))
         return false;
-    if (group->is_root_sent && !group->is_root_deleted && !parent->done)
-        return false;   /* a job could not find out whether this request counts the key */
     if (parent->done) { /* it is one of a job, which does it again */
         node->erase->moved = node->now;
         return false;
     }
+    if (group->is_root_sent && !group->is_root_gone)
+        return false; /* a job could not find out whether this request counts the key */
     op.kind = OP_ERASE;
     /* If the request has deleted the root itself, the job must not ask whether that counts. */
     op.erase = (struct op_erase){.context = parent->op.kv.context,

@@ -163,7 +163,7 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
             sum->is_created = group_was_absent(node, op, outcome);
         else if (group->stage == GROUP_SWEEP && op->kind != OP_SCAN && outcome->total > 0)
             sum->is_created &= outcome->is_created;
-        group->is_root_deleted |= group->is_root_sent && op->kind == OP_DELETE;
+        group->is_root_gone |= group->is_root_sent && op->kind == OP_DELETE;
         group->oks += op->kind == OP_UPDATE || op->kind == OP_DELETE;
         if (outcome->total > 0) {
             if (sum->total == 0 || outcome->acks < sum->acks)

@@ -35,7 +35,7 @@ static bool restore_has_pages(struct node *node, const struct row *row)
            node_value_has_chunks(node, object);
 }
 
-static struct row restore_row_at(const struct node_task *task, uint32_t offset)
+struct row node_restore_row_at(const struct node_task *task, uint32_t offset)
 {
     struct reader in = reader_over(
         slice_of(task->op.restore.rows.data + offset, task->op.restore.rows.size - offset));
@@ -100,7 +100,8 @@ static void restore_show_kept(struct node *node, const struct node_task *task,
     struct result_item *items = effects_alloc(node->fx, count * sizeof(*items) + 1);
 
     for (uint32_t i = 0; i < count; i++) {
-        struct row row = restore_row_at(task, (uint32_t)bytes_load_u64(task->object->data + 8 * i));
+        struct row row =
+            node_restore_row_at(task, (uint32_t)bytes_load_u64(task->object->data + 8 * i));
 
         items[i] = (struct result_item){.ns = effects_copy(node->fx, row.ns),
                                         .key = effects_copy(node->fx, row.name)};
@@ -146,7 +147,7 @@ static void restore_fill(struct node *node, struct node_task *task)
     task->restore.is_filling = true;
     while (task->restore.status == STATUS_OK && task->restore.open < restore_room(node) &&
            task->restore.used < task->op.restore.rows.size) {
-        struct row row = restore_row_at(task, task->restore.used);
+        struct row row = node_restore_row_at(task, task->restore.used);
         struct op op = {.kind = OP_RESTORE, .consistency = task->op.consistency};
         struct node_task *child;
 
@@ -543,15 +544,6 @@ static void restore_decide(struct node *node, struct node_task *child,
         restore_leave(node, child, is_live && plan.step == RESTORE_KEEP);
 }
 
-static bool restore_rereads(struct node *node, struct node_task *child)
-{
-    const struct node_task *task =
-        child->row.is_carried ? NULL : node_task_find(node, child->origin);
-
-    return task && node_restore_counter_rereads(
-                       node, child, restore_row_at(task, (uint32_t)child->request).object);
-}
-
 void node_restore_done(struct node *node, struct node_task *child, const struct quorum_output *done)
 {
     enum status status = done->status;
@@ -564,7 +556,7 @@ void node_restore_done(struct node *node, struct node_task *child, const struct 
         node_task_pause(node, child);
     else if (status == STATUS_OK && child->step == STEP_READ)
         restore_decide(node, child, done);
-    else if (status == STATUS_OK && restore_rereads(node, child))
+    else if (status == STATUS_OK && node_restore_counter_rereads(node, child))
         return;
     else if (status != STATUS_CONFLICT || !restore_is_ordered(node, child))
         node_restore_ended(node, child, status);

@@ -1,5 +1,6 @@
 /* node_restore_crdt.c: the cases in which replacing a row of an eventual key takes more than one
  * write. In each, node->object_a is the present row and node->object_b the archived one. */
+#include "rows.h"
 #include "node_bulk_impl.h"
 
 #define PAUSE_MAX_US INSTANT_MS(50)
@@ -55,10 +56,15 @@ static unsigned counter_totals(const struct crdt_object *object, uint64_t before
     return count;
 }
 
-bool node_restore_counter_rereads(struct node *node, struct node_task *child, struct slice archived)
+bool node_restore_counter_rereads(struct node *node, struct node_task *child)
 {
-    if (!child->op.restore.replace_id || !node_history_is_on(node, child->op.ns) ||
-        crdt_object_decode(archived, &node->object_b) != STATUS_OK ||
+    const struct node_task *task = node_task_find(node, child->origin);
+    struct slice archived;
+
+    if (!child->op.restore.replace_id || !node_history_is_on(node, child->op.ns) || !task)
+        return false;
+    archived = node_restore_row_at(task, (uint32_t)child->request).object;
+    if (crdt_object_decode(archived, &node->object_b) != STATUS_OK ||
         crdt_order_is_closed(&node->object_b) || counter_totals(&node->object_b, UINT64_MAX) == 0)
         return false;
     blob_drop(&child->object);
