@@ -13,7 +13,8 @@
 #include "node_strong_impl.h"
 
 #define RESERVED_US INSTANT_MS(100) /* for a waiter to act, in a LAN */
-#define BACKLOG_SIZE 512u           /* bytes of a list from which waiters may share a reservation */
+#define SLACK_MAX_US INSTANT_S(2)
+#define BACKLOG_SIZE 512u /* bytes of a list from which waiters may share a reservation */
 #define MISSES_MAX 8u
 #define TICKETS_PER_MS 1024u
 #define GROUP_SLOTS 64u /* if two groups share a slot, more waiters are woken than necessary */
@@ -21,6 +22,13 @@
 static struct node_task *queue_task(struct list *link)
 {
     return list_entry(link, struct node_task, in_load);
+}
+
+/* Returns until when a waiter may keep the others waiting. The slack is limited, because a peer
+ * that has just stalled measures a latency of seconds. */
+static instant queue_claim_expiry(struct node *node)
+{
+    return node->now + RESERVED_US + instant_min(node_txn_slack(node), SLACK_MAX_US);
 }
 
 static bool queue_is_empty_key(const struct node *node, const struct crdt_object *object)
@@ -63,7 +71,7 @@ static void queue_reserve(struct node *node, struct node_task *round, const stru
     round->round.reserved = (struct round_reservation){
         .ticket = wait->ticket,
         .name = wait->name,
-        .until = node->now + RESERVED_US + node_txn_slack(node),
+        .until = queue_claim_expiry(node),
         .is_shared = wait->flags & TICKET_SHARES,
         .is_open = wait->flags & TICKET_DEFERS,
         /* The requests of an older peer carry no ticket, so the next change counts as its own. */
@@ -80,8 +88,7 @@ static void queue_expect(struct node *node, struct task_round *round, uint64_t n
         if (round->renewals[i].until <= node->now || round->renewals[i].ticket > last->ticket)
             last = &round->renewals[i];
     if (last->until <= node->now || last->ticket > number)
-        *last =
-            (struct round_renewal){number, name, node->now + RESERVED_US + node_txn_slack(node)};
+        *last = (struct round_renewal){number, name, queue_claim_expiry(node)};
 }
 
 static void queue_note_return(struct task_round *round, uint64_t number)
@@ -138,7 +145,7 @@ static void queue_advance_group(struct node *node, struct node_task *round, stru
     if (wait->revision != revision && *slot == wait->group) {
         wait->revision = revision;
         if (wait->check_at == 0)
-            wait->check_at = node->now + RESERVED_US + node_txn_slack(node);
+            wait->check_at = queue_claim_expiry(node);
     }
     if (wait->revision != revision || (wait->check_at != 0 && node->now >= wait->check_at)) {
         *slot = wait->group;
