@@ -72,7 +72,7 @@ static bool retain_may_exist(struct node *node, struct slice head, uint64_t time
 {
     struct node_history *history = &node->history;
 
-    if (!history->newest) {
+    if (!history->newest && node->clocks.is_known) { /* stored rows may be after a wrong clock */
         history->newest = calloc(HISTORY_HEAD_SLOTS, sizeof(*history->newest));
         history->newest_since = node_stamp(node);
     }
