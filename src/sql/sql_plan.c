@@ -317,6 +317,8 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
     }
     for (uint32_t i = 0; plan->has_star && i < plan->input_count; i++)
         *wanted = plan->inputs[i].is_sampled ? *wanted : &plan->inputs[i];
+    if (!statement)
+        (void)sql_fail(engine->error, STATUS_BAD, "the statement is empty");
     if (!*wanted)
         return statement;
     (void)sqlite3_finalize(statement);

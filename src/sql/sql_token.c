@@ -23,7 +23,7 @@ static const char *skip_blanks(const char *at)
     for (;;) {
         const char *end;
 
-        at += strspn(at, " \t\n\f\r");
+        at += strspn(at, " \t\n\v\f\r");
         if (strncmp(at, "\xef\xbb\xbf", 3) == 0)
             at += 3;
         else if (at[0] == '-' && at[1] == '-')
