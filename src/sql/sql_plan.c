@@ -92,8 +92,7 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
                              SQL_COLUMNS_MAX - SQL_BUILT_IN);
 }
 
-/* Fails if SQLite would take the name of a namespace for a table of its own, which is empty. */
-static bool plan_check_reserved(const struct sql_text *text, struct sql_error *error)
+bool sql_plan_check_reserved(const struct sql_text *text, struct sql_error *error)
 {
     static const char *const RESERVED[] = {
         "json_each",          "json_tree",         "split", "sqlite_master", "sqlite_schema",
@@ -524,9 +523,7 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
         for (uint32_t i = 0; i < table->count; i++)
             table->columns[i].is_needed = false;
     }
-    statement = plan_check_reserved(&plan->given, engine->error)
-                    ? plan_prepare(plan, engine, wanted)
-                    : NULL;
+    statement = plan_prepare(plan, engine, wanted);
     if (statement && !plan_name_columns(plan, statement, columns))
         (void)sql_fail_rows(engine->error);
     else if (statement && plan->is_map_reduce)

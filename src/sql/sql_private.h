@@ -451,6 +451,8 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
                               struct buffer *columns, struct sql_input **wanted);
 /* Records that some document of an input has a field. */
 void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field);
+/* Fails if SQLite would take the name of a namespace for a table of its own, which is empty. */
+bool sql_plan_check_reserved(const struct sql_text *text, struct sql_error *error);
 void sql_plan_close(struct sql_plan *plan);
 
 /* --- sql_message.c */

@@ -104,7 +104,7 @@ static bool query_parse(struct query *query)
     for (const struct sql_token *token = plan->given.first; token < plan->given.end; token++)
         plan->has_star |= sql_token_is_star(token) || sql_token_is(token, "natural");
     return query_check_text(&plan->given, error) && query_check_text(&plan->given_reduce, error) &&
-           sql_bind(plan, params, error);
+           sql_bind(plan, params, error) && sql_plan_check_reserved(&plan->given, error);
 }
 
 /* --- gathering */
