@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 BUILD = Path(os.environ.get("BUILD", "build")).resolve()
+RESERVATIONS: list[socket.socket] = []
 
 
 @dataclass
@@ -26,8 +27,15 @@ def wait_until(what: str, condition: Callable[[], object]) -> None:
 
 
 def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return int(server.getsockname()[1])
+    """Reserves a port until the test exits. The kernel assigns a bound port to no other socket,
+    but a server with SO_REUSEADDR can listen on it, because the reservation does not listen."""
+    while True:
+        RESERVATIONS.append(tcp := socket.socket())
+        tcp.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        tcp.bind(("127.0.0.1", 0))
+        with socket.socket(type=socket.SOCK_DGRAM) as udp, contextlib.suppress(OSError):
+            udp.bind(tcp.getsockname())
+            return int(tcp.getsockname()[1])
 
 
 @contextlib.contextmanager
@@ -39,8 +47,7 @@ def daemon(folder: Path, name: str, *settings: str,
     if not key.exists():
         key.touch(0o600)
         key.write_bytes(subprocess.check_output([BUILD / "gossamerd", "keygen"]))
-    with socket.create_server(("127.0.0.1", 0)) as a, socket.create_server(("127.0.0.1", 0)) as b:
-        http, mesh = ports or (a.getsockname()[1], b.getsockname()[1])
+    http, mesh = ports or (free_port(), free_port())
     command = [str(BUILD / "gossamerd"), "--name", name, "--data", str(folder / name),
                "--http", f"127.0.0.1:{http}", "--mesh", f"127.0.0.1:{mesh}"]
     for setting in ("mesh.profile=local", f"node.host={name}", f"mesh.secret_file={key}",

@@ -1,6 +1,7 @@
 """What `write` and `check` share: peers on this machine, the lists programs print, and a reading of
 everything a cluster holds, as lines of text that can be compared."""
 
+import contextlib
 import hashlib
 import http.client
 import json
@@ -20,23 +21,20 @@ PEERS = 3
 NAMESPACES = ["app", "default"]
 SET_NAMESPACES = ["everything", "newest"]  # they have settings of their own
 PATIENCE = 60  # seconds until a loaded machine has started some peers
+RESERVATIONS: list[socket.socket] = []
 
 
 def free_ports(count: int) -> list[int]:
-    """Ports that are free for TCP and UDP; they are given back before a peer takes them."""
-    held = []
+    """Reserves ports that are free for TCP and UDP. A bound socket that does not listen keeps the
+    kernel from assigning the port again, and still lets a peer listen on it."""
     ports: list[int] = []
     while len(ports) < count:
-        tcp = socket.create_server(("127.0.0.1", 0))
-        udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        held += [tcp, udp]
-        try:
+        RESERVATIONS.append(tcp := socket.socket())
+        tcp.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        tcp.bind(("127.0.0.1", 0))
+        with socket.socket(type=socket.SOCK_DGRAM) as udp, contextlib.suppress(OSError):
             udp.bind(tcp.getsockname())
-        except OSError:
-            continue
-        ports.append(tcp.getsockname()[1])
-    for one in held:
-        one.close()
+            ports.append(tcp.getsockname()[1])
     return ports
 
 
