@@ -103,6 +103,7 @@ struct self_record {
 #define FEATURE_COPIES FEATURE_WITNESS       /* reads META_COPY; same release */
 #define FEATURE_LARGE_TXN 65536u /* recovers transactions of more than TXN_PARTS_MAX keys */
 #define FEATURE_RETRY_TEXT FEATURE_LARGE_TXN /* knows struct row_retry; same release */
+#define FEATURE_CHECKSUMS FEATURE_LARGE_TXN  /* restores a DUMP with a checksum; same release */
 #define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                         /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */

@@ -77,6 +77,7 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
     copy->edit = (struct redis_edit){.wall_ms = wall_ms,
                                      .seed = wall_ms,
                                      .default_expiry = default_expiry,
+                                     .has_checksums = redis_dump_has_checksum(dump),
                                      .alloc = copy_allocate,
                                      .context = copy};
     copy->call =

@@ -1,6 +1,7 @@
 /* redis_key.c: commands about a key of any type. */
 #include <stdio.h>
 
+#include "hash.h"
 #include "redis_room.h"
 
 static bool key_is(const struct redis_call *call)
@@ -143,14 +144,23 @@ void redis_cmd_pexpiretime(struct redis_call *call)
     key_tell_end(call, 0, 1);
 }
 
-/* --- values as bytes: "G1" | enum redis_type | body. Other clusters take them, Redis does not. */
+/* --- serialized values, which other clusters can restore, but Redis cannot:
+ *
+ *   "G1" | enum redis_type | body
+ *   "G2" | enum redis_type | body | u64 hash of all earlier bytes */
 
 #define DUMP_SIZE 3u
+
+bool redis_dump_has_checksum(struct slice dump)
+{
+    return dump.size >= DUMP_SIZE + sizeof(uint64_t) && slice_has_prefix(dump, slice_text("G2"));
+}
 
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
 {
     struct slice body = redis_body(call, value);
-    uint8_t *room;
+    struct writer out;
+    size_t size;
 
     if (value->type == REDIS_NONE) {
         reply_null(call);
@@ -161,12 +171,14 @@ void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
         reply_error(call, "ERR the value is too large to read at once: the limit is 8 MiB");
         return;
     }
-    room = redis_room(call, DUMP_SIZE + body.size);
-    memcpy(room, "G1", 2);
-    room[2] = (uint8_t)value->type;
-    if (body.size > 0)
-        memcpy(room + DUMP_SIZE, body.data, body.size);
-    reply_bulk(call, slice_of(room, DUMP_SIZE + body.size));
+    size = DUMP_SIZE + body.size + sizeof(uint64_t);
+    out = writer_over(redis_room(call, size), size);
+    write_slice(&out, slice_text(call->edit->has_checksums ? "G2" : "G1"));
+    write_u8(&out, (uint8_t)value->type);
+    write_slice(&out, body);
+    if (call->edit->has_checksums)
+        write_u64(&out, hash_xxh64(0, out.data, out.size));
+    reply_bulk(call, writer_done(&out));
 }
 
 void redis_cmd_dump(struct redis_call *call)
@@ -208,10 +220,15 @@ static bool key_restore_options(struct redis_call *call, bool *replaces, bool *i
 
 enum redis_type redis_dumped(const struct redis_call *call, struct slice *bytes)
 {
+    bool is_valid = bytes->size >= DUMP_SIZE && slice_has_prefix(*bytes, slice_text("G1"));
     enum redis_type type = REDIS_NONE;
 
-    if (bytes->size >= DUMP_SIZE && memcmp(bytes->data, "G1", 2) == 0 &&
-        bytes->data[2] < REDIS_TYPES)
+    if (redis_dump_has_checksum(*bytes)) {
+        bytes->size -= sizeof(uint64_t);
+        is_valid =
+            bytes_load_u64(bytes->data + bytes->size) == hash_xxh64(0, bytes->data, bytes->size);
+    }
+    if (is_valid && bytes->data[2] < REDIS_TYPES)
         type = (enum redis_type)bytes->data[2];
     *bytes = slice_of(bytes->data + DUMP_SIZE, type ? bytes->size - DUMP_SIZE : 0);
     return type != REDIS_NONE && redis_is_sound(call, type, *bytes) ? type : REDIS_NONE;

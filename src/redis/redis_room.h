@@ -192,6 +192,7 @@ bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts);
  * NONE: it is something else. */
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value);
 enum redis_type redis_dumped(const struct redis_call *call, struct slice *bytes);
+bool redis_dump_has_checksum(struct slice dump);
 
 /* --- redis_aside.c: values beside that of the key */
 struct redis_aside {

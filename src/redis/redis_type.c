@@ -12,6 +12,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .seed = call->seed,
                                .events = call->events,
                                .script_calls = call->script_calls,
+                               .has_checksums = call->has_checksums,
                                .alloc = call->alloc,
                                .context = call->context};
 }

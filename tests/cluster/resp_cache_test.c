@@ -105,6 +105,21 @@ TEST(test_a_string_of_8_mib_replaces_a_list_and_is_returned_whole)
     close(fd);
 }
 
+/* `redis-cli --raw DUMP` appends a newline. A script with two keys runs on copies of them. */
+TEST(test_restore_refuses_a_changed_payload)
+{
+#define SCRIPT "EVAL return~redis.pcall('restore',KEYS[1],0,redis.call('dump',KEYS[1])"
+    static const char refusal[] = "-ERR DUMP payload version or checksum are wrong\r\n";
+    int fd = redis_connect(ports[0]);
+
+    assert_string_equal(redis_ask(fd, "SET d text"), "+OK\r\n");
+    assert_string_equal(redis_ask(fd, SCRIPT "..'x','replace') 1 d"), refusal);
+    assert_string_equal(redis_ask(fd, SCRIPT ":sub(1,-2),'replace') 2 d other"), refusal);
+    assert_string_equal(redis_ask(fd, SCRIPT ",'replace') 2 d other"), "+OK\r\n");
+    assert_string_equal(redis_ask(fd, "GETDEL d"), "$4\r\ntext\r\n");
+    close(fd);
+}
+
 /* Asking for the list would be a use of it, so this counts the keys. */
 static bool has_two_keys(void *context)
 {
