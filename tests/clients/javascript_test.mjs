@@ -24,6 +24,21 @@ function spoil(...fates) {
 }
 
 const tests = {
+  async "a large file counts as absent"() {
+    const put = async (path, body) => assert.ok((await fetch(peers[0] + path, { method: "PUT", body })).ok);
+    await put("/v1/namespaces/js-bucket", '{"conflict": "strong"}');
+    const bucket = new Store("js-bucket", { peers: peers.slice(0, 1) });
+    await bucket.put("a", "1");
+    let isReplaced = false;
+    for await (const pair of bucket.watch()) {
+      if (!isReplaced) await put("/v1/files/js-bucket/a", new Uint8Array(2e6));
+      isReplaced = true;
+      if (pair[1] === null) break;
+      assert.deepEqual(pair, ["a", "1"]);
+    }
+    assert.equal((await bucket.items().next()).done, true);
+  },
+
   async "values come back as they went, under any key"() {
     for (const key of ["a", "a b/ü?%#+&", "/slash//"])
       for (const value of ["", "grüße", "x".repeat(100000)]) {

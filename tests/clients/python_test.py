@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 import unittest
+import urllib.request
 from collections.abc import Iterator
 from unittest import mock
 
@@ -206,6 +207,20 @@ class ClientTest(unittest.TestCase):
                 Store("python", PEERS).put("late/a", "1")
 
         self.assertEqual(next(Late("python", PEERS).watch("late/")), ("late/a", b"1"))
+
+    def test_a_large_file_counts_as_absent(self) -> None:
+        def put(path: str, body: bytes) -> None:
+            request = urllib.request.Request(PEERS[0] + path, body, method="PUT")
+            urllib.request.urlopen(request).close()
+
+        put("/v1/namespaces/bucket", b'{"conflict": "strong"}')
+        store = Store("bucket", PEERS[:1])
+        store.put("a", "1")
+        changes = store.watch()
+        self.assertEqual(next(changes), ("a", b"1"))
+        put("/v1/files/bucket/a", bytes(2_000_000))
+        self.assertEqual(next(pair for pair in changes if pair != ("a", b"1")), ("a", None))
+        self.assertEqual(list(store.items()), [])
 
     def test_a_watch_tells_what_there_is_and_what_changes_even_when_its_peer_dies(self) -> None:
         desk = Store("python", PEERS[:1])

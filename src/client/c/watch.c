@@ -35,16 +35,29 @@ static struct gossamer_bytes watch_key(const json_t *item)
     return key;
 }
 
-/* Tells a key, whose value may have to be asked for. */
+static void watch_tell_gone(struct watch *watch, const char *key)
+{
+    const struct gossamer_bytes none = {NULL, 0};
+
+    if (json_object_del(watch->known, key) == 0)
+        watch->is_over = !watch->hear(watch->context, key, &none);
+}
+
+/* Reports a key and its value. A key without a plain value, such as a large file, counts as absent.
+ */
 static void watch_tell(struct watch *watch, const char *key, const json_t *item, bool is_single)
 {
     const char *type = json_string_value(json_object_get(item, "type"));
+    const char *media = json_string_value(json_object_get(item, "content_type"));
     const json_t *data = json_object_get(item, "data");
     const char *base64 = json_string_value(json_object_get(item, "data_b64"));
     struct gossamer_bytes value = {NULL, 0};
 
-    if (!type || strcmp(type, "value") != 0)
+    if (!type || strcmp(type, "value") != 0 ||
+        (media && strcmp(media, "application/vnd.gossamer.manifest") == 0)) {
+        watch_tell_gone(watch, key);
         return;
+    }
     if (is_single)
         value = ask_value(json_string_value(data), json_string_length(data), base64);
     if (!value.data)
@@ -54,14 +67,6 @@ static void watch_tell(struct watch *watch, const char *key, const json_t *item,
         watch->is_over = !watch->hear(watch->context, key, &value);
     }
     gossamer_free(&value);
-}
-
-static void watch_tell_gone(struct watch *watch, const char *key)
-{
-    const struct gossamer_bytes none = {NULL, 0};
-
-    if (json_object_del(watch->known, key) == 0)
-        watch->is_over = !watch->hear(watch->context, key, &none);
 }
 
 /* --- the list */

@@ -108,7 +108,7 @@ export class Store {
     for (let next = ""; next !== null; ) {
       const page = await this.#page(prefix, { values: true, next });
       for (const item of page.items) {
-        if (item.type !== "value") continue;
+        if (!isPlain(item)) continue;
         const key = keyOf(item);
         const value = ((item.siblings ?? 1) === 1 ? this.#data(key, item) : null) ?? (await this.get(key));
         if (value !== null) yield [key, value];
@@ -145,8 +145,10 @@ export class Store {
           continue;
         }
         const key = keyOf(change);
-        if (event === "delete" && known.delete(key)) yield [key, null];
-        if (!["put", "conflict"].includes(event) || change.type !== "value") continue;
+        if (!isPlain(change)) {
+          if (known.delete(key)) yield [key, null];
+          continue;
+        }
         const value = (event === "put" ? this.#data(key, change) : null) ?? (await this.get(key));
         if (value === null) continue;
         known.add(key);
@@ -315,6 +317,10 @@ function keyOf({ key, key_b64: code }) {
     return String.fromCharCode(...Array.from(bytesOf(code), (byte) => (byte < 0x80 ? byte : 0xdc00 + byte)));
   }
 }
+
+/* Whether a listed or changed key has a value that get() returns. */
+const isPlain = (item) =>
+  item.type === "value" && item.content_type !== "application/vnd.gossamer.manifest" && !keyOf(item).startsWith("\0files/");
 
 const escaped = (part) =>
   part.replace(/([\udc80-\udcff])|./gsu, (c, byte) =>

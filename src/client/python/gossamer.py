@@ -182,13 +182,14 @@ class Store:
             raise
 
     def items(self, prefix: str = "") -> Iterator[tuple[str, bytes]]:
-        """Yields (key, value) for each key with `prefix`, in order. CRDTs are skipped."""
+        """Yields (key, value) for each key with `prefix`, in order. CRDTs, Redis collections and
+        large files are skipped."""
         following = ""
         while True:
             path = self._path(prefix=prefix, values="true", next=following)
             page = json.loads(self._ask("GET", path)[2])
             for item in page["items"]:
-                if item["type"] != "value":
+                if not _is_plain(item):
                     continue
                 key = _key(item)
                 value = _data(item) if item.get("siblings", 1) == 1 else None
@@ -214,10 +215,10 @@ class Store:
                     yield from self._all(prefix, known)
                     continue
                 key = _key(change)
-                if event == "delete" and key in known:
+                if not _is_plain(change) and key in known:
                     known.discard(key)
                     yield key, None
-                elif event in ("put", "conflict") and change["type"] == "value":
+                elif _is_plain(change):
                     found = self.get(key) if event == "conflict" else _data(change)
                     found = self.get(key) if found is None else found
                     if found is not None:
@@ -506,6 +507,12 @@ def _key(item: dict[str, str]) -> str:
     """A key in a JSON document. Bytes that are no text become what names of files have for them."""
     code = item.get("key_b64")
     return base64.b64decode(code).decode(errors="surrogateescape") if code else item.get("key", "")
+
+
+def _is_plain(item: dict[str, str]) -> bool:
+    """Returns whether a listed or changed key has a value that get() returns."""
+    return (item.get("type") == "value" and not _key(item).startswith("\0files/")
+            and item.get("content_type") != "application/vnd.gossamer.manifest")
 
 
 def _data(value: dict[str, str]) -> bytes | None:
