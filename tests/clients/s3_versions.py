@@ -184,6 +184,14 @@ def test_a_flush_keeps_the_settings_of_a_bucket_with_versions(c):
         assert c.read("flushed", "k", VersionId=version) == body
 
 
+def test_a_restore_warns_if_it_suspends_versioning(c):
+    for status in ("Suspended", "Enabled"):
+        set_versioning(c, "restored", status)
+        c.tool("backup", c.folder / status, "--ns", "restored")
+        errors = c.tool("restore", c.folder / status, "--replace", "--yes").stderr
+        assert errors.count(b'versioning of the bucket "restored"') == (status == "Suspended")
+
+
 def test_versioning_is_refused_with_eviction(c):
     c.tool("namespaces", "set", "cache", "conflict=strong", "quota_bytes=1GB",
            "eviction=allkeys-lru")

@@ -154,6 +154,19 @@ static void restore_survey_settings(struct restore *restore, struct slice bytes)
     json_decref(list);
 }
 
+/* Warns if a row is a bucket's versioning state, and that state is not "Enabled". */
+static void restore_warn_of_versioning(const struct row *row, const struct crdt_object *object)
+{
+    struct reader in = reader_over(object->value_count ? object->values[0].body : SLICE_NONE);
+
+    if (slice_equal(cli_row_key(row->name), slice_text(FILE_VERSIONING_KEY)) &&
+        row->name.size <= sizeof(FILE_VERSIONING_KEY) && read_u8(&in) != VERSIONING_ENABLED)
+        fprintf(stderr,
+                "warning: versioning of the bucket \"%.*s\" is not enabled in the backup; "
+                "--replace restores that state\n",
+                (int)row->ns.size, (const char *)row->ns.data);
+}
+
 static void restore_survey(void *context, enum archive_kind kind, struct slice bytes)
 {
     static struct crdt_object object;
@@ -183,6 +196,8 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
                          (row.name.size <= cli_row_key(row.name).size + 1 ||
                           row.name.data[cli_row_key(row.name).size + 1] != 0);
         cli_seeded_note(&restore->seeded, row, &object);
+        if (restore->is_replacing)
+            restore_warn_of_versioning(&row, &object);
         if (cli_large_body(row.object).size > 0)
             restore_note_large(restore, &row,
                                json_integer((json_int_t)crdt_order_revision(&object)));
