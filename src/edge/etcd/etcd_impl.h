@@ -149,6 +149,7 @@ enum etcd_error {
     ETCD_KEY_MISSING,
     ETCD_FULL,
     ETCD_NO_SPACE,
+    ETCD_NO_NAMESPACE,
     ETCD_OTHER_KEYS,
     ETCD_OTHER_TYPE,
     ETCD_NO_AUTH,

@@ -30,6 +30,9 @@ static const struct {
                    "1000 leases and 256 KiB for clients of etcd"},
     [ETCD_NO_SPACE] = {429, CODE_EXHAUSTED,
                        "etcdserver: mvcc: database space exceeded: the disks are full"},
+    [ETCD_NO_NAMESPACE] = {429, CODE_EXHAUSTED,
+                           "the namespace for etcd clients cannot be created: at most 256 "
+                           "namespaces can have settings"},
     [ETCD_OTHER_KEYS] = {412, CODE_PRECONDITION,
                          "the namespace for etcd clients holds other keys: delete them, or choose "
                          "another namespace with etcd.namespace"},
@@ -183,6 +186,8 @@ bool etcd_failure(const struct http_slot *slot, const struct result *result, enu
         return false;
     if (ask->turn == TURN_STRONG && result->status == STATUS_CONFLICT)
         *error = ETCD_OTHER_KEYS;
+    else if (ask->turn == TURN_STRONG && result->status == STATUS_FULL)
+        *error = ETCD_NO_NAMESPACE;
     else if (result->status == STATUS_TYPE || (is_ours && result->status == STATUS_OK))
         *error = ETCD_OTHER_TYPE;
     else if (result->status == STATUS_OK)

@@ -8,10 +8,11 @@
 
 struct etcd {
     struct client client;
-    bool is_strong, has_others; /* the namespace */
-    bool is_waiting;            /* a read is held */
-    bool is_repeated;           /* changes are told as done before */
-    enum status status;         /* of all ops but those of namespaces; OK: they are done */
+    bool is_strong;      /* the namespace */
+    enum status refusal; /* of making it strong */
+    bool is_waiting;     /* a read is held */
+    bool is_repeated;    /* changes are told as done before */
+    enum status status;  /* of all ops but those of namespaces; OK: they are done */
     struct table_core core;
     unsigned op_count; /* that the last request took */
 };
@@ -77,8 +78,8 @@ static inline bool etcd_answer(struct etcd *etcd)
         return false;
     if (op->kind == OP_SPACE_PUT) {
         assert_int_equal(op->space.settings.conflict, CONFLICT_STRONG);
-        result.status = etcd->has_others ? STATUS_CONFLICT : STATUS_OK;
-        etcd->is_strong = !etcd->has_others;
+        result.status = etcd->refusal;
+        etcd->is_strong = etcd->refusal == STATUS_OK;
     } else if (op->kind == OP_UPDATE && !etcd->is_strong) {
         result.status = STATUS_NO_ORDER;
     } else if (op->kind != OP_SPACE_GET && etcd->status != STATUS_OK) {

@@ -57,12 +57,19 @@ TEST_ANEW(test_a_namespace_with_other_keys)
     const char *reply;
 
     etcd.is_strong = false;
-    etcd.has_others = true;
+    etcd.refusal = STATUS_CONFLICT;
     reply = etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}");
     assert_has(reply, "HTTP/1.1 412 ");
     assert_has(reply,
                "holds other keys: delete them, or choose another namespace with etcd.namespace");
     assert_has(reply, "\"code\":9}");
+}
+
+TEST_ANEW(test_the_limit_of_namespaces_is_named)
+{
+    etcd.is_strong = false;
+    etcd.refusal = STATUS_FULL;
+    assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "at most 256 namespaces");
 }
 
 /* Somebody has deleted the table. */
