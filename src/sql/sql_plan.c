@@ -21,8 +21,8 @@ static const char *const BUILT_IN[SQL_BUILT_IN] = {"key",  "value",   "modified"
 static bool token_may_be_column(const struct sql_token *token)
 {
     return sql_token_is_name(token) && !sql_token_is(token + 1, "( .") &&
-           !sql_token_is(token - 1, "as join") && !sql_token_is(token, "true false") &&
-           (!sql_token_is(token - 1, "from") || sql_token_is(token - 2, "distinct")) &&
+           !sql_token_is(token - 1, "as") && !sql_token_is_from(token - 1) &&
+           !sql_token_is(token, "true false") &&
            !(token->kind == TOKEN_WORD &&
              sqlite3_keyword_check((const char *)token->text.data, (int)token->text.size));
 }

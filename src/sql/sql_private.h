@@ -334,6 +334,7 @@ struct sql_token {
     struct slice text;            /* as written */
     struct slice name;            /* without quotes */
     const struct sql_token *open; /* the innermost of those parentheses, or NULL */
+    bool is_in_from;              /* the list that it is in, or begins, is that of a FROM clause */
 };
 
 /* A statement. Tokens of the kind TOKEN_END come before the first token and after the last. */
@@ -369,6 +370,8 @@ const struct sql_token *sql_tokens_name(const struct sql_token *from, const stru
 bool sql_token_is_star(const struct sql_token *token);
 /* Returns whether a name of a valid statement is that of a table. */
 bool sql_token_is_table(const struct sql_token *token);
+/* Returns whether a token is JOIN, or FROM outside of IS DISTINCT FROM. */
+bool sql_token_is_from(const struct sql_token *token);
 void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct sql_token *to);
 
 /* --- sql_usage.c */

@@ -78,6 +78,30 @@ static const char *read_token(const char *at, struct sql_token *token, uint8_t *
     return at;
 }
 
+bool sql_token_is_from(const struct sql_token *token)
+{
+    return sql_token_is(token, "from join") && !sql_token_is(token - 1, "distinct");
+}
+
+/* Returns whether the name of a table may follow a token. */
+static bool token_precedes_table(const struct sql_token *token)
+{
+    return sql_token_is_from(token) || (token->is_in_from && sql_token_is(token, ", ("));
+}
+
+/* Sets `is_in_from`. `open` is the innermost parenthesis that is open before the token. */
+static void token_set_list(struct sql_token *token, const struct sql_token *open)
+{
+    if (sql_token_is(token, "("))
+        token->is_in_from = token_precedes_table(token - 1);
+    else if (open && sql_token_is(token, ")"))
+        token->is_in_from = open[-1].is_in_from;
+    else
+        token->is_in_from =
+            sql_token_is_from(token) ||
+            (token[-1].is_in_from && !sql_token_is(token, "select by limit values"));
+}
+
 /* Reads all tokens, and stores them unless `tokens` is NULL. Returns their number. */
 static size_t text_read(const struct sql_text *text, struct sql_token *tokens)
 {
@@ -98,6 +122,7 @@ static size_t text_read(const struct sql_text *text, struct sql_token *tokens)
             continue;
         token.open = *at == ')' && open ? open->open : open;
         tokens[count] = token;
+        token_set_list(&tokens[count], open);
         open = *at == '(' ? &tokens[count] : token.open;
     }
     return count;
@@ -157,34 +182,12 @@ bool sql_token_is_star(const struct sql_token *token)
     return sql_token_is(token, "*") && sql_token_is(token - 1, "select distinct all , .");
 }
 
-static bool token_is_from(const struct sql_token *token)
-{
-    return sql_token_is(token, "from join") && !sql_token_is(token - 1, "distinct");
-}
-
-/* Returns the keyword or the parenthesis that begins the list in which a comma is. */
-static const struct sql_token *token_list_start(const struct sql_token *comma)
-{
-    const struct sql_token *at = comma;
-
-    while (at->kind != TOKEN_END && at != comma->open &&
-           (at->open != comma->open ||
-            !(token_is_from(at) || sql_token_is(at, "select by limit values"))))
-        at--;
-    return at;
-}
-
 bool sql_token_is_table(const struct sql_token *token)
 {
     const struct sql_token *before = sql_token_is(token - 1, ".") ? token - 3 : token - 1;
 
-    if (sql_token_is(token + 1, "( ."))
-        return false;
-    if (sql_token_is(before, "in"))
-        return true;
-    while (sql_token_is(before, ", ("))
-        before = sql_token_is(before, ",") ? token_list_start(before) : before - 1;
-    return token_is_from(before);
+    return !sql_token_is(token + 1, "( .") &&
+           (sql_token_is(before, "in") || token_precedes_table(before));
 }
 
 const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,

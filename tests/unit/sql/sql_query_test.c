@@ -397,6 +397,8 @@ TEST(test_errors)
     expect("SELECT count(*), 1 Users FROM users WHERE 0 GROUP BY 2, Users", "[]");
     expect_error("SELECT count(*) FROM \"json_each\"", STATUS_BAD, "reserved name", "");
     expect("WITH split(n) AS (SELECT 1) SELECT n FROM split", "[[1]]");
+    expect_error("SELECT 1 FROM (SELECT 1, 2), ((split))", STATUS_BAD, "reserved name", "");
+    expect_field("SELECT \v* FROM orders", "columns", "['key','user','sum','$.size']");
     expect_error("EXPLAIN \v", STATUS_BAD, "empty", "");
     expect_error("SELECT 1 FROM _txn", STATUS_BAD, "no such namespace", "");
     expect_error("SELECT 1; SELECT 2", STATUS_BAD, "one statement", "");
