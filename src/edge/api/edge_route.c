@@ -483,18 +483,21 @@ static bool edge_route_promises(struct edge_call *call)
            edge_words_have(call->route->params, slice_text("fence"));
 }
 
-/* Returns false, and sets call->fault, if a write has a condition that its route would ignore. */
+/* Returns false, and sets call->fault, if a write has a header that its route would ignore. */
 static bool edge_route_conditions(struct edge_call *call)
 {
 #define KEY_ROUTES "/v1/kv/{ns}/{key...} /v1/crdt/{ns}/{key...}"
 #define TAG_ROUTES KEY_ROUTES " /v1/files/{bucket}/{path...}"
     static const struct {
         enum edge_field field;
+        bool is_refused; /* by the listed routes; otherwise by all others */
         const char *name, *patterns;
     } rows[] = {
-        {EDGE_FIELD_CONTEXT, "Gossamer-Context", KEY_ROUTES},
-        {EDGE_FIELD_IF_MATCH, "If-Match", TAG_ROUTES},
-        {EDGE_FIELD_IF_NONE_MATCH, "If-None-Match", TAG_ROUTES " /v1/redis/{ns}/{key...}"},
+        {EDGE_FIELD_CONTEXT, false, "Gossamer-Context", KEY_ROUTES},
+        {EDGE_FIELD_IF_MATCH, false, "If-Match", TAG_ROUTES},
+        {EDGE_FIELD_IF_NONE_MATCH, false, "If-None-Match", TAG_ROUTES " /v1/redis/{ns}/{key...}"},
+        {EDGE_FIELD_IDEMPOTENCY_KEY, true, "Idempotency-Key",
+         "/v1/files/{bucket}/{path...} /v1/history/{ns}/{key...} /v1/rollback/{ns}"},
     };
 
     /* A generated key is new, so If-None-Match always holds for it. */
@@ -503,7 +506,8 @@ static bool edge_route_conditions(struct edge_call *call)
         return true;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (call->head->seen[rows[i].field] &&
-            !edge_words_have(rows[i].patterns, slice_text(call->route->pattern))) {
+            edge_words_have(rows[i].patterns, slice_text(call->route->pattern)) ==
+                rows[i].is_refused) {
             (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                   "this route does not support the header ", rows[i].name);
             return false;
@@ -519,12 +523,6 @@ static bool edge_route_idempotency(struct edge_call *call)
 
     if (!call->head->seen[EDGE_FIELD_IDEMPOTENCY_KEY] || (call->head->method & EDGE_SAFE))
         return true;
-    if (edge_words_have("/v1/files/{bucket}/{path...} /v1/history/{ns}/{key...} /v1/rollback/{ns}",
-                        slice_text(call->route->pattern))) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "this route does not support the header Idempotency-Key");
-        return false;
-    }
     for (size_t i = 0; i < key.size; i++)
         is_good = is_good && key.data[i] > 0x20 && key.data[i] < 0x7f;
     if (is_good)
