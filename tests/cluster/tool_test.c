@@ -555,6 +555,8 @@ TEST_WITH(test_convert, find_tool, NULL)
     expect("P=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv; curl -sfX PUT -d held $P/odd/a%00%FF%25 && "
            "gossamer namespaces convert odd even && curl -sf $P/even/a%00%FF%25",
            0, "held");
+    split("/v1/kv/split/cart");
+    expect("gossamer namespaces convert split whole", 0, "conflicting values is copied: cart");
     expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
     expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
            "weak already has settings and is not strong");

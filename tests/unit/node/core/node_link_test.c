@@ -90,6 +90,10 @@ TEST(test_W4_another_cluster_key_does_not_get_in)
     assert_true(net_metric(net, 0, METRIC_DROP_UNKNOWN_KEY) > 0);
     assert_int_equal(node_member_rank(net->peers[0].node, &net->peers[1].identity.id), -1);
     assert_true(net->traces[TRACE_WRONG_KEY] > 0);
+    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.key_id_seen, 99);
+    net_kill(net, 1);
+    net_run(net, 61000);
+    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.key_id_seen, 0);
     net_delete(net);
 }
 
