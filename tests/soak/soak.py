@@ -1,6 +1,7 @@
 """Runs five real peers under real clients, faults and operator commands, after a rolling upgrade.
 
-SOAK_MINUTES=60 is the time after the upgrade. The logs and data of a failed run are kept.
+SOAK_MINUTES=60 is the time after the upgrade, and SOAK_PAUSE=0.03 is the number of seconds between
+two steps of a client. The logs and data of a failed run are kept.
 """
 import os
 import random
@@ -22,6 +23,7 @@ from soak_keys import Cache, Keys, serve_notes
 from soak_programs import Jobs, Restic
 
 MINUTES = float(os.environ.get("SOAK_MINUTES", "60"))
+PAUSE_S = float(os.environ.get("SOAK_PAUSE", "0.03"))
 STEADY_MINUTES = 30  # a shorter run only reports its use of resources
 GROWTH_MAX = 1.25
 SLOW_S, STALL_S = 30, 900  # a client notes such a step, and fails after so long without one
@@ -56,7 +58,7 @@ class Soak:
     def add(self, client: Client) -> None:
         def run() -> None:
             succeeded = time.monotonic()
-            while not self.cluster.is_ending.wait(0.03):
+            while not self.cluster.is_ending.wait(PAUSE_S):
                 began = time.monotonic()
                 try:
                     client.step()
