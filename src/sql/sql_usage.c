@@ -98,6 +98,7 @@ static bool usage_may_be_digits(const struct sql_token *token)
         return true;
     for (const struct sql_token *item = token + 1; item < after - 1; item++)
         if ((item == token + 1 || (item->open == token + 1 && sql_token_is(item, ","))) &&
+            !sql_token_is(item + 1, ")") &&
             usage_may_be_digits(item + 1 + sql_token_is(item + 1, "select") +
                                 2 * sql_token_is(item + 2, ".")))
             return true;

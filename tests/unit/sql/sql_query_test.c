@@ -399,6 +399,7 @@ TEST(test_errors)
     expect("WITH split(n) AS (SELECT 1) SELECT n FROM split", "[[1]]");
     expect_error("SELECT 1 FROM (SELECT 1, 2), ((split))", STATUS_BAD, "reserved name", "");
     expect_field("SELECT \v* FROM orders", "columns", "['key','user','sum','$.size']");
+    expect("SELECT 1 FROM users WHERE min() < key IN () AND coalesce() = age IN ()", "[]");
     expect_error("EXPLAIN \v", STATUS_BAD, "empty", "");
     expect_error("SELECT 1 FROM _txn", STATUS_BAD, "no such namespace", "");
     expect_error("SELECT 1; SELECT 2", STATUS_BAD, "one statement", "");
