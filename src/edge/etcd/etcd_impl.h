@@ -33,6 +33,7 @@ static inline struct etcd_peer *etcd_peer(const struct edge *edge)
 /* How far a request is. The table is marked once, by an entry that no client sees: a table without
  * entries would be gone, and its last events with it. */
 enum etcd_turn {
+    TURN_READ,   /* the mark is read before a write */
     TURN_MARK,   /* the mark is put, unless it is there */
     TURN_SPACE,  /* its namespace keeps no order: which settings has it? */
     TURN_STRONG, /* it gets one */

@@ -5,7 +5,8 @@
  *        |                                                         ^
  *        '--> the namespace keeps no order --> read its settings --> make it strong --> again
  *
- * So does a request that finds it gone.
+ * So does a request that finds it gone. Any other write first reads the table, because a restore
+ * may have replaced the mark, from which revisions are counted.
  * The mark is an entry that is named by one zero byte. Its first revision stands for the cluster.
  */
 #include <stdlib.h>
@@ -22,6 +23,14 @@ static struct op turn_op(const struct edge *edge, enum op_kind kind)
                        .timeout_ms = ETCD_ASK_MS,
                        .ns = slice_text(edge->config.etcd_ns),
                        .key = slice_text(ETCD_KEY)};
+}
+
+static struct op turn_read(const struct edge *edge)
+{
+    struct op op = turn_op(edge, OP_GET);
+
+    op.kv.is_fresh = true;
+    return op;
 }
 
 enum edge_verdict etcd_health(struct edge_call *call)
@@ -151,6 +160,14 @@ static bool turn_strong(struct etcd_ask *ask, const struct result *result)
     return flow_continue(&ask->flow, &op);
 }
 
+static bool turn_ask(struct http_slot *slot, struct etcd_ask *ask)
+{
+    if (ask->op.kind != OP_GET)
+        etcd_revisions_resolve(slot);
+    ask->turn = TURN_ASK;
+    return flow_continue(&ask->flow, &ask->op);
+}
+
 /* Continues after the mark was put or read. */
 static bool turn_marked(struct http_slot *slot, struct etcd_ask *ask, const struct result *result)
 {
@@ -163,10 +180,7 @@ static bool turn_marked(struct http_slot *slot, struct etcd_ask *ask, const stru
                turn_mark_again(slot, ask);
     }
     etcd_mark_take(ask->edge, &mark);
-    if (ask->op.kind != OP_GET)
-        etcd_revisions_resolve(slot);
-    ask->turn = TURN_ASK;
-    return flow_continue(&ask->flow, &ask->op);
+    return turn_ask(slot, ask);
 }
 
 static bool turn_again(struct flow *flow, const struct result *result)
@@ -176,6 +190,11 @@ static bool turn_again(struct flow *flow, const struct result *result)
     struct op settings = turn_op(ask->edge, OP_SPACE_GET);
 
     switch (ask->turn) {
+    case TURN_READ:
+        if (result->status == STATUS_MISSING)
+            return turn_mark_again(slot, ask);
+        turn_mark_refresh(ask->edge, result);
+        return result->status == STATUS_OK && turn_ask(slot, ask);
     case TURN_MARK:
         if (result->status == STATUS_OK)
             return turn_marked(slot, ask, result);
@@ -210,8 +229,10 @@ static enum edge_verdict turn_begin(struct edge_call *call)
 
     ask->flow = (struct flow){.step = turn_again, .op = ask->op};
     ask->turn = TURN_ASK;
-    if (etcd_peer(call->edge)->born != 0 && ask->op.kind != OP_GET)
-        etcd_revisions_resolve(call->slot);
+    if (ask->op.kind != OP_GET) {
+        ask->flow.op = turn_read(call->edge);
+        ask->turn = TURN_READ;
+    }
     if (etcd_peer(call->edge)->born == 0 && !turn_mark_again(call->slot, ask))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return edge_call_flow(call, &ask->flow);
@@ -219,10 +240,7 @@ static enum edge_verdict turn_begin(struct edge_call *call)
 
 enum edge_verdict etcd_ask_read(struct edge_call *call)
 {
-    struct etcd_ask *ask = etcd_ask_of(call->slot);
-
-    ask->op = turn_op(call->edge, OP_GET);
-    ask->op.kv.is_fresh = true;
+    etcd_ask_of(call->slot)->op = turn_read(call->edge);
     return turn_begin(call);
 }
 

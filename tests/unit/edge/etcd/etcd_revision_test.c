@@ -37,6 +37,23 @@ static bool is_unchanged_since(struct etcd *etcd, uint64_t revision)
     return strstr(etcd_post(etcd, "/v3/kv/txn", body), "\"succeeded\":true");
 }
 
+TEST(test_a_write_notices_that_the_table_was_replaced)
+{
+    static struct etcd etcd, other;
+
+    etcd_open(&other);
+    other.core.revision = STAMP + 1000;
+    assert_int_equal(put(&other), 2);
+    etcd_close(&other);
+    etcd_open(&etcd);
+    etcd.core.revision = STAMP;
+    assert_int_equal(put(&etcd), 2);
+    etcd.core = other.core;
+    assert_true(is_unchanged_since(&etcd, 2));
+    assert_in_range(put(&etcd), 3, 9);
+    etcd_close(&etcd);
+}
+
 TEST(test_a_new_keyspace_counts_from_its_creation)
 {
     static struct etcd etcd;

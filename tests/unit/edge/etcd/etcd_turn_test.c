@@ -25,6 +25,8 @@ TEST_ANEW(test_the_table_is_marked_once)
     assert_etcd(json, "count", NULL);
     json_decref(json);
     etcd_fill(&etcd, "YQ==", "MQ==");
+    assert_int_equal(etcd.op_count, 2); /* read, put */
+    assert_has(etcd_post(&etcd, "/v3/kv/range", "{\"key\":\"YQ==\"}"), "HTTP/1.1 200 ");
     assert_int_equal(etcd.op_count, 1);
 }
 
