@@ -145,7 +145,8 @@ static void split(const char *path)
     struct client_reply reply;
     char context[CLIENT_CONTEXT_MAX], all[100];
 
-    assert_true(client_put(one, path, "milk", NULL).status < 300);
+    snprintf(all, sizeof all, "%s?consistency=all", path);
+    assert_true(client_put(one, all, "milk", NULL).status < 300);
     snprintf(all, sizeof all, "%s?siblings=all", path);
     reply = client_get(one, all);
     snprintf(context, sizeof context, "%s", reply.context);
@@ -158,6 +159,7 @@ TEST_WITH(test_conflicts_are_resolved, find_tool, NULL)
     split("/v1/kv/shop/cart");
     split("/v1/kv/shop/list");
     expect("gossamer conflicts", 0, "shop/cart ");
+    expect("gossamer namespaces convert shop sorted", 0, "conflicting values is copied: cart");
     expect("gossamer resolve shop/cart", 4, " | milk,");
     expect("gossamer resolve shop/cart --keep 2 && gossamer get shop/cart", 0, "milk,");
     expect("gossamer conflicts shop/cart", 0, "no key has conflicting values");
@@ -555,8 +557,6 @@ TEST_WITH(test_convert, find_tool, NULL)
     expect("P=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv; curl -sfX PUT -d held $P/odd/a%00%FF%25 && "
            "gossamer namespaces convert odd even && curl -sf $P/even/a%00%FF%25",
            0, "held");
-    split("/v1/kv/split/cart");
-    expect("gossamer namespaces convert split whole", 0, "conflicting values is copied: cart");
     expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
     expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
            "weak already has settings and is not strong");
