@@ -208,6 +208,11 @@ class ClientTest(unittest.TestCase):
 
         self.assertEqual(next(Late("python", PEERS).watch("late/")), ("late/a", b"1"))
 
+    def test_a_404_of_another_server_is_not_a_missing_key(self) -> None:
+        self.store.put("present", "1")
+        with spoiled("404"), self.assertRaises(Error):
+            self.store.get("present")
+
     def test_a_large_file_counts_as_absent(self) -> None:
         def put(path: str, body: bytes) -> None:
             request = urllib.request.Request(PEERS[0] + path, body, method="PUT")

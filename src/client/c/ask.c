@@ -239,7 +239,10 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
             return GOSSAMER_OK;
         if (answer->status != 0)
             ask_explain(store, answer);
-        if (answer->status == 404 || (answer->status == 412 && ask->is_first))
+        /* Any other 404 comes from another server or port. */
+        if ((answer->status == 404 && answer->body.data &&
+             strstr(answer->body.data, "/problems/not-found")) ||
+            (answer->status == 412 && ask->is_first))
             return GOSSAMER_MISSING;
         gossamer_free(&answer->body);
         if (!ask_is_again(answer->status))

@@ -263,8 +263,9 @@ export class Store {
         const bytes = new Uint8Array(await answer.arrayBuffer());
         status = answer.status;
         this.seen &&= answer.headers.get("Gossamer-Session") ?? this.seen;
-        if (status < 300 || also.includes(status)) return { status, headers: answer.headers, bytes };
-        problem = problemOf(bytes);
+        if (status > 300) problem = problemOf(bytes);
+        const isForeign = status === 404 && problem.type !== "/problems/not-found"; // from another server or port
+        if (status < 300 || (also.includes(status) && !isForeign)) return { status, headers: answer.headers, bytes };
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
         code = error.cause?.code ?? "";

@@ -40,6 +40,7 @@ PAUSE_MAX_S = 1.0
 ASK_S = 5.0  # for one peer, which gives up by itself after two
 QUIET_S = 40.0  # a watched stream says something every 15 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
+MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
 OVERTAKEN = b'{"type": "precondition-failed", "detail": "every attempt lost to a concurrent write"}'
 
 
@@ -434,7 +435,7 @@ class Store:
                 answer = self._connection.getresponse()
                 status, said = answer.status, answer.read()
                 self.seen = answer.headers.get("Gossamer-Session") or self.seen
-                if status < 300 or status in none:
+                if status < 300 or (status in none and (status != 404 or MISSING in said)):
                     return status, answer.headers, said
             except (http.client.HTTPException, OSError) as error:
                 peer = self._peers[self._at % len(self._peers)]
