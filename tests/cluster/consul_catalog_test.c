@@ -91,6 +91,7 @@ TEST(test_a_node_check_counts_for_all_services_of_its_peer)
     expect(1, PASSING, "\"CheckID\":\"disk\"");
     put(0, "/v1/agent/check/fail/disk", "", 200);
     expect(1, PASSING, "[]");
+    assert_non_null(strstr(client_get(&cluster.peers[1].client, "/v1/services/safe").body, "disk"));
     put(0, "/v1/agent/check/deregister/disk", "", 200);
     expect(1, PASSING, "\"ID\":\"safe\"");
 }

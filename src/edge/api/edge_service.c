@@ -321,6 +321,16 @@ static json_t *check_json(const struct catalog *catalog, const struct catalog_in
     return object;
 }
 
+static void checks_append(const struct catalog *catalog, const struct catalog_instance *instance,
+                          json_t *checks)
+{
+    struct reader in = reader_over(instance ? instance->service.checks : SLICE_NONE);
+    struct service_check check;
+
+    while (service_check_next(&in, &check))
+        (void)json_array_append_new(checks, check_json(catalog, instance, &check));
+}
+
 /* Where clients reach it: as it registered, or the machine of its peer. */
 static json_t *address_json(const struct service *service, const struct catalog_peer *home)
 {
@@ -333,12 +343,10 @@ static json_t *instance_json(const struct edge *edge, const struct catalog_insta
     const struct catalog *catalog = edge->config.catalog;
     const struct catalog_peer *home = service_home(edge, instance);
     const struct service *service = &instance->service;
-    struct reader in = reader_over(service->checks);
     json_t *object = json_object(), *checks = json_array();
-    struct service_check check;
 
-    while (service_check_next(&in, &check))
-        (void)json_array_append_new(checks, check_json(catalog, instance, &check));
+    checks_append(catalog, instance, checks);
+    checks_append(catalog, catalog_node(catalog, instance->home), checks);
     edge_json_put(object, "service", edge_json_text(service->name));
     edge_json_put(object, "id", edge_json_text(instance->id));
     edge_json_put(object, "peer", home ? edge_json_label(&home->name) : json_null());
