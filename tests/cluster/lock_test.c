@@ -157,11 +157,19 @@ static bool has_file(void *path)
     return access(path, F_OK) == 0;
 }
 
+static void find_tool(char tool[300])
+{
+    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
+
+    snprintf(tool, 300, "%s/asan/gossamer", build);
+    if (access(tool, X_OK) != 0)
+        snprintf(tool, 300, "%s/gossamer", build);
+}
+
 /* The tool, its warden and its program stand still. When the program wakes up first it still
  * believes in its lock, and the store does not. */
 TEST(test_a_frozen_holder_writes_nothing)
 {
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
     struct client *client = &cluster.peers[0].client;
     char tool[300], addr[32], log[300], pid[300], script[2400], wrote[300];
     char *argv[] = {tool, "lock", "strong/ice", "--ttl", "1s",   "--addr",
@@ -171,9 +179,7 @@ TEST(test_a_frozen_holder_writes_nothing)
     FILE *file;
     int sleeper, warden;
 
-    snprintf(tool, sizeof tool, "%s/asan/gossamer", build);
-    if (access(tool, X_OK) != 0)
-        snprintf(tool, sizeof tool, "%s/gossamer", build);
+    find_tool(tool);
     snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
     snprintf(log, sizeof log, "%s/lock.log", cluster.directory);
     snprintf(pid, sizeof pid, "%s/pid", cluster.directory);
@@ -196,6 +202,29 @@ TEST(test_a_frozen_holder_writes_nothing)
     assert_int_equal(client_get(client, "/v1/kv/strong/ice-age").status, 404);
     assert_int_equal(kill(warden, SIGCONT) | kill(holder, SIGCONT), 0);
     assert_int_equal(proc_wait(holder, 10000), 123); /* docs/reference/commands.md#exit-codes */
+}
+
+TEST(test_a_leader_runs_for_election_again_after_an_outage)
+{
+    char tool[300], addr[32], log[300], ran[300];
+    char *argv[] = {tool, "elect", "strong/lead",          "--ttl", "1s", "--addr", addr, "--",
+                    "sh", "-c",    ": >$0; exec sleep 60", ran,     NULL};
+    pid_t leader;
+
+    find_tool(tool);
+    snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
+    snprintf(log, sizeof log, "%s/elect.log", cluster.directory);
+    snprintf(ran, sizeof ran, "%s/ran", cluster.directory);
+    leader = proc_start(argv, log);
+    cluster_await(has_file, ran, 20, "the program runs");
+    for (unsigned i = 0; i < 3; i++)
+        peer_kill(&cluster.peers[i]);
+    assert_int_equal(proc_wait(leader, 4000), -1);
+    assert_int_equal(unlink(ran), 0);
+    for (unsigned i = 0; i < 3; i++)
+        peer_start(&cluster.peers[i]);
+    cluster_await(has_file, ran, 60, "the program runs again");
+    assert_int_equal(proc_end(leader, SIGTERM), 128 + SIGTERM);
 }
 
 FIXTURE(lock_up)

@@ -205,7 +205,8 @@ enum cli_lock_state cli_lock_take(struct cli_lock *lock, bool (*stops)(void))
 {
     int64_t end = lock->wait_ms < 0 ? INT64_MAX : cli_lock_now() + lock->wait_ms;
     long turn = lock->ttl_ms / 3 < TURN_MAX_MS ? lock->ttl_ms / 3 : TURN_MAX_MS;
-    bool is_told = false, is_heard = false;
+    /* A former leader knows that its addresses are right, so it waits for an outage to end. */
+    bool is_told = false, is_heard = lock->is_election && atomic_load(&lock->sent) != 0;
     struct cli_reply reply;
 
     lock_learn(lock);
