@@ -7,8 +7,6 @@
  * No sequence in a gap was announced by the disk that we have now, so a peer that remembers one
  * proves a rollback, however many restarts ago it happened.
  *
- * Only a cluster with strong namespaces does this: anti-entropy repairs all other rows.
- *
  *   row:  rolled back u8 | sequence u64 | n u8 | n x (from u64 | to u64) | (id8 | sequence u64)...
  */
 #include "node_move_impl.h"
@@ -105,8 +103,6 @@ void node_sequence_save(struct node *node)
 
 void node_sequence_commit(struct node *node)
 {
-    if (!node_has_strong(node))
-        return;
     node->sequence->has_commits = true;
     node_sequence_save(node);
 }
@@ -168,7 +164,8 @@ void node_sequence_linked(struct node *node, struct node_link *link)
     const struct node_peer *peer = node_peer(node, link->peer);
     struct message message = {.kind = MESSAGE_SEQUENCE};
 
-    if (!peer || !peer->sequence)
+    /* A member closes the link of an invited peer that sends before it has the cluster key. */
+    if (!peer || !peer->sequence || node_is_guest(node))
         return;
     message.sequence.seen = peer->sequence;
     (void)node_send_link(node, link, &(struct frame){.priority = 0}, &message);

@@ -1,6 +1,8 @@
 /* net.c: what tests say to the small world of net.h. */
 #include "net.h"
 
+#include "move/node_move.h"
+
 uint32_t net_operations_max = 64, net_cell_max = 0, net_members_max = 256;
 
 void net_entropy(void *context, void *into, size_t size)
@@ -225,6 +227,12 @@ const struct net_reply *net_value(struct net *net, unsigned index, const char *k
     struct op op = net_op(OP_GET, key, NULL);
 
     return net_do(net, index, &op);
+}
+
+void net_freeze_sequences(struct net *net)
+{
+    for (unsigned i = 0; i < net->count; i++)
+        net->peers[i].node->sequence->next_at = UINT64_MAX;
 }
 
 void net_fill(struct net *net, unsigned peers, unsigned count)

@@ -239,6 +239,8 @@ const struct net_reply *net_do(struct net *net, unsigned index, const struct op 
 struct op net_op(enum op_kind kind, const char *key, const char *body);
 const struct net_reply *net_put(struct net *net, unsigned index, const char *key, const char *body);
 const struct net_reply *net_value(struct net *net, unsigned index, const char *key);
+/* Stops the commit sequences, whose writes would disturb a test that counts commits. */
+void net_freeze_sequences(struct net *net);
 /* Writes the keys k0, k1, ... through the first `peers` peers in turn. */
 void net_fill(struct net *net, unsigned peers, unsigned count);
 /* What one peer's list says of another (enum place_state, 0: nothing). */

@@ -9,6 +9,7 @@ TEST(test_writes_that_all_acknowledge_leave_nothing)
     struct net *net = hint_formed(3, 3);
     uint32_t writes;
 
+    net_freeze_sequences(net);
     hint_write(net, 1, "v");
     net_run(net, 2000);
     writes = net->peers[0].writes;

@@ -99,6 +99,25 @@ TEST(test_a_returning_peer_proves_the_rollback)
     expect_recovery(net);
 }
 
+TEST(test_a_cluster_without_strong_namespaces_detects_it_too)
+{
+    struct net *net = net_formed(3, 3);
+    struct store_memory *copy;
+
+    assert_int_equal(ask(net, 0, 0, "old")->status, STATUS_OK);
+    net_run(net, 3000);
+    copy = snapshot(net, 1);
+    assert_int_equal(ask(net, 0, 0, "new")->status, STATUS_OK);
+    net_run(net, 3000);
+    net_kill(net, 1);
+    store_memory_delete(net->peers[1].memory);
+    net->peers[1].memory = copy;
+    net_boot(net, 1);
+    net_run(net, 6000);
+    assert_int_equal(net->traces[TRACE_IDENTITY_BEHIND], 1);
+    net_delete(net);
+}
+
 TEST(test_later_writes_and_restarts_do_not_hide_it)
 {
     struct net *net = rolled_back();

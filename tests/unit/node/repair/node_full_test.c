@@ -67,6 +67,7 @@ TEST(test_S4_deletes_may_use_the_reserve)
     struct op put = net_op(OP_PUT, "k", "v"), gone = net_op(OP_DELETE, "k", NULL);
 
     net_run(net, 2000);
+    net_freeze_sequences(net);
     assert_false(uses_reserve(net, &put));
     net_run(net, 100);
     gone.kv.context = slice_of(net->reply.context, net->reply.context_size);

@@ -20,6 +20,7 @@ static struct net *immediate(unsigned count)
         net->peers[i].node->ports.store.apply = apply;
         net->peers[i].node->ports.store.is_immediate = true;
     }
+    net_freeze_sequences(net);
     return net;
 }
 

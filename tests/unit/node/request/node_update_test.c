@@ -274,6 +274,7 @@ TEST(test_an_element_makes_its_head_once)
     struct net *net = net_formed(3, 3);
     uint32_t writes;
 
+    net_freeze_sequences(net);
     assert_int_equal(element(net, 0, IN_SET("a"), TYPE_VALUE)->status, STATUS_OK);
     assert_int_equal(types_of(net, 1, "s", 1), 1u << TYPE_SET);
     assert_int_equal(types_of(net, 2, IN_SET("a")), 1u << TYPE_VALUE);
