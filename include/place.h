@@ -126,6 +126,7 @@ struct place_owners {
     uint8_t count;                    /* entries below */
     uint8_t base_count, target_count; /* size of each set: min(N, peers that may own) */
     uint8_t gone_count;               /* ranks of base that stand empty: their peers are GONE */
+    bool is_lost;                     /* all ranks are empty, so the target serves as the base */
     struct {
         uint64_t id8;
         bool is_base, is_target;

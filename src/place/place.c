@@ -496,6 +496,7 @@ static void place_owners_lost(struct place_owners *owners)
     for (uint8_t i = 0; i < owners->count; i++)
         owners->peers[i].is_base = true;
     owners->base_count = owners->count;
+    owners->is_lost = true;
 }
 
 void place_owners(struct place *place, uint32_t partition, struct place_owners *owners)

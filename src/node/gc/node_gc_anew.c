@@ -60,7 +60,8 @@ static bool anew_is_due(struct node *node, uint32_t partition)
 
     place_owners(node->place, partition, &owners);
     full = owners.base_count + owners.gone_count;
-    return owners.base_count < full - full / 2 && place_owners_find(&owners, node->self) >= 0;
+    return (owners.is_lost || owners.base_count < full - full / 2) &&
+           place_owners_find(&owners, node->self) >= 0;
 }
 
 void node_gc_unseen(struct node *node)

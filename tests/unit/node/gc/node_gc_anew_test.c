@@ -63,6 +63,34 @@ TEST(test_D1_who_returns_brings_what_only_it_held)
     net_delete(net);
 }
 
+TEST(test_D1_the_only_owner_brings_its_keys_back)
+{
+    struct net *net = net_formed(3, 1);
+    char key[16];
+
+    net_fill(net, 3, 20);
+    net_kill(net, 2);
+    while (node_member_rank(net->peers[0].node, &net->peers[2].identity.id) != RANK_DEAD)
+        net_run(net, 100);
+    forget(net, 0, 2, true, STATUS_OK);
+    net_run(net, 15000);
+    for (unsigned i = 0; i < 2; i++)
+        gc_on(net, i);
+    for (unsigned i = 0; i < 200; i++) { /* the new owners collect in most partitions */
+        (void)snprintf(key, sizeof(key), "other%u", i);
+        assert_int_equal(net_put(net, 0, key, "v")->status, STATUS_OK);
+        gc_delete(net, 0, key);
+    }
+    net_run(net, 15000);
+    net_boot(net, 2);
+    net_run(net, 60000);
+    for (unsigned i = 0; i < 20; i++) {
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        assert_int_equal(net_value(net, 0, key)->status, STATUS_OK);
+    }
+    net_delete(net);
+}
+
 /* Gives peer 0 the placement record in which peer `by` has finished forgetting peer `whom`. */
 static void receive_forgotten(struct net *net, unsigned by, unsigned whom)
 {
