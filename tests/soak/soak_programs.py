@@ -107,8 +107,7 @@ class Restic:
     def step(self) -> None:
         self.cluster.is_ending.wait(20)
         for _ in range(3):
-            (self.source / str(random.randrange(6))).write_bytes(
-                os.urandom(random.randrange(3_000_000)))
+            (self.source / str(random.randrange(6))).write_bytes(os.urandom(1_500_000))
         self.run("unlock", "--remove-all")
         snapshot = json.loads(self.run("backup", "--json", ".").splitlines()[-1])["snapshot_id"]
         target = self.cluster.folder / "target"
