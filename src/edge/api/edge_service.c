@@ -10,32 +10,43 @@ static const char *const check_kinds[] = {"", "ttl", "tcp", "http", "grpc"};
 
 /* --- which one is meant */
 
+#define FULL_NAME_SIZE (sizeof(struct label) + 10)
+
 static const struct catalog_peer *service_home(const struct edge *edge,
                                                const struct catalog_instance *instance)
 {
     return catalog_peer(edge->config.catalog, instance->home);
 }
 
+/* Writes NAME~ID, which distinguishes a peer from an earlier one with the same name. */
+static const char *service_full_name(const struct catalog_peer *home, char text[FULL_NAME_SIZE])
+{
+    (void)snprintf(text, FULL_NAME_SIZE, "%.*s~%08x", (int)home->name.size, home->name.text,
+                   (unsigned)(home->id8 >> 32));
+    return text;
+}
+
+static bool service_is_at(const struct catalog_peer *home, struct slice peer)
+{
+    char full[FULL_NAME_SIZE];
+
+    return home && (slice_equal(peer, slice_of(home->name.text, home->name.size)) ||
+                    slice_equal(peer, slice_text(service_full_name(home, full))));
+}
+
 static bool service_is_here(const struct edge *edge, const struct catalog_instance *instance)
 {
     const struct catalog_peer *home = service_home(edge, instance);
 
-    return home && label_equal(&home->name, &edge->config.name);
+    return home && home->is_alive && label_equal(&home->name, &edge->config.name);
 }
 
-static bool service_is_at(const struct edge *edge, const struct catalog_instance *instance,
-                          struct slice peer)
-{
-    const struct catalog_peer *home = service_home(edge, instance);
-
-    return peer.size == 0 ||
-           (home && slice_equal(peer, slice_of(home->name.text, home->name.size)));
-}
-
-/* The instance, and in `count` how many there are of this name elsewhere. */
+/* Finds an instance at `peer`, or anywhere if that is empty. One at the live peer `preferred` is
+ * taken at once. Otherwise `count` is the number of candidates, and one of a dead peer is returned.
+ */
 static const struct catalog_instance *service_find(const struct edge *edge, struct slice name,
                                                    struct slice id, struct slice peer,
-                                                   unsigned *count)
+                                                   struct slice preferred, unsigned *count)
 {
     const struct catalog *catalog = edge->config.catalog;
     const struct catalog_instance *found = NULL;
@@ -44,16 +55,17 @@ static const struct catalog_instance *service_find(const struct edge *edge, stru
     for (uint32_t i = catalog ? catalog_first(catalog, name) : 0;
          catalog && i < catalog_count(catalog); i++) {
         const struct catalog_instance *instance = catalog_at(catalog, i);
+        const struct catalog_peer *home = service_home(edge, instance);
 
         if (service_name_compare(instance->service.name, name) != 0)
             break;
-        if (!slice_equal(instance->id, id) || !service_is_at(edge, instance, peer))
+        if (!slice_equal(instance->id, id) || (peer.size > 0 && !service_is_at(home, peer)))
             continue;
-        found = instance;
-        if (service_is_here(edge, instance)) {
+        if (preferred.size > 0 && service_is_at(home, preferred) && home->is_alive) {
             *count = 1;
-            break;
+            return instance;
         }
+        found = found && home && home->is_alive ? found : instance;
         ++*count;
     }
     return found;
@@ -160,16 +172,26 @@ static bool service_was_here(const struct edge *edge, const struct catalog_insta
 static enum edge_verdict service_change(struct edge_call *call, enum service_step step, bool is_on)
 {
     const struct catalog_instance *instance;
-    struct slice peer = SLICE_NONE;
+    const struct label *here = &call->edge->config.name;
+    struct slice peer = SLICE_NONE, preferred = slice_of(here->text, here->size);
+    char full[FULL_NAME_SIZE];
     unsigned count;
 
     if (!service_parts(call))
         return VERDICT_FAULT;
-    (void)edge_query_get(call, "peer", &peer);
-    instance = service_find(call->edge, call->slot->filter, call->op->service.id, peer, &count);
+    if (edge_query_get(call, "peer", &peer) && peer.size > 0)
+        preferred = step == SERVICE_REMOVE ? SLICE_NONE : peer;
+    instance =
+        service_find(call->edge, call->slot->filter, call->op->service.id, peer, preferred, &count);
     if (!instance) {
         (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such instance");
         edge_fault_hint(call->fault, "`GET /v1/services` lists all instances", NULL);
+        return VERDICT_FAULT;
+    }
+    if (count > 1 && peer.size > 0) {
+        edge_fault_set(call->fault, PROBLEM_CONFLICT,
+                       "several peers of this name have the instance; name the dead one as ",
+                       service_full_name(service_home(call->edge, instance), full), NULL);
         return VERDICT_FAULT;
     }
     if (count > 1) {
@@ -443,7 +465,7 @@ void edge_service_reply(struct edge_answer *answer, const struct result *result)
     if (slot->wanted)
         instance = catalog_find(config->catalog, slot->wanted, slot->key);
     else
-        instance = service_find(answer->edge, slot->filter, slot->key, here, &count);
+        instance = service_find(answer->edge, slot->filter, slot->key, here, here, &count);
     if (result->status == STATUS_BUSY && instance) { /* it drains, and has requests to end */
         edge_json_reply(answer, 202, result, instance_json(answer->edge, instance));
     } else if (result->status != STATUS_OK) {

@@ -186,6 +186,26 @@ TEST_ANEW(test_of_two_of_one_id_the_peer_says_which)
     client_close(&client);
 }
 
+TEST_ANEW(test_a_peer_was_replaced_under_the_same_name)
+{
+    const struct catalog_peer old = {.id8 = UINT64_C(0xabcd) << 48,
+                                     .name = label_make(slice_text("peer-2"))};
+    struct client client;
+
+    assert_true(catalog_meet(catalog, &old));
+    tell(old.id8, "shop-1", 0, 5);
+    tell(2, "shop-1", 0, 6);
+    open_client(&client);
+    assert_false(client_ask(&client, "DELETE /v1/services/shop/shop-1?peer=peer-2", ""));
+    assert_has(client_take(&client), "peer-2~abcd0000");
+    assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1?peer=peer-2~abcd0000", ""));
+    assert_slice(client.op.service.peer, "abcd000000000000");
+    answer(&client, STATUS_OK);
+    assert_true(client_ask(&client, "POST /v1/services/shop/shop-1/drain?peer=peer-2", ""));
+    assert_slice(client.op.service.peer, "0000000000000002");
+    client_close(&client);
+}
+
 TEST_ANEW(test_heartbeats_and_maintenance)
 {
     struct client client;
