@@ -63,6 +63,12 @@ static void visit_fill(struct proxy_visit *visit, struct proxy_head *head,
         visit->fill = copy;
 }
 
+/* The stored entity tag stays, because a weak one must not become strong. */
+static bool is_updated(const struct proxy_field *field)
+{
+    return field->known == PROXY_OTHER && !proxy_is_word(field->name, "etag");
+}
+
 /* Section 4.3.4: fields of the news replace those of the copy. A tag that is another one says that
  * the instance speaks of something else: then the copy is told once more, and forgotten. News that
  * must not be kept, such as a cookie, are for the one who asked. */
@@ -76,7 +82,7 @@ static void copy_freshen(struct proxy_visit *visit, const struct proxy_head *new
     struct blob *text;
 
     if (proxy_answer_read(&head, blob_slice(copy->head)) != STATUS_OK ||
-        (tag.size > 0 && !slice_equal(tag, proxy_value(&head, "etag"))) ||
+        (tag.size > 0 && !proxy_tags_match(tag, proxy_value(&head, "etag"))) ||
         (vary.size > 0 && !slice_equal(vary, proxy_value(&head, "vary")))) {
         proxy_copy_forget(copy);
         return;
@@ -85,14 +91,14 @@ static void copy_freshen(struct proxy_visit *visit, const struct proxy_head *new
         char name[64];
         struct slice said = news->fields[i].name;
 
-        if (said.size >= sizeof(name) || news->fields[i].known != PROXY_OTHER)
+        if (said.size >= sizeof(name) || !is_updated(&news->fields[i]))
             continue;
         (void)snprintf(name, sizeof(name), "%.*s", (int)said.size, (const char *)said.data);
         if (proxy_value(news, name).data == news->fields[i].value.data)
             proxy_field_drop(&head, name); /* the first of its name: the old ones go */
     }
     for (unsigned i = 0; i < news->count && head.count < PROXY_FIELDS_MAX; i++)
-        if (news->fields[i].known == PROXY_OTHER)
+        if (is_updated(&news->fields[i]))
             head.fields[head.count++] = news->fields[i];
     terms = proxy_terms_of(&head, visit->shown, when->wall_ms);
     text = head_of_copy(&head, when->wall_ms);

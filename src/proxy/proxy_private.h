@@ -316,6 +316,10 @@ enum proxy_coding proxy_coding_accepted(const struct proxy_head *request);
 bool proxy_is_compressible(const struct proxy_head *response);
 /* Whether a header with a comma-separated list contains a word. */
 bool proxy_list_has(const struct proxy_head *head, const char *name, const char *word);
+/* Takes the next element of a comma-separated list. A comma in quotes does not separate. */
+struct slice proxy_list_next(struct slice *list);
+/* Returns whether two entity tags are equal apart from W/ (RFC 9110 section 8.8.3.2). */
+bool proxy_tags_match(struct slice a, struct slice b);
 
 /* --- proxy_site.c */
 

@@ -29,8 +29,7 @@ static const struct {
              {"min-fresh", WORD_MIN_FRESH},
              {"only-if-cached", WORD_ONLY_CACHED}};
 
-/* What stands before the next comma, or all; a comma in quotes is none. */
-static struct slice part_next(struct slice *list)
+struct slice proxy_list_next(struct slice *list)
 {
     struct slice part = *list;
     bool is_quoted = false;
@@ -89,7 +88,7 @@ static struct proxy_control control_read(const struct proxy_head *head, const ch
         struct slice list = head->fields[i].value;
 
         while (proxy_is_word(head->fields[i].name, name) && list.size > 0)
-            control_take(&control, part_next(&list));
+            control_take(&control, proxy_list_next(&list));
     }
     return control;
 }
@@ -212,7 +211,7 @@ static bool vary_read(const struct proxy_head *answer, struct proxy_terms *terms
         struct slice list = answer->fields[i].value;
 
         while (proxy_is_word(answer->fields[i].name, "vary") && list.size > 0) {
-            struct slice name = part_next(&list);
+            struct slice name = proxy_list_next(&list);
 
             terms->is_by_cookie |= proxy_is_word(name, "cookie");
             if (proxy_is_word(name, "*") || proxy_is_word(name, "x-forwarded-for") ||
@@ -262,7 +261,7 @@ struct proxy_terms proxy_terms_of(const struct proxy_head *answer, uint8_t shown
                      proxy_says(&control, WORD_NO_CACHE),
         .may_fail = proxy_says(&control, WORD_STALE_ERROR),
         .stale_error = control.seconds[WORD_STALE_ERROR],
-        .age = seconds_of(part_next(&age))};
+        .age = seconds_of(proxy_list_next(&age))};
 
     /* s-maxage also forbids stale responses, but applications combine it with this directive. */
     if (!proxy_says(&control, WORD_STRICT) && !terms.is_asked_for)

@@ -62,10 +62,20 @@ static bool copy_may_be_stale(const struct proxy_copy *copy, const struct proxy_
            !ask->is_authenticated;
 }
 
+static struct slice tag_opaque(struct slice tag)
+{
+    return slice_has_prefix(tag, slice_text("W/")) ? slice_of(tag.data + 2, tag.size - 2) : tag;
+}
+
+bool proxy_tags_match(struct slice a, struct slice b)
+{
+    return a.size > 0 && slice_equal(tag_opaque(a), tag_opaque(b));
+}
+
 /* Whether the client has the same already (section 4.3.2, RFC 9110 section 13.2.2). */
 static bool copy_is_known(const struct proxy_copy *copy, const struct proxy_ask *ask)
 {
-    struct slice tags = proxy_value(ask->head, "if-none-match"), tag;
+    struct slice tags = proxy_value(ask->head, "if-none-match");
     struct slice since = proxy_value(ask->head, "if-modified-since");
     uint64_t known, modified;
     SCRATCH struct proxy_head head;
@@ -73,12 +83,11 @@ static bool copy_is_known(const struct proxy_copy *copy, const struct proxy_ask 
     if ((!tags.data && !since.data) ||
         proxy_answer_read(&head, blob_slice(copy->head)) != STATUS_OK || head.status != 200)
         return false;
-    tag = proxy_value(&head, "etag");
-    if (slice_has_prefix(tag, slice_text("W/")))
-        tag = slice_of(tag.data + 2, tag.size - 2);
+    for (struct slice rest = tags; rest.size > 0;)
+        if (proxy_tags_match(proxy_list_next(&rest), proxy_value(&head, "etag")))
+            return true;
     if (tags.data)
-        return slice_equal(tags, slice_text("*")) ||
-               (tag.size > 1 && memmem(tags.data, tags.size, tag.data, tag.size));
+        return slice_equal(tags, slice_text("*"));
     return date_read(since, 0, &known) &&
            date_read(proxy_value(&head, "last-modified"), 0, &modified) && modified <= known;
 }

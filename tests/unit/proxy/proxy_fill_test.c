@@ -27,7 +27,8 @@ TEST_ANEW(test_an_instance_says_that_it_still_holds)
     text[lines.size] = 0;
     assert_string_equal(text, "If-None-Match: \"one\"\r\n");
     assert_null(proxy_field_find(&head, slice_text("if-none-match")).data);
-    assert_true(answer(&visit, "304 Not Modified", TAG "X: new\r\nCache-Control: max-age=9\r\n"));
+    assert_true(answer(&visit, "304 Not Modified",
+                       "ETag: W/\"one\"\r\nX: new\r\nCache-Control: max-age=9\r\n"));
     assert_string_equal(lines_of(&visit),
                         "Age: 0\r\nCache-Status: gossamer; fwd=stale; fwd-status=304; ttl=9\r\n");
     proxy_cache_tell(&visit, &told);

@@ -20,6 +20,7 @@ TEST_ANEW(test_a_client_has_it_already)
     } rows[] = {
         {"If-None-Match: \"two\", W/\"one\"\r\n", true},
         {"If-None-Match: *\r\n", true},
+        {"If-None-Match: x\"one\"\r\n", false},
         {"If-None-Match: \"two\"\r\n", false},
         {"If-None-Match: \"two\"\r\nIf-Modified-Since: Sun, 06 Nov 1994 08:49:37 GMT\r\n", false},
         {"If-Modified-Since: Sun, 06 Nov 1994 08:49:37 GMT\r\n", true},
