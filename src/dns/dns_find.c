@@ -223,8 +223,9 @@ static void find_named(const struct dns *dns, const struct dns_query *query, uin
     struct slice name = dns_label(query, count - 1), first = dns_label(query, 0), tag = SLICE_NONE;
     char room[256];
 
-    if (count == 2 && name.data[0] == '_' && first.data[0] == '_') {
-        tag = without_bar(name);
+    if (count >= 2 && dns_label(query, 1).data[0] == '_' && first.data[0] == '_') {
+        tag = labels_join(query, count, room);
+        tag = slice_of(tag.data + first.size + 2, tag.size - first.size - 2);
         name = without_bar(first);
         if (service_name_compare(tag, slice_text("tcp")) == 0)
             tag = SLICE_NONE;

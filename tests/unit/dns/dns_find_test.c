@@ -13,6 +13,8 @@ TEST(test_names_mean_services_with_and_without_a_tag)
     assert_int_equal(world_count(world, 0), 1);
     assert_int_equal(world_ask(world, "_web._blue.service.consul", SRV), DNS_OK);
     assert_int_equal(world_count(world, 0), 1);
+    assert_int_equal(world_ask(world, "_web._v1.2.service.consul", SRV), DNS_OK);
+    assert_int_equal(world_count(world, 0), 1);
     assert_int_equal(world_ask(world, "red.web.service.consul", A), DNS_UNKNOWN);
     assert_int_equal(world_ask(world, "_web._red.service.consul", SRV), DNS_UNKNOWN);
     assert_int_equal(world_ask(world, "we.service.consul", A), DNS_UNKNOWN);
