@@ -150,6 +150,7 @@ enum etcd_error {
     ETCD_KEY_MISSING,
     ETCD_FULL,
     ETCD_NO_SPACE,
+    ETCD_QUOTA,
     ETCD_NO_NAMESPACE,
     ETCD_OTHER_KEYS,
     ETCD_OTHER_TYPE,

@@ -30,6 +30,8 @@ static const struct {
                    "1000 leases and 256 KiB for clients of etcd"},
     [ETCD_NO_SPACE] = {429, CODE_EXHAUSTED,
                        "etcdserver: mvcc: database space exceeded: the disks are full"},
+    [ETCD_QUOTA] = {429, CODE_EXHAUSTED,
+                    "etcdserver: mvcc: database space exceeded: the namespace is at its quota"},
     [ETCD_NO_NAMESPACE] = {429, CODE_EXHAUSTED,
                            "the namespace for etcd clients cannot be created: at most 256 "
                            "namespaces can have settings"},
@@ -192,6 +194,8 @@ bool etcd_failure(const struct http_slot *slot, const struct result *result, enu
         *error = ETCD_OTHER_TYPE;
     else if (result->status == STATUS_OK)
         *error = ETCD_FULL; /* even the mark has no place */
+    else if (result->status == STATUS_QUOTA && !is_lost)
+        *error = ETCD_QUOTA;
     else if (result->status == STATUS_NO_SPACE && !is_lost)
         *error = ETCD_NO_SPACE;
     else

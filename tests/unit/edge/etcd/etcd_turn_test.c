@@ -74,6 +74,12 @@ TEST_ANEW(test_the_limit_of_namespaces_is_named)
     assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "at most 256 namespaces");
 }
 
+TEST_ANEW(test_the_quota_is_named)
+{
+    etcd.status = STATUS_QUOTA;
+    assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "is at its quota");
+}
+
 /* Somebody has deleted the table. */
 TEST_ANEW(test_a_table_that_is_gone)
 {
