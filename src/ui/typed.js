@@ -34,7 +34,7 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
         "div",
         { class: "row big" },
         button("− 1", { counter: { add: -1 } }),
-        el("output", {}, number(value)),
+        el("output", {}, `${Number.isSafeInteger(value) ? "" : "about "}${number(value)}`),
         button("+ 1", { counter: { add: 1 } }),
       ),
     );

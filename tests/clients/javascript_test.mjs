@@ -24,6 +24,11 @@ function spoil(...fates) {
 }
 
 const tests = {
+  async "a counter is not rounded"() {
+    assert.equal(await store.add("huge", 2 ** 53 - 1), 2 ** 53 - 1);
+    await assert.rejects(store.add("huge", 2), RangeError);
+  },
+
   async "a large file counts as absent"() {
     const put = async (path, body) => assert.ok((await fetch(peers[0] + path, { method: "PUT", body })).ok);
     await put("/v1/namespaces/js-bucket", '{"conflict": "strong"}');

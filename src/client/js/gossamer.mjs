@@ -101,7 +101,9 @@ export class Store {
     const { bytes } = await this.#ask("GET", path).catch((error) => {
       throw Object.assign(error, { outcome: "stored-partial" }); // it is counted, and only the sum is not known
     });
-    return JSON.parse(text(bytes)).value;
+    const { value } = JSON.parse(text(bytes));
+    if (Number.isSafeInteger(value)) return value;
+    throw Object.assign(new RangeError(`the counter "${key}" was changed, but exceeds 2^53`), { outcome: "stored-partial" });
   }
 
   async *items(prefix = "") {
