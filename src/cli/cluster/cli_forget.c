@@ -103,10 +103,9 @@ static bool risk_exists(const struct forget_risk *risk)
 
 static void risk_warn(const struct forget_risk *risk)
 {
-    fputs(
-        "warning: unless the unreachable peers return with their disks, acknowledged writes may be "
-        "lost:\n",
-        stderr);
+    fputs("warning: acknowledged writes may be lost, in strong namespaces even if the unreachable "
+          "peers return:\n",
+          stderr);
     if (risk->ownerless > 0)
         fprintf(stderr,
                 "  lost: about %lld key%s (%lld of %lld partitions). No surviving peer knows their "

@@ -325,10 +325,10 @@ int cli_under_run(struct cli_lock *lock, const char *const *words, bool *is_ende
                      "%s is not running: its supervisor process was killed or could not be started",
                      words[0]);
     else if (under->is_lost)
-        code =
-            cli_fail(LOCK_EXIT_LOST,
-                     "this process was paused, or no peer responded in time; see `gossamer status`",
-                     "the lock %s was lost, so %s was terminated", lock->name, words[0]);
+        code = cli_fail(LOCK_EXIT_LOST,
+                        "it was deleted, this process was paused, or no peer responded in time; "
+                        "see `gossamer status`",
+                        "the lock %s was lost, so %s was terminated", lock->name, words[0]);
     (void)munmap(under, sizeof(*under));
     return code;
 }
