@@ -402,7 +402,7 @@ void sim_disk_each(const struct sim_node *peer, enum store_family family, store_
 /* What the disk durably holds of a key. */
 bool sim_disk_get(const struct sim_node *peer, struct slice row_key, struct crdt_object *object)
 {
-    static uint8_t room[1u << 16];
+    static uint8_t room[FRAME_BODY_MAX];
     struct store memory;
     struct store_pin pin = {0};
     struct slice body;
@@ -411,9 +411,9 @@ bool sim_disk_get(const struct sim_node *peer, struct slice row_key, struct crdt
     disk_ports(&peer->disk, &memory);
     if (memory.get(memory.context, STORE_OBJ, row_key, &pin) != STATUS_OK)
         return false;
-    is_there = store_record_open(STORE_OBJ, row_key, pin.value, &body) == STATUS_OK &&
-               body.size <= sizeof(room);
+    is_there = store_record_open(STORE_OBJ, row_key, pin.value, &body) == STATUS_OK;
     if (is_there) {
+        ensure(body.size <= sizeof(room));
         memcpy(room, body.data, body.size);
         is_there = crdt_object_decode(slice_of(room, body.size), object) == STATUS_OK;
     }
