@@ -208,6 +208,22 @@ TEST(test_an_answer_nobody_asked_for_is_ignored)
     net_delete(net);
 }
 
+TEST(test_M3_the_incarnation_rises_although_the_clock_went_back)
+{
+    struct net *net = net_formed(1, 3);
+    uint64_t before = 0;
+
+    for (unsigned i = 0; i < 2; i++) {
+        net_kill(net, 0);
+        net->wall_ahead_ms[0] = i == 0 ? 3600000 : 0;
+        net_boot(net, 0);
+        net_run(net, 3000);
+        assert_true(node_own_incarnation(net->peers[0].node) > before);
+        before = node_own_incarnation(net->peers[0].node);
+    }
+    net_delete(net);
+}
+
 TEST(test_M3_a_restart_announces_a_higher_incarnation)
 {
     struct net *net = net_formed(2, 3);

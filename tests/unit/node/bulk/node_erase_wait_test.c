@@ -105,6 +105,21 @@ TEST(test_one_of_two_jobs_counts_the_key)
     net_delete(net);
 }
 
+/* A job could not tell whether this request or another one has deleted the root. */
+TEST(test_no_job_continues_a_delete_whose_root_is_in_doubt)
+{
+    struct net *net = net_formed(1, 3);
+    struct node *node = net->peers[0].node;
+    struct node_task parent = {.op = net_op(OP_DELETE, "a", NULL), .leads = 1};
+    struct node_group group = {
+        .parent = &parent, .oks = 1, .is_root_sent = true, .sum.status = STATUS_DEADLINE};
+
+    node->fx = &net->fx;
+    assert_true(node_erase_is_due(node, &group));
+    assert_false(node_erase_takes_over(node, &group));
+    net_delete(net);
+}
+
 TEST(test_a_job_does_not_count_a_set_that_has_no_members)
 {
     struct net *net = net_formed(3, 3);

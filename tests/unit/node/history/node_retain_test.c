@@ -48,6 +48,32 @@ TEST(test_only_a_head_that_returns_finds_its_retained_row)
     }
 }
 
+TEST(test_a_retained_row_is_found_after_a_start_with_a_slow_clock)
+{
+    struct net *net = history_net();
+    struct node *node = net->peers[0].node;
+    uint64_t stamp;
+    struct blob *first;
+
+    history_put(net, "eventual", "k", "first");
+    first = history_head(net, "eventual");
+    history_put(net, "eventual", "k", "second");
+    net_run(net, 100);
+    free(node->history.newest);
+    node->history.newest = NULL;
+    node->fx = &net->fx;
+    stamp = node->clock.last;
+    for (unsigned is_known = 0; is_known < 2; is_known++) {
+        node->clocks.is_known = is_known;
+        node->wall_ms = crdt_stamp_ms(stamp) - (is_known ? 0 : 60000);
+        node->clock.last = crdt_stamp_of(node->wall_ms);
+        assert_true(overwrite(node, "eventual", first)->old.version_row.size > 0);
+    }
+    effects_reset(&net->fx);
+    blob_drop(&first);
+    net_delete(net);
+}
+
 struct search {
     const char *text;
     bool is_found;

@@ -3,6 +3,7 @@
 #include "gc_net.h"
 #include "strong/script_net.h"
 #include "txn.h"
+#include "txn/node_txn_impl.h"
 
 #define STEP_MS 25u
 
@@ -101,6 +102,28 @@ TEST(test_clients_that_defer_do_not_race_for_a_short_value)
     assert_int_equal(wait_for(net, "a", 1, TICKET_DEFERS), 1);
     assert_int_equal(wait_for(net, "a", 2, TICKET_DEFERS), 0);
     assert_int_equal(leave(net, "a", 1), 1);
+    net_delete(net);
+}
+
+TEST(test_a_reservation_is_short_even_after_a_stall)
+{
+    struct net *net = strong_net(3);
+    uint8_t steps[64];
+    struct writer out = writer_over(steps, sizeof steps);
+    uint64_t before;
+
+    assert_int_equal(fill(net, "a"), 0);
+    for (unsigned i = 0; i < 3; i++) {
+        node_txns(net->peers[i].node)->rtt_us = INSTANT_S(1);
+        node_txns(net->peers[i].node)->rtt_until = UINT64_MAX;
+    }
+    assert_int_equal(wait_for(net, "a", 1, 0), 1);
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION});
+    txn_ticket_put(&out, (struct txn_ticket){2, 0});
+    assert_int_equal(run_txn(net, "a", writer_done(&out), 20000), 0);
+    before = net->peers[0].replies;
+    net_run(net, 2500);
+    assert_int_equal(net->peers[0].replies - before, 1);
     net_delete(net);
 }
 
