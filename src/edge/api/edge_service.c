@@ -41,15 +41,17 @@ static bool service_is_here(const struct edge *edge, const struct catalog_instan
     return home && home->is_alive && label_equal(&home->name, &edge->config.name);
 }
 
-/* Finds an instance at `peer`, or anywhere if that is empty. One at the live peer `preferred` is
- * taken at once. Otherwise `count` is the number of candidates, and one of a dead peer is returned.
+/* Finds the requested instance at `peer`, or anywhere if that is empty. One at the live peer
+ * `preferred` is taken at once. Otherwise `count` is the number of candidates, and one of a dead
+ * peer is returned.
  */
-static const struct catalog_instance *service_find(const struct edge *edge, struct slice name,
-                                                   struct slice id, struct slice peer,
+static const struct catalog_instance *service_find(const struct edge *edge,
+                                                   const struct http_slot *slot, struct slice peer,
                                                    struct slice preferred, unsigned *count)
 {
     const struct catalog *catalog = edge->config.catalog;
     const struct catalog_instance *found = NULL;
+    struct slice name = slot->filter, id = slot->key;
 
     *count = 0;
     for (uint32_t i = catalog ? catalog_first(catalog, name) : 0;
@@ -181,8 +183,7 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
         return VERDICT_FAULT;
     if (edge_query_get(call, "peer", &peer) && peer.size > 0)
         preferred = step == SERVICE_REMOVE ? SLICE_NONE : peer;
-    instance =
-        service_find(call->edge, call->slot->filter, call->op->service.id, peer, preferred, &count);
+    instance = service_find(call->edge, call->slot, peer, preferred, &count);
     if (!instance) {
         (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such instance");
         edge_fault_hint(call->fault, "`GET /v1/services` lists all instances", NULL);
@@ -465,7 +466,7 @@ void edge_service_reply(struct edge_answer *answer, const struct result *result)
     if (slot->wanted)
         instance = catalog_find(config->catalog, slot->wanted, slot->key);
     else
-        instance = service_find(answer->edge, slot->filter, slot->key, here, here, &count);
+        instance = service_find(answer->edge, slot, here, here, &count);
     if (result->status == STATUS_BUSY && instance) { /* it drains, and has requests to end */
         edge_json_reply(answer, 202, result, instance_json(answer->edge, instance));
     } else if (result->status != STATUS_OK) {
