@@ -57,6 +57,8 @@ class Error(OSError):
         try:
             problem = json.loads(body)
         except ValueError:
+            problem = None
+        if not isinstance(problem, dict):
             problem = {"detail": body.decode(errors="replace") or "no response"}
         self.status: int = status
         self.kind: str = str(problem.get("type", "")).rpartition("/")[2]
