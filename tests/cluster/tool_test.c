@@ -512,13 +512,27 @@ TEST_WITH(test_redis_copy_tells_no_password, find_servers, NULL)
     }
 }
 
+/* Fails unless every line of the last output is a warning about the machine that runs the test,
+ * whose disk may really be full or slow. */
+static void expect_host_warnings(void)
+{
+    assert_true(said[0] != 0);
+    for (char *line = strtok(said, "\n"); line; line = strtok(NULL, "\n"))
+        if (!strstr(line, "GB are free on the disk of") && !strstr(line, "ms to commit a write") &&
+            !strstr(line, "files and connections"))
+            fail_msg("gossamer doctor: %s", line);
+}
+
 TEST_WITH(test_doctor, find_tool, NULL)
 {
     expect("curl -s --noproxy '*' http://127.0.0.1:$GOSSAMER_ADDR/metrics | "
            "grep -E '^gossamer_(files_max|disk_(size|free)_bytes|store_commit_microseconds) [1-9]' "
            "| wc -l",
            0, "4");
-    expect("gossamer doctor", 0, "5 peers checked, no problems found");
+    if (shell("gossamer doctor") == 0)
+        assert_non_null(strstr(said, "5 peers checked, no problems found"));
+    else
+        expect_host_warnings();
     peer_kill(&cluster.peers[2]);
     for (unsigned i = 0; i < 100 && shell("gossamer doctor") != 6; i++)
         proc_pause(200);
