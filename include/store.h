@@ -33,6 +33,7 @@ struct store_row {
     bool is_delete;
     bool may_use_reserve; /* a tombstone, a repair: written though the disk is nearly full */
     bool adds_data;       /* with may_use_reserve: it must leave space for later deletes */
+    bool is_dependent;    /* it builds on a write that is still queued; see store_is_dependent */
     uint32_t replaced;    /* bytes of the row that this one replaces or deletes; 0: unknown */
     struct slice key;
     struct slice value; /* record: header and body; empty when deleted */
@@ -54,6 +55,16 @@ static inline enum store_reserve store_reserve_of(const struct store_row *rows, 
             reserve = STORE_RESERVE_REPAIRS;
     }
     return reserve;
+}
+
+/* Returns whether a batch builds on a queued one. The store must then refuse it if it refuses any
+ * batch that was still in flight when this one was queued, even if there is space again. */
+static inline bool store_is_dependent(const struct store_row *rows, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (rows[i].is_dependent)
+            return true;
+    return false;
 }
 
 /* A row that stays in place until released: a block of the cache, or memory of the engine. */
@@ -253,7 +264,8 @@ void store_cache_clear(struct store_cache *cache);
  * promises ends with the process. */
 
 struct store_memory;
-/* store_memory_new makes an empty engine of at most `bytes_max` bytes of keys and values. */
+/* store_memory_new makes an empty engine that is full at `bytes_max` bytes of keys and values. It
+ * then accepts only batches that free bytes, or that may use the reserve. */
 struct store_memory *store_memory_new(uint64_t bytes_max);
 void store_memory_delete(struct store_memory *memory);
 /* store_memory_ports fills the five functions. `get` never answers COLD. apply answers NO_SPACE

@@ -21,6 +21,7 @@
 #define BUCKETS_MIN 1024u /* a small start: the simulator has thousands of engines */
 #define PREFETCH_LINES 4u /* of 64 bytes, at the start of a value */
 #define UNDO_FEW 2u       /* rows of a batch that needs no memory to go back: a key and its index */
+#define RESERVE_MIN (32u << 20) /* bytes; half of it exceeds the largest value */
 
 struct store_memory_row {
     struct store_memory_row *in_bucket; /* next row of the hash bucket (OBJ only) */
@@ -294,6 +295,18 @@ static void store_memory_settle(struct store_memory_undo *undo, uint32_t count)
     }
 }
 
+/* Returns the size from which on a batch is refused. As on a disk, repairs and deletes may use a
+ * reserve (docs/internals/storage.md#full-disks). */
+static uint64_t store_memory_limit(const struct store_memory *memory, enum store_reserve reserve)
+{
+    uint64_t half = memory->bytes_max / 16 + RESERVE_MIN / 2;
+    uint64_t extra = reserve == STORE_RESERVE_ALL       ? 2 * half
+                     : reserve == STORE_RESERVE_REPAIRS ? half
+                                                        : 0;
+
+    return memory->bytes_max > UINT64_MAX - extra ? UINT64_MAX : memory->bytes_max + extra;
+}
+
 static enum status store_memory_apply(void *context, const struct store_row *rows, uint32_t count)
 {
     struct store_memory *memory = context;
@@ -311,8 +324,9 @@ static enum status store_memory_apply(void *context, const struct store_row *row
         else
             is_ok = store_memory_put(memory, &rows[done], &undo[done]);
     }
-    /* A batch that frees bytes passes above the bound too: that is how one gets below it. */
-    if (memory->bytes > memory->bytes_max && memory->bytes > bytes_before)
+    /* The last batch may exceed the limit, so that a full store refuses small values as well. */
+    if (memory->bytes >= bytes_before &&
+        bytes_before >= store_memory_limit(memory, store_reserve_of(rows, count)))
         is_ok = false;
     if (is_ok)
         store_memory_settle(undo, done);

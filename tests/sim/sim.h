@@ -116,6 +116,7 @@ struct sim_conn {
 struct sim_batch {
     uint64_t ticket;
     uint32_t count;
+    bool follows_refusal;   /* a batch before it in the queue was refused */
     struct store_row *rows; /* owned, with their bytes */
     struct sim_batch *next;
 };

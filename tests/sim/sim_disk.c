@@ -81,6 +81,8 @@ static bool disk_has_space(const struct sim_node *peer, const struct sim_batch *
 
     for (uint32_t i = 0; i < batch->count; i++)
         bytes += batch->rows[i].key.size + batch->rows[i].value.size;
+    if (batch->follows_refusal && store_is_dependent(batch->rows, batch->count))
+        return false;
     return disk_level_with(peer, bytes) <= NEEDED[store_reserve_of(batch->rows, batch->count)];
 }
 
@@ -207,6 +209,8 @@ void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_ev
     is_refused = !peer->disk.is_failed && !disk_has_space(peer, batch);
     is_failed = peer->disk.is_failed || (!is_refused && sim->is_faulty &&
                                          prng_chance(&sim->rng, sim->plan.sync_fail, 1000000));
+    for (struct sim_batch *later = batch->next; is_refused && later; later = later->next)
+        later->follows_refusal = true;
     peer->disk.first = batch->next;
     if (!peer->disk.first)
         peer->disk.last = &peer->disk.first;

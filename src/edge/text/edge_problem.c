@@ -140,7 +140,7 @@ char *edge_text_number(char into[EDGE_NUMBER_TEXT], uint64_t number)
 static const char *edge_absent_text(enum edge_problem problem, enum member_rank rank)
 {
     if (problem == PROBLEM_STORAGE_FULL && rank == RANK_ALIVE)
-        return " has less free disk than its storage.min_free";
+        return " has reached its storage.min_free or storage.memory_max";
     if (problem == PROBLEM_READ_ONLY)
         return " is temporarily read-only";
     if (problem == PROBLEM_OVERLOADED)

@@ -20,9 +20,10 @@ struct host_commit_request {
     instant queued;
     uint64_t write;
     enum status status;
-    uint32_t count; /* rows */
-    size_t size;    /* bytes of keys and values */
-    uint64_t floor; /* it is refused when fewer bytes are free */
+    uint32_t count;        /* rows */
+    size_t size;           /* bytes of keys and values */
+    uint64_t floor;        /* it is refused when fewer bytes are free */
+    uint64_t refusals_max; /* or when more requests than this have been refused */
     /* Bytes that lie in no blob follow in the same allocation. */
     struct store_row rows[];
 };
@@ -35,12 +36,14 @@ struct host_commit {
     struct list queued;  /* requests that were not polled yet, the oldest first */
     uint64_t stalled_us; /* counted up to stalled_until */
     instant stalled_until;
+    uint64_t refusals_polled;
     /* Of the thread alone: */
     struct host_commit_request **batch; /* owned, ops_max of them */
     struct host_commit_request *held;   /* popped, but too large for the batch before it */
     struct store_row *rows;             /* owned; the batch's rows in one array */
     uint32_t rows_capacity;
-    bool is_failed; /* a write failed: the outcome of everything from then on is unknown */
+    uint64_t refusals; /* requests refused for lack of space */
+    bool is_failed;    /* a write failed: the outcome of everything from then on is unknown */
 };
 
 /* --- the thread */
@@ -97,9 +100,10 @@ static uint32_t host_commit_collect(struct host_commit *commit, uint32_t count)
 
     for (uint32_t i = 0; i < count; i++) {
         struct host_commit_request *request = commit->batch[i];
-        bool has_room = room >= request->floor;
+        bool has_room = room >= request->floor && commit->refusals <= request->refusals_max;
 
         request->status = has_room ? STATUS_OK : STATUS_NO_SPACE;
+        commit->refusals += !has_room;
         if (!has_room)
             continue;
         room -= request->size < room ? request->size : room;
@@ -140,8 +144,10 @@ static void host_commit_batch(struct host_commit *commit, uint32_t count)
     if (!commit->is_failed)
         status = host_commit_apply(commit, host_commit_collect(commit, count));
     for (uint32_t i = 0; i < count; i++) {
-        if (commit->batch[i]->status != STATUS_NO_SPACE)
+        if (commit->batch[i]->status != STATUS_NO_SPACE) {
             commit->batch[i]->status = status;
+            commit->refusals += status == STATUS_NO_SPACE;
+        }
         host_worker_finish(&commit->worker, &commit->batch[i]->job);
     }
     commit->config.wake(commit->config.wake_context);
@@ -279,6 +285,7 @@ void host_commit_write(struct host_commit *commit, uint64_t write, const struct 
         host_commit_keep(&request->rows[i], &rows[i], &at);
     if (count > 0)
         request->floor = host_commit_floor(commit, store_reserve_of(rows, count));
+    request->refusals_max = store_is_dependent(rows, count) ? commit->refusals_polled : UINT64_MAX;
     request->queued = host_clock_now();
     list_init(&request->in_queued);
     list_push_back(&commit->queued, &request->in_queued);
@@ -301,6 +308,7 @@ bool host_commit_poll(struct host_commit *commit, uint64_t *write, enum status *
     list_remove(&request->in_queued);
     *write = request->write;
     *status = request->status;
+    commit->refusals_polled += request->status == STATUS_NO_SPACE;
     for (uint32_t i = 0; i < request->count; i++)
         blob_drop(&request->rows[i].blob);
     free(request);

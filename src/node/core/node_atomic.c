@@ -7,17 +7,6 @@
  * do for a cold row, until the write has finished. */
 #include "node_core_impl.h"
 
-static void atomic_limit_reserve(struct node *node, const struct effect *joined)
-{
-    enum store_reserve reserve = store_reserve_of(joined->write.rows, joined->write.count);
-    struct node_write *write;
-
-    for (uint64_t next = joined->write.write; next != 0; next = write->next_joined) {
-        write = pool_at(&node->writes, (uint32_t)next);
-        write->reserve = reserve;
-    }
-}
-
 void node_atomic_join(struct node *node, uint32_t first, bool is_isolated)
 {
     struct effects *fx = node->fx;
@@ -47,7 +36,6 @@ void node_atomic_join(struct node *node, uint32_t first, bool is_isolated)
         *link = write->ticket;
         link = &write->next_joined;
     }
-    atomic_limit_reserve(node, &joined);
     fx->items[kept] = joined;
     fx->count = kept + 1;
     node->atomic_writes++;

@@ -74,9 +74,7 @@ struct node_write {
     uint64_t next_joined;  /* the ticket of the next write in the same effect; 0: none */
     bool is_joined;        /* it is part of an atomic write (node_atomic.c) */
     bool is_isolated;      /* and tasks wait for its row until it has finished */
-    /* The most of the disk's reserve that this atomic write may use. A write of the row that is
-     * queued behind it gets no more, because it would store this row without the others. */
-    enum store_reserve reserve : 8;
+    bool is_dependent;     /* it contains a row of a queued atomic write, without the other rows */
     bool is_object;
     bool is_delete; /* of the row and its index row; `record` is empty */
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */

@@ -160,13 +160,12 @@ static void write_rows(const struct node_write *write, const struct node_task *t
     struct store_row *rows = out->all;
 
     rows[0] = (struct store_row){.family = STORE_OBJ,
+                                 .is_dependent = write->is_dependent,
                                  .replaced = (uint32_t)write->had_bytes,
                                  .key = row_key,
                                  .value = blob_slice(write->record),
                                  .blob = write->record};
     write_reserve(task, object, &rows[0]);
-    rows[0].may_use_reserve &= write->reserve != STORE_RESERVE_NONE;
-    rows[0].adds_data |= write->reserve == STORE_RESERVE_REPAIRS;
     if (out->own_count > 1) {
         rows[1] = (struct store_row){.family = STORE_IDX, .key = store_key_listed(row_key)};
         rows[1].value = store_index_value(rows[1].key, crdt_object_gone(object), out->index);
@@ -201,7 +200,7 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
         blob_drop(&record);
         return STATUS_OVERLOAD;
     }
-    write->reserve = ahead ? ahead->reserve : STORE_RESERVE_ALL;
+    write->is_dependent = ahead && (ahead->is_joined || ahead->is_dependent);
     write->row_key = blob_keep(row_key);
     if (store_pending_put(node->pending, write->row_key, record, write->ticket) != STATUS_OK)
         ensure_unreachable(); /* as many places as writes */

@@ -54,6 +54,7 @@ struct net_item {
     link_id link;
     bool is_refused; /* NET_DOWN: the peer is not running */
     uint64_t ticket;
+    unsigned refusals; /* of the peer's disk when this write was queued */
     uint8_t *bytes;
     size_t size;
     struct store_row *rows;
@@ -158,6 +159,8 @@ struct net_peer {
     const char *host;        /* NULL: one of its own */
     unsigned moves;          /* how often its address has changed; counts from its next start on */
     instant sleeps_until;    /* nothing happens to it before: what comes waits */
+    unsigned refusals;       /* writes that the disk has refused */
+    unsigned full_until;     /* the disk is also full until it has refused so many */
     bool is_full;          /* a write is refused if one of its rows may not use what is kept free */
     bool is_cold, is_held; /* reads go to the disk; commits wait until it is not */
     uint32_t sync_ms;      /* behind each commit the next one waits so long */

@@ -85,6 +85,7 @@ static void net_write(struct net *net, struct net_peer *peer, const struct effec
 
     peer->writes++;
     item->ticket = effect->write.write;
+    item->refusals = peer->refusals;
     item->count = effect->write.count;
     item->rows = calloc(item->count + 1, sizeof(*item->rows));
     for (uint32_t i = 0; i < item->count; i++) {
@@ -517,9 +518,11 @@ static void net_stored(struct net *net, struct net_peer *peer, const struct net_
     struct event stored = {.kind = EVENT_STORED, .stored = {item->ticket, peer->commit}};
 
     peer->held_until = net->now + INSTANT_MS(peer->sync_ms);
-    for (uint32_t i = 0; i < item->count && peer->is_full; i++)
-        if (!item->rows[i].is_delete && !item->rows[i].may_use_reserve)
-            stored.stored.status = STATUS_NO_SPACE;
+    if (((peer->is_full || peer->refusals < peer->full_until) &&
+         store_reserve_of(item->rows, item->count) == STORE_RESERVE_NONE) ||
+        (peer->refusals > item->refusals && store_is_dependent(item->rows, item->count)))
+        stored.stored.status = STATUS_NO_SPACE;
+    peer->refusals += stored.stored.status == STATUS_NO_SPACE;
     if (stored.stored.status == STATUS_OK)
         stored.stored.status = memory.apply(memory.context, item->rows, item->count);
     net_step(net, peer, &stored);

@@ -78,7 +78,7 @@ TEST(test_a_pin_outlives_its_row)
 /* Every kind of step, taken back in order, leaves what was there. */
 TEST(test_all_or_nothing)
 {
-    struct store_memory *memory = store_memory_new(40);
+    struct store_memory *memory = store_memory_new(21);
     struct store store = store_memory_ports(memory);
     struct store_row first[] = {put_row(STORE_OBJ, "replaced", "old"),
                                 put_row(STORE_OBJ, "deleted", "old")};
@@ -120,10 +120,33 @@ TEST(test_a_full_engine_takes_deletes)
 
     assert_int_equal(store.apply(store.context, &full, 1), STATUS_OK);
     assert_int_equal(store.apply(store.context, &more, 1), STATUS_NO_SPACE);
+    assert_int_equal(store.apply(store.context, &full, 1), STATUS_NO_SPACE); /* like the probe */
     assert_int_equal(store.apply(store.context, &less, 1), STATUS_OK);
     assert_int_equal(store.apply(store.context, &more, 1), STATUS_OK);
     assert_int_equal(store.apply(store.context, &gone, 1), STATUS_OK);
     assert_int_equal(store_memory_bytes(memory), 1);
+    store_memory_delete(memory);
+}
+
+TEST(test_a_full_engine_has_a_reserve_for_repairs_and_a_larger_one_for_deletes)
+{
+    static uint8_t large[1u << 20];
+    struct store_memory *memory = store_memory_new(1);
+    struct store store = store_memory_ports(memory);
+    uint8_t key = 0;
+    struct store_row row = {.family = STORE_OBJ,
+                            .may_use_reserve = true,
+                            .adds_data = true,
+                            .key = slice_of(&key, 1),
+                            .value = slice_of(large, sizeof large)};
+
+    while (key < 100 && store.apply(store.context, &row, 1) == STATUS_OK)
+        key++;
+    assert_int_equal(key, 16);
+    row.adds_data = false;
+    while (key < 100 && store.apply(store.context, &row, 1) == STATUS_OK)
+        key++;
+    assert_int_equal(key, 32);
     store_memory_delete(memory);
 }
 

@@ -139,7 +139,7 @@ TEST(test_words_of_a_full_disk)
     assert_string_equal(
         fault.detail,
         "not enough free disk space: 1 of 2 required owners (3 in all) answered within 4 ms; "
-        "peer-3 has less free disk than its storage.min_free");
+        "peer-3 has reached its storage.min_free or storage.memory_max");
     absent.rank = RANK_DEAD;
     edge_fault_of_result(&fault, &result);
     assert_non_null(strstr(fault.detail, "; peer-3 is dead"));

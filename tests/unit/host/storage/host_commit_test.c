@@ -178,6 +178,33 @@ TEST(test_a_full_engine_is_no_failure)
     host_commit_close(commit);
 }
 
+TEST(test_a_dependent_write_is_refused_after_a_refusal_that_it_could_not_know)
+{
+    struct store_row dependent = {.family = STORE_OBJ,
+                                  .is_dependent = true,
+                                  .key = slice_text("k"),
+                                  .value = slice_text("d")};
+    char large[BYTES_MAX + 50] = {0};
+    struct host_commit *commit;
+    struct stub stub;
+
+    memset(large, 'x', sizeof large - 1);
+    stub_open(&stub, &commit, 0);
+    stub.answer = STATUS_NO_SPACE;
+    stub.fail_at = 1;
+    stub_let(&stub, 10);
+    put(commit, 1, "k", large); /* a batch of its own */
+    host_commit_write(commit, 2, &dependent, 1);
+    put(commit, 3, "other", "v");
+    host_commit_flush(commit);
+    for (uint64_t i = 1; i <= 3; i++)
+        expect(&stub, commit, i, i < 3 ? STATUS_NO_SPACE : STATUS_OK);
+    host_commit_write(commit, 4, &dependent, 1);
+    host_commit_flush(commit);
+    expect(&stub, commit, 4, STATUS_OK);
+    host_commit_close(commit);
+}
+
 /* No disk has this much room: puts are refused before anything is written, and the engine is never
  * called. */
 TEST(test_the_reserve_is_kept)

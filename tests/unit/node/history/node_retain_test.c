@@ -157,3 +157,27 @@ TEST(test_a_refused_overwrite_does_not_cost_the_previous_version)
     assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
     net_delete(net);
 }
+
+/* Space becomes free between two overwrites, the second of which was built on the first. */
+TEST(test_a_write_behind_a_refused_one_is_refused_although_there_is_space)
+{
+    struct net *net = history_net();
+    struct op first = net_op(OP_PUT, "k", "refused"), second = net_op(OP_PUT, "k", "second");
+
+    history_put(net, "eventual", "k", "acknowledged");
+    net_run(net, 100);
+    first.ns = second.ns = slice_text("eventual");
+    for (unsigned i = 0; i < 3; i++) {
+        net->peers[i].is_held = true;
+        net->peers[i].full_until = 1;
+    }
+    (void)net_ask(net, 0, &first);
+    net_run(net, 20);
+    (void)net_ask(net, 0, &second);
+    net_run(net, 20);
+    net->peers[0].is_held = false;
+    net_run(net, 100);
+    assert_true(stores(&net->peers[0], "acknowledged"));
+    assert_false(stores(&net->peers[0], "refused"));
+    net_delete(net);
+}
