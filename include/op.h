@@ -194,6 +194,9 @@ enum meta_tag {
     /* The tag 18 belongs to rows.h. */
 };
 
+/* As META_CREATED, this also means that the write created the key, although it replaces a value. */
+#define META_RECREATED UINT64_MAX
+
 /* Values of a strong key's fence (struct op_kv) that belong to no fencing token. An older proposer
  * would drop META_LOCK, but it rejects a write that has no fence if the key has FENCE_HELD. A write
  * that is safe there names the fence that the key is to have afterwards. */

@@ -365,6 +365,38 @@ TEST(test_a_critical_check_ends_a_session)
     expect("PUT /v1/session/create", "{'Behavior':'keep'}", 400, "Invalid Behavior");
 }
 
+TEST(test_deregistering_an_external_node_ends_its_sessions)
+{
+    next = 0;
+    expect("PUT /v1/catalog/register", "{'Node':'db','Address':'192.0.2.9'}", 200, "");
+    next = 0;
+    create(1, "{'Node':'db','NodeChecks':[]}");
+    for (unsigned i = 0; i < PEERS; i++)
+        expect("PUT /v1/session/renew/$1", "", 200, "");
+    next = 0;
+    expect("PUT /v1/catalog/deregister", "{'Node':'db'}", 200, "");
+    next = 0;
+    expect("PUT /v1/session/renew/$1", "", 404, "");
+}
+
+TEST(test_a_key_that_a_transaction_deletes_and_sets_has_a_new_create_index)
+{
+    static const char *const bodies[] = {
+        "[" KV("delete", "anew", "") "," KV("set", "anew", "") "]",
+        "[" KV("delete", "anew", "") "," KV("set", "anew", "") "," KV("set", "anew2", "") "]"};
+
+    put("PUT /v1/kv/anew", true);
+    for (unsigned i = 0; i < 2; i++) {
+        const char *body = expect("PUT /v1/txn", bodies[i], 200, "");
+        unsigned long long index = number_of(body, "ModifyIndex");
+
+        assert_int_equal(number_of(body, "CreateIndex"), index);
+        assert_int_equal(number_of(expect("GET /v1/kv/anew", "", 200, ""), "CreateIndex"), index);
+        put("PUT /v1/kv/anew", true);
+        assert_int_equal(number_of(expect("GET /v1/kv/anew", "", 200, ""), "CreateIndex"), index);
+    }
+}
+
 TEST(test_a_transaction_applies_all_or_nothing)
 {
     static const char set[] =

@@ -65,7 +65,7 @@ struct consul_entry consul_entry_of(const struct result_value *value)
             entry.lock.index = read_u32(&in);
         }
     }
-    /* A restore may give a key a lower ModifyIndex than it first had. */
+    /* This covers META_RECREATED, and a key whose ModifyIndex was lowered by a restore. */
     if (entry.created == 0 || entry.created > entry.modified)
         entry.created = entry.modified;
     return entry;
@@ -92,7 +92,7 @@ struct slice consul_entry_meta(const struct consul_entry *entry, bool sets_lock,
     }
     write_u8(&out, META_CREATED);
     write_u16(&out, sizeof(uint64_t));
-    write_u64(&out, 0);
+    write_u64(&out, entry->is_recreated ? META_RECREATED : 0);
     ensure(!out.is_full);
     return writer_done(&out);
 }

@@ -58,6 +58,7 @@ struct consul_lock {
 struct consul_entry {
     uint64_t flags, created, modified;
     struct consul_lock lock;
+    bool is_recreated; /* a transaction has deleted the key and set it again */
 };
 
 /* The session that a request has read last (consul_lease.c). */

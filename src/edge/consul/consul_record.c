@@ -3,6 +3,7 @@
  *   session      what session/info shows, without the indexes
  *   peer         the id of the session's node
  *   incarnation  of that node when the session was created; absent for an external node
+ *   registered   the timestamp of an external node's registration
  *   checks       for each check except serfHealth: its instance, and a timestamp at which it passed
  *   ttl_ms       0 if it has no TTL
  *
@@ -117,6 +118,23 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
     return RECORD_PASSING;
 }
 
+/* Returns whether an entry that existed at `stamp` and is not in the catalog was removed so long
+ * ago that its tombstone is gone. */
+static bool record_is_collected(const struct edge *edge, uint64_t stamp)
+{
+    return catalog_marked(edge->config.catalog) > stamp &&
+           edge->wall_ms > edge->born_ms + STARTED_MS;
+}
+
+static bool record_is_deregistered(const struct edge *edge, uint64_t id8, uint64_t registered)
+{
+    const struct catalog_instance *node =
+        catalog_find(edge->config.catalog, id8, slice_text(CATALOG_NODE_ID));
+
+    return node ? node->flags & SERVICE_GONE && node->stamp > registered
+                : record_is_collected(edge, registered);
+}
+
 /* Returns whether the catalog shows that an element of "checks" has failed or was removed after its
  * timestamp. While the node is dead, the state of a check does not come from the node's report. */
 static bool record_has_newer_failure(const struct edge *edge, uint64_t id8, const json_t *seen)
@@ -138,18 +156,20 @@ static bool record_has_newer_failure(const struct edge *edge, uint64_t id8, cons
         return health == RECORD_CRITICAL && catalog_reported(catalog, instance) > stamp &&
                (peer ? peer->is_alive : catalog_external(catalog, id8) != NULL);
     }
-    /* The instance was removed so long ago that its tombstone is gone. */
-    return catalog_marked(catalog) > stamp && edge->wall_ms > edge->born_ms + STARTED_MS;
+    return record_is_collected(edge, stamp);
 }
 
 enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *record)
 {
     uint64_t id8 = consul_record_number(record, "peer");
+    uint64_t registered = consul_record_number(record, "registered");
     const json_t *seen;
     struct slice id;
     enum record_health health = record_health(edge, record, &id, NULL);
     size_t i;
 
+    if (registered != 0 && record_is_deregistered(edge, id8, registered))
+        return SESSION_FAILED;
     if (health == RECORD_PASSING)
         return SESSION_ALIVE;
     if (id8 == edge->config.id8)
@@ -260,6 +280,7 @@ static bool record_node(struct edge_call *call, struct slice name, uint64_t *id8
 static json_t *record_make(struct edge_call *call, const json_t *body, const struct consul_id *id)
 {
     struct slice name, node, behavior, ttl;
+    const struct catalog_instance *external;
     const struct catalog_peer *peer;
     char text[CONSUL_UUID_TEXT];
     json_int_t delay_ns;
@@ -285,10 +306,13 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
                        edge_json_text(behavior), "TTL", edge_json_text(ttl), "NodeChecks",
                        "ServiceChecks", "peer", (json_int_t)id8, "ttl_ms", (json_int_t)ttl_ms);
     peer = catalog_peer(call->edge->config.catalog, id8);
+    external = catalog_external(call->edge->config.catalog, id8);
     if (!record)
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     else if (peer)
         edge_json_put(record, "incarnation", json_integer((json_int_t)peer->incarnation));
+    else if (external)
+        edge_json_put(record, "registered", json_integer((json_int_t)external->stamp));
     return record;
 }
 

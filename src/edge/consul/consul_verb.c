@@ -4,7 +4,8 @@
 
 static void verb_write(const struct consul_verb *verb, struct consul_txn_key *key)
 {
-    key->is_tested |= key->now.is_written && !key->now.exists; /* it must lose its lock */
+    key->now.entry.is_recreated |= key->now.is_written && !key->now.exists;
+    key->is_tested |= key->now.entry.is_recreated; /* it must lose its lock */
     key->now.exists = key->now.is_written = true;
     key->now.entry.flags = verb->flags;
     key->now.value = blob_slice(verb->value);

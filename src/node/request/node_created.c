@@ -60,15 +60,16 @@ struct slice node_created_holder(const struct crdt_value *value)
 static void created_carry(struct node *node, const struct crdt_value *old, struct crdt_value *new)
 {
     struct slice before = old->meta, meta = new->meta, lock;
-    uint64_t first = 0, unused;
+    uint64_t first = 0, given = 0;
     struct writer out;
     bool is_wanted;
 
     if (old->kind != CRDT_VALUE || new->kind != CRDT_VALUE)
         return;
-    is_wanted = created_take(&meta, &unused);
-    if (!created_take(&before, &first) && !is_wanted)
+    is_wanted = created_take(&meta, &given);
+    if (given == META_RECREATED || (!created_take(&before, &first) && !is_wanted))
         return;
+    first = first == META_RECREATED ? 0 : first;
     if (first == 0 && old->actor == CRDT_SHOWN_ACTOR)
         first = old->stamp;
     else if (first == 0)
