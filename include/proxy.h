@@ -458,7 +458,7 @@ void proxy_rate_hear(struct proxy *proxy, const struct spent *row, instant now);
 
 /* --- who the client is, by the PROXY protocol (proxy_source.c) */
 
-#define PROXY_SOURCE_MAX 536u /* bytes: it comes in the first segment */
+#define PROXY_SOURCE_MAX 4096u /* bytes of a header, which must arrive in one piece */
 
 /* proxy_source_read reads how a connection begins, and where it comes from; family 0: from where it
  * seems to. OK; INCOMPLETE; BAD. */

@@ -114,8 +114,11 @@ void proxy_source_write(unsigned version, const struct address *from, const stru
     bool is_v6 = from->family == 6;
     size_t size = is_v6 ? 16 : 4;
     char source[ADDRESS_TEXT_MAX], own[ADDRESS_TEXT_MAX], ports[24];
+    const struct address unspecified = {.family = from->family, .port = to->port};
 
-    if (from->family == 0 || from->family != to->family) {
+    if (from->family != to->family) /* the header has one family, and the client's matters more */
+        to = &unspecified;
+    if (from->family == 0) {
         if (version == 1)
             write_slice(out, slice_text("PROXY UNKNOWN\r\n"));
         else

@@ -14,6 +14,10 @@ const pair = (name) => ({ cert: file(`${name}.crt`), key: file(`${name}.key`) })
 function respond(request, response) {
   if (request.url === "/requests") {
     response.end(JSON.stringify(requests));
+  } else if (request.url.startsWith("/wait")) {
+    requests.waiting = (requests.waiting ?? 0) + 1;
+    response.on("close", () => { requests.waiting--; });
+    if (request.url === "/wait/begun") response.write("first");
   } else if (request.url === "/grpc") {
     response.setHeader("content-type", "application/grpc");
     if (request.headers["x-length"]) response.setHeader("content-length", request.headers["x-length"]);

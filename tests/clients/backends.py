@@ -207,6 +207,20 @@ def test_grpc_trailers_arrive(s):
         assert b"grpc-status: 5" in trailers and b"x-te: trailers" in trailers, frames
 
 
+def test_a_cancelled_http2_request_is_cancelled_at_the_instance(s):
+    def waiting():
+        return json.loads(fetch(s.port, host, "/requests")[1]).get("waiting", 0)
+
+    for server, protocol in ("h2", "h2"), ("good", "https"):
+        host = s.route(s.service(server), protocol)
+        for path in "/wait", "/wait/begun":
+            with subprocess.Popen(["nghttp", "-n", "-H", f":authority: {host}",
+                                   f"http://127.0.0.1:{s.port}{path}"]) as client:
+                wait_until("the request has arrived", lambda: waiting() == 1)
+                client.kill()
+            wait_until("the request is cancelled", lambda: waiting() == 0)
+
+
 def test_websockets_use_http1_over_tls(s):
     for protocol in ("https", "h2"):
         host = s.route(s.service("good"), protocol)

@@ -390,13 +390,14 @@ void host_proxy_client_turn(struct host_proxy_client *client)
 
 /* --- reading */
 
-/* The client sends no more. An answer to a whole request is still wanted. False: it is gone. */
+/* Handles the end of the client's input, and returns false if that frees the client. A TCP client
+ * may still want the response to a complete request, but an HTTP/2 stream has been cancelled. */
 static bool client_end(struct host_proxy_client *client)
 {
     client->is_ended = client->is_closing = true;
     if (client->is_tunnel || client->port > 0)
         client->up.body.is_done = true;
-    if (client->is_asking && client->up.body.is_done && !client->queue)
+    if (client->is_asking && client->up.body.is_done && !client->queue && !client->is_lane)
         return true;
     host_proxy_client_free(client);
     return false;

@@ -64,15 +64,18 @@ TEST(test_what_is_written_is_read)
     }
 }
 
-/* Of two families nothing can be told, and the connection's own address counts. */
-TEST(test_families_that_differ)
+TEST(test_the_client_is_reported_if_the_families_differ)
 {
-    for (unsigned version = 1; version <= 2; version++) {
-        uint8_t room[128];
-        struct writer out = writer_over(room, sizeof room);
+    static const char *const texts[] = {"192.0.2.1:1", "[2001:db8::1]:2"};
 
-        proxy_source_write(version, &(struct address){.family = 4}, &(struct address){.family = 6},
-                           &out);
-        assert_string_equal(read_text(writer_done(&out), out.size), "none");
+    for (unsigned i = 0; i < 4; i++) {
+        uint8_t buffer[128];
+        struct writer out = writer_over(buffer, sizeof buffer);
+        struct address from, to;
+
+        assert_true(address_parse(slice_text(texts[i / 2]), &from));
+        assert_true(address_parse(slice_text(texts[1 - i / 2]), &to));
+        proxy_source_write(1 + i % 2, &from, &to, &out);
+        assert_string_equal(read_text(writer_done(&out), out.size), texts[i / 2]);
     }
 }
