@@ -157,6 +157,7 @@ typedef void edge_audit_hook(void *context, enum edge_audit_event event, const c
 /* Pointers are borrowed for the lifetime of the front end. */
 struct edge_config {
     struct label name;          /* of this peer */
+    struct label services_home; /* of the peer that holds its instances; empty: this one */
     const char *version;        /* of the program */
     uint32_t value_max;         /* bytes of a value; at most VALUE_SIZE_MAX */
     uint32_t resp_value_max;    /* the same for Redis clients; 0: value_max */
@@ -172,6 +173,7 @@ struct edge_config {
     uint64_t header_timeout_us;    /* to send the start of a request; 0: 10 s */
     uint64_t idle_timeout_us;      /* between requests; 0: 60 s */
     uint64_t write_timeout_us;     /* while the client reads nothing; 0: 30 s */
+    bool is_in_memory;             /* the peer loses its data when it stops */
     bool has_ui;                   /* serve the web UI at /ui/ */
     uint32_t pipeline_max;         /* requests in flight per connection; 0: EDGE_PIPELINE_MAX */
     const struct edge_setting *settings; /* without secrets */

@@ -165,6 +165,9 @@ uint64_t node_digest(const struct node *node);
 uint64_t node_layout(const struct node *node);
 /* node_is_ready tells whether the node would serve: founded, store open, on the placement list. */
 bool node_is_ready(const struct node *node);
+/* node_knows_services returns false while a peer that has just started may lack registrations or
+ * the results of health checks. */
+bool node_knows_services(const struct node *node);
 /* node_is_recovering tells whether the node's copies, or some of them, do not count in reads yet.
  * The driver remembers it across a restart (EVENT_OPENED, is_recovering). */
 bool node_is_recovering(const struct node *node);

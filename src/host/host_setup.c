@@ -577,6 +577,9 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .resp_ns = host_config_text(host->config, SETTING_RESP_NAMESPACE),
         .etcd_ns = host_config_text(host->config, SETTING_ETCD_NAMESPACE),
         .files = &host->files,
+        .is_in_memory = host_number(host, SETTING_STORAGE_ENGINE) == 1,
+        .services_home =
+            label_make(slice_text(host_config_text(host->config, SETTING_SERVICES_HOME))),
         .consul_ns = host_consul_ns(host),
         .has_consul = host_has_consul(host),
         .joined = host_is_joined,

@@ -69,8 +69,10 @@ static void boot_finish(struct node *node)
     boot_swim(node);
     node_gone_boot(node);
     node_trail_all(node);
-    if (node->is_founded && place_find(node->place, node->self))
+    if (node->is_founded && place_find(node->place, node->self)) {
         node_place_start(node);
+        node_services_placed(node);
+    }
     node_sequence_booted(node);
     node_lack_follow(node);
     node_persist(node); /* our incarnation above all: it is being announced */

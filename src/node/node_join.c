@@ -13,6 +13,7 @@
  * otherwise found too. */
 #include "node_room.h"
 #include "move/node_move.h"
+#include "service/node_service.h"
 
 #define JOIN_FIRST_US INSTANT_MS(250) /* first retry: a local cluster starts at once */
 #define JOIN_RETRY_MAX_US INSTANT_S(30)
@@ -64,6 +65,7 @@ static void join_found(struct node *node)
     node_founding_adopt(node, &record);
     node->is_place_due = false;
     node_place_set(node, PLACE_ACTIVE); /* the very first peer holds everything there is */
+    node_services_placed(node);
     if (node->config.defaults.set)
         (void)(node_space_write(node, slice_text("_default"), &node->config.defaults, false) ==
                STATUS_OK); /* the first record: there is room */

@@ -162,6 +162,33 @@ TEST(test_one_port_reaches_all)
     json_decref(members);
 }
 
+static bool all_list_one_instance(void *context)
+{
+    (void)context;
+    for (unsigned i = 0; i < 20; i++) {
+        json_t *service = client_json(&client, "/v1/services/web");
+        const json_t *instances = json_object_get(service, "instances");
+        const char *peer = json_string_value(json_object_get(json_array_get(instances, 0), "peer"));
+        bool is_one = json_array_size(instances) == 1 && peer && strcmp(peer, "crew-1") == 0;
+
+        json_decref(service);
+        client_close(&client);
+        if (!is_one)
+            return false;
+    }
+    return true;
+}
+
+TEST(test_a_machine_registers_an_instance_once)
+{
+    for (unsigned i = 0; i < 20; i++) {
+        client_close(&client);
+        assert_int_equal(
+            client_put(&client, "/v1/services/web/a", "{\"port\":1}", NULL).status / 100, 2);
+    }
+    cluster_await(all_list_one_instance, NULL, 20, "one instance, at the first peer");
+}
+
 TEST(test_a_killed_peer_comes_back)
 {
     pid_t before = process_of(2);

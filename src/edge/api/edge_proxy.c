@@ -16,7 +16,8 @@ enum edge_verdict edge_proxy_list(struct edge_call *call)
 {
     edge_kv_kind(call, OP_SERVICE);
     call->slot->key = edge_call_copy(call, call->parts[0]);
-    return VERDICT_LOCAL;
+    call->op->service.step = SERVICE_WAIT; /* fails while the catalog may be incomplete */
+    return VERDICT_OP;
 }
 
 static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
@@ -367,16 +368,15 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
         instance = NULL;
     if (answer->slot->is_dry_run) {
         proxy_dry_run_reply(answer);
-    } else if (result && result->status != STATUS_OK && result->status != STATUS_MISSING) {
+    } else if (result->status != STATUS_OK && result->status != STATUS_MISSING) {
         edge_fault_of_result(&fault, result);
         if (result->status == STATUS_FULL)
             edge_fault_set(&fault, PROBLEM_CONFLICT,
                            "the cluster has 1024 routes, which is the limit", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (instance) {
-        edge_json_reply(answer, result && result->is_created ? 201 : 200, result,
-                        proxy_json(instance));
-    } else if (!result || result->status == STATUS_MISSING) {
+        edge_json_reply(answer, result->is_created ? 201 : 200, result, proxy_json(instance));
+    } else if (result->status == STATUS_MISSING || answer->slot->route->methods & EDGE_SAFE) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route with this id", NULL);
         edge_fault_hint(&fault, "`GET /v1/routes` lists all routes", NULL);
         edge_answer_fault(answer, &fault, result);
@@ -388,8 +388,14 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
 void edge_proxy_list_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    json_t *body = json_object(), *routes = json_array();
+    json_t *body, *routes;
 
+    if (result->status != STATUS_OK) {
+        edge_answer_refuse(answer, result);
+        return;
+    }
+    body = json_object();
+    routes = json_array();
     for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
         (void)json_array_append_new(routes, proxy_json(catalog_route(catalog, i)));
     edge_json_put(body, "routes", routes);

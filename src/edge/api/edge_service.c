@@ -34,11 +34,36 @@ static bool service_is_at(const struct catalog_peer *home, struct slice peer)
                     slice_equal(peer, slice_text(service_full_name(home, full))));
 }
 
+/* Returns the name of the peer that holds the instances that are registered through this one. */
+static struct slice service_own_name(const struct edge *edge)
+{
+    const struct label *name =
+        edge->config.services_home.size > 0 ? &edge->config.services_home : &edge->config.name;
+
+    return slice_of(name->text, name->size);
+}
+
+/* Returns its id, or 0 if it is another peer that is not alive. */
+static uint64_t service_own_id(const struct edge *edge)
+{
+    const struct catalog *catalog = edge->config.catalog;
+
+    if (edge->config.services_home.size == 0)
+        return edge->config.id8;
+    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
+
+        if (peer->is_alive && label_equal(&peer->name, &edge->config.services_home))
+            return peer->id8;
+    }
+    return 0;
+}
+
 static bool service_is_here(const struct edge *edge, const struct catalog_instance *instance)
 {
     const struct catalog_peer *home = service_home(edge, instance);
 
-    return home && home->is_alive && label_equal(&home->name, &edge->config.name);
+    return service_is_at(home, service_own_name(edge)) && home->is_alive;
 }
 
 /* Finds the requested instance at `peer`, or anywhere if that is empty. One at the live peer
@@ -113,12 +138,10 @@ enum edge_verdict edge_service_list(struct edge_call *call)
     if (edge_query_get(call, "since", &since) && !edge_number_parse(since, &known))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "`since` must be the \"changed\" number from an earlier response");
-    if (call->op->wait_ms == 0)
-        return VERDICT_LOCAL;
-    call->op->service.step = SERVICE_WAIT;
+    call->op->service.step = SERVICE_WAIT; /* fails while the catalog may be incomplete */
     call->op->service.name = call->slot->filter;
     call->op->service.known_change = (uint64_t)known;
-    call->slot->is_stream = true; /* nothing is read behind it meanwhile */
+    call->slot->is_stream = call->op->wait_ms > 0; /* no later request is read meanwhile */
     return VERDICT_OP;
 }
 
@@ -139,7 +162,13 @@ enum edge_verdict edge_service_put(struct edge_call *call)
                 edge_text_copy(name, sizeof name, other->service.name), "\" with this id");
     }
     call->op->service.step = SERVICE_PUT;
-    return VERDICT_OP;
+    if (call->edge->config.services_home.size == 0)
+        return VERDICT_OP;
+    call->op->service.home = service_own_id(call->edge);
+    return call->op->service.home
+               ? VERDICT_OP
+               : edge_call_fault(call, PROBLEM_NOT_READY,
+                                 "the peer that services.home names is not running");
 }
 
 enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
@@ -163,7 +192,7 @@ enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
 static bool service_was_here(const struct edge *edge, const struct catalog_instance *instance)
 {
     const struct catalog_instance *own =
-        catalog_find(edge->config.catalog, edge->config.id8, instance->id);
+        catalog_find(edge->config.catalog, service_own_id(edge), instance->id);
 
     return own && own->flags & SERVICE_GONE &&
            service_name_compare(own->service.name, instance->service.name) == 0 &&
@@ -174,8 +203,7 @@ static bool service_was_here(const struct edge *edge, const struct catalog_insta
 static enum edge_verdict service_change(struct edge_call *call, enum service_step step, bool is_on)
 {
     const struct catalog_instance *instance;
-    const struct label *here = &call->edge->config.name;
-    struct slice peer = SLICE_NONE, preferred = slice_of(here->text, here->size);
+    struct slice peer = SLICE_NONE, preferred = service_own_name(call->edge);
     char full[FULL_NAME_SIZE];
     unsigned count;
 
@@ -410,7 +438,7 @@ void edge_service_list_reply(struct edge_answer *answer, const struct result *re
     uint32_t at = catalog && name.size > 0 ? catalog_first(catalog, name) : 0;
     json_t *body, *services;
 
-    if (result && result->status != STATUS_OK) {
+    if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
         return;
     }
@@ -459,7 +487,7 @@ void edge_service_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct http_slot *slot = answer->slot;
     const struct edge_config *config = &answer->edge->config;
-    struct slice here = slice_of(config->name.text, config->name.size);
+    struct slice here = service_own_name(answer->edge);
     const struct catalog_instance *instance = NULL;
     unsigned count;
 
@@ -561,7 +589,10 @@ static json_t *load_json(const struct edge *edge, struct slice name, const char 
 
 void edge_load_reply(struct edge_answer *answer, const struct result *result)
 {
-    edge_json_reply(answer, 200, result, load_json(answer->edge, answer->slot->filter, NULL));
+    if (result->status != STATUS_OK)
+        edge_answer_refuse(answer, result);
+    else
+        edge_json_reply(answer, 200, result, load_json(answer->edge, answer->slot->filter, NULL));
 }
 
 char *edge_load_text(const struct edge *edge, struct slice service, const char *band)

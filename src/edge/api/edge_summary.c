@@ -119,16 +119,18 @@ static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
  * refuse fails. */
 static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
 {
-    char text[CLUSTER_AWAY_MAX * (NAME_SIZE_MAX + 2) + 96];
+    char text[CLUSTER_AWAY_MAX * (NAME_SIZE_MAX + 2) + 128];
     int size = 0;
 
     for (uint32_t i = 0; i < c->full_count; i++)
         size += snprintf(text + size, sizeof text - (size_t)size, "%s%.*s", i ? ", " : "",
                          (int)c->full[i].size, c->full[i].text);
     (void)snprintf(text + size, sizeof text - (size_t)size,
-                   ": less disk is free than storage.min_free, so new values are refused");
-    edge_warn(warnings, c->full_count > 0, "disk-full", text,
-              "free disk space on those peers; they accept new values again within 10 s");
+                   ": less disk is free than storage.min_free, or the memory engine has reached "
+                   "storage.memory_max, so new values are refused");
+    edge_warn(
+        warnings, c->full_count > 0, "disk-full", text,
+        "delete data or free disk space on those peers; they accept new values again within 10 s");
     edge_warn(warnings, c->outage.unrepairable > 0, "reserve-used-up",
               "the full disks have used up their reserve: deletes can fail, and so can reads of "
               "strong keys that have expired, are locked or differ between their replicas",
@@ -479,7 +481,8 @@ struct ready_check {
 };
 #define READY_CHECKS 7
 
-static void edge_ready_look(const struct result_cluster *c, bool has_certificates,
+/* A peer with the memory engine must recover before a rolling restart stops the next one. */
+static void edge_ready_look(const struct result_cluster *c, const struct edge_config *config,
                             struct ready_check checks[READY_CHECKS])
 {
     const struct ready_check all[READY_CHECKS] = {
@@ -487,14 +490,15 @@ static void edge_ready_look(const struct result_cluster *c, bool has_certificate
          c->is_founded ? "still joining: the peer is ready once it has its share of the data, "
                          "after at least 30 s (mesh.profile=lan)"
                        : "the peer has not reached any other member of its cluster yet"},
-        {"store", false, !c->is_recovering, "store ok", "store is recovering"},
+        {"store", config->is_in_memory, !c->is_recovering, "store ok", "store is recovering"},
         {"draining", true, !c->is_draining, "not draining", "draining"},
         {"writable", false, !c->is_read_only, "store writable", "store read-only"},
         {"quorum", true, !c->partitions_unavailable,
          c->is_founded ? "quorum ok" : "quorum not checked yet",
          "quorum missing for some partitions"},
         {"seeds", false, !c->seeds_silent, "seeds ok", "degraded: seeds do not answer"},
-        {"certificates", true, has_certificates, NULL, "still reading the proxy's certificates"},
+        {"certificates", true, certs_is_ready(config->certs), NULL,
+         "still reading the proxy's certificates"},
     };
 
     memcpy(checks, all, sizeof all);
@@ -531,12 +535,11 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
     const struct ready_check *failed;
     struct buffer text;
     struct edge_out out;
-    bool is_ready, has_certificates = certs_is_ready(answer->edge->config.certs);
+    bool is_ready;
 
-    edge_ready_look(result->view.cluster, has_certificates, checks);
+    edge_ready_look(result->view.cluster, &answer->edge->config, checks);
     failed = edge_ready_fails(answer->slot, checks);
-    is_ready = (result->status == STATUS_OK && has_certificates) ||
-               (answer->slot->filter.size > 0 && !failed);
+    is_ready = !failed && (result->status == STATUS_OK || answer->slot->filter.size > 0);
     if (!is_ready && !answer->slot->is_verbose) {
         edge_ready_refuse(answer, result, failed);
         return;

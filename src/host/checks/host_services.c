@@ -339,6 +339,8 @@ static bool services_directory(struct host_services *services)
     struct dirent **entries = NULL;
     int count;
 
+    if (host_config_text(config, SETTING_SERVICES_HOME)[0] != 0)
+        return true;
     if (is_set)
         snprintf(directory, sizeof directory, "%s", host_config_text(config, SETTING_SERVICES_DIR));
     else

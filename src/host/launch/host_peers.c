@@ -327,6 +327,10 @@ void host_peers_flags(const struct host_config *config, const struct host_peers_
         return;
     host_peers_key_path(config, text);
     host_flag(flags, "mesh.secret_file", text);
+    /* An instance id belongs to one peer, so the first peer holds all those of the machine. */
+    host_flag(flags, "consul.listen", "");
+    snprintf(text, sizeof text, "%.*s-1", (int)(NAME_SIZE_MAX - 3), name.text);
+    host_flag(flags, "services.home", name.size != 0 ? text : "");
 }
 
 void host_peers_drop(struct host_flags *flags)

@@ -7,7 +7,7 @@
 #include "os/host_log.h"
 
 #define HOST_PEERS_MAX 32u   /* peers of one host: their mesh ports stay below that of clients */
-#define HOST_PEERS_FLAGS 10u /* settings that are a peer's own */
+#define HOST_PEERS_FLAGS 12u /* settings that are a peer's own */
 
 /* Flags as on the command line: "--set", "key=value", .. */
 struct host_flags {

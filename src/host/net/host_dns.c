@@ -39,7 +39,7 @@ bool host_dns_ask(struct host_dns *dns, struct slice query, bool is_stream, stru
     const struct dns_ask ask = {query, is_stream, prng_next(&dns->prng)};
     enum dns_code code;
 
-    dns->dns.is_blind = catalog_all(dns->dns.catalog) == 0 && !node_is_ready(dns->host->node);
+    dns->dns.is_blind = !node_knows_services(dns->host->node);
     code = dns_answer(&dns->dns, &ask, out);
     metric_add(&dns->host->metrics, metric_of(code), 1);
     return code != DNS_SILENCE;

@@ -213,7 +213,8 @@ static void server_keep(struct host_proxy_server *server)
 static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verdict,
                        const struct proxy_head *head, const struct proxy_way *way)
 {
-    bool is_new = verdict == PROXY_NO_ROUTE && !node_is_ready(client->proxy->host->node);
+    const struct node *node = client->proxy->host->node;
+    bool is_new = verdict == PROXY_NO_ROUTE && !(node_is_ready(node) && node_knows_services(node));
     char text[768];
 
     if (is_new) /* browsers keep a 404, and crawlers count it */

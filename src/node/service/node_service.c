@@ -18,6 +18,8 @@
 #define AGAIN_US INSTANT_MS(100)     /* between two comparisons with one peer */
 #define KEPT_MS (UINT64_C(86400000)) /* who sleeps longer may bring back what was taken out */
 #define FORGET_US INSTANT_S(600)
+#define LEARN_US INSTANT_S(10) /* after its start, a peer waits so long for another's catalog */
+#define LEARN_PEERS 3u
 #define BEAT_MS 500u          /* the answer to a heartbeat waits so long for its effect */
 #define LOAD_US INSTANT_S(60) /* what an instance says of its load counts for so long */
 
@@ -207,8 +209,43 @@ static void services_compare(struct node *node, uint64_t peer, const struct mess
         if (!bsearch(pair, pairs, theirs, 16, pair_compare))
             service_send(node, peer, instance);
     }
-    if (!told->is_reply)
+    if (told->is_reply)
+        node->services->has_compared = true;
+    else
         services_brief(node, peer, true);
+}
+
+void node_services_placed(struct node *node)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+
+        if (id_prefix(&record->id) != node->self && record->state != PLACE_OUT &&
+            record->state != PLACE_GONE)
+            return;
+    }
+    node->services->has_compared = true;
+}
+
+/* The address and the health of an instance also depend on the member record of its peer. */
+static bool services_have_members(const struct node *node)
+{
+    uint32_t count = node->place ? place_count(node->place) : 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct place_record *record = place_at(node->place, i);
+
+        if (place_is_in_base(record->state) && !catalog_peer(node->catalog, id_prefix(&record->id)))
+            return false;
+    }
+    return count > 0;
+}
+
+bool node_knows_services(const struct node *node)
+{
+    return (catalog_all(node->catalog) > 0 || node_is_ready(node)) &&
+           (node->now >= node->started + LEARN_US ||
+            (node->services->has_compared && services_have_members(node)));
 }
 
 static void health_received(struct node *node, const struct message_health *told)
@@ -227,10 +264,21 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
     bool is_equal = digest == catalog_digest(node->catalog);
 
     node->services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
-    if (is_equal || !peer || peer->services_at > node->now || !view ||
-        !(view->record->features & FEATURE_SERVICES))
+    node->services->has_compared |= node->services->has_agreed; /* a bare ping has the digest 0 */
+    if ((is_equal && node->services->has_compared) || !peer || peer->services_at > node->now ||
+        !view || !(view->record->features & FEATURE_SERVICES))
         return;
     peer->services_at = node->now + AGAIN_US;
+    services_brief(node, id8, false);
+}
+
+/* Requests the catalog of the first members that a starting peer meets, before their first ping. */
+static void services_learn(struct node *node, uint64_t id8)
+{
+    if (node->services->has_compared || node->services->learn_count == LEARN_PEERS ||
+        node_is_guest(node))
+        return;
+    node->services->learn_count++;
     services_brief(node, id8, false);
 }
 
@@ -245,6 +293,8 @@ void node_services_member(struct node *node, uint64_t id8)
         peer.is_alive = view->rank <= RANK_SUSPECT;
         peer.is_scaler = view->record->features & FEATURE_SCALES;
     }
+    if (peer.is_alive && id8 != node->self && view->record->features & FEATURE_SERVICES)
+        services_learn(node, id8);
     if (id8 == node->self) {
         peer.address = node->config.addresses[0];
         peer.is_alive = true;

@@ -30,9 +30,11 @@ struct node_services {
     uint32_t drain_count;
     uint64_t number; /* of the last try */
     uint32_t turn;
-    bool is_stale;     /* who checks what has to be found anew */
-    instant forget_at; /* what was taken out long ago is dropped */
-    bool has_agreed;   /* another peer has had the same catalog since this one started */
+    bool is_stale;       /* who checks what has to be found anew */
+    instant forget_at;   /* what was taken out long ago is dropped */
+    bool has_agreed;     /* another peer has had the same catalog since this one started */
+    bool has_compared;   /* the catalog has been up to date at some time since the start */
+    uint8_t learn_count; /* of members whose catalog was requested at the start */
 };
 
 /* --- node_service.c */
@@ -41,6 +43,9 @@ bool node_services_new(struct node *node);
 void node_services_delete(struct node *node);
 /* The store is open: changes are numbered by the time of day from now on. */
 void node_services_opened(struct node *node);
+/* Called when this peer has read or created the placement list. If it is the only peer on that
+ * list, its catalog is complete. */
+void node_services_placed(struct node *node);
 /* A registration was read at a start. */
 void node_services_row(struct node *node, struct slice body);
 /* SERVICE, HEALTH, SERVICES, DRAIN, BEAT. */

@@ -77,7 +77,7 @@ static bool wait_add(struct node *node, const struct op *op, ticket asker)
 void node_service_wait(struct node *node, const struct op *op, ticket asker)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
-    bool is_blind = catalog_all(node->catalog) == 0 && !node_is_ready(node);
+    bool is_blind = !node_knows_services(node);
 
     if (is_blind)
         outcome.status = STATUS_NOT_READY; /* what it does not know may exist */

@@ -34,7 +34,8 @@ TEST(test_a_service_says_how_busy_it_is)
     client.edge->config.catalog = catalog;
     client.edge->config.traffic = traffic_at;
     client.edge->config.tally = tally_at;
-    assert_false(client_ask(&client, "GET /v1/services/shop/load", ""));
+    assert_true(client_ask(&client, "GET /v1/services/shop/load", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     reply = client_take(&client);
     assert_has(reply, " 200 ");
     assert_has(reply, "{\"name\":\"shop\",\"load\":51,\"healthy\":3,\"open_requests\":7,"
@@ -42,7 +43,8 @@ TEST(test_a_service_says_how_busy_it_is)
     assert_has(reply, "{\"id\":\"shop-1\",\"peer\":\"peer-1\",\"health\":\"passing\","
                       "\"draining\":false,\"open_requests\":3,\"requests_per_second\":120,"
                       "\"load\":40}");
-    assert_false(client_ask(&client, "GET /v1/services/none/load", ""));
+    assert_true(client_ask(&client, "GET /v1/services/none/load", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), "\"load\":null,\"healthy\":0,");
     client_close(&client);
     catalog_delete(catalog);

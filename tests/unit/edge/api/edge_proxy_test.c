@@ -70,14 +70,17 @@ TEST_ANEW(test_a_route_lives)
     assert_has(reply, " 201 ");
     assert_has(reply, "{\"id\":\"shop\",\"host\":\"shop.example\",\"path\":\"/\",\"service\":"
                       "\"shop\",\"policy\":\"least_conn\",\"sticky\":true}");
-    assert_false(client_ask(&client, "GET /v1/routes", ""));
+    assert_true(client_ask(&client, "GET /v1/routes", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), "{\"routes\":[{\"id\":\"shop\",");
-    assert_false(client_ask(&client, "GET /v1/routes/shop", ""));
+    assert_true(client_ask(&client, "GET /v1/routes/shop", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), " 200 ");
     assert_true(client_ask(&client, "DELETE /v1/routes/shop", ""));
     answer(&client, 2);
     assert_has(client_take(&client), " 204 ");
-    assert_false(client_ask(&client, "GET /v1/routes/shop", ""));
+    assert_true(client_ask(&client, "GET /v1/routes/shop", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), " 404 ");
     client_close(&client);
 }

@@ -92,7 +92,8 @@ TEST_ANEW(test_a_service_is_shown_with_its_instances)
     tell(2, "shop-1", SERVICE_DRAINING, 5);
     tell(3, "shop-2", 0, 6);
     open_client(&client);
-    assert_false(client_ask(&client, "GET /v1/services", ""));
+    assert_true(client_ask(&client, "GET /v1/services", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     reply = client_take(&client);
     assert_has(reply, " 200 ");
     assert_has(reply, "\"name\":\"shop\",\"healthy\":1,");
@@ -100,9 +101,11 @@ TEST_ANEW(test_a_service_is_shown_with_its_instances)
                       "\"health\":\"passing\",\"draining\":true");
     assert_has(reply, "\"tags\":[\"v1\"],\"meta\":{\"a\":\"b\"}");
     assert_has(reply, "\"kind\":\"ttl\"");
-    assert_false(client_ask(&client, "GET /v1/services/SHOP", ""));
+    assert_true(client_ask(&client, "GET /v1/services/SHOP", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), "\"id\":\"shop-2\"");
-    assert_false(client_ask(&client, "GET /v1/services/none", ""));
+    assert_true(client_ask(&client, "GET /v1/services/none", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), "\"instances\":[]");
     client_close(&client);
 }
@@ -296,7 +299,8 @@ TEST_ANEW(test_an_instance_says_how_busy_it_is)
     assert_true(catalog_load(catalog, &load, INSTANT_NEVER - 1));
     answer(&client, STATUS_OK);
     assert_has(client_take(&client), "\"load\":30");
-    assert_false(client_ask(&client, "GET /v1/services/shop", ""));
+    assert_true(client_ask(&client, "GET /v1/services/shop", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), "\"healthy\":1,\"load\":30,");
     client_close(&client);
 }

@@ -148,6 +148,8 @@ TEST(test_ready)
     reply = ask("GET /readyz?exclude=quorum&verbose", &result);
     assert_has(reply, "HTTP/1.1 200 ");
     assert_has(reply, "[-]store is recovering");
+    client.conn->edge->config.is_in_memory = true;
+    assert_has(ask("GET /readyz?exclude=quorum", &result), "\"detail\":\"store is recovering\"");
     assert_false(client_ask(&client, "GET /readyz?exclude=all", ""));
     assert_has(client_take(&client), "HTTP/1.1 400 ");
     client_close(&client);

@@ -75,6 +75,8 @@ TEST_ANEW(test_each_has_its_own)
                                        "mesh.listen=127.0.0.1:7442",
                                        "mesh.seeds=127.0.0.1:7440,127.0.0.1:7441",
                                        "mesh.secret_file=DIR/peer-1/cluster.key",
+                                       "services.home=box-1",
+                                       "consul.listen=",
                                        NULL};
 
     expect_flags(1, 3, first);

@@ -56,3 +56,25 @@ TEST(test_who_knows_nothing_yet_says_so)
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_NOT_READY);
     net_delete(net);
 }
+
+/* Check results are not stored, so its own catalog would show the instance as critical. */
+TEST(test_a_restarted_peer_refuses_lookups_until_it_has_compared_its_catalog)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SERVICE, .service.step = SERVICE_WAIT};
+
+    service_put(net, 1, "web-1", CHECK_HTTP);
+    net_run(net, 1000);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    net_run(net, 200);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < net->count; i++)
+        net_kill(net, i);
+    net_boot(net, 0);
+    net_run(net, 9000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_NOT_READY);
+    net_run(net, 1100);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_delete(net);
+}
