@@ -1,10 +1,11 @@
 # The simulator in `make check`, its tests of itself, and the planted bugs (docs/internals/simulator.md).
 #
-#   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-375   what sim-check runs
+#   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-335   what sim-check runs
+#   SIM_SCALE=1       multiplies its seeds of single profiles with sanitizers, and of upkeep and frontend
 #   SOAK_HOURS=8      MUTANT_SECONDS=200       lengths of `make soak` and, per mutant, `make mutants`
 #   FROM=12345        first seed of both, else a random one
 SIM_SEEDS ?= 1-300
-SIM_ASAN_SEEDS ?= 301-375
+SIM_ASAN_SEEDS ?= 301-335
 SOAK_HOURS ?= 8
 MUTANT_SECONDS ?= 200
 

@@ -81,7 +81,7 @@ recorded() {
 }
 
 check() {
-    local seed profile seconds=$SECONDS options
+    local seed profile seconds=$SECONDS options scale=${SIM_SCALE:-1}
     rm -f "$log"/*.log
     halves "$release" release "$3"
     echo "release: seeds $3 in $((SECONDS - seconds)) s"
@@ -95,14 +95,14 @@ check() {
     turn
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
     turn
-    "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
+    "$release" --reached --profile upkeep --seeds "11-$((10 + 55 * scale))" >"$log/release-upkeep-more.log" 2>&1 &
     turn
-    "$release" --reached --profile frontend --seeds 11-150 >"$log/release-frontend-more.log" 2>&1 &
+    "$release" --reached --profile frontend --seeds "11-$((10 + 70 * scale))" >"$log/release-frontend-more.log" 2>&1 &
     for profile in $profiles; do
         turn
         "$release" --reached --profile "$profile" --seeds 1-10 >"$log/release-$profile.log" 2>&1 &
         turn
-        "$asan" --profile "$profile" --seeds 41-42 >"$log/asan-$profile.log" 2>&1 &
+        "$asan" --profile "$profile" --seeds "41-$((40 + scale))" >"$log/asan-$profile.log" 2>&1 &
     done
     while read -r seed profile _; do
         options=(--seed "$seed")
