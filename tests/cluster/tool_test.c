@@ -516,8 +516,10 @@ TEST_WITH(test_redis_copy_tells_no_password, find_servers, NULL)
  * whose disk may really be full or slow. */
 static void expect_host_warnings(void)
 {
+    char *rest;
+
     assert_true(said[0] != 0);
-    for (char *line = strtok(said, "\n"); line; line = strtok(NULL, "\n"))
+    for (char *line = strtok_r(said, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
         if (!strstr(line, "GB are free on the disk of") && !strstr(line, "ms to commit a write") &&
             !strstr(line, "files and connections"))
             fail_msg("gossamer doctor: %s", line);
