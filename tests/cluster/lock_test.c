@@ -112,15 +112,16 @@ TEST(test_never_two_holders)
 TEST(test_who_is_gone_loses_it)
 {
     struct client *client = &cluster.peers[0].client;
+    uint64_t begun = proc_now_ms(); /* the TTL counts from the request, not from the reply */
     struct client_reply reply = ask(client, "POST", "/v1/locks/strong/gone?ttl=1s");
-    uint64_t begun = proc_now_ms(), gone = token_of(&reply), next;
+    uint64_t gone = token_of(&reply), next;
     char path[100];
 
     assert_true(gone > 0);
     reply = ask(client, "POST", "/v1/locks/strong/gone?ttl=5s&wait=8s");
     next = token_of(&reply);
     assert_true(next > gone);
-    assert_in_range(proc_now_ms() - begun, 950, 7000);
+    assert_in_range(proc_now_ms() - begun, 999, 7000);
     snprintf(path, sizeof path, "/v1/kv/strong/x?fence=strong/gone:%llu", (unsigned long long)next);
     assert_int_equal(ask(client, "PUT", path).status, 201);
     snprintf(path, sizeof path, "/v1/kv/strong/x?fence=strong/gone:%llu", (unsigned long long)gone);
