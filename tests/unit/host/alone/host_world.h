@@ -249,6 +249,11 @@ bool node_is_ready(const struct node *node)
     return !world_is_new;
 }
 
+bool node_knows_services(const struct node *node)
+{
+    return node_is_ready(node);
+}
+
 const struct metrics *node_metrics(struct node *node)
 {
     (void)node;
