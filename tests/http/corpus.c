@@ -178,7 +178,7 @@ static void read_line(struct corpus_case *c, char *line)
 static void run_fill_family(struct result *result, const struct result_item items[2])
 {
     static const struct result_self self;
-    static const struct result_cluster cluster;
+    static const struct result_cluster cluster = {.is_founded = true, .is_ready = true};
     static const struct result_space space = {
         .name = {.data = (const uint8_t *)"app", .size = 3},
         .own = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW},
