@@ -49,10 +49,11 @@ TEST(test_a_terminal_gets_columns)
     cli_print("  --%s  how %s it lives\n", "ttl", "long");
     fflush(stdout);
     dup2(out, 1);
-    assert_true(read(person, text, sizeof(text) - 1) > 0);
+    close(terminal); /* the output may arrive in parts, and then reading fails with EIO */
+    for (ssize_t got = 1; got > 0;)
+        got = read(person, text + strlen(text), sizeof(text) - 1 - strlen(text));
     assert_string_equal(text, "  --ttl  how long it\r\n         lives\r\n");
     close(person);
-    close(terminal);
     close(out);
     tool(&told, "help", "lock", NULL);
     assert_has(told.out, "--wait TIME                      how long to wait for the lock");
