@@ -190,6 +190,9 @@ services:
   # directory of services to register at this peer, as YAML or JSON files; defaults to services.d
   # next to the configuration file; read at startup and on reload
   # dir: 
+  # name of another peer on this machine at which `/v1/services` registers instances; this peer then
+  # ignores `services.dir`; `node.peers` sets this automatically
+  # home: 
   # networks that health checks and the proxy may connect to, in addition to loopback and the
   # machines of the cluster, such as 10.0.0.0/8
   # check_networks: []
@@ -259,7 +262,8 @@ storage:
   # size of each peer's caches for data, indexes and filters; overrides the size that follows from
   # storage.memory
   # cache: 
-  # maximum amount of data in the memory engine
+  # amount of data at which the memory engine is full; deletes and repairs may use an eighth more,
+  # plus 32MiB
   # memory_max: 256MiB
   # maximum number of writes in one group commit
   # commit_ops: 1024

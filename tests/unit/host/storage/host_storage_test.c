@@ -237,7 +237,11 @@ TEST(test_memory_is_bounded)
 
     rig_open(&rig, true);
     row.value = slice_of(large, 2u << 20);
-    host_storage_write(rig.storage, 1, &row, 1);
+    host_storage_write(rig.storage, 1, &row, 1); /* the write that fills it */
+    rig_next(&rig);
+    assert_int_equal(rig.status, STATUS_OK);
+    row.key = row.value = slice_text("b");
+    host_storage_write(rig.storage, 2, &row, 1);
     rig_next(&rig);
     assert_int_equal(rig.status, STATUS_NO_SPACE);
     rig_close(&rig);
