@@ -203,6 +203,7 @@ def test_an_error_names_its_line_and_nothing_changes(p):
             ("namespaces:\n  a:\n    ttl: 1h\n    replica: 3\n", 7, "replica"),
             ("namespaces:\n  a:\n    ttl: soon\n", 6, "duration"),
             ("namespaces:\n  a b: {ttl: 1h}\n", 5, "namespace"),
+            ("namespaces:\n  a: {history: 1d, eviction: allkeys-lru}\n", 5, "combined"),
             ("namespaces:\n  used:\n    conflict: strong\n", 6, "has keys")):
         done = p.run((good + rest).encode("latin-1"), "--yes", "--prune")
         assert done.returncode == 2 and f"cluster.yaml:{line}: " in done.stderr, (rest, done.stderr)

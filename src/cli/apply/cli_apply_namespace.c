@@ -74,6 +74,8 @@ static int namespace_check(const struct apply *apply, const struct apply_entry *
     if (json_object_get(entry->after, "history_bytes") && !json_object_get(entry->after, "history"))
         return cli_apply_fail(apply, cli_apply_line(entry, "history_bytes"),
                               "`history_bytes` needs `history`, which is off");
+    if (json_object_get(entry->after, "history") && json_object_get(entry->after, "eviction"))
+        return cli_apply_fail(apply, entry->line, "`eviction` cannot be combined with `history`");
     if (was_strong != is_strong && cli_census_count(apply->cli, entry->name, NULL))
         return cli_apply_fail(apply, cli_apply_line(entry, "conflict"),
                               "%s has keys, so it cannot change to or from `conflict: strong`",
