@@ -313,6 +313,11 @@ json_t *cli_by_name(json_t *rows, const char *member);
 /* cli_each_peer asks all peers that are alive: an object of their answers by name (free with
  * json_decref, in any case), and how many gave none. */
 int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, unsigned *silent);
+/* cli_report_silent prints an error and returns CLI_PARTIAL, unless `silent` is 0. */
+int cli_report_silent(unsigned silent);
+#define CLI_SILENT_HINT                                                                            \
+    "if they use TLS or tokens, pass --ca-file and --token-file; if they accept only local "       \
+    "connections, run this command on each machine"
 
 /* --- values (cli_kv.c, cli_edit.c) */
 

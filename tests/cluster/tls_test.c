@@ -286,6 +286,15 @@ TEST(test_the_tool_trusts_whom_it_is_told)
     assert_false(tool_printed("is it running?"));
 }
 
+TEST(test_rtt_uses_tls)
+{
+    char addr[64];
+
+    (void)snprintf(addr, sizeof addr, "--addr=127.0.0.1:%u", peer->http);
+    assert_int_equal(tool_run((const char *[]){"rtt", "-o", "json", addr}, "first.crt"), 0);
+    assert_false(tool_printed("TLS"));
+}
+
 /* Two requests in HTTP/2, since both sides can. */
 TEST(test_curl_speaks_http2)
 {

@@ -153,9 +153,7 @@ static void doctor_peers(const struct doctor *doctor)
 
     (void)cli_each_peer(doctor->cli, "/v1/members", &seen, &silent);
     if (silent > 0)
-        doctor_find(doctor, "warning",
-                    "run `gossamer doctor` on those machines too; they may accept only local HTTP "
-                    "connections",
+        doctor_find(doctor, "warning", CLI_SILENT_HINT,
                     "the machines of %u peers cannot be checked from here", silent);
     json_object_foreach(seen, name, peer)
     {

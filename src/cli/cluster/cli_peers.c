@@ -36,8 +36,12 @@ json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
     char address[160];
     json_t *json = NULL;
 
-    snprintf(address, sizeof(address), "http%s://%s",
-             strncmp(cli->addresses, "https://", 8) == 0 ? "s" : "", http);
+    /* Without a scheme, --ca-file decides whether TLS is used, as it does for --addr. */
+    snprintf(address, sizeof(address), "%s%s",
+             strncmp(cli->addresses, "https://", 8) == 0  ? "https://"
+             : strncmp(cli->addresses, "http://", 7) == 0 ? "http://"
+                                                          : "",
+             http);
     asked.addresses = http[0] ? address : cli->addresses;
     if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200)
         json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
@@ -97,4 +101,13 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
     }
     json_decref(json);
     return code;
+}
+
+int cli_report_silent(unsigned silent)
+{
+    if (silent == 0)
+        return CLI_DONE;
+    fprintf(stderr, "error: the list is incomplete, because %u peers did not respond\nhint: %s\n",
+            silent, CLI_SILENT_HINT);
+    return CLI_PARTIAL;
 }

@@ -1,47 +1,24 @@
-/* cli_rtt.c: round trips between peers. Each peer knows its own from its probes, so each is asked
- * through the address that it tells for HTTP. */
+/* cli_rtt.c: round-trip times between peers. Each peer measures its own, so all are queried. */
 #include "cli_room.h"
 
-#include <stdio.h>
-#include <string.h>
-
-/* What one peer knows; NULL when it does not answer. The caller owns it. */
-static json_t *rtt_ask(const struct cli *cli, const char *http)
+/* Returns one row for each pair of peers, given the responses of the peers by name. */
+static json_t *rtt_rows(json_t *responses)
 {
-    struct cli asked = *cli;
-    struct cli_reply reply;
-    char address[128];
-    json_t *json = NULL;
-
-    snprintf(address, sizeof(address), "http://%s", http);
-    asked.addresses = address;
-    (void)cli_get_json(&asked, "/v1/rtt", &json, &reply);
-    cli_reply_close(&reply);
-    return json;
-}
-
-/* One row per pair, of all peers that are not known to be gone. */
-static json_t *rtt_rows(const struct cli *cli, const json_t *members)
-{
-    json_t *rows = json_array(), *member, *row;
+    json_t *rows = json_array(), *peers = json_array(), *peer, *row;
+    const char *name;
     size_t at, i;
 
-    json_array_foreach((json_t *)(uintptr_t)members, at, member)
+    json_object_foreach(responses, name, peer)(void) json_array_append(peers, peer);
+    (void)cli_by_name(peers, "peer");
+    json_array_foreach(peers, at, peer)
     {
-        const char *http = json_string_value(json_object_get(member, "http"));
-        const char *state = json_string_value(json_object_get(member, "state"));
-        json_t *known;
-
-        if (!http || !state || strcmp(state, "alive") != 0)
-            continue;
-        known = rtt_ask(cli, http);
-        json_array_foreach(json_object_get(known, "to"), i, row)
+        json_array_foreach(json_object_get(peer, "to"), i, row)
         {
-            json_object_set(row, "from", json_object_get(known, "peer"));
+            json_object_set(row, "from", json_object_get(peer, "peer"));
             json_array_append(rows, row);
         }
-        json_decref(known);
     }
+    json_decref(peers);
     return rows;
 }
 
@@ -51,19 +28,15 @@ int cli_rtt(struct cli *cli)
                                                 {"TO", "peer", false},
                                                 {"RTT MS", "rtt_ms", true},
                                                 {"DEVIATION MS", "deviation_ms", true}};
-    struct cli_reply reply;
-    json_t *json = NULL, *rows;
-    int code = cli_get_json(cli, "/v1/members", &json, &reply);
+    json_t *responses;
+    unsigned silent;
+    int code = cli_each_peer(cli, "/v1/rtt", &responses, &silent);
+    json_t *rows = rtt_rows(responses);
 
-    cli_reply_close(&reply);
-    if (code != CLI_DONE)
-        return code;
-    rows = rtt_rows(cli, cli_by_name(json_object_get(json, "members"), "name"));
-    if (cli->is_json)
-        code = cli_put_json(json_incref(rows));
-    else
-        code = cli_table(rows, columns, sizeof(columns) / sizeof(columns[0]));
+    if (code == CLI_DONE)
+        code = cli->is_json ? cli_put_json(json_incref(rows))
+                            : cli_table(rows, columns, sizeof(columns) / sizeof(columns[0]));
     json_decref(rows);
-    json_decref(json);
-    return code;
+    json_decref(responses);
+    return code == CLI_DONE ? cli_report_silent(silent) : code;
 }

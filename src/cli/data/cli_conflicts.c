@@ -45,16 +45,12 @@ int cli_conflicts(struct cli *cli)
         code = cli_put_json(json_pack("{s:O,s:i}", "keys", rows, "silent", (int)silent));
     else if (code == CLI_DONE && json_array_size(rows) > 0)
         code = cli_table(rows, columns, 2);
-    if (code == CLI_DONE && !cli->is_json)
+    if (code == CLI_DONE && !cli->is_json && (silent == 0 || json_array_size(rows) > 0))
         fputs(json_array_size(rows) > 0
                   ? "use `gossamer resolve NS/KEY` to see the values of a key\n"
                   : "no key has conflicting values\n",
               stderr);
-    if (code == CLI_DONE && silent > 0)
-        fprintf(
-            stderr,
-            "note: %u peers did not respond; the list lacks conflicts stored only on those peers\n",
-            silent);
+    code = code == CLI_DONE ? cli_report_silent(silent) : code;
     json_decref(peers);
     json_decref(rows);
     json_decref(all);
