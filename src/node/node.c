@@ -60,6 +60,7 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
         break;
     case TIMER_PERSIST:
         node_keys_tick(node);
+        node_services_save(node);
         node_persist(node);
         node_sequence_save(node);
         break;

@@ -273,6 +273,11 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
                                 : repeat,
                         is_rows ? "" : " with consistency=one", NULL);
     }
+    if (result->status == STATUS_NO_SPACE &&
+        (result->kind == OP_SERVICE || result->kind == OP_TOKENS))
+        edge_fault_set(fault, fault->problem,
+                       "the change is in effect, but is not saved until the disk has free space",
+                       NULL);
     if (result->status == STATUS_NO_HISTORY)
         edge_fault_history(fault, result);
     if (fault->problem == PROBLEM_QUOTA_EXCEEDED)

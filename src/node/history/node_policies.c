@@ -23,8 +23,9 @@
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
 #define HORIZON_STEPS 16u         /* in one period of retention; each starts a GC round */
 #define BACKUP_LEASE_MS 120000u
-#define BACKUP_AHEAD_MS 50000u /* below what a peer's HLC takes from another's */
-#define BACKUP_KEPT_MS 600000u /* after its last change, a backup's policy is forgotten */
+#define BACKUP_AHEAD_MS 50000u        /* below what a peer's HLC takes from another's */
+#define BACKUP_KEPT_MS 600000u        /* after its last change, a backup's policy is forgotten */
+#define SNAPSHOT_FULL_US INSTANT_S(5) /* a peer that cannot write waits so long for a snapshot */
 #define BACKUPS_MAX 16u
 
 static struct slice policy_name(const struct history_policy *policy)
@@ -378,7 +379,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
     if (node_policy_is_complete(policy) && policy_has_quorums(node, policy))
         return true;
     if (!node_policy_is_complete(policy) &&
-        (node_policy_is_backup(policy) || !node_clock_is_disputed(node)) &&
+        (node_policy_is_backup(policy) || node_clock_is_known(node)) &&
         (policy->ack_count >= swim_alive_count(node->swim) ||
          node->now >= policy->changed_at + STRAGGLER_US) &&
         policy_has_quorums(node, policy)) {
@@ -442,7 +443,7 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
         status = node_policy_set(node, name, 0, 0);
     else if (policy ? policy->keep_ms == 0 : snapshot->step == SNAPSHOT_RENEW)
         status = STATUS_NO_HISTORY;
-    else if (snapshot->step == SNAPSHOT_OPEN && node_clock_is_disputed(node))
+    else if (snapshot->step == SNAPSHOT_OPEN && !node_clock_is_known(node))
         status = STATUS_FUTURE; /* its clock may be ahead, and the replicas would follow it */
     else if (snapshot->step == SNAPSHOT_OPEN &&
              crdt_stamp_ms(policy && node_policy_is_complete(policy)
@@ -455,7 +456,11 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
         status = node_policy_set(node, name, BACKUP_LEASE_MS, 0);
     if (status == STATUS_OK && snapshot->step == SNAPSHOT_OPEN &&
         (!node_policy_confirm(node, name) || policy_is_early(node, node_policy(node, name)))) {
-        node_task_pause_for(node, task, ASK_US / 4);
+        if (node->is_out_of_reserve && !node_policy_is_complete(node_policy(node, name)) &&
+            node->now >= task->started + SNAPSHOT_FULL_US)
+            node_task_fail(node, task, STATUS_NO_SPACE); /* the likely cause of the delay */
+        else
+            node_task_pause_for(node, task, ASK_US / 4);
         return;
     }
     policy = node_policy(node, name);

@@ -46,18 +46,43 @@ struct message_service node_service_message(const struct catalog_instance *insta
                                     .record = instance->record};
 }
 
-/* Writes what is news. False: it cannot be written now. */
-static bool service_write_row(struct node *node, const struct message_service *told, uint64_t task)
+static void service_row(struct node *node, const struct message_service *told,
+                        struct store_row *row)
 {
     const struct message message = {.kind = MESSAGE_SERVICE, .service = *told};
-    struct writer body = effects_writer(node->fx, SERVICE_RECORD_MAX + 1024);
-    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
+    struct writer body = effects_writer(node->fx, told->record.size + 1024);
     uint8_t name[sizeof(NODE_SYS_SERVICE) + 8 + SERVICE_ID_MAX];
-    struct node_write *write;
 
     ensure(wire_stream_encode(&body, &message) == STATUS_OK);
     node_persist_row(node, row, service_key(told->home, told->id, name, sizeof(name)),
                      writer_done(&body));
+}
+
+void node_services_save(struct node *node)
+{
+    uint32_t count = catalog_all(node->catalog);
+    struct store_row *rows;
+
+    node->services->is_unsaved |= node->is_full;
+    if (!node->services->is_unsaved || node->is_full || node->phase != NODE_OPEN ||
+        node->is_read_only)
+        return;
+    rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct message_service told = node_service_message(catalog_any(node->catalog, i));
+
+        service_row(node, &told, &rows[i]);
+    }
+    node->services->is_unsaved = count > 0 && !node_write_start(node, rows, count);
+}
+
+/* Writes a change. False: it cannot be written now. */
+static bool service_write_row(struct node *node, const struct message_service *told, uint64_t task)
+{
+    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
+    struct node_write *write;
+
+    service_row(node, told, row);
     if (node->phase != NODE_OPEN || node->is_read_only)
         return false;
     write = node_write_start(node, row, 1);

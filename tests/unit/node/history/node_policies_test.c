@@ -70,3 +70,14 @@ TEST(test_deleting_a_strong_namespace_ends_a_snapshot)
     assert_int_equal(net_do(net, 0, &renew)->status, STATUS_NO_HISTORY);
     net_delete(net);
 }
+
+TEST(test_a_snapshot_names_full_disks)
+{
+    struct net *net = history_net();
+
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].commit = STATUS_NO_SPACE;
+    net_run(net, 15000);
+    assert_int_equal(open_after_error(net, 1, 0)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}

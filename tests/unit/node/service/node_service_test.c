@@ -185,3 +185,20 @@ TEST(test_A2_a_home_that_lost_its_store_keeps_its_old_registrations)
     assert_int_equal(service_health(net, 0, "web-1"), HEALTH_PASSING);
     net_delete(net);
 }
+
+TEST(test_a_change_on_a_full_disk_is_saved_later)
+{
+    struct net *net = net_formed(1, 3);
+
+    service_put(net, 0, "web-1", CHECK_HTTP);
+    net->peers[0].commit = STATUS_NO_SPACE;
+    assert_int_equal(service_do(net, 0, SERVICE_REMOVE, "web-1", false), STATUS_NO_SPACE);
+    net_run(net, 15000);
+    net->peers[0].commit = STATUS_OK;
+    net_run(net, 15000);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    net_run(net, 1000);
+    all_say(net, -1);
+    net_delete(net);
+}
