@@ -174,7 +174,8 @@ class Store:
         self._write("DELETE", self._path(key), b"", {}, (404,))
 
     def add(self, key: str, amount: int = 1) -> int:
-        """Adds to a counter exactly once, even after retries, and returns its value."""
+        """Adds to a counter exactly once, even after retries, and then reads its value. Concurrent
+        calls can return the same value."""
         body = json.dumps({"counter": {"add": amount}})
         path = self._path(key, "crdt")
         self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})

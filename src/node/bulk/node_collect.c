@@ -89,6 +89,7 @@ bool node_collect_step(struct node *node, struct node_group *group)
     if (group->stage == GROUP_HEAD && !group->is_asked) {
         struct op op = node_group_op(group, OP_GET);
 
+        op.session = group->parent->op.session;
         group->is_asked = true;
         return node_group_child(node, group, &op);
     }
@@ -199,6 +200,7 @@ bool node_collect_show(struct node *node, struct node_group *group)
         !(collect_types(node, group) & CRDT_ROOT_TYPES))
         lost_type = group->rows.data[6]; /* the first byte of the first path */
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
+    outcome.session = effects_copy(node->fx, blob_slice(group->token));
     op.ns = effects_copy(node->fx, op.ns);
     op.key = effects_copy(node->fx, op.key);
     op.session = effects_copy(node->fx, op.session);

@@ -22,6 +22,7 @@ void node_group_free(struct node_group *group)
     buffer_close(&group->after);
     buffer_close(&group->rows);
     blob_drop(&group->head);
+    blob_drop(&group->token);
     *group = (struct node_group){.number = group->number + 1};
 }
 
@@ -95,6 +96,8 @@ bool node_group_child(struct node *node, struct node_group *group, const struct 
     ensure(group->is_running);
     if (!child)
         return false;
+    if (group->parent->op.session.size > 0 && op->session.size == 0)
+        node_space_require_quorum(node, &child->op); /* a token cannot list all rows */
     node_task_child(child, node_group_heard, group->number, (uint32_t)(group - node->groups));
     group->open++;
     node_task_begin(node, child);
@@ -269,6 +272,8 @@ void node_group_heard(struct node *node, struct node_task *child,
     if (group->stage == GROUP_HEAD && outcome->status == STATUS_OK) {
         blob_drop(&group->head);
         group->head = blob_keep(outcome->object);
+        blob_drop(&group->token);
+        group->token = blob_keep(outcome->session);
     }
     node_group_run(node, group);
 }

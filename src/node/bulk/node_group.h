@@ -36,6 +36,7 @@ struct node_group {
     uint32_t row_count;  /* in it */
     uint32_t seen;       /* PAGE: rows that were read, with those that are gone */
     struct blob *head;   /* HEAD: the head's object; else a head that refused */
+    struct blob *token;  /* HEAD: the session token after the read of the head */
     struct node_outcome sum;
 };
 

@@ -101,6 +101,8 @@ void node_list_begin(struct node *node, struct node_task *task)
 
     if (task->op.lock)
         task->op.consistency = CONSISTENCY_QUORUM;
+    if (task->op.session.size > 0)
+        node_space_require_quorum(node, &task->op);
     node_space_complete(node, &task->op);
     if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
         list->cursor = node_watch_here(node, &task->op);

@@ -458,6 +458,8 @@ void node_send_all(struct node *node, const struct message *message);
 void node_space_settings(const struct node *node, struct slice ns, struct space_settings *settings);
 /* Fills in what a request leaves to its namespace. Asked by whoever coordinates it. */
 void node_space_complete(const struct node *node, struct op *op);
+/* Makes a request use at least a strict quorum. */
+void node_space_require_quorum(const struct node *node, struct op *op);
 /* Returns whether one replica's answer completes the request. */
 bool node_space_needs_one(const struct node *node, const struct op *op);
 /* Returns whether a write, with its namespace's defaults, may wait for a read quorum. */

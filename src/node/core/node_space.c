@@ -57,6 +57,13 @@ bool node_space_needs_one(const struct node *node, const struct op *op)
     return settings.consistency == CONSISTENCY_ONE;
 }
 
+void node_space_require_quorum(const struct node *node, struct op *op)
+{
+    if (node_space_needs_one(node, op))
+        op->consistency = CONSISTENCY_QUORUM;
+    op->sloppy = SLOPPY_NO;
+}
+
 bool node_space_needs_quorum(const struct node *node, const struct op *op)
 {
     return op->sloppy != SLOPPY_YES && !node_space_needs_one(node, op);

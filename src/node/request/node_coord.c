@@ -37,6 +37,8 @@ void node_coord_begin(struct node *node, struct node_task *task)
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
         return;
     node_space_complete(node, &task->op);
+    if (task->op.session.size > 0 && store_name_is_element(task->op.key))
+        node_space_require_quorum(node, &task->op); /* as the session's reads of all elements do */
     if (task->kind != TASK_RECORD)
         node_evict_note_use(node, &task->op);
     if (coord_may_misdate(node, task)) {

@@ -60,6 +60,42 @@ TEST(test_D9_reads_its_own_write_elsewhere)
     net_delete(net);
 }
 
+TEST(test_D9_a_counter_never_goes_back)
+{
+    struct net *net = apart();
+    struct op add = one(OP_UPDATE, "hits", NULL), read = one(OP_COLLECTION, "hits", NULL);
+    struct client client;
+
+    add.kv.update = UPDATE_COUNTER;
+    add.kv.body = slice_of("\0\0\0\0\0\0\0\5", 8);
+    assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &read)->status, STATUS_MISSING);
+    client_open(&client, net);
+    assert_int_equal(client_do(&client, 0, read)->number, 5);
+    assert_int_equal(client_do(&client, 1, read)->number, 5);
+    assert_true(net->traces[TRACE_SESSION_SEARCHED] > 0);
+    net_delete(net);
+}
+
+/* Peer 2 commits nothing, so only a quorum shows the member. */
+TEST(test_D9_reads_its_own_member_of_a_set)
+{
+    struct net *net = net_formed(3, 3);
+    struct op add = one(OP_UPDATE, "", NULL), get = one(OP_GET, "", NULL);
+    struct op list = {.kind = OP_LIST, .ns = add.ns, .consistency = CONSISTENCY_ONE};
+    struct client client;
+
+    add.key = get.key = slice_of("s\0\3red", 6);
+    add.kv.update = UPDATE_ADD;
+    net->peers[2].is_held = true;
+    client_open(&client, net);
+    assert_int_equal(client_do(&client, 0, add)->acks, 2);
+    assert_int_equal(client_do(&client, 2, get)->status, STATUS_OK);
+    assert_int_equal(client_do(&client, 2, one(OP_COLLECTION, "s", NULL))->elements, 1);
+    assert_int_equal(client_do(&client, 2, list)->items, 1);
+    net_delete(net);
+}
+
 TEST(test_D9_monotonic_reads)
 {
     struct net *net = apart();
