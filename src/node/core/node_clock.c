@@ -10,7 +10,7 @@
  *      PING  sent 700 --------------->            our steady clock when it left
  *      ACK   <------- sent 700, wall 12:00:00.5   arrives at 720: there it was 12:00:00.5 at 710
  *
- * The middle one of all clocks heard, our own among them, is right if more than half agree with it.
+ * The median of the live peers' clocks is right if more than half of all members agree with it.
  * A peer whose own is a second or more away from that goes by the others' from then on, in all it
  * does, and says so. While no majority agrees everybody goes by what was agreed before.
  *
@@ -31,7 +31,6 @@
 #define PATIENCE_US INSTANT_S(1) /* then it goes on with what is known */
 #define ANSWERED_US 200000u      /* or sooner, when all have answered and none of them knows */
 #define ASKED_MAX 8u             /* peers of one question */
-#define ENOUGH 3u                /* clocks that make a majority in a cluster of any size */
 
 static int64_t clock_apart(int64_t a, int64_t b)
 {
@@ -62,19 +61,33 @@ static int64_t clock_middle(const struct node_clock *clock, uint32_t *agreeing)
     return middle;
 }
 
-/* Tells whether so many clocks, our own among them, are enough to say what time it is: more than
- * half of the peers on the list and this one, which may be OUT. */
-static bool clock_is_enough(const struct node *node, uint32_t count)
+/* Returns the number of clocks of which a majority must agree: those of all members, but at most as
+ * many as this peer remembers. This peer counts even if it is OUT. */
+static uint32_t clock_voters(const struct node *node)
 {
     uint32_t listed = 0;
 
-    for (uint32_t i = 0; count < ENOUGH && i < place_count(node->place); i++) {
+    for (uint32_t i = 0; listed <= NODE_CLOCKS_MAX && i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
 
         listed += (record->state != PLACE_OUT && record->state != PLACE_GONE) ||
                   id_prefix(&record->id) == node->self;
     }
-    return 2 * count > listed;
+    return listed > node->clocks.count ? listed : node->clocks.count + 1;
+}
+
+/* Forgets the clocks of peers that are dead or have left, which could outvote the live ones. */
+static void clock_prune(struct node *node)
+{
+    struct node_clock *clock = &node->clocks;
+
+    for (uint32_t i = clock->count; i-- > 0;) {
+        const struct place_record *record = place_find(node->place, clock->heard[i].id8);
+
+        if (node_rank(node, clock->heard[i].id8) >= RANK_DEAD ||
+            (record && (record->state == PLACE_OUT || record->state == PLACE_GONE)))
+            clock->heard[i] = clock->heard[--clock->count];
+    }
 }
 
 /* Tells whether every peer of the list, or as many as we remember, has answered since a request
@@ -133,10 +146,13 @@ static void clock_agree(struct node *node, int64_t agreed)
 static void clock_compare(struct node *node)
 {
     struct node_clock *clock = &node->clocks;
-    uint32_t agreeing, count = clock->count + 1;
-    int64_t middle = clock_middle(clock, &agreeing);
+    uint32_t agreeing;
+    int64_t middle;
 
-    if (2 * agreeing > count && node->place && clock_is_enough(node, count))
+    if (node->place)
+        clock_prune(node);
+    middle = clock_middle(clock, &agreeing);
+    if (node->place && 2 * agreeing > clock_voters(node))
         clock_agree(node, middle);
     else if (clock->is_known)
         clock_agree(node, clock->agreed);
@@ -223,21 +239,32 @@ bool node_clock_is_known(struct node *node)
     return node->clocks.is_known;
 }
 
-bool node_clock_is_disputed(const struct node *node)
+bool node_clock_is_pending(struct node *node)
 {
-    const struct node_clock *clock = &node->clocks;
-
-    if (clock->is_known)
-        return false;
-    for (uint32_t i = 0; i < clock->count; i++)
-        if (clock_apart(clock->heard[i].began, clock->own) < NEAR_MS)
-            return false;
-    return clock->count > 0 || !clock_is_enough(node, 1);
+    return !node_clock_is_known(node) && node->clocks.count + 1 < clock_voters(node);
 }
 
-bool node_clock_is_unconfirmed(const struct node *node)
+bool node_clock_is_disputed(struct node *node)
 {
-    return node_clock_is_disputed(node) && !clock_is_enough(node, node->clocks.count + 1);
+    for (uint32_t i = 0; !node->clocks.is_known && i < node->clocks.count; i++)
+        if (clock_apart(node->clocks.heard[i].began, node->clocks.own) >= NEAR_MS)
+            return node_clock_is_pending(node);
+    return false;
+}
+
+bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
+                             uint8_t consistency)
+{
+    uint64_t until_ms = consistency == CONSISTENCY_ONE ? node->wall_ms : UINT64_MAX;
+
+    for (unsigned i = 0; !node->clocks.is_known && i < object->value_count; i++) {
+        const struct crdt_value *value = &object->values[i];
+
+        if (crdt_value_is_live(object, value, 0) && crdt_value_expires(object, value) > 0 &&
+            crdt_value_expires(object, value) <= until_ms)
+            return node_clock_is_pending(node);
+    }
+    return false;
 }
 
 void node_clock_reached(struct node *node)
@@ -265,9 +292,12 @@ bool node_clock_waits(struct node *node)
 
 bool node_clock_holds(struct node *node, struct node_task *task)
 {
-    if (!node_clock_waits(node))
+    if (node_clock_waits(node))
+        node_task_pause_for(node, task, PAUSE_US);
+    else if (node_clock_is_disputed(node) && !node_space_needs_one(node, &task->op))
+        node_task_fail(node, task, STATUS_UNREACHABLE);
+    else
         return false;
-    node_task_pause_for(node, task, PAUSE_US);
     return true;
 }
 

@@ -80,14 +80,19 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
 bool node_clock_is_known(struct node *node);
 /* Another peer can be asked now. */
 void node_clock_reached(struct node *node);
-/* Returns whether too few peers have reported their time since the start, and none of them agrees
- * with this peer's clock. */
-bool node_clock_is_unconfirmed(const struct node *node);
-/* The same, but also if enough peers have answered and all of them disagree with this clock. */
-bool node_clock_is_disputed(const struct node *node);
+/* Returns whether the time is unknown, and some member has not reported its clock yet. If all have
+ * and no majority agrees, waiting would not help, so each peer uses its own clock. */
+bool node_clock_is_pending(struct node *node);
+/* Returns whether the time is pending, and another peer's clock contradicts this one. */
+bool node_clock_is_disputed(struct node *node);
+/* Returns whether the time is pending and a value of the object expires, so that a request must be
+ * refused. CONSISTENCY_ONE allows stale values, so it only counts values that appear expired. */
+bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
+                             uint8_t consistency);
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
-/* Does the same, and pauses the task if it must wait. */
+/* Does the same, and pauses the task if it must wait. While the time is disputed, it fails a task
+ * that needs a quorum, and returns true as well. */
 bool node_clock_holds(struct node *node, struct node_task *task);
 /* The clock that is farthest from that of most, for people. */
 void node_clock_show(struct node *node, struct result_cluster *cluster);

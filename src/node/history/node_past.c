@@ -42,8 +42,7 @@ static bool past_is_readable(struct node *node, struct node_task *task)
         node_task_pause(node, task); /* another peer may just have completed the policy */
     else if (!is_covered || past_exceeds_setting(node, task))
         node_task_fail(node, task, STATUS_NO_HISTORY);
-    else if (op->at > node->history.floor && !node_past_is_backup(op) &&
-             node_clock_is_disputed(node))
+    else if (op->at > node->history.floor && !node_past_is_backup(op) && !node_clock_is_known(node))
         node_task_fail(node, task, STATUS_UNREACHABLE); /* it could raise floors into the future */
     else if (op->at <= node_history_next_time(node, op->ns, 0) ||
              (node_past_is_backup(op) &&

@@ -14,14 +14,14 @@ static const struct node_outcome OUTCOME_CONTESTED = {
 /* A wrong clock would make the value expire at once or give its version a wrong time, and the write
  * may be applied even if it fails. A write without history that needs no other peer goes ahead,
  * unless the clock was wrong before the restart. */
-static bool coord_may_misdate(const struct node *node, const struct node_task *task)
+static bool coord_may_misdate(struct node *node, const struct node_task *task)
 {
     bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
                     node_op_is_write(&task->op);
 
     return !task->coord.is_written &&
-           (is_dated ? node_clock_is_disputed(node)
-                     : task->op.kv.ttl_ms > 0 && node_clock_is_unconfirmed(node)) &&
+           (is_dated ? !node_clock_is_known(node)
+                     : task->op.kv.ttl_ms > 0 && node_clock_is_pending(node)) &&
            (is_dated || node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 
@@ -265,6 +265,10 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     if (status == STATUS_OK && !task->coord.is_written) {
         if (node_update_rechecks_root(node, task) || node_idempotency_excludes(node, task, object))
             return;
+        if (node_clock_may_misjudge(node, object, task->op.consistency)) {
+            node_task_fail(node, task, STATUS_UNREACHABLE);
+            return;
+        }
         status = coord_would_revive(node, task, more) ? STATUS_MISSING
                                                       : coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;

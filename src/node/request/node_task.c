@@ -193,6 +193,16 @@ bool node_request_repeats(struct node *node, struct node_task *task,
            node->now < task->deadline && node_clock_holds(node, task);
 }
 
+/* The entry peer decides which values of a read have expired, so it must know the time. */
+static bool finish_may_misjudge(struct node *node, const struct node_task *task,
+                                const struct node_outcome *outcome)
+{
+    return !node->clocks.is_known && task->kind == TASK_CLIENT && task->op.kind == OP_GET &&
+           outcome->status == STATUS_OK &&
+           crdt_object_decode(outcome->object, &node->object_c) == STATUS_OK &&
+           node_clock_may_misjudge(node, &node->object_c, task->op.consistency);
+}
+
 void node_request_finish(struct node *node, struct node_task *task,
                          const struct node_outcome *outcome)
 {
@@ -203,6 +213,8 @@ void node_request_finish(struct node *node, struct node_task *task,
 
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
+    if (finish_may_misjudge(node, task, &kept))
+        kept = (struct node_outcome){.status = STATUS_UNREACHABLE};
     kept.is_repeat |= was_forwarded && task->op.idempotency.size == 0;
     /* After a failover, the request's own first attempt may have made its condition fail. */
     if (kept.status == STATUS_PRECONDITION && kept.is_repeat)

@@ -297,7 +297,7 @@ static enum status rollback_check(struct node *node, const struct op *op)
     if (node_history_since(node, op->ns) == UINT64_MAX ||
         (op->at != 0 && op->at < node_history_since(node, op->ns)))
         return STATUS_NO_HISTORY;
-    if (node_clock_is_disputed(node))
+    if (!node_clock_is_known(node))
         return STATUS_UNREACHABLE;
     return op_time_ms(op->at) > node->wall_ms + FUTURE_MS ? STATUS_FUTURE : STATUS_OK;
 }

@@ -224,13 +224,30 @@ static void round_query(struct node *node, struct node_task *round, enum round_p
 
 /* --- apply and accept */
 
+/* An unconfirmed clock could delete a live value, or give a new one a wrong expiry time. Returns
+ * true if the attempt has ended for that reason. */
+static bool round_lacks_time(struct node *node, struct node_task *round)
+{
+    if (node->clocks.is_known ||
+        crdt_object_decode(blob_slice(round->object), &node->object_a) != STATUS_OK ||
+        !node_clock_may_misjudge(node, &node->object_a, CONSISTENCY_QUORUM))
+        return false;
+    node_round_retry(node, round, STATUS_UNREACHABLE);
+    return true;
+}
+
 /* Applies the waiting changes to `round->object`. Missing chunks are fetched, and new ones are
  * stored, before the version is sent. */
 static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before)
 {
-    bool is_new = node_strong_apply(node, round);
     enum chunks_progress progress;
+    bool is_new;
 
+    if (round_lacks_time(node, round))
+        return;
+    is_new = node_strong_apply(node, round);
+    if (is_new && round_lacks_time(node, round))
+        return;
     if (!is_new && !list_is_empty(&round->round.batch)) {
         round_query(node, round, ROUND_CONFIRM);
         return;

@@ -1,6 +1,7 @@
 /* node_clock_test.c: one wall clock among several is an hour wrong, and decides nothing. */
-#include "net.h"
+#include "redis.h"
 #include "room.h"
+#include "strong/strong_net.h"
 
 #define HOUR_MS 3600000ull
 
@@ -326,5 +327,119 @@ TEST(test_clocks_that_never_agree_hold_nobody_up)
         net_run(net, 600);
         assert_true(net->answered[asked % NET_ANSWERS] > 0);
     }
+    net_delete(net);
+}
+
+/* Four peers with a wrong clock join and leave, one after the other. */
+TEST(test_peers_that_have_left_do_not_vote)
+{
+    struct net *net = net_new(7, 3, (const char *[]){"", "0", "0", "0", "0", "0", "0"});
+
+    for (unsigned i = 0; i < 7; i++) {
+        net->wall_ahead_ms[i] = i < 3 ? 0 : HOUR_MS;
+        net_opened(net, i);
+        net_run(net, 15000);
+        assert_true(node_is_ready(net->peers[i].node));
+        assert_int_equal(net->peers[0].node->clocks.ahead_ms, 0);
+        if (i < 3)
+            continue;
+        (void)net_do(net, i, &(struct op){.kind = OP_LEAVE});
+        for (unsigned ms = 0; ms < 2 * NET_FOREVER && !net->peers[i].stops; ms += 100)
+            net_run(net, 100);
+        net_kill(net, i);
+    }
+    net_delete(net);
+}
+
+#define EXPIRING_KEYS 12u
+
+/* Sends an operation for each key of a namespace, and returns how many succeeded.
+ * The others must fail as unavailable. */
+static unsigned each_key(struct net *net, unsigned index, const char *ns, struct op op)
+{
+    unsigned succeeded = 0;
+
+    for (char key = 'a'; key < 'a' + (char)EXPIRING_KEYS; key++) {
+        op.ns = slice_text(ns);
+        op.key = slice_of(&key, 1);
+        if (net_do(net, index, &op)->status != STATUS_OK)
+            assert_true(net->reply.status == STATUS_UNREACHABLE ||
+                        net->reply.status == STATUS_DEADLINE);
+        succeeded += net->reply.status == STATUS_OK;
+    }
+    return succeeded;
+}
+
+/* All five peers lose power. Three start early, and the clocks of two of them are an hour ahead. */
+TEST(test_a_minority_of_wrong_clocks_expires_nothing)
+{
+    static const char *const namespaces[] = {LOCKS, "n"};
+
+    for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {
+        struct net *net = strong_net_of(5, replicas);
+        struct op put = net_op(OP_PUT, "", "v"), create = put, get = net_op(OP_GET, "", NULL);
+
+        put.kv.ttl_ms = 600000;
+        create.condition = CONDITION_ABSENT;
+        for (unsigned n = 0; n < 2; n++)
+            assert_int_equal(each_key(net, 0, namespaces[n], put), EXPIRING_KEYS);
+        for (unsigned i = 0; i < 5; i++)
+            net_kill(net, i);
+        net->wall_ahead_ms[3] = net->wall_ahead_ms[4] = HOUR_MS;
+        for (unsigned i = 2; i < 5; i++)
+            net_boot(net, i);
+        net_run(net, 60000); /* long enough for garbage collection */
+        for (unsigned n = 0; n < 2; n++) {
+            assert_int_equal(each_key(net, 3, namespaces[n], get), 0);
+            assert_int_equal(each_key(net, 4, namespaces[n], create), 0);
+        }
+        net_boot(net, 0);
+        net_boot(net, 1);
+        net_run(net, 10000);
+        for (unsigned n = 0; n < 2; n++)
+            assert_int_equal(each_key(net, 4, namespaces[n], get), EXPIRING_KEYS);
+        net_delete(net);
+    }
+}
+
+/* Two of three peers start after a power cut, and nothing shows which of their clocks is wrong. */
+TEST(test_a_disputed_time_refuses_listings_and_deletes)
+{
+    struct net *net = net_formed(3, 3);
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n")}, del = net_op(OP_DELETE, "k", NULL);
+
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net->wall_ahead_ms[1] = HOUR_MS;
+    net_boot(net, 0);
+    net_boot(net, 1);
+    net_run(net, 5000);
+    assert_int_equal(net_do(net, 1, &list)->status, STATUS_UNREACHABLE);
+    assert_int_equal(net_do(net, 1, &del)->status, STATUS_UNREACHABLE);
+    net_boot(net, 2);
+    net_run(net, 5000);
+    assert_int_equal(listed(net, 1), 1);
+    net_delete(net);
+}
+
+TEST(test_a_peer_that_starts_alone_gives_no_strong_key_an_expiry)
+{
+    struct net *net = strong_net_of(3, 1);
+    const struct slice args[] = {slice_text("expire"), slice_text("k"), slice_text("600")};
+    struct op expire = net_op(OP_UPDATE, "", NULL);
+    uint8_t text[64], steps[128];
+    struct writer command = writer_over(text, sizeof(text));
+    struct writer out = writer_over(steps, sizeof(steps));
+
+    redis_call_put(&command, args, 3);
+    edit_put(&out, &(struct edit_step){.kind = EDIT_CALL, .text = writer_done(&command)});
+    expire.kv = (struct op_kv){.update = UPDATE_EDIT, .body = writer_done(&out)};
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net_boot(net, 2);
+    net_run(net, 5000);
+    assert_true(each_key(net, 2, LOCKS, net_op(OP_PUT, "", "v")) > 0);
+    assert_int_equal(each_key(net, 2, LOCKS, expire), 0);
     net_delete(net);
 }
