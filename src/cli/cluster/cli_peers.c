@@ -33,7 +33,7 @@ json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
     struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
     struct cli asked = *cli;
     struct cli_reply reply;
-    char address[160];
+    char address[160], secure[CLI_URL_MAX];
     json_t *json = NULL;
 
     /* Without a scheme, --ca-file decides whether TLS is used, as it does for --addr. */
@@ -43,6 +43,7 @@ json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
                                                           : "",
              http);
     asked.addresses = http[0] ? address : cli->addresses;
+    asked.addresses = cli_secure_addresses(&asked, secure);
     if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200)
         json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
     if (json_is_object(json))
