@@ -87,11 +87,13 @@ static void sweep_keep(struct node *node, struct node_group *group, const struct
 void node_group_scanned(struct node *node, const struct node_task *child, const struct result *page)
 {
     struct node_group *group = node_group_of(node, child);
+    uint8_t only_type;
 
     if (group && group->stage == GROUP_VALUES)
         node_values_scanned(node, group, child->op.scan.item_index, page);
     if (!group || group->stage == GROUP_VALUES)
         return;
+    only_type = group->parent->op.kind == OP_DELETE ? (uint8_t)group->parent->op.kv.only_type : 0;
     group->is_last = !page->scan.is_truncated;
     group->seen += page->scan.item_count;
     for (uint32_t i = 0; i < page->scan.item_count && !group->is_last_row; i++) {
@@ -99,6 +101,8 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
 
         if (path.size == 0 || (path.data[0] != CRDT_SET && path.data[0] != CRDT_MAP))
             continue; /* a record beside the key (node_idempotency.c), no element */
+        if (only_type && path.data[0] != only_type)
+            continue; /* a restore may already have written elements of another type */
         if (!slice_has_prefix(path, group->prefix))
             group->is_last = group->is_last_row = true;
         else if (group->stage == GROUP_PAGE)

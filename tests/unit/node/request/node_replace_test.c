@@ -172,3 +172,34 @@ TEST(test_S8_a_value_that_replaces_a_set_removes_its_members)
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_MISSING);
     net_delete(net);
 }
+
+/* A restore writes the archived elements of a map while it deletes the set that the key holds. */
+TEST(test_S8_deleting_a_set_skips_the_fields_of_a_map)
+{
+    static const char member[] = "k\0\3m", field[] = "k\0\4f\0\6";
+    const struct crdt_value flag = {.kind = CRDT_FLAG, .body = slice_of("\1", 1), .body_size = 1};
+    struct net *net = net_formed(3, 3);
+    struct op op = net_op(OP_UPDATE, "", NULL);
+    struct row row = {.ns = op.ns, .name = slice_of(field, sizeof(field) - 1)};
+    static struct crdt_object object;
+    uint8_t bytes[128], rows[256];
+    struct writer out = writer_over(rows, sizeof(rows));
+
+    op.key = slice_of(member, sizeof(member) - 1);
+    op.kv.update = UPDATE_ADD;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(crdt_object_write(&object, NULL, 7, 100, &flag), STATUS_OK);
+    row.object = encoded(&object, writer_over(bytes, sizeof(bytes)));
+    row_write(&out, &row);
+    op = (struct op){.kind = OP_RESTORE, .restore = {.rows = writer_done(&out), .replace_id = 5}};
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    op = net_op(OP_DELETE, "k", NULL);
+    op.kv = (struct op_kv){.only_type = TYPE_SET, .is_multi_row = true};
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    op = net_op(OP_GET, "", NULL);
+    op.key = row.name;
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    op.key = slice_of(member, sizeof(member) - 1);
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_MISSING);
+    net_delete(net);
+}
