@@ -30,7 +30,7 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
     if (cluster->partitions_unavailable)
         return "some keys cannot reach their quorum";
     if (cluster->lost_rows.size > 0)
-        return "keys that have only one replica may have been lost";
+        return "some keys may have been lost";
     if (cluster->is_split)
         return "a second cluster uses the same key and holds different data";
     if (cluster->too_old.size > 0)
@@ -107,8 +107,8 @@ static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
     char text[NAME_SIZE_MAX + 112];
 
     (void)snprintf(text, sizeof(text),
-                   "%.*s may have lost part of its store: keys without another replica can be "
-                   "missing or outdated",
+                   "%.*s may have lost part of its store: keys with too few intact replicas "
+                   "can be missing or outdated",
                    (int)c->lost_rows.size, c->lost_rows.text);
     edge_warn(warnings, c->lost_rows.size > 0, "rows-lost", text,
               "restore a backup unless that peer only crashed during a write (see its log), then "

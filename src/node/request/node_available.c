@@ -88,6 +88,27 @@ uint64_t node_available_missing(struct node *node)
     return digest;
 }
 
+/* If the recovering replicas of a partition are a write quorum, an acknowledged write may be on no
+ * replica. node_lack.c then reports a loss. */
+static void available_note_loss(struct node *node)
+{
+    struct place_owners owners;
+
+    if (!node->is_recovering || !node->place || node->has_lost_rows ||
+        node_available_recovery(node) == available_own_digest(node))
+        return;
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        unsigned lacking = 0;
+
+        place_owners(node->place, p, &owners);
+        for (uint8_t i = 0; i < owners.count; i++)
+            lacking +=
+                owners.peers[i].is_base && node_available_lacks(node, owners.peers[i].id8, p);
+        if (owners.base_count > 1 && 2 * lacking > owners.base_count)
+            node->lost_classes |= (uint8_t)(1u << place_partition_class(node->place, p));
+    }
+}
+
 void node_available_tick(struct node *node)
 {
     struct node_availability *state = node->availability;
@@ -96,6 +117,7 @@ void node_available_tick(struct node *node)
     uint64_t digest;
 
     available_find_lagging(node, state);
+    available_note_loss(node);
     report.mesh.count = node_available_misses(node, node->self);
     digest = available_own_digest(node) + report.mesh.count;
     if (digest == state->reported && (digest == 0 || node->now - state->reported_at < REPORT_US))
@@ -136,6 +158,7 @@ void node_available_reported(struct node *node, uint64_t peer, const struct mess
                                   .digest = hash_xxh64(peer, partitions.data, partitions.size),
                                   .until = node->now + EXPIRES_US};
     memcpy(slot->partitions, partitions.data, partitions.size);
+    available_note_loss(node);
 }
 
 uint64_t node_available_recovery(const struct node *node)

@@ -108,6 +108,23 @@ TEST(test_the_loss_of_an_only_replica_is_reported_until_a_restart)
     }
 }
 
+TEST(test_the_loss_of_most_replicas_is_reported)
+{
+    struct net *net = net_formed(3, 3);
+
+    lose_store(net, 1);
+    assert_int_equal(lost_rows(net)->size, 0);
+    lose_store(net, 1);
+    lose_store(net, 2);
+    for (unsigned ms = 0; ms < NET_FOREVER && !net->peers[2].node->is_lacking; ms++)
+        net_run(net, 1);
+    net_kill(net, 0); /* so that both recoveries last for a few reports */
+    net_run(net, 5000);
+    net_boot(net, 0);
+    assert_true(lost_rows(net)->size > 0);
+    net_delete(net);
+}
+
 TEST(test_the_loss_is_reported_while_other_partitions_wait_for_a_dead_peer)
 {
     const struct op once = {.kind = OP_SPACE_PUT,
