@@ -46,6 +46,14 @@ static void node_second(struct node *node)
     node_erase_next(node);
 }
 
+static void node_save(struct node *node)
+{
+    node_keys_tick(node);
+    node_services_save(node);
+    node_persist(node);
+    node_sequence_save(node);
+}
+
 static void node_timer_due(struct node *node, struct node_timer *timer)
 {
     switch (timer->kind) {
@@ -59,10 +67,7 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
         node_join_start(node);
         break;
     case TIMER_PERSIST:
-        node_keys_tick(node);
-        node_services_save(node);
-        node_persist(node);
-        node_sequence_save(node);
+        node_save(node);
         break;
     case TIMER_SYNC:
         node_sync_tick(node);

@@ -294,7 +294,7 @@ bool node_clock_holds(struct node *node, struct node_task *task)
 {
     if (node_clock_waits(node))
         node_task_pause_for(node, task, PAUSE_US);
-    else if (node_clock_is_disputed(node) && !node_space_needs_one(node, &task->op))
+    else if (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE)
         node_task_fail(node, task, STATUS_UNREACHABLE);
     else
         return false;
