@@ -253,7 +253,7 @@ bool node_clock_is_disputed(struct node *node)
 }
 
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
-                             uint8_t consistency)
+                             enum consistency consistency)
 {
     uint64_t until_ms = consistency == CONSISTENCY_ONE ? node->wall_ms : UINT64_MAX;
 

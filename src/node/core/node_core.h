@@ -88,7 +88,7 @@ bool node_clock_is_disputed(struct node *node);
 /* Returns whether the time is pending and a value of the object expires, so that a request must be
  * refused. CONSISTENCY_ONE allows stale values, so it only counts values that appear expired. */
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
-                             uint8_t consistency);
+                             enum consistency consistency);
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. While the time is disputed, it fails a task
