@@ -64,12 +64,10 @@ async function find(names) {
 /* Reads a key through `from` with a trace, until one request has crossed to the other peer. */
 async function sample(from, until) {
   await known();
-  const spaces = store.hot.length
-    ? store.hot
-    : (await askSpaces()).namespaces
-        .filter((space) => space.keys !== 0)
-        .map((space) => ({ ns: space.namespace }));
-  for (const { ns, key } of spaces) {
+  const spaces = (await askSpaces()).namespaces
+    .filter((space) => space.keys !== 0)
+    .map((space) => ({ ns: space.namespace }));
+  for (const { ns, key } of [...store.hot, ...spaces]) {
     const keys = key
       ? [key]
       : (await askJson(`/v1/kv/${encodeURIComponent(ns)}?limit=30`)).items
