@@ -294,7 +294,8 @@ bool node_clock_holds(struct node *node, struct node_task *task)
 {
     if (node_clock_waits(node))
         node_task_pause_for(node, task, PAUSE_US);
-    else if (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE)
+    else if (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE &&
+             task->op.kind != OP_SNAPSHOT) /* which reports the clock error itself */
         node_task_fail(node, task, STATUS_UNREACHABLE);
     else
         return false;
