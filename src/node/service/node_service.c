@@ -46,15 +46,15 @@ struct message_service node_service_message(const struct catalog_instance *insta
                                     .record = instance->record};
 }
 
-static void service_row(struct node *node, const struct message_service *told,
+static void service_row(struct node *node, const struct message_service *change,
                         struct store_row *row)
 {
-    const struct message message = {.kind = MESSAGE_SERVICE, .service = *told};
-    struct writer body = effects_writer(node->fx, told->record.size + 1024);
+    const struct message message = {.kind = MESSAGE_SERVICE, .service = *change};
+    struct writer body = effects_writer(node->fx, change->record.size + 1024);
     uint8_t name[sizeof(NODE_SYS_SERVICE) + 8 + SERVICE_ID_MAX];
 
     ensure(wire_stream_encode(&body, &message) == STATUS_OK);
-    node_persist_row(node, row, service_key(told->home, told->id, name, sizeof(name)),
+    node_persist_row(node, row, service_key(change->home, change->id, name, sizeof(name)),
                      writer_done(&body));
 }
 
@@ -69,9 +69,9 @@ void node_services_save(struct node *node)
         return;
     rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
     for (uint32_t i = 0; i < count; i++) {
-        const struct message_service told = node_service_message(catalog_any(node->catalog, i));
+        const struct message_service change = node_service_message(catalog_any(node->catalog, i));
 
-        service_row(node, &told, &rows[i]);
+        service_row(node, &change, &rows[i]);
     }
     node->services->is_unsaved = count > 0 && !node_write_start(node, rows, count);
 }
