@@ -532,6 +532,7 @@ struct op {
     uint64_t client;              /* a hash of the client's address, the same at every peer */
     uint64_t lock;                /* the id of the namespace lock under which it runs; 0: none */
     uint64_t at;                  /* a read shows this time (op_time_of); 0: the present */
+    uint64_t wall_ms;             /* the front end's time, if the request depends on it; or 0 */
     uint32_t writer;              /* token_writer of the client's token; 0: it has none */
     struct hash16 trace;          /* the trace id; zero: none */
     union {
@@ -826,6 +827,7 @@ struct result {
     bool is_repeat;    /* after a failover: those two may reflect the write's own first attempt */
     bool is_final;     /* the outcome is unknown, and no retry can learn it */
     bool is_nslock;    /* a namespace lock was lost (UNREACHABLE), or delayed it (OVERLOAD) */
+    bool lacks_time;   /* UNREACHABLE: too few peers have confirmed this peer's clock */
     uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */
     uint8_t route_count, absent_count;
     uint32_t took_ms;

@@ -413,6 +413,8 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
     struct op *op = call->op;
 
     op->kind = is_put ? OP_PUT : OP_DELETE;
+    if (plan.unit)
+        op->wall_ms = call->conn->edge->wall_ms; /* it decided whether the expiry has passed */
     if (is_put && plan.at_ms)
         resp_end_put(call, plan.at_ms, plan.unit);
     if (is_put && rule->kind != MODIFY_STORE)

@@ -180,6 +180,8 @@ static void edge_fault_count(struct edge_fault *fault, const struct result *resu
         size += (size_t)snprintf(absent + size, sizeof absent - size, "; %.*s%s",
                                  (int)result->absent[i].name.size, result->absent[i].name.text,
                                  edge_absent_text(fault->problem, result->absent[i].rank));
+    if (result->lacks_time && size < sizeof absent)
+        snprintf(absent + size, sizeof absent - size, "; no majority confirms this peer's clock");
     if (result->took_ms)
         snprintf(within, sizeof within, " within %s ms", edge_text_number(took, result->took_ms));
     if (result->required == 0) { /* who could have asked the owners is silent, too */

@@ -18,11 +18,13 @@
  * that knows is enough, or, when all had lost power, one that confirms how wrong our own clock was
  * before. But not for ever: the others may be away, or know no better; when one comes, it waits
  * once more. What others said is kept as a distance to our steady clock, so it holds when the own
- * wall clock is set. */
+ * wall clock is set back. A jump forward is ambiguous: the wall clock may be wrong, or a hypervisor
+ * may have stopped the steady clock. The peer then learns the time again, as after a start. */
 #include "node_core_impl.h"
 
 #define NEAR_MS 5000             /* clocks that differ by less support each other */
 #define AGREE_MS 1000            /* and those that do by less than this are right */
+#define JUMP_MS 2000             /* a larger change is neither drift nor a delayed sample */
 #define AGAIN_MS 500             /* and who went by the others' goes by its own again */
 #define SAMPLE_MS 250            /* how far our own may have run since it was last compared */
 #define WAY_US INSTANT_S(1)      /* there and back; what took longer says too little */
@@ -158,6 +160,19 @@ static void clock_compare(struct node *node)
         clock_agree(node, clock->agreed);
 }
 
+/* Discards all samples. Until new ones arrive, the earlier of the two possible times is used. */
+static void clock_doubt(struct node *node)
+{
+    struct node_clock *clock = &node->clocks;
+
+    clock->kept_ms = clock->ahead_ms = clock->own - clock->agreed;
+    clock->is_known = false;
+    clock->went_on = true;
+    clock->count = 0;
+    clock->since = 0;
+    clock->jumped = node->now;
+}
+
 uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
 {
     struct node_clock *clock = &node->clocks;
@@ -165,7 +180,11 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
 
     clock->wall_ms = wall_ms;
     if (clock_apart(own, clock->own) >= SAMPLE_MS) {
+        bool has_jumped = clock->is_known && own - clock->own >= JUMP_MS;
+
         clock->own = own;
+        if (has_jumped)
+            clock_doubt(node);
         clock_compare(node);
     }
     return node_wall(node, wall_ms);
@@ -196,7 +215,7 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
     if (ack->wall == 0 && sender->is_stream && !clock->is_known)
         clock_agree(node, clock->own); /* of an older version: it goes by its own, and so do we */
     if (ack->wall == 0 || ack->wall > CRDT_EXPIRES_MAX || ack->agreed > CRDT_EXPIRES_MAX ||
-        ack->sent > node->now || way > WAY_US)
+        ack->sent > node->now || ack->sent < clock->jumped || way > WAY_US)
         return;
     for (uint32_t i = 0; i < clock->count && place->id8 != from; i++)
         if (clock->heard[i].id8 == from || clock->heard[i].at < place->at)
@@ -290,12 +309,27 @@ bool node_clock_waits(struct node *node)
     return true;
 }
 
+/* Returns whether the front end built the request from a time that is unconfirmed or was wrong. */
+static bool clock_misled(struct node *node, struct node_task *task)
+{
+    uint64_t arrived_ms = node->wall_ms - (node->now - task->started) / 1000u;
+
+    if (task->op.wall_ms == 0)
+        return false;
+    if (node_clock_is_pending(node) ||
+        clock_apart((int64_t)task->op.wall_ms, (int64_t)arrived_ms) >= JUMP_MS)
+        return true;
+    task->op.wall_ms = 0; /* a request that waits for a long time is not checked again */
+    return false;
+}
+
 bool node_clock_holds(struct node *node, struct node_task *task)
 {
     if (node_clock_waits(node))
         node_task_pause_for(node, task, PAUSE_US);
-    else if (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE &&
-             task->op.kind != OP_SNAPSHOT) /* which reports the clock error itself */
+    else if (clock_misled(node, task) ||
+             (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE &&
+              task->op.kind != OP_SNAPSHOT)) /* which reports the clock error itself */
         node_task_fail(node, task, STATUS_UNREACHABLE);
     else
         return false;

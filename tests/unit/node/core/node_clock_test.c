@@ -212,6 +212,38 @@ TEST(test_an_unconfirmed_clock_dates_no_write)
     net_delete(net);
 }
 
+/* The virtual machine of one peer was paused for a minute. All wall clocks have advanced, but the
+ * peer's steady clock has not, so its samples of the other clocks are a minute behind. */
+TEST(test_a_write_after_a_machine_pause_gets_its_whole_ttl)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_run(net, 5000);
+    for (unsigned i = 0; i < 3; i++)
+        net->wall_ahead_ms[i] = 60000;
+    assert_int_equal(put_for(net, 2, "k", 20000)->status, STATUS_OK);
+    net_run(net, 5000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(net_value(net, i, "k")->status, STATUS_OK);
+    net_delete(net);
+}
+
+/* A front end turns EXPIREAT into a delete if its clock shows that the time has passed. */
+TEST(test_a_request_built_from_a_wrong_time_is_refused)
+{
+    struct net *net = net_formed(3, 3);
+    struct op del = net_op(OP_DELETE, "k", NULL);
+
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    net->wall_ahead_ms[1] = HOUR_MS;
+    del.wall_ms = NET_WALL_MS + net->now / 1000u + HOUR_MS;
+    assert_int_equal(net_do(net, 1, &del)->outcome, OUTCOME_NOT_STORED);
+    assert_int_equal(net_value(net, 0, "k")->status, STATUS_OK);
+    del.wall_ms = NET_WALL_MS + net->now / 1000u;
+    assert_int_equal(net_do(net, 1, &del)->status, STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_a_listing_is_repeated_when_the_clock_is_corrected)
 {
     struct net *net = net_formed(3, 3);
