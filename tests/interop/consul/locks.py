@@ -207,6 +207,7 @@ def test_patroni_fails_over(cluster):
     for _ in range(35):  # longer than a session lasts without renewals
         assert old.has_role("primary") and not new.has_role("primary")
         time.sleep(1)
+    assert "ERROR: watch" not in (cluster.folder / "node1.log").read_text()
     kill(old.process)
     old.kill_server()
     wait_until("the replica is promoted", lambda: new.has_role("primary"))

@@ -18,6 +18,9 @@ TEST(test_durations)
         assert_true(consul_duration(slice_text(good[i].text), &ms));
         assert_int_equal(ms, good[i].ms);
     }
+    assert_true(consul_duration(slice_text("9.987654209136963s"), &ms) && ms == 9987);
+    assert_true(consul_duration(slice_text("15000000000ns"), &ms) && ms == 15000);
+    assert_true(consul_duration(slice_text("0"), &ms) && ms == 0);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
         if (consul_duration(slice_text(bad[i]), &ms))
             fail_msg("\"%s\" is no duration", bad[i]);
