@@ -164,16 +164,30 @@ int cli_jobs(struct cli *cli)
     return code;
 }
 
+/* The peer accepts an order for a job that has ended, and replies with that job's last state. */
 static int jobs_change(struct cli *cli, struct cli_request *request, const char *done)
 {
-    char path[CLI_URL_MAX];
+    char path[CLI_URL_MAX], text[32];
+    struct cli_reply reply;
+    const char *state;
+    json_t *job;
+    int code;
 
     if (strlen(cli->arguments[0]) > 100 || strpbrk(cli->arguments[0], "/?#% "))
         return cli_fail(CLI_USAGE, cli->command->example, "invalid job id \"%s\"",
                         cli->arguments[0]);
     (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli->arguments[0]);
     request->path = path;
-    return cli_change(cli, request, done);
+    code = cli_ask_json(cli, request, &job, &reply);
+    state = cli_text(job, "state", text);
+    if (code == CLI_DONE && !jobs_is_open(job) &&
+        (strcmp(request->method, "DELETE") != 0 || strcmp(state, "cancelled") != 0))
+        code = cli_fail(CLI_CONFLICT, NULL, "the job has already ended (%s)", state);
+    else if (code == CLI_DONE)
+        code = cli_put_done(cli, &reply, done);
+    json_decref(job);
+    cli_reply_close(&reply);
+    return code;
 }
 
 int cli_jobs_pause(struct cli *cli)

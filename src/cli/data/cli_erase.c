@@ -116,20 +116,29 @@ static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *rep
     return cli_get_json(cli, path, job, reply);
 }
 
+static bool erase_is(const json_t *job, const char *state)
+{
+    char text[32];
+
+    return strcmp(cli_text(job, "state", text), state) == 0;
+}
+
 int cli_kv_erase(struct cli *cli)
 {
     bool is_terminal = isatty(STDERR_FILENO);
     struct cli_reply reply = {0};
     json_t *job = NULL;
     unsigned seconds = 0;
-    char room[2][32];
+    char room[32];
     int code = erase_begin(cli, &job, &reply);
 
-    while (code == CLI_DONE && strcmp(cli_text(job, "state", room[0]), "running") == 0) {
+    while (code == CLI_DONE && (erase_is(job, "running") || erase_is(job, "paused"))) {
+        const char *note = erase_is(job, "paused") ? " (paused)" : "";
+
         if (is_terminal)
-            fprintf(stderr, "\r%s keys ", cli_text(job, "done", room[1]));
+            fprintf(stderr, "\r%s keys%-9s", cli_text(job, "done", room), note);
         else if (!cli->is_json && seconds++ % ERASE_LOG_S == 0)
-            fprintf(stderr, "deleting: %s keys so far\n", cli_text(job, "done", room[1]));
+            fprintf(stderr, "deleting: %s keys so far%s\n", cli_text(job, "done", room), note);
         sleep(1);
         code = erase_look(cli, &job, &reply);
     }
@@ -137,10 +146,11 @@ int cli_kv_erase(struct cli *cli)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
         fprintf(stderr, "%sdeleted %s keys with the prefix %s\n", is_terminal ? "\r" : "",
-                cli_text(job, "done", room[1]), cli->arguments[0]);
-    if (code == CLI_DONE && strcmp(cli_text(job, "state", room[0]), "done") != 0)
+                cli_text(job, "done", room), cli->arguments[0]);
+    if (code == CLI_DONE && !erase_is(job, "done"))
         code = cli_fail(CLI_PARTIAL, "run the same command again to continue",
-                        "the peer stopped before all keys were deleted");
+                        "the job %s before all keys were deleted",
+                        erase_is(job, "cancelled") ? "was cancelled" : "failed");
     json_decref(job);
     cli_reply_close(&reply);
     return code;

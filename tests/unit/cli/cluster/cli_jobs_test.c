@@ -19,6 +19,20 @@ TEST(test_jobs)
     stub_close(&stub);
 }
 
+TEST(test_a_job_that_has_ended_cannot_be_changed)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_open(&stub);
+    tool(&told, "jobs", "cancel", "delete-peer-1", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_CONFLICT);
+    assert_has(told.err, "already ended (done)");
+    tool(&told, "jobs", "resume", "delete-peer-1", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_CONFLICT);
+    stub_close(&stub);
+}
+
 TEST(test_weights)
 {
     struct stub stub;
