@@ -24,6 +24,7 @@ struct redis_edit {
     uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
     uint64_t seed;                   /* for random choices */
     struct key_events *events;       /* receives the keyspace events; may be NULL */
+    bool *was_absent;                /* set if a command found no value; may be NULL */
     uint64_t *script_calls;          /* counts the commands of scripts; may be NULL */
     struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
     bool has_checksums;              /* DUMP appends a checksum, which older peers cannot read */

@@ -28,6 +28,7 @@ struct value_call {
     uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
     uint64_t seed;             /* for random choices */
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
+    bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *script_calls;    /* counts the commands of scripts (metrics.h); may be NULL */
     void **cache;              /* belongs to the type, and is NULL at first; it changes no result */
     bool has_checksums;        /* all peers can read a serialized value that has a checksum */

@@ -66,6 +66,7 @@ static void edit_get(struct edit_work *work, const struct edit_step *step)
 static void edit_set(struct edit_work *work, const struct edit_step *step)
 {
     (void)edit_is_string(work);
+    work->value.was_absent |= work->value.type == REDIS_NONE;
     redis_drop(&work->call);
     redis_put(&work->call, REDIS_STRING, step->text);
     redis_event_add(&work->call, KEY_EVENT_SET);
@@ -313,5 +314,7 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     redis_shut(&work.call);
     if (edit->events)
         edit->events->count = work.value.event_count;
+    if (edit->was_absent)
+        *edit->was_absent = work.value.was_absent;
     return work.value.is_changed ? edit_write(object, dot, &work) : STATUS_NOT_MODIFIED;
 }

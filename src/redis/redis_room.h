@@ -158,6 +158,7 @@ struct redis_value {
     uint64_t expires;         /* wall ms, 0: never */
     uint64_t revision;
     bool is_changed;
+    bool was_absent;      /* a command has found no value, so the present one is new */
     uint32_t event_count; /* of edit->events: a rollback of the value also discards its events */
     uint64_t visits;      /* entries that were read: the work of a script's command */
 };

@@ -133,6 +133,7 @@ void redis_call_make(struct redis_call *call)
     const struct redis_command *command = table_find(call->args[0]);
 
     call->changes += command && command->writes;
+    call->value->was_absent |= call->value->type == REDIS_NONE;
     if (!command)
         reply_error(call,
                     "ERR the peer that stores this key does not support the command: upgrade it");

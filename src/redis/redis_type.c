@@ -11,6 +11,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .default_expiry = call->default_expiry,
                                .seed = call->seed,
                                .events = call->events,
+                               .was_absent = call->was_absent,
                                .script_calls = call->script_calls,
                                .has_checksums = call->has_checksums,
                                .alloc = call->alloc,

@@ -397,6 +397,18 @@ TEST(test_a_key_that_a_transaction_deletes_and_sets_has_a_new_create_index)
     }
 }
 
+TEST(test_redis_commands_that_delete_and_set_a_key_together_free_its_lock)
+{
+    static const char body[] = "{\"do\":[[\"DEL\"],[\"SET\",\"new\"]]}";
+    struct client_request edit = {"POST", "/v1/redis/consul-kv/freed", NULL, body, sizeof body - 1};
+
+    create(1, "");
+    create(2, "");
+    put("PUT /v1/kv/freed?acquire=$1", true);
+    assert_int_equal(client_ask(&cluster.peers[0].client, &edit).status, 200);
+    put("PUT /v1/kv/freed?acquire=$2", true);
+}
+
 TEST(test_a_transaction_applies_all_or_nothing)
 {
     static const char set[] =

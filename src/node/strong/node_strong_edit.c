@@ -39,9 +39,11 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     uint64_t revision = crdt_object_stamp_max(object);
     struct crdt_value old = {.kind = CRDT_TOMBSTONE};
     SCRATCH struct key_events events;
+    bool was_absent = false;
     enum status status;
 
     call.steps = task->op.kv.body;
+    call.was_absent = &was_absent;
     call.seed = edit_seed(task);
     call.default_expiry = node_value_expiry(node, task->op.ns, call.wall_ms);
     call.clock = &node->script_clock;
@@ -52,6 +54,8 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     if (!crdt_object_is_dead(object, call.wall_ms))
         old = object->values[0];
     status = node_value_apply(node, object, &task->coord.next, &call, &answers->bytes);
+    if (was_absent) /* the steps may have deleted the key and created it again */
+        old = (struct crdt_value){.kind = CRDT_TOMBSTONE};
     if (status == STATUS_OK) {
         struct crdt_value *value = object->values;
 
