@@ -360,6 +360,10 @@ struct file_versioning {
 
 /* file_versioning_start reads or sets the state. Enabling turns the history on, unless it is. */
 void file_versioning_start(struct file_versioning *versioning);
+/* Returns when versioning began, from a value of FILE_VERSIONING_KEY and its modification time. */
+uint64_t file_versioning_since(struct slice value, uint64_t modified_ms);
+/* Stores that time in a value that has none, so that the value can be written again later. */
+void file_versioning_pin(uint8_t *value, size_t size, uint64_t since_ms);
 
 struct file_entry {
     struct file_info info;

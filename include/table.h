@@ -111,6 +111,9 @@ bool table_admits(struct slice value, struct slice request);
  * `present`, and so does each entry that has a lease in either table. The result has no events.
  * Returns false if it would exceed the limits of a table. */
 bool table_restore(const struct table *past, const struct table *present, struct table *result);
+/* Counts each entry of `restored` that differs from `present` as written at `revision`, so that no
+ * entry's revision or version decreases. Entries with a lease stay as they are. */
+void table_restamp(struct table *restored, const struct table *present, uint64_t revision);
 /* Returns the index of the first entry whose name is not less than `name`, or `entry_count` if
  * there is none. Sets `is_found` to whether that entry has exactly this name. */
 uint32_t table_find(const struct table *table, struct slice name, bool *is_found);

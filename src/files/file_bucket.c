@@ -68,7 +68,7 @@ static bool bucket_setting_read(struct flow *flow, const struct result *result)
     saved->max = SIZE_MAX;
     (void)file_keep(saved, result->values[0].body);
     if (strcmp(key, FILE_VERSIONING_KEY) == 0)
-        file_versioning_pin(saved, result->values[0].modified_ms);
+        file_versioning_pin(saved->data, saved->size, result->values[0].modified_ms);
     return file_op(base, bucket_setting_deleted, OP_DELETE, deletion->collect.only_bucket,
                    slice_text(key));
 }

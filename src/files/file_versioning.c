@@ -18,7 +18,6 @@ static bool versioning_found(struct flow *flow, const struct result *result)
 {
     struct file_versioning *versioning = (struct file_versioning *)flow;
     struct reader in;
-    uint64_t since_ms;
 
     if (file_is_absent(result))
         return false;
@@ -28,16 +27,23 @@ static bool versioning_found(struct flow *flow, const struct result *result)
     versioning->state = read_u8(&in) == VERSIONING_ENABLED && versioning->has_history
                             ? VERSIONING_ENABLED
                             : VERSIONING_SUSPENDED;
-    since_ms = read_u64(&in);
     if (versioning->has_history)
-        versioning->base.versioned_ms = since_ms ? since_ms : result->values[0].modified_ms;
+        versioning->base.versioned_ms =
+            file_versioning_since(result->values[0].body, result->values[0].modified_ms);
     return false;
 }
 
-void file_versioning_pin(struct buffer *value, uint64_t modified_ms)
+uint64_t file_versioning_since(struct slice value, uint64_t modified_ms)
 {
-    if (value->size >= 9 && bytes_load_u64(value->data + 1) == 0)
-        bytes_store_u64(value->data + 1, modified_ms);
+    uint64_t since_ms = value.size >= 9 ? bytes_load_u64(value.data + 1) : 0;
+
+    return since_ms ? since_ms : modified_ms;
+}
+
+void file_versioning_pin(uint8_t *value, size_t size, uint64_t since_ms)
+{
+    if (size >= 9)
+        bytes_store_u64(value + 1, file_versioning_since(slice_of(value, size), since_ms));
 }
 
 /* --- changing */

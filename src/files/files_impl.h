@@ -176,7 +176,4 @@ struct slice fence_key(uint8_t *buffer, const struct file_flow *flow);
 /* file_upload_collect reads the upload and its parts, and then commits. */
 bool file_upload_collect(struct file_write *write);
 
-/* Makes a value of FILE_VERSIONING_KEY independent of the time at which it is written again. */
-void file_versioning_pin(struct buffer *value, uint64_t modified_ms);
-
 #endif

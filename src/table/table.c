@@ -103,6 +103,23 @@ bool table_restore(const struct table *past, const struct table *present, struct
     return result->size <= TABLE_SIZE_MAX;
 }
 
+void table_restamp(struct table *restored, const struct table *present, uint64_t revision)
+{
+    for (uint32_t i = 0; i < restored->entry_count; i++) {
+        struct table_entry *entry = &restored->entries[i];
+        bool is_found;
+        const struct table_entry *now =
+            &present->entries[table_find(present, entry->name, &is_found)];
+        bool is_same = is_found && slice_equal(now->value, entry->value);
+
+        if (entry->lease)
+            continue;
+        entry->changed = is_same && now->changed >= entry->changed ? now->changed : revision;
+        if (is_found)
+            entry->version = now->version + !is_same;
+    }
+}
+
 /* The entry that an event put there, if nobody has replaced it. */
 static const struct table_entry *event_latest(const struct table *table,
                                               const struct table_event *event)

@@ -206,6 +206,8 @@ def test_tables_and_locks(c):
 
     put("a", "good")
     c.undo("tables", look, lambda: (put("a", "bad"), put("b", "bad")), (0, 1, 0))
+    table = c.json("GET", "/v1/txn/tables/t")
+    assert table["entries"][0]["changed"] == table["revision"]
     old = c.json("POST", "/v1/locks/tables/old?ttl=5m")
     good = moment()
     c.json("DELETE", f"/v1/locks/tables/old?token={old['token']}")

@@ -192,6 +192,17 @@ def test_a_restore_warns_if_it_suspends_versioning(c):
         assert errors.count(b'versioning of the bucket "restored"') == (status == "Suspended")
 
 
+def test_a_restore_keeps_the_versions_of_other_apis(c):
+    set_versioning(c, "replaced")
+    for body in b"1", b"2":
+        c.api("/v1/files/replaced/k", "PUT", body)
+    versions = [row[1] for row in listed(c, "replaced")]
+    c.tool("backup", c.folder / "replaced", "--ns", "replaced")
+    for _ in range(2):
+        c.tool("restore", c.folder / "replaced", "--replace", "--yes")
+        assert [c.read("replaced", "k", VersionId=name) for name in versions] == [b"2", b"1"]
+
+
 def test_versioning_is_refused_with_eviction(c):
     c.tool("namespaces", "set", "cache", "conflict=strong", "quota_bytes=1GB",
            "eviction=allkeys-lru")

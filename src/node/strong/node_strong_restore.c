@@ -1,5 +1,6 @@
 /* node_strong_restore.c: applies a value from a backup to a strong key, inside a Paxos round. The
  * request comes from node_restore.c (docs/internals/order.md#backups). */
+#include "files.h"
 #include "node_strong_impl.h"
 #include "table.h"
 
@@ -91,6 +92,8 @@ static enum status archived_table(struct node *node, const struct node_task *tas
         return STATUS_BAD;
     if (table == &merged && !table_restore(&past, &present, &merged))
         return STATUS_TOO_LARGE;
+    if (is_table)
+        table_restamp(table, &present, task->coord.next.stamp);
     table->compacted = task->coord.next.stamp;
     table->event_count = 0;
     out = effects_writer(node->fx, table_encoded_max(table));
@@ -111,6 +114,24 @@ static void archived_adopt_lock(struct node *node, const struct op *op,
     if (was_held && value->kind == CRDT_VALUE && value->expires == 0 &&
         node_created_holder(value).size == 0)
         value->expires = node_value_expiry(node, op->ns, node_wall_ms(node));
+}
+
+/* Keeps the time at which a bucket's versioning began. If it moved to the time of the restore, all
+ * versions that other APIs have written would become the one version `null`. */
+static void archived_keep_versioning(struct node *node, const struct op *op,
+                                     const struct crdt_object *object, struct crdt_value *value)
+{
+    struct result_value present;
+    struct writer out;
+
+    if (!slice_equal(op->key, slice_text(FILE_VERSIONING_KEY)) || crdt_object_is_dead(object, 0))
+        return;
+    node_value_show(object->values, &present);
+    out = effects_writer(node->fx, value->body.size);
+    write_slice(&out, value->body);
+    file_versioning_pin(out.data, out.size,
+                        file_versioning_since(present.body, present.modified_ms));
+    value->body = writer_done(&out);
 }
 
 enum status node_strong_restore(struct node *node, struct node_task *task,
@@ -140,6 +161,7 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
     }
     if ((op->condition & CONDITION_MATCH) && order->revision != op->kv.archived.revision)
         return STATUS_PRECONDITION; /* a rollback has compared another revision */
+    archived_keep_versioning(node, op, object, &value);
     status =
         value.kind == CRDT_TABLE ? archived_table(node, task, object, order, &value) : STATUS_OK;
     if (status != STATUS_OK)
