@@ -135,10 +135,20 @@ static enum job_state job_state_of(const struct node *node, enum job_kind kind)
     return is_move && place_current(node->place) != node->self ? JOB_WAITING : JOB_RUNNING;
 }
 
+bool node_jobs_can_pause(struct node *node)
+{
+    for (unsigned kind = 0; node->place && kind < JOB_KINDS; kind++)
+        if (kind != JOB_LEAVE && kind != JOB_HAND_OFF && job_runs(node, (enum job_kind)kind))
+            return true;
+    return false;
+}
+
 void node_jobs_watch(struct node *node)
 {
     for (unsigned kind = 0; kind < JOB_KINDS; kind++) {
         if (!job_runs(node, (enum job_kind)kind)) {
+            if (node->jobs->clocks[kind].since != 0 && !node_jobs_can_pause(node))
+                node->are_moves_paused = false; /* a pause ends with its job */
             node->jobs->clocks[kind].since = 0;
         } else if (node->jobs->clocks[kind].since == 0) {
             node->jobs->clocks[kind].since = node->jobs->clocks[kind].began = node->now;

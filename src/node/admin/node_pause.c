@@ -14,7 +14,7 @@ void node_jobs_told(struct node *node, const struct message_jobs *told)
         break;
     case JOB_MOVES_PAUSE:
     case JOB_MOVES_RUN:
-        node->are_moves_paused = told->order == JOB_MOVES_PAUSE;
+        node->are_moves_paused = told->order == JOB_MOVES_PAUSE && node_jobs_can_pause(node);
         heap_set(&node->timers, &node->sync_timer.in_timers, node->now); /* its pace changes */
         break;
     case JOB_NO_ORDER:
