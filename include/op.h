@@ -274,6 +274,7 @@ struct op_kv {
         bool replaces_any; /* OP_PUT: it may replace a Redis collection */
     };
     bool is_exclusive;  /* OP_PUT: no other client writes this key, so any owner may propose */
+    bool needs_strong;  /* OP_PUT: it fails with NO_ORDER unless the namespace is strong */
     bool is_again;      /* another owner may already have applied the write `once` */
     bool returns_value; /* the result reflects all earlier writes, and holds the new value */
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */

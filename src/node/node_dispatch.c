@@ -105,8 +105,7 @@ static void op_expired(struct node *node, struct node_task *task)
 static void client_finish(struct node *node, struct node_task *task,
                           const struct node_outcome *outcome)
 {
-    if (!node_request_repeats(node, task, outcome) &&
-        !node_group_intercepts(node, task, outcome->status))
+    if (!node_request_repeats(node, task, outcome) && !node_group_intercepts(node, task, outcome))
         node_request_finish(node, task, outcome);
 }
 

@@ -46,7 +46,8 @@ bool node_group_next(struct node *node);
 void node_group_expired(struct node *node, struct node_task *parent);
 /* Called when a client's task is about to finish. True: it is a DELETE that found a collection, and
  * continues as a group that deletes the elements first. */
-bool node_group_intercepts(struct node *node, struct node_task *task, enum status status);
+bool node_group_intercepts(struct node *node, struct node_task *task,
+                           const struct node_outcome *outcome);
 
 /* --- node_roots.c */
 
@@ -73,7 +74,8 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 
 /* Returns whether these namespaces, separated by spaces, can be locked: see OP_NSLOCK. */
 enum status node_nslock_check(const struct node *node, struct slice names);
-/* Handles an OP_NSLOCK, an OP_LIST that asks for a snapshot, or an OP_ERASE under a lock. */
+/* Handles an OP_NSLOCK, an OP_LIST that asks for a snapshot, or an OP_ERASE under a lock. For a
+ * change of a namespace's settings, it takes the lock and then starts the request with it. */
 void node_nslock_ask(struct node *node, const struct op *op, ticket asker);
 /* Delays a client's request that a lock blocks, or refuses one whose own lock is lost. False: the
  * request may start. */

@@ -230,15 +230,26 @@ void node_group_expired(struct node *node, struct node_task *parent)
     group_finish(node, group);
 }
 
-bool node_group_intercepts(struct node *node, struct node_task *task, enum status status)
+/* Returns whether a delete has failed on a set or map. A strong namespace has one only if it was
+ * created during the switch to strong, and also refuses deletes of other types, such as files. */
+static bool group_found_root(struct node *node, const struct op *op,
+                             const struct node_outcome *outcome)
+{
+    return op->kind == OP_DELETE && outcome->status == STATUS_TYPE &&
+           (!node_space_is_strong(node, op->ns, op->key) ||
+            (!op->kv.only_type &&
+             crdt_object_decode_head(outcome->object, &node->object_c) == STATUS_OK &&
+             (crdt_object_types(&node->object_c) & CRDT_ROOT_TYPES)));
+}
+
+bool node_group_intercepts(struct node *node, struct node_task *task,
+                           const struct node_outcome *outcome)
 {
     if (task->leads) { /* it ran out of time, or never began */
         node_group_end(node, task);
         return false;
     }
-    if (task->op.kind != OP_DELETE || status != STATUS_TYPE ||
-        (task->done && !task->op.kv.is_multi_row) ||
-        node_space_is_strong(node, task->op.ns, task->op.key)) /* which has no sets or maps */
+    if (!group_found_root(node, &task->op, outcome) || (task->done && !task->op.kv.is_multi_row))
         return false;
     node_group_begin(node, task);
     return true;

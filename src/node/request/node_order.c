@@ -38,11 +38,12 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
     task->op.kv.over = order_over(node, task);
 }
 
-/* Returns whether a purge writes a chunk or a retained version. Those rows are never strong. */
+/* Returns whether a request removes a row that is never strong: a chunk, a retained version, or an
+ * element of a set or map that was created during the switch to strong. */
 static bool order_is_hidden(const struct op *op)
 {
     return store_name_is_version(op->key) ||
-           (node_op_is_purge(op) && store_name_is_element(op->key));
+           ((node_op_is_purge(op) || op->kind == OP_DELETE) && store_name_is_element(op->key));
 }
 
 bool node_order_is_late(const struct node *node, const struct node_task *task)
@@ -64,7 +65,8 @@ enum status node_order_begin(struct node *node, struct node_task *task)
     if (!node_order_is_late(node, task))
         return task->kind == TASK_CLIENT && node_op_is_write(&task->op) &&
                        task->op.kv.once.stamp == 0 &&
-                       (node_op_is_edit(&task->op) || task->op.kv.fence.stamp)
+                       (node_op_is_edit(&task->op) || task->op.kv.fence.stamp ||
+                        task->op.kv.needs_strong)
                    ? STATUS_NO_ORDER
                    : STATUS_OK;
     if (task->kind == TASK_OP && !is_written)

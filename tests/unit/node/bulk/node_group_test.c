@@ -433,3 +433,22 @@ TEST(test_the_new_value_comes_with_the_answer)
     assert_int_equal(net->reply.elements, 2);
     net_delete(net);
 }
+
+/* The settings are written without the check for keys, as if the set had arrived just after it. */
+TEST(test_a_set_in_a_namespace_that_became_strong_can_be_deleted)
+{
+    const struct space_settings strong = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+    struct net *net = net_formed(3, 3);
+    struct node *node = net->peers[0].node;
+    struct op del = net_op(OP_DELETE, "s", NULL);
+
+    fill(net, 0, 5);
+    node->fx = &net->fx;
+    assert_int_equal(node_space_write(node, del.ns, &strong, false), STATUS_OK);
+    node->fx = NULL;
+    net_run(net, 5000);
+    assert_true(node_space_is_strong(net->peers[1].node, del.ns, del.key));
+    assert_int_equal(net_do(net, 1, &del)->status, STATUS_OK);
+    assert_int_equal(page(net, 2, "s", 0, SLICE_NONE)->status, STATUS_MISSING);
+    net_delete(net);
+}
