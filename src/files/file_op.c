@@ -42,13 +42,16 @@ struct slice file_keep(struct buffer *buffer, struct slice bytes)
 bool file_op(struct file_flow *flow, flow_step *step, enum op_kind kind, struct slice ns,
              struct slice key)
 {
+    struct op op = {.kind = kind,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .timeout_ms = OP_TIMEOUT_MS,
+                    .sloppy = SLOPPY_NO,
+                    .ns = ns,
+                    .key = key};
+
+    op.kv.needs_strong = kind == OP_PUT; /* the bucket may have been deleted meanwhile */
     flow->flow.step = step;
-    return flow_continue(&flow->flow, &(struct op){.kind = kind,
-                                                   .consistency = CONSISTENCY_QUORUM,
-                                                   .timeout_ms = OP_TIMEOUT_MS,
-                                                   .sloppy = SLOPPY_NO,
-                                                   .ns = ns,
-                                                   .key = key});
+    return flow_continue(&flow->flow, &op);
 }
 
 bool file_get(struct file_flow *flow, flow_step *step, const struct file_past *past)
