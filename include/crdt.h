@@ -176,6 +176,8 @@ void crdt_order_adopt(struct crdt_object *object, struct crdt_order *order, uint
  * the stamp of its name, 0: none has. */
 bool crdt_order_is_locked(const struct crdt_object *object);
 uint64_t crdt_order_locked(const struct crdt_object *object);
+/* Returns the `fence` of a row's order, or zero. */
+struct dot crdt_order_fence(const struct crdt_object *object);
 /* crdt_order_revision returns what clients see of the version of such a row; 0: it never had a
  * value. */
 uint64_t crdt_order_revision(const struct crdt_object *object);

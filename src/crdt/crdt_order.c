@@ -323,6 +323,16 @@ uint64_t crdt_order_locked(const struct crdt_object *object)
     return order.lock.stamp;
 }
 
+struct dot crdt_order_fence(const struct crdt_object *object)
+{
+    CRDT_SCRATCH struct crdt_order order;
+
+    if (!order_value(object))
+        return (struct dot){0};
+    (void)order_show(order_value(object), &order);
+    return order.fence;
+}
+
 uint64_t crdt_order_revision(const struct crdt_object *object)
 {
     const struct crdt_value *value = order_value(object);

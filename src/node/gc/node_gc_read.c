@@ -188,6 +188,21 @@ static bool gc_is_watched(const struct node *node)
            value->expires - node->wall_ms <= 2 * EDIT_HOLD_MS;
 }
 
+/* Returns whether the row has a fencing token that may still have to stop a former holder's write,
+ * and schedules a later round if so. Such a write has passed the check of its lock, and can be
+ * delayed until its request times out. */
+static bool gc_keeps_fence(struct node *node, const struct gc_round *round)
+{
+    uint64_t ms = crdt_stamp_ms(crdt_order_version(&node->object_a));
+    struct dot fence = crdt_order_fence(&node->object_a);
+
+    if (!op_is_token(&fence) || node->wall_ms >= ms + CRDT_ONCE_KEEP_MS ||
+        ms >= node->wall_ms + CRDT_ONCE_KEEP_MS)
+        return false;
+    node_gc_due_by(node, round->partition, ms + CRDT_ONCE_KEEP_MS);
+    return true;
+}
+
 static uint8_t *gc_written(const struct node *node, struct slice row_key)
 {
     return &node->gc
@@ -285,7 +300,7 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
             gc_row_read(node, round, row);
         return true;
     }
-    if (is_over && gc_is_watched(node))
+    if (is_over && (gc_is_watched(node) || gc_keeps_fence(node, round)))
         return true;
     if (is_over && gc_is_young(node, row)) {
         node_gc_note(node, round->partition, &node->object_a);

@@ -169,6 +169,17 @@ static bool apply_is_fenced(const struct op *op, const struct crdt_order *order)
            op->kv.fence.stamp < order->fence.stamp;
 }
 
+/* Stores the request's fencing token, and returns whether that has changed the row. */
+static bool apply_store_token(const struct op *op, struct crdt_order *order)
+{
+    bool is_new = op_is_token(&op->kv.fence) && (op->kv.fence.actor != order->fence.actor ||
+                                                 op->kv.fence.stamp != order->fence.stamp);
+
+    if (is_new)
+        order->fence = op->kv.fence;
+    return is_new;
+}
+
 /* A change that was refused or had no effect may arrive again from a stalled peer, when its
  * condition has become true. So the row remembers the reply. Returns false if no duplicate can
  * exist. */
@@ -249,8 +260,12 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         is_changed = true;
     }
     node_notify_applied(node, task, is_changed, was_expired ? order->revision : 0);
-    if (!is_changed)
-        return !is_read && apply_remember_refusal(task, order);
+    if (!is_changed) { /* deleting an absent key fences it too */
+        bool is_fenced = task->op.kind == OP_DELETE && task->coord.verdict == STATUS_MISSING &&
+                         apply_store_token(&task->op, order);
+
+        return (!is_read && apply_remember_refusal(task, order)) || is_fenced;
+    }
     if (node_op_is_edit(&task->op))
         once.answers = node_strong_short_answers(task);
     crdt_order_over(order, task->op.kv.once.actor, task->op.kv.over);
@@ -259,8 +274,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     once.has_number = task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_COUNTER &&
                       crdt_counter_value(object, &once.number) == STATUS_OK;
     crdt_order_note(order, &once);
-    if (op_is_token(&task->op.kv.fence))
-        order->fence = task->op.kv.fence;
+    (void)apply_store_token(&task->op, order);
     if (!task->coord.is_quiet)
         order->revision = version;
     return true;
