@@ -6,8 +6,12 @@
  * whoever is told that it is may rely on it only when there is no such quorum any more: all peers
  * are asked once more, and those that have not heard answer with another layout.
  *
- *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
+ *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told
+ *
+ * If the namespace is strong already, all this runs under its lock. Otherwise a key could be
+ * written after the check, and once more as a new key under the new settings. */
 #include "node_admin_impl.h"
+#include "bulk/node_bulk.h"
 #include "history/node_history.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
@@ -310,13 +314,12 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
             (void)node_policy_set(node, op->ns, 0, 0);
             space_end_snapshots(node, op->ns);
         }
-        space_end(node, task,
-                  is_empty ? node_space_write(node, op->ns, &none, true) : STATUS_CONFLICT);
-        return;
+        status = is_empty ? node_space_write(node, op->ns, &none, true) : STATUS_CONFLICT;
+    } else {
+        task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
+        status = space_store(node, op, is_empty);
     }
-    task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
-    status = space_store(node, op, is_empty);
-    if (status != STATUS_OK || !space_is_ordered(op)) {
+    if (status != STATUS_OK || !(op->lock || space_is_ordered(op))) {
         space_end(node, task, status);
         return;
     }
@@ -347,12 +350,17 @@ static bool space_keeps_history(const struct node *node, const struct op *op)
 
 void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
+    bool is_empty = done->item_count == 0 && !space_keeps_history(node, &task->op);
     enum status status = done->status;
 
     if (node_list_repeats(node, task, status))
         return;
-    if (status != STATUS_OK || task->list.is_set || task->is_cancelled)
+    if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
         space_end(node, task, status);
-    else
-        space_write(node, task, done->item_count == 0 && !space_keeps_history(node, &task->op));
+    } else if (is_empty && !task->op.lock && node_nslock_check(node, task->op.ns) == STATUS_OK) {
+        node_nslock_ask(node, &task->op, task->ticket);
+        node_task_end(node, task);
+    } else {
+        space_write(node, task, is_empty);
+    }
 }

@@ -58,7 +58,7 @@ static void list_ask_all(struct node *node, struct node_task *task,
     extra = is_resizing ? (uint8_t)(owners.count - size) : place_is_moving(node->place);
     if (!place_cell_next(node->place, &next))
         request->copies_min = (uint8_t)(quorum_required(task->op.consistency, size) + extra);
-    if (task->op.lock)
+    if (task->op.lock && task->op.kind == OP_LIST)
         request->settled_min =
             (uint8_t)(quorum_required(CONSISTENCY_QUORUM, size) + (is_resizing ? extra : 0));
     request->has_epochs = !task->op.lock && node_all_have(node, FEATURE_REPLICAS);
@@ -70,6 +70,10 @@ static void list_ask_all(struct node *node, struct node_task *task,
     if (request->peer_count - up_count > request->may_miss &&
         list_covers(node, task->id, up, up_count))
         request->may_miss = (uint16_t)(request->peer_count - up_count);
+    if (task->op.lock && task->list.is_set) { /* every member must know the new settings */
+        request->may_miss = (uint16_t)(request->peer_count - up_count);
+        request->covers = NULL;
+    }
     task->list.asks_all = task->op.at && !task->list.asks_quorum && up_count == request->peer_count;
     if (!task->list.asks_all)
         return;

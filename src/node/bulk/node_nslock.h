@@ -56,7 +56,7 @@ struct nslock_holder {
     struct list link;
     uint64_t id;  /* at random; of two exclusive locks, the lower one goes first */
     ticket asker; /* the request that waits for a reply; 0: none */
-    struct op op; /* the OP_NSLOCK or OP_LIST; its slices are in `memory` */
+    struct op op; /* the client's request; its slices are in `memory` */
     struct blob *memory;
     struct nslock_scope scope;
     enum nslock_mode mode;
@@ -107,8 +107,8 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
 /* Sends the digests of clean keys to all members. */
 void node_nslock_announce(struct node *node, const struct nslock_holder *holder,
                           struct slice digests);
-/* Advances a holder, and frees it when it has finished. */
-void node_nslock_step(struct node *node, struct nslock_holder *holder);
+/* Advances a holder, and frees it when it has finished. `start` runs a change of settings. */
+void node_nslock_step(struct node *node, struct nslock_holder *holder, node_nslock_start *start);
 void node_nslock_free(struct nslock_holder *holder);
 
 /* --- node_flush.c */

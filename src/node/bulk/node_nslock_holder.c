@@ -3,6 +3,7 @@
  *   exclusive   JOINING --> DRAINING --> WORKING: the client's requests --> VALIDATING --> reply
  *   flush       JOINING --> DRAINING --> WORKING: node_flush.c ----------> VALIDATING --> reply
  *   snapshot    JOINING ---------------> WORKING: node_snapshot.c -----------------------> reply
+ *   settings    JOINING --> DRAINING --> WORKING: node_settings.c, which replies
  *
  * If a member is lost, the holder starts again, unless its client may have deleted keys. Replies
  * only record what has happened; all decisions are taken in node_nslock_step. */
@@ -20,6 +21,11 @@
 static struct nslock_peer *holder_end(const struct nslock_holder *holder)
 {
     return holder->peers + holder->peer_count;
+}
+
+static bool holder_changes_settings(const struct nslock_holder *holder)
+{
+    return holder->op.kind == OP_SPACE_PUT || holder->op.kind == OP_SPACE_DELETE;
 }
 
 static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint64_t id8)
@@ -241,7 +247,7 @@ static enum status holder_new(struct node *node, const struct op *op, ticket ask
     holder->id = prng_next(&node->prng) >> 1;
     holder->asker = asker;
     if (holder->peers && node_op_keep(&holder->op, &holder->memory, op)) {
-        holder->scope.names = op->kind == OP_LIST ? holder->op.ns : holder->op.nslock.names;
+        holder->scope.names = op->kind == OP_NSLOCK ? holder->op.nslock.names : holder->op.ns;
         holder->scope.prefix = op_key_prefix(&holder->op);
         if (holder_start(node, holder))
             return STATUS_OK;
@@ -269,7 +275,7 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
         return;
     }
     ensure(op->kind != OP_ERASE); /* node_nslock_intercepts has found its holder */
-    status = node_nslock_check(node, op->kind == OP_LIST ? op->ns : op->nslock.names);
+    status = node_nslock_check(node, op->kind == OP_NSLOCK ? op->nslock.names : op->ns);
     if (status == STATUS_OK)
         status = holder_new(node, op, asker);
     if (status != STATUS_OK)
@@ -301,7 +307,21 @@ static enum status holder_join(struct node *node, struct nslock_holder *holder)
     return STATUS_INCOMPLETE;
 }
 
-static enum status holder_drain(struct node *node, struct nslock_holder *holder)
+/* Starts the client's request again, now under the lock. Its task sends the reply. */
+static void holder_change_settings(struct node *node, struct nslock_holder *holder,
+                                   node_nslock_start *start)
+{
+    ticket asker = holder->asker;
+
+    holder->asker = 0;
+    holder->op.lock = holder->id;
+    effects_hold_blob(node->fx, blob_take(holder->memory));
+    start(node, &holder->op, asker);
+    node_nslock_wake(node, node->now + DRAIN_POLL_US);
+}
+
+static enum status holder_drain(struct node *node, struct nslock_holder *holder,
+                                node_nslock_start *start)
 {
     bool is_drained = true;
 
@@ -314,7 +334,10 @@ static enum status holder_drain(struct node *node, struct nslock_holder *holder)
     if (is_drained) {
         holder->phase = NSLOCK_WORKING;
         holder->used_at = node->now;
-        holder_reply(node, holder, STATUS_OK);
+        if (holder_changes_settings(holder))
+            holder_change_settings(node, holder, start);
+        else
+            holder_reply(node, holder, STATUS_OK);
     } else if (node->now >= holder->polled_at + DRAIN_POLL_US) {
         node_nslock_poll(node, holder);
     } else {
@@ -323,17 +346,26 @@ static enum status holder_drain(struct node *node, struct nslock_holder *holder)
     return STATUS_INCOMPLETE;
 }
 
-/* Keeps an exclusive lock for as long as its client has requests in flight. */
-static enum status holder_work(struct node *node, struct nslock_holder *holder)
+static bool holder_has_task(struct node *node, const struct nslock_holder *holder)
 {
     for (uint32_t i = 0; i < node->tasks.capacity; i++) {
         const struct node_task *task = pool_at(&node->tasks, i);
 
-        if (node->now < holder->used_at + NSLOCK_RENEW_US)
-            break;
         if (task->id != 0 && task->op.lock == holder->id)
-            holder->used_at = node->now;
+            return true;
     }
+    return false;
+}
+
+/* Keeps an exclusive lock for as long as its client has requests in flight. */
+static enum status holder_work(struct node *node, struct nslock_holder *holder)
+{
+    if (holder_changes_settings(holder)) {
+        node_nslock_wake(node, node->now + DRAIN_POLL_US);
+        return holder_has_task(node, holder) ? STATUS_INCOMPLETE : STATUS_CLOSED;
+    }
+    if (node->now >= holder->used_at + NSLOCK_RENEW_US && holder_has_task(node, holder))
+        holder->used_at = node->now;
     return node->now < holder->used_at + IDLE_US ? STATUS_INCOMPLETE : STATUS_CLOSED;
 }
 
@@ -362,14 +394,17 @@ static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
         holder->is_lost |=
             peer->is_member && peer->asked_at != 0 && node->now >= peer->asked_at + SILENCE_US;
-    if (holder->phase != NSLOCK_JOINING && holder->layout != place_layout(node->place)) {
+    /* New settings change the layout. The listing before them has checked the quorum itself. */
+    if (holder->phase != NSLOCK_JOINING && holder->layout != place_layout(node->place) &&
+        !holder_changes_settings(holder)) {
         holder->is_lost |= holder->snapshot || !holder_has_quorum(node, holder);
         holder->layout = place_layout(node->place);
     }
     return holder->is_lost;
 }
 
-static enum status holder_advance(struct node *node, struct nslock_holder *holder)
+static enum status holder_advance(struct node *node, struct nslock_holder *holder,
+                                  node_nslock_start *start)
 {
     bool is_deleting = !holder->snapshot && holder->phase >= NSLOCK_WORKING;
 
@@ -398,7 +433,7 @@ static enum status holder_advance(struct node *node, struct nslock_holder *holde
     if (holder->snapshot)
         return node_snapshot_step(node, holder);
     if (holder->phase == NSLOCK_DRAINING)
-        return holder_drain(node, holder);
+        return holder_drain(node, holder, start);
     if (holder->flush) {
         enum status status = holder_flush(node, holder);
 
@@ -427,9 +462,9 @@ static void holder_expire_requests(struct node *node, const struct nslock_holder
     }
 }
 
-void node_nslock_step(struct node *node, struct nslock_holder *holder)
+void node_nslock_step(struct node *node, struct nslock_holder *holder, node_nslock_start *start)
 {
-    enum status status = holder_advance(node, holder);
+    enum status status = holder_advance(node, holder, start);
 
     if (status != STATUS_INCOMPLETE) {
         if (holder->is_lost)

@@ -515,7 +515,7 @@ void node_nslock_tick(struct node *node, node_nslock_start *start)
 
     locks->due = INSTANT_NEVER;
     list_for_each_safe (&locks->holders, link)
-        node_nslock_step(node, list_entry(link, struct nslock_holder, link));
+        node_nslock_step(node, list_entry(link, struct nslock_holder, link), start);
     list_for_each_safe (&locks->leases, link)
         if (node->now >= list_entry(link, struct nslock_lease, link)->expires)
             lease_end(node, list_entry(link, struct nslock_lease, link));

@@ -1,4 +1,5 @@
 /* node_strong_apply_test.c: what changes do to a value, and what each is told. */
+#include "gc_net.h"
 #include "strong_net.h"
 
 static struct op one_more(uint64_t stamp)
@@ -77,6 +78,54 @@ TEST(test_a_write_under_an_old_token_is_refused)
     assert_int_equal(net_do(net, 3, &next)->status, STATUS_OK);
     assert_int_equal(net_do(net, 4, &other)->status, STATUS_OK); /* tokens of one lock compare */
     net_delete(net);
+}
+
+TEST(test_a_deleted_key_keeps_its_token_while_a_write_can_be_delayed)
+{
+    for (unsigned exists = 0; exists < 2; exists++) {
+        struct net *net = strong_net(3);
+        struct op late = strong_op(OP_PUT, "late"), next = strong_op(OP_DELETE, NULL);
+
+        late.kv.fence = (struct dot){7, 100};
+        next.kv.fence = (struct dot){7, 200};
+        for (unsigned i = 0; i < 3; i++)
+            gc_on(net, i);
+        if (exists)
+            assert_int_equal(net_do(net, 0, &late)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 1, &next)->status, STATUS_OK);
+        net_run(net, REQUEST_TIMEOUT_MAX_MS);
+        assert_int_equal(net_do(net, 2, &late)->status, STATUS_PRECONDITION);
+        net_run(net, CRDT_ONCE_KEEP_MS + 15000);
+        assert_int_equal(net_do(net, 2, &late)->status, STATUS_OK); /* the row was collected */
+        net_delete(net);
+    }
+}
+
+/* Clients at three peers create one key while its empty namespace moves to other partitions. */
+TEST(test_a_key_is_created_once_while_an_empty_namespace_changes_its_replicas)
+{
+    for (unsigned delay_ms = 0; delay_ms < 12; delay_ms++) {
+        struct net *net = strong_net(5);
+        struct op create = strong_op(OP_PUT, "v");
+        struct op change = {.kind = OP_SPACE_PUT,
+                            .ns = slice_text(LOCKS),
+                            .space.settings = {.set = SPACE_REPLICAS, .replicas = 1}};
+        ticket changed = net_ask(net, 0, &change), asked[3];
+        unsigned created = 0;
+
+        create.condition = CONDITION_ABSENT;
+        net_run(net, delay_ms);
+        for (unsigned i = 0; i < 3; i++) {
+            asked[i] = net_ask(net, i + 1, &create);
+            net_run(net, 3);
+        }
+        net_run(net, 3000);
+        for (unsigned i = 0; i < 3; i++)
+            created += net->answered[asked[i] % NET_ANSWERS] > 0;
+        assert_int_equal(created, 1);
+        assert_true(delay_ms < 11 || net->answered[changed % NET_ANSWERS] > 0);
+        net_delete(net);
+    }
 }
 
 /* What is refused for want of room leaves the value as it was. */
