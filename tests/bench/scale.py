@@ -9,7 +9,7 @@
     SEED=1
 
 Prints a table of each as markdown and writes it, with charts, to BUILD/scale.md and
-BUILD/scale.svg. Times are simulated but for the columns named wall. Takes 6 GB.
+BUILD/scale.svg. Times are simulated but for the columns named wall. Takes 14 GB.
 """
 import json
 import math
