@@ -266,7 +266,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         if (node_update_rechecks_root(node, task) || node_idempotency_excludes(node, task, object))
             return;
         if (node_clock_may_misjudge(node, object, task->op.consistency)) {
-            node_task_fail(node, task, STATUS_UNREACHABLE);
+            if (!node_clock_holds(node, task)) /* the clock may have jumped since the task began */
+                node_task_fail(node, task, STATUS_UNREACHABLE);
             return;
         }
         status = coord_would_revive(node, task, more) ? STATUS_MISSING
