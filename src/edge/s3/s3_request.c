@@ -80,6 +80,7 @@ static enum s3_error request_error_of(enum file_outcome outcome, enum edge_probl
     if (outcomes[outcome] != S3_OK)
         return outcomes[outcome];
     return problem == PROBLEM_QUOTA_EXCEEDED ? S3_QuotaExceeded
+           : problem == PROBLEM_NO_ORDER     ? S3_NoSuchBucket /* it was deleted meanwhile */
            : problem == PROBLEM_OVERLOADED   ? S3_SlowDown
            : problem == PROBLEM_TOO_LARGE    ? S3_MetadataTooLarge
            : status == 507                   ? S3_InsufficientStorage
