@@ -401,7 +401,6 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
         return resp_wait_ask(call, run);
     if (run->asked == RUN_REST)
         return resp_wait_rest(call, run);
-    call->op->wall_ms = call->conn->edge->wall_ms; /* the script's commands use this time */
     if (run->asked == RUN_ALL) {
         enum resp_verdict verdict = run_commit(call, run);
 
