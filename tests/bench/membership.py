@@ -235,7 +235,7 @@ class Gossamer(Side):
         return "settings", start
 
     def heard(self, peer, line, when):
-        if "settings of namespace" in line:
+        if "settings of a namespace changed" in line:
             peer.news.setdefault("settings", when)
         event = re.search(r"member (\S+) is (dead|suspect)", line)
         if event and event.group(2) == "dead":
