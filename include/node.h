@@ -17,6 +17,7 @@ struct node_config {
     struct label name, host, zone;
     struct slice tags; /* as in a self_record; borrowed for life */
     uint32_t features; /* those of FEATURE_... that its operator chooses */
+    uint32_t withheld; /* features that it does not announce, to simulate an older version */
     uint16_t weight;   /* 1/256 */
     uint8_t address_count;
     struct address addresses[SELF_ADDRESSES_MAX]; /* advertised mesh addresses */

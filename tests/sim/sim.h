@@ -232,6 +232,7 @@ struct sim_plan {
     uint32_t elastic;       /* profile `move`: of four faults so many are a coming or going */
     uint32_t sides;         /* profile `sides`: the next step of its circle; 0: another profile */
     uint32_t weighs;        /* same: of eight faults so many are a change of a weight beside it */
+    uint32_t withheld;      /* features that the peers do not announce, like an older version */
     uint32_t gc_ms;         /* between rounds of collection; 0: none, as in all other profiles */
     uint32_t deletes;       /* per hundred writes of a register; 0: a fifth */
     uint32_t late;          /* peers that come after the warm-up */

@@ -4,6 +4,8 @@
  *
  *   L11  what was acknowledged is shown after heal, what was refused is not, and a counter holds
  *        each count that was acknowledged once
+ *   Q8   `conflict=strong` and `replicas` both hold after heal if they were acknowledged, although
+ *        two operators set them at the same time (in even seeds, which have the namespace lock)
  *
  * Whether a namespace is strong in the end does not matter for that: one that was not empty, or
  * whose change failed, is not. Draws are of a generator of its own. */
@@ -13,8 +15,9 @@
 #include "sim_strong.h"
 
 #define SPACES 16u
-#define KEYS 12u   /* of each: written once, but for the first, which is counted */
-#define CLIENTS 8u /* who write; one more makes namespaces strong */
+#define KEYS 12u    /* of each: written once, but for the first, which is counted */
+#define CLIENTS 8u  /* who write; one more makes namespaces strong */
+#define REPLICAS 4u /* that the first client sets meanwhile */
 #define EVERY_US INSTANT_MS(1800)
 #define THINK_US INSTANT_MS(4)
 #define REST_US INSTANT_S(15)    /* in which owners that were passed over are compared */
@@ -30,13 +33,15 @@ struct early_client {
     ticket ticket; /* 0: it asks nothing */
     uint32_t node, boot, space, key;
     bool is_last;
+    uint8_t setting; /* SPACE_CONFLICT or SPACE_REPLICAS, if the request sets one */
 };
 
 struct sim_early {
     struct prng rng;
-    instant begun; /* the change of the last namespace */
+    instant begun; /* when clients begin to write to the latest namespace */
     uint32_t count;
     struct early_key keys[SPACES][KEYS];
+    uint8_t settings[SPACES]; /* those that were acknowledged */
     struct early_client clients[CLIENTS + 1];
 };
 
@@ -52,6 +57,7 @@ void sim_early_draw(uint64_t seed, struct sim_plan *plan)
     plan->clients = 1;
     plan->elastic = prng_chance(&rng, 1, 3) ? 1 : 0;
     plan->gc_ms = prng_chance(&rng, 1, 2) ? (uint32_t)prng_between(&rng, 20, 300) : 0;
+    plan->withheld = seed % 2 ? FEATURE_NSLOCK : 0; /* without the lock, writes are not delayed */
 }
 
 void sim_early_start(struct sim *sim)
@@ -78,7 +84,7 @@ static void early_ask(struct sim *sim, struct early_client *client, struct sim_n
     char ns[16], key[16];
 
     op->ns = slice_of(ns, (size_t)snprintf(ns, sizeof(ns), "early%u", client->space));
-    if (op->kind != OP_SPACE_PUT)
+    if (client->key < KEYS)
         op->key = slice_of(key, (size_t)snprintf(key, sizeof(key), "k%u", client->key));
     client->ticket = request.request.ticket;
     client->node = peer->index;
@@ -87,17 +93,30 @@ static void early_ask(struct sim *sim, struct early_client *client, struct sim_n
     sim_step(sim, peer, &request);
 }
 
+/* Changes one setting of the latest namespace. */
+static void early_change(struct sim *sim, struct early_client *client, struct sim_node *peer,
+                         struct space_settings settings)
+{
+    *client =
+        (struct early_client){.space = sim->early->count - 1, .key = KEYS, .setting = settings.set};
+    early_ask(sim, client, peer, &(struct op){.kind = OP_SPACE_PUT, .space.settings = settings});
+}
+
 /* One more namespace becomes strong. */
 static void early_set(struct sim *sim, struct early_client *client, struct sim_node *peer)
 {
-    struct op op = {.kind = OP_SPACE_PUT,
-                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct sim_early *early = sim->early;
 
-    if (sim->early->count == SPACES)
+    if (early->count == SPACES)
         return;
-    *client = (struct early_client){.space = sim->early->count++, .key = KEYS};
-    sim->early->begun = sim->now;
-    early_ask(sim, client, peer, &op);
+    early->count++;
+    early->begun = sim->now + (sim->plan.withheld ? 0 : prng_below(&early->rng, WHILE_US));
+    early_change(sim, client, peer,
+                 (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG});
+    if (!sim->plan.withheld && !early->clients[0].ticket &&
+        (peer = sim_awake_peer(sim, &early->rng)))
+        early_change(sim, early->clients, peer,
+                     (struct space_settings){.set = SPACE_REPLICAS, .replicas = REPLICAS});
 }
 
 static void early_write(struct sim *sim, struct early_client *client, struct sim_node *peer)
@@ -125,7 +144,7 @@ void sim_early_act(struct sim *sim, uint32_t index)
     struct sim_early *early = sim->early;
     struct early_client *client = &early->clients[index];
     struct sim_node *peer = sim_awake_peer(sim, &early->rng);
-    bool is_now = early->count > 0 && sim->now - early->begun < WHILE_US;
+    bool is_now = early->count > 0 && sim->now < early->begun + WHILE_US;
     uint64_t pause = prng_between(&early->rng, 1, 2 * THINK_US);
 
     if (index == CLIENTS)
@@ -137,7 +156,7 @@ void sim_early_act(struct sim *sim, uint32_t index)
         return;
     if (index == CLIENTS)
         early_set(sim, client, peer);
-    else if (is_now)
+    else if (is_now && sim->now >= early->begun)
         early_write(sim, client, peer);
 }
 
@@ -178,6 +197,18 @@ static void early_read(struct sim *sim, const struct early_client *client,
         sim_fail(sim, "L11: early%u/k%u was refused, and is there", client->space, client->key);
 }
 
+static void early_settings_read(struct sim *sim, const struct early_client *client,
+                                const struct result *result)
+{
+    uint8_t acked = sim->early->settings[client->space];
+    struct space_settings own =
+        result->status == STATUS_OK ? result->spaces.items[0].own : (struct space_settings){0};
+
+    if ((own.set & acked) != acked)
+        sim_fail(sim, "Q8: early%u has the settings %#x, but %#x were acknowledged", client->space,
+                 own.set, acked);
+}
+
 void sim_early_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                      const struct result *result)
 {
@@ -191,10 +222,14 @@ void sim_early_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
             fprintf(stderr, "%10.6f early%u/k%u at peer-%u: status %d outcome %d\n",
                     (double)sim->now / 1e6, client->space, client->key, client->node,
                     (int)result->status, (int)result->outcome);
-        if (client->is_last)
+        if (client->is_last && client->key == KEYS)
+            early_settings_read(sim, client, result);
+        else if (client->is_last)
             early_read(sim, client, result);
         else if (client->key < KEYS)
             early_wrote(sim, client, result);
+        else if (result->status == STATUS_OK)
+            sim->early->settings[client->space] |= client->setting;
     }
 }
 
@@ -215,13 +250,15 @@ void sim_early_lost(struct sim *sim, const struct sim_node *peer)
 
 void sim_early_final(struct sim *sim, void (*samples)(struct sim *sim, instant until))
 {
-    for (uint32_t i = 0; sim->early && i < sim->early->count * KEYS && !sim->failure[0]; i++) {
+    for (uint32_t i = 0; sim->early && i < sim->early->count * (KEYS + 1) && !sim->failure[0];
+         i++) {
         struct early_client *client = &sim->early->clients[CLIENTS];
         struct sim_node *peer = sim_awake_peer(sim, &sim->early->rng);
-        struct op op = {.kind = OP_GET};
+        uint32_t space = i / (KEYS + 1), key = i % (KEYS + 1);
+        struct op op = {.kind = key < KEYS ? OP_GET : OP_SPACE_GET};
 
-        *client = (struct early_client){.space = i / KEYS, .key = i % KEYS, .is_last = true};
-        if (!peer || !sim->early->keys[client->space][client->key].is_begun)
+        *client = (struct early_client){.space = space, .key = key, .is_last = true};
+        if (!peer || (key < KEYS && !sim->early->keys[space][key].is_begun))
             continue;
         early_ask(sim, client, peer, &op);
         for (unsigned more = 0; client->ticket && more < 400; more++)

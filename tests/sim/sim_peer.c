@@ -82,6 +82,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .hints_count_max = sim->plan.hints,
                                    .hints_age_max_ms = 3u * 3600 * 1000,
                                    .gc_interval_ms = sim->plan.gc_ms,
+                                   .withheld = sim->plan.withheld,
                                    .forget_after_ms = 1000ull * sim->plan.forget_s,
                                    .forget_every_ms = 1000ull * sim->plan.forget_s,
                                    .scrub_period_s = sim->plan.has_rot ? 5 : 0,

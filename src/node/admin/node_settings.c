@@ -8,8 +8,8 @@
  *
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told
  *
- * If the namespace is strong already, all this runs under its lock. Otherwise a key could be
- * written after the check, and once more as a new key under the new settings. */
+ * All this runs under the namespace lock. Otherwise a key could be written after the check, and
+ * two such changes at different peers could undo each other. */
 #include "node_admin_impl.h"
 #include "bulk/node_bulk.h"
 #include "history/node_history.h"
@@ -357,7 +357,7 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
         return;
     if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
         space_end(node, task, status);
-    } else if (is_empty && !task->op.lock && node_nslock_check(node, task->op.ns) == STATUS_OK) {
+    } else if (is_empty && !task->op.lock && node_nslock_check(node, &task->op) == STATUS_OK) {
         node_nslock_ask(node, &task->op, task->ticket);
         node_task_end(node, task);
     } else {

@@ -72,8 +72,9 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 
 /* --- node_nslock_holder.c, node_nslock_lease.c: the lock on whole namespaces (node_nslock.h) */
 
-/* Returns whether these namespaces, separated by spaces, can be locked: see OP_NSLOCK. */
-enum status node_nslock_check(const struct node *node, struct slice names);
+/* Returns whether a request can lock its namespaces: see OP_NSLOCK. Only a change of settings can
+ * lock an eventual one. */
+enum status node_nslock_check(const struct node *node, const struct op *op);
 /* Handles an OP_NSLOCK, an OP_LIST that asks for a snapshot, or an OP_ERASE under a lock. For a
  * change of a namespace's settings, it takes the lock and then starts the request with it. */
 void node_nslock_ask(struct node *node, const struct op *op, ticket asker);

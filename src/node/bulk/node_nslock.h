@@ -1,5 +1,6 @@
 /* node_nslock.h: a leased lock on whole strong namespaces (docs/internals/namespace-lock.md). It
- * makes deletions of any size atomic, and listings linearizable.
+ * makes deletions of any size atomic, and listings linearizable. It also keeps any namespace empty
+ * while its settings change.
  *
  *   holder   The peer whose client has requested the lock (node_nslock_holder.c).
  *   lease    What each peer remembers of a lock, in memory only (node_nslock_lease.c).
@@ -91,6 +92,8 @@ struct slice node_nslock_next_name(struct slice *names);
 bool node_nslock_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key);
 /* Returns whether this peer has the lease of a flush that overlaps with `scope`. */
 bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope *scope);
+/* Returns whether this peer has the lease of an overlapping exclusive lock that goes first. */
+bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder *holder);
 
 /* --- node_nslock_holder.c */
 

@@ -23,9 +23,14 @@ static struct nslock_peer *holder_end(const struct nslock_holder *holder)
     return holder->peers + holder->peer_count;
 }
 
-static bool holder_changes_settings(const struct nslock_holder *holder)
+static bool holder_changes_settings(const struct op *op)
 {
-    return holder->op.kind == OP_SPACE_PUT || holder->op.kind == OP_SPACE_DELETE;
+    return op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE;
+}
+
+static struct slice holder_names(const struct op *op)
+{
+    return op->kind == OP_NSLOCK ? op->nslock.names : op->ns;
 }
 
 static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint64_t id8)
@@ -223,8 +228,9 @@ static bool holder_start(struct node *node, struct nslock_holder *holder)
     return true;
 }
 
-enum status node_nslock_check(const struct node *node, struct slice names)
+enum status node_nslock_check(const struct node *node, const struct op *op)
 {
+    struct slice names = holder_changes_settings(op) ? SLICE_NONE : holder_names(op);
     struct place_cell next;
 
     if (!node_all_have(node, FEATURE_NSLOCK))
@@ -247,7 +253,7 @@ static enum status holder_new(struct node *node, const struct op *op, ticket ask
     holder->id = prng_next(&node->prng) >> 1;
     holder->asker = asker;
     if (holder->peers && node_op_keep(&holder->op, &holder->memory, op)) {
-        holder->scope.names = op->kind == OP_NSLOCK ? holder->op.nslock.names : holder->op.ns;
+        holder->scope.names = holder_names(&holder->op);
         holder->scope.prefix = op_key_prefix(&holder->op);
         if (holder_start(node, holder))
             return STATUS_OK;
@@ -275,7 +281,7 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
         return;
     }
     ensure(op->kind != OP_ERASE); /* node_nslock_intercepts has found its holder */
-    status = node_nslock_check(node, op->kind == OP_NSLOCK ? op->nslock.names : op->ns);
+    status = node_nslock_check(node, op);
     if (status == STATUS_OK)
         status = holder_new(node, op, asker);
     if (status != STATUS_OK)
@@ -323,7 +329,8 @@ static void holder_change_settings(struct node *node, struct nslock_holder *hold
 static enum status holder_drain(struct node *node, struct nslock_holder *holder,
                                 node_nslock_start *start)
 {
-    bool is_drained = true;
+    /* A lock that goes first may have begun after its holder replied to this one. */
+    bool is_drained = !node_nslock_is_preceded(node, holder);
 
     if (node->now >= holder->began + INSTANT_MS(REQUEST_TIMEOUT_MAX_MS))
         return STATUS_OVERLOAD;
@@ -334,7 +341,7 @@ static enum status holder_drain(struct node *node, struct nslock_holder *holder,
     if (is_drained) {
         holder->phase = NSLOCK_WORKING;
         holder->used_at = node->now;
-        if (holder_changes_settings(holder))
+        if (holder_changes_settings(&holder->op))
             holder_change_settings(node, holder, start);
         else
             holder_reply(node, holder, STATUS_OK);
@@ -360,7 +367,7 @@ static bool holder_has_task(struct node *node, const struct nslock_holder *holde
 /* Keeps an exclusive lock for as long as its client has requests in flight. */
 static enum status holder_work(struct node *node, struct nslock_holder *holder)
 {
-    if (holder_changes_settings(holder)) {
+    if (holder_changes_settings(&holder->op)) {
         node_nslock_wake(node, node->now + DRAIN_POLL_US);
         return holder_has_task(node, holder) ? STATUS_INCOMPLETE : STATUS_CLOSED;
     }
@@ -396,7 +403,7 @@ static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
             peer->is_member && peer->asked_at != 0 && node->now >= peer->asked_at + SILENCE_US;
     /* New settings change the layout. The listing before them has checked the quorum itself. */
     if (holder->phase != NSLOCK_JOINING && holder->layout != place_layout(node->place) &&
-        !holder_changes_settings(holder)) {
+        !holder_changes_settings(&holder->op)) {
         holder->is_lost |= holder->snapshot || !holder_has_quorum(node, holder);
         holder->layout = place_layout(node->place);
     }

@@ -381,6 +381,18 @@ void node_nslock_stored(struct node *node, const struct node_write *write, struc
     }
 }
 
+bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder *holder)
+{
+    list_for_each (&node->nslocks->leases, link) {
+        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+
+        if (lease->id < holder->id && lease->mode >= NSLOCK_EXCLUSIVE &&
+            scope_overlaps(&lease->scope, &holder->scope))
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether this peer has finished all that an exclusive lock must wait for: requests that
  * began before the lease, requests from fenced peers, snapshots, and locks that go first. */
 static bool lease_is_drained(struct node *node, const struct nslock_lease *lease)

@@ -84,8 +84,7 @@ TEST(test_F14_expiry_counts_at_the_start_of_the_last_poll)
     net_delete(net);
 }
 
-/* Peer 2 misses the first poll. Peer 1 later refuses reads, so peer 2 answers for a key in doubt.
- */
+/* Peer 2 misses the first poll. Peer 1 later stalls, so peer 2 answers for a key in doubt. */
 TEST(test_F14_a_snapshot_does_not_rely_on_a_peer_without_a_lease)
 {
     struct net *net = strong_net(3);
@@ -102,7 +101,8 @@ TEST(test_F14_a_snapshot_does_not_rely_on_a_peer_without_a_lease)
         const struct nslock_holder *holder = list_entry(holders->next, struct nslock_holder, link);
 
         restarts = holder->restarts;
-        net->peers[1].node->is_recovering = restarts == 0 && holder->mode == NSLOCK_PAUSE;
+        if (restarts == 0 && holder->mode == NSLOCK_PAUSE && node_nslock_is_polled(holder))
+            net->peers[1].sleeps_until = net->now + INSTANT_MS(2);
         if (restarts == 0 && holder->mode == NSLOCK_TRACK) {
             snprintf(key, sizeof key, "k%u", keys++);
             put.key = slice_text(key);

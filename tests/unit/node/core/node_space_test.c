@@ -1,4 +1,5 @@
 /* node_space_test.c: settings of namespaces reach every peer, outlive it, and are acted on. */
+#include "bulk/node_nslock.h"
 #include "net.h"
 #include "room.h"
 
@@ -71,7 +72,7 @@ TEST(test_cut_sides_agree_on_the_newest)
     net_delete(net);
 }
 
-/* So do several peers that want a new namespace strong at the same moment. */
+/* Of several peers that make a new namespace strong at the same moment, one succeeds. */
 TEST(test_settings_for_a_namespace_that_has_none)
 {
     struct op op = {.kind = OP_SPACE_PUT,
@@ -80,15 +81,17 @@ TEST(test_settings_for_a_namespace_that_has_none)
                     .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     struct net *net = net_formed(3, 3);
     ticket asked[3];
+    unsigned created = 0;
 
     for (unsigned i = 0; i < 3; i++)
         asked[i] = net_ask(net, i, &op);
     net_run(net, 3000);
     for (unsigned i = 0; i < 3; i++) {
-        assert_true(net->answered[asked[i] % NET_ANSWERS] > 0);
+        created += net->answered[asked[i] % NET_ANSWERS] > 0;
         assert_true(node_is_ordered(net->peers[i].node, op.ns));
         assert_int_equal(net_do(net, i, &op)->status, STATUS_PRECONDITION);
     }
+    assert_int_equal(created, 1);
     assert_int_equal(space_set(net, 0, "other", lww)->status, STATUS_OK);
     op.ns = slice_text("other");
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_PRECONDITION);
@@ -96,6 +99,36 @@ TEST(test_settings_for_a_namespace_that_has_none)
     assert_int_equal(space_do(net, 0, OP_SPACE_DELETE, "other"), STATUS_OK);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
+}
+
+/* The second change begins while the lock of the first waits for a reply on a slow link. */
+TEST(test_Q8_concurrent_changes_do_not_undo_each_other)
+{
+    struct op order = {.kind = OP_SPACE_PUT, .ns = slice_text("new"), .space.settings = strong};
+    struct op single = order;
+
+    single.space.settings = (struct space_settings){.set = SPACE_REPLICAS, .replicas = 1};
+    for (unsigned run = 0; run < 32; run++) {
+        struct net *net = net_formed(5, 3);
+        unsigned first = run % 2;
+        const struct node *node = net->peers[first].node;
+
+        net->bytes_per_ms = 1u << 20;
+        (void)net_ask(net, first, &order);
+        while (!node->nslocks ||
+               list_entry(node->nslocks->holders.next, struct nslock_holder, link)->poll < 2)
+            net_run(net, 1);
+        for (unsigned at = 0; at < NET_LINKS; at++)
+            for (unsigned side = 0; side < 2; side++)
+                if (net->links[at].peer[side] == first && net->links[at].peer[1 - side] == 4)
+                    net->links[at].wires[side].busy_until = net->now + INSTANT_MS(4 + run / 2);
+        net_run(net, 2);
+        (void)net_ask(net, 1 - first, &single);
+        net_run(net, 2000);
+        assert_int_equal(holds(net, 2, "new").conflict, CONFLICT_STRONG);
+        assert_int_equal(holds(net, 2, "new").replicas, 1);
+        net_delete(net);
+    }
 }
 
 TEST(test_settings_outlive_the_process)
