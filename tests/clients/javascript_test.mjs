@@ -131,8 +131,11 @@ const tests = {
       spoil(...fates);
       await assert.rejects(store.put("doubt", "v"), { outcome: "unknown" });
     }
-    spoil("kept", 403);
-    await assert.rejects(store.add("counted"), { outcome: "stored-partial" });
+  },
+  async "concurrent adds return distinct values"() {
+    const wanted = Array.from({ length: 20 }, (_, i) => i + 1);
+    const values = await Promise.all(wanted.map(() => new Store("strong", { peers }).add("js/ids")));
+    assert.deepEqual(values.sort((a, b) => a - b), wanted);
   },
   async "create stores once, a counter counts all"() {
     assert.equal(await store.create("only", "1"), true);

@@ -336,6 +336,27 @@ static void test_what_may_be_stored_is_not_refused(void)
     assert(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
+/* Replies to one request only, so that a separate read of the counter would fail. */
+static void counts(int listener)
+{
+    int fd = asked_for(listener, "POST /v1/crdt/c/k?return=body ");
+
+    says(fd, "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n{\"value\":7}");
+    close(fd);
+}
+
+static void test_add_returns_its_own_result(void)
+{
+    int64_t sum = 0;
+    int status;
+    pid_t pid;
+    struct gossamer *store = played(counts, &pid);
+
+    assert(gossamer_add(store, "k", 1, &sum) == GOSSAMER_OK && sum == 7);
+    gossamer_close(store);
+    assert(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
 int main(int count, char **peers)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -351,6 +372,7 @@ int main(int count, char **peers)
     test_reset();
     test_a_token_may_end_with_a_newline();
     test_what_may_be_stored_is_not_refused();
+    test_add_returns_its_own_result();
     test_no_write_is_lost("c", "a+b");
     test_no_write_is_lost("strong", "ab");
     test_no_write_is_lost("strong", "ab");

@@ -11,6 +11,7 @@ import time
 import unittest
 import urllib.request
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from gossamer import Error, Store
@@ -106,9 +107,16 @@ class ClientTest(unittest.TestCase):
             with spoiled(*fates), self.assertRaises(Error) as caught:
                 self.store.put("doubt", "v")
             self.assertEqual(caught.exception.outcome, "unknown")
-        with spoiled("kept", "403"), self.assertRaises(Error) as caught:
-            self.store.add("counted")
-        self.assertEqual(caught.exception.outcome, "stored-partial")
+
+    def test_concurrent_adds_return_distinct_values(self) -> None:
+        with ThreadPoolExecutor(10) as pool:
+            values = pool.map(lambda _: Store("strong", PEERS).add("python/ids"), range(20))
+        self.assertEqual(sorted(values), list(range(1, 21)))
+
+    def test_an_add_whose_answer_is_lost_counts_once(self) -> None:
+        for store in (Store("strong", PEERS), self.store):
+            with spoiled("lost"):
+                self.assertEqual(store.add("python/counted"), 1)
 
     def test_a_deleted_sibling_is_no_value(self) -> None:
         self.store.put("gone", "a")

@@ -253,13 +253,16 @@ enum gossamer_outcome gossamer_add(struct gossamer *store, const char *key, int6
 
     snprintf(body, sizeof body, "{\"counter\":{\"add\":%" PRId64 "}}", amount);
     ask.body = gossamer_text(body);
-    outcome = store_write(store, &ask);
-    if (outcome != GOSSAMER_OK || !sum)
-        return outcome;
-    outcome = ask_peers(store, &(struct ask){.room = "crdt", .key = key}, &answer);
+    if (!sum)
+        return store_write(store, &ask);
+    ask.query = "return=body";
+    outcome = ask_peers(store, &ask, &answer);
     document = answer.body.data ? json_loads(answer.body.data, 0, NULL) : NULL;
-    *sum = json_integer_value(json_object_get(document, "value"));
+    if (outcome == GOSSAMER_OK && !document)
+        outcome = GOSSAMER_SILENT;
+    if (outcome == GOSSAMER_OK)
+        *sum = json_integer_value(json_object_get(document, "value"));
     json_decref(document);
     gossamer_free(&answer.body);
-    return outcome == GOSSAMER_REFUSED ? GOSSAMER_SILENT : outcome; /* it is counted */
+    return outcome;
 }

@@ -95,12 +95,9 @@ export class Store {
   }
 
   async add(key, amount = 1) {
-    const path = this.#path(key, {}, "crdt");
+    const path = this.#path(key, { return: "body" }, "crdt");
     const body = JSON.stringify({ counter: { add: amount } });
-    await this.#ask("POST", path, { body, fields: { "Idempotency-Key": number() } });
-    const { bytes } = await this.#ask("GET", path).catch((error) => {
-      throw Object.assign(error, { outcome: "stored-partial" }); // it is counted, and only the sum is not known
-    });
+    const { bytes } = await this.#ask("POST", path, { body, fields: { "Idempotency-Key": number() } });
     const { value } = JSON.parse(text(bytes));
     if (Number.isSafeInteger(value)) return value;
     throw Object.assign(new RangeError(`the counter "${key}" was changed, but exceeds 2^53`), { outcome: "stored-partial" });

@@ -174,16 +174,12 @@ class Store:
         self._write("DELETE", self._path(key), b"", {}, (404,))
 
     def add(self, key: str, amount: int = 1) -> int:
-        """Adds to a counter exactly once, even after retries, and then reads its value. Concurrent
-        calls can return the same value."""
+        """Adds to a counter exactly once, and returns the value that this addition produced. After
+        a retry, the value may include later additions."""
         body = json.dumps({"counter": {"add": amount}})
-        path = self._path(key, "crdt")
-        self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})
-        try:
-            return int(json.loads(self._ask("GET", path)[2])["value"])
-        except Error as error:
-            error.outcome = "stored-partial"  # it is counted, and only the sum is not known
-            raise
+        path = self._path(key, "crdt") + "?return=body"
+        reply = self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})[2]
+        return int(json.loads(reply)["value"])
 
     def items(self, prefix: str = "") -> Iterator[tuple[str, bytes]]:
         """Yields (key, value) for each key with `prefix`, in order. CRDTs, Redis collections and
