@@ -121,3 +121,17 @@ TEST(test_import_query_export)
     expect("g export users | sort | diff - <(sort users.ndjson)", "exported 302 keys");
     expect("g index rm users city; g index ls", "there are no indexes");
 }
+
+/* This test comes last, because the first token makes all requests need one. */
+TEST(test_export_reports_a_token_for_a_prefix)
+{
+    expect("g set part/a/1 v; g set part/b/1 v; g token add ops admin >ops\n"
+           "export GOSSAMER_TOKEN=$(cat ops)\n"
+           "g token add some read part/a/ >some; g token add all read part >all\n"
+           "GOSSAMER_TOKEN=$(cat all) g export part",
+           "exported 2 keys");
+    expect("GOSSAMER_TOKEN=$(cat some) g export part || echo status $?",
+           "the export contains only the keys with that prefix");
+    expect("GOSSAMER_TOKEN=$(cat some) g export part -o csv 2>log || echo status $?",
+           "a/1,v\nstatus 8");
+}

@@ -294,6 +294,27 @@ static int export_finish(void *context)
     return CLI_DONE;
 }
 
+/* A query skips the keys outside a token's prefix without an error, but a listing is refused. */
+static int export_check_token(const struct cli *cli, const char *ns)
+{
+    char path[CLI_URL_MAX];
+    struct writer out = writer_over(path, sizeof(path) - 1);
+    struct cli_reply reply;
+    int code;
+
+    write_slice(&out, slice_text("/v1/kv/"));
+    cli_escape(&out, slice_text(ns), false);
+    write_slice(&out, slice_text("?limit=1"));
+    path[out.size] = 0;
+    code = cli_ask(cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
+    if (code == CLI_DONE && reply.status == 403)
+        code = cli_fail(CLI_PARTIAL, "use a token that may read the whole namespace",
+                        "the token is limited to a prefix, so the export contains only the keys "
+                        "with that prefix");
+    cli_reply_close(&reply);
+    return code;
+}
+
 int cli_export(struct cli *cli)
 {
     const char *ns = cli->arguments[0], *format = cli->options[OPTION_OUTPUT];
@@ -323,6 +344,8 @@ int cli_export(struct cli *cli)
     query.prints_rows = !export->spool;
     if (code == CLI_DONE)
         code = cli_query_run(cli, &query);
+    if (code == CLI_DONE && !ferror(stdout))
+        code = export_check_token(cli, ns);
     if (export->spool)
         (void)fclose(export->spool);
     json_decref(export->fields);
