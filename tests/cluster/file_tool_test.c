@@ -96,6 +96,15 @@ TEST(test_sync_stays_in_its_directory)
            "0 uploaded, 2 deleted, 1 unchanged, 2 skipped");
 }
 
+TEST(test_sync_keeps_scheduled_jobs)
+{
+    expect(
+        "mkdir jobs && echo 1 >jobs/a && for p in .cron/j x/.cron/j; do "
+        "gossamer file put jobs/a mixed/$p || exit; done; gossamer file sync jobs mixed --delete",
+        0, "kept .cron/j");
+    expect("gossamer file ls -r mixed | cut -d' ' -f1 | xargs", 0, "PATH .cron/j a\n");
+}
+
 TEST(test_s3_keys)
 {
     expect("gossamer s3 key add app --bucket media --read-only >keys && . ./keys && "

@@ -303,8 +303,15 @@ static int sync_plan_deletes(struct sync *sync)
 
     json_object_foreach(destination, path, value)
     {
-        if (!json_object_get(source, path) && !sync_is_special(sync, path))
+        if (json_object_get(source, path) || sync_is_special(sync, path))
+            continue;
+        if (slice_has_prefix(slice_text(cli_file_text(value, "path")), slice_text(CRON_PREFIX))) {
+            fputs("note: kept ", stderr);
+            cli_plain(stderr, slice_text(path), false);
+            fputs(", because " CRON_PREFIX " holds scheduled jobs\n", stderr);
+        } else {
             (void)json_object_set_new_nocheck(sync->extra, path, json_true());
+        }
     }
     if (json_object_size(sync->extra) == 0 || sync->is_dry)
         return CLI_DONE;
