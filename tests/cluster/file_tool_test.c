@@ -105,6 +105,13 @@ TEST(test_sync_keeps_scheduled_jobs)
     expect("gossamer file ls -r mixed | cut -d' ' -f1 | xargs", 0, "PATH .cron/j a\n");
 }
 
+TEST(test_sync_suggests_no_retry_after_a_permanent_error)
+{
+    expect("gossamer namespaces set brief conflict=strong ttl=1h && mkdir large && "
+           "head -c 2M /dev/urandom >large/f && gossamer file sync large brief 2>&1 | tail -1",
+           4, "sync stopped at f");
+}
+
 TEST(test_s3_keys)
 {
     expect("gossamer s3 key add app --bucket media --read-only >keys && . ./keys && "

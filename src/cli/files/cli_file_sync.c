@@ -53,9 +53,11 @@ static int sync_skip(struct sync *sync, const char *path, const char *why)
 static int sync_note(const struct sync *sync, json_t *list, const char *path, int code)
 {
     const char *verb = list == sync->deleted ? "delete" : sync->is_download ? "download" : "upload";
+    bool is_temporary = code == CLI_UNREACHABLE || code == CLI_UNAVAILABLE;
 
     if (code != CLI_DONE)
-        return cli_fail(code, "run the same command again to continue", "sync stopped at %s", path);
+        return cli_fail(code, is_temporary ? "run the same command again to continue" : NULL,
+                        "sync stopped at %s", path);
     flockfile(stdout);
     (void)json_array_append_new(list, sync_json_path(path));
     if (!sync->client.cli->is_json) {
