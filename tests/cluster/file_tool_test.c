@@ -112,6 +112,14 @@ TEST(test_sync_suggests_no_retry_after_a_permanent_error)
            4, "sync stopped at f");
 }
 
+TEST(test_put_refuses_a_file_above_the_quota)
+{
+    expect("gossamer namespaces set tight conflict=strong quota_bytes=3000000 && "
+           "head -c 9000000 /dev/urandom >huge && gossamer file put huge tight",
+           1, "its 9000000 bytes exceed the bucket's quota of 3000000");
+    expect("head -c 2000000 huge >fits && gossamer file put fits tight", 0, "uploaded");
+}
+
 TEST(test_s3_keys)
 {
     expect("gossamer s3 key add app --bucket media --read-only >keys && . ./keys && "
