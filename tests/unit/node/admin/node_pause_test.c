@@ -13,7 +13,8 @@ static enum job_state tell(struct net *net, enum job_order order)
     return net->reply.jobs[0].state;
 }
 
-TEST(test_a_join_pauses)
+/* Returns a cluster whose third peer is joining. */
+static struct net *joining(void)
 {
     static const char *const seeds[] = {"", "0", "0"};
     struct net *net = net_new(3, 2, seeds);
@@ -27,6 +28,14 @@ TEST(test_a_join_pauses)
     newcomer = net->peers[2].node;
     for (unsigned i = 0; i < NET_FOREVER && node_place_state(newcomer) != PLACE_JOINING; i++)
         net_run(net, 1);
+    return net;
+}
+
+TEST(test_a_join_pauses)
+{
+    struct net *net = joining();
+    struct node *newcomer = net->peers[2].node;
+
     assert_int_equal(tell(net, JOB_MOVES_PAUSE), JOB_PAUSED);
     assert_true(node_moves_are_paused(newcomer));
     net_run(net, 30000);
@@ -34,5 +43,24 @@ TEST(test_a_join_pauses)
     assert_int_equal(tell(net, JOB_MOVES_RUN), JOB_RUNNING);
     net_run(net, 12000);
     assert_int_equal(node_place_state(newcomer), PLACE_ACTIVE);
+    net_delete(net);
+}
+
+TEST(test_a_pause_ends_with_its_job)
+{
+    struct net *net = joining();
+    struct node *node = net->peers[2].node;
+    struct op op = {.kind = OP_JOBS, .jobs = {slice_text("peer-2"), JOB_MOVES_PAUSE}};
+
+    net_run(net, 12000);
+    assert_int_equal(net_do(net, 0, &op)->job_count, 0);
+    assert_false(node_moves_are_paused(node));
+
+    node->is_recovering = true; /* starts the job `refill` */
+    assert_int_equal(net_do(net, 2, &op)->job_count, 1);
+    assert_true(node_moves_are_paused(node));
+    node->is_recovering = false;
+    net_run(net, 3000);
+    assert_false(node_moves_are_paused(node));
     net_delete(net);
 }
