@@ -257,11 +257,25 @@ static void jobs_add(struct node_task *task, uint64_t peer, const struct message
     task->object = grown;
 }
 
+/* Returns the peer that receives the op's order, or 0. Only its name counts, and not its id,
+ * because the reply finds the job by that name and otherwise reports that there is none. */
+static uint64_t jobs_target(struct node *node, const struct op *op)
+{
+    for (uint32_t i = 0; op->jobs.peer.size > 0 && i < swim_count(node->swim); i++) {
+        uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
+        struct label name = node_peer_name(node, id8);
+
+        if (slice_equal(op->jobs.peer, slice_of(name.text, name.size)))
+            return id8;
+    }
+    return 0;
+}
+
 void node_jobs_begin(struct node *node, struct node_task *task)
 {
     struct frame head = {.priority = 1, .request = task->id};
     struct message ask = {.kind = MESSAGE_JOBS}, own = {.kind = MESSAGE_JOBS}, order = ask;
-    uint64_t told = task->op.jobs.peer.size > 0 ? node_peer_named(node, task->op.jobs.peer) : 0;
+    uint64_t told = jobs_target(node, &task->op);
     uint8_t room[JOB_KINDS * JOB_SIZE];
     struct writer out = writer_over(room, sizeof(room));
 
@@ -372,8 +386,8 @@ void node_jobs_finish(struct node *node, struct node_task *task)
         jobs_read(node, &in, jobs, &result->jobs.count);
     reported = result->jobs.count;
     jobs_add_stalled(node, jobs, &result->jobs.count);
-    for (uint32_t i = reported; task->op.jobs.peer.size > 0 && i < result->jobs.count; i++)
-        if (id_prefix(&jobs[i].id) == node_peer_named(node, task->op.jobs.peer))
+    for (uint32_t i = reported; i < result->jobs.count; i++)
+        if (id_prefix(&jobs[i].id) == jobs_target(node, &task->op))
             result->status = STATUS_UNREACHABLE; /* only the coordinator can cancel or pause it */
     for (uint32_t i = 0; i < result->jobs.count; i++)
         if (jobs[i].kind == JOB_REPLICAS)

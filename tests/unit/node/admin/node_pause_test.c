@@ -1,4 +1,5 @@
 /* node_pause_test.c: what a peer takes from others pauses, and goes on, when somebody says so. */
+#include "field.h"
 #include "net.h"
 #include "room.h"
 
@@ -62,5 +63,18 @@ TEST(test_a_pause_ends_with_its_job)
     node->is_recovering = false;
     net_run(net, 3000);
     assert_false(node_moves_are_paused(node));
+    net_delete(net);
+}
+
+/* The id of a job contains the name of its peer, so a request with the peer's id gets 404. */
+TEST(test_an_order_for_a_peer_id_has_no_effect)
+{
+    struct net *net = joining();
+    char id[8];
+    struct op op = {.kind = OP_JOBS, .jobs = {slice_of(id, sizeof(id)), JOB_MOVES_PAUSE}};
+
+    field_put_hex(node_self(net->peers[2].node)->bytes, sizeof(id) / 2, id);
+    assert_int_equal(net_do(net, 0, &op)->job_count, 1);
+    assert_false(node_moves_are_paused(net->peers[2].node));
     net_delete(net);
 }
