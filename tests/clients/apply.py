@@ -104,6 +104,23 @@ def test_a_namespace_keeps_the_settings_that_are_not_named(p):
     p.apply("namespaces: {_default: {consistency: quorum}, kept: {replicas: 3}}")
 
 
+def test_replicas_that_other_namespaces_share_are_refused_before_any_change(p):
+    p.apply("namespaces: {left: {replicas: 5}, right: {replicas: 5}, single: {replicas: 2}}")
+    for name in ("plain", "left", "single"):
+        assert p.api(f"/v1/kv/{name}/k", "PUT", b"v")[0] == 201
+    before = p.state()
+    for name in ("plain", "left", "_default"):
+        for flag in ("--dry-run", "--yes"):
+            done = p.run(f"namespaces:\n  first: {{ttl: 1h}}\n  {name}: {{replicas: 4}}", flag)
+            assert done.returncode == 2 and "cluster.yaml:3: " in done.stderr, done
+    assert p.state() == before
+    for entries in ("plain: {replicas: 3}", "right: {replicas: 4}", "single: {replicas: 4}",
+                    "right: {replicas: 3}, left: {replicas: 4}"):
+        done = p.run(f"namespaces: {{{entries}}}", "--dry-run")
+        assert done.returncode == 0, done
+    p.apply("namespaces: {right: {replicas: 3}, left: {replicas: 4}}")
+
+
 def test_a_site_is_deployed_only_if_its_files_differ(p):
     folder, text = p.folder / "docs", "sites: [{host: docs.example, folder: docs%s}]"
 
