@@ -227,6 +227,27 @@ static void checks_tell(struct node *node, const struct catalog_instance *instan
                    catalog_name(instance->home, instance->id));
 }
 
+/* Runs once after a start. If no peer remembers this peer's report on a TTL check, the check is
+ * critical. That must be reported, because other peers end a Consul session only on a report. */
+static void checks_report_lost(struct node *node)
+{
+    struct node_services *services = node->services;
+    const struct map_entry *at = NULL;
+    void *value;
+
+    services->has_reported = true;
+    while ((at = map_next(&services->checks, at, NULL, &value))) {
+        const struct node_check *check = value;
+        const struct catalog_instance *instance =
+            catalog_find(node->catalog, check->home, blob_slice(check->id));
+        struct service_check said;
+
+        if (check_read(instance, blob_slice(check->check), &said) && said.kind == CHECK_TTL &&
+            catalog_reported(node->catalog, instance) == 0)
+            checks_tell(node, instance);
+    }
+}
+
 /* Cuts what a check said to what is kept, between two characters. */
 static struct slice check_cut(struct slice output)
 {
@@ -466,6 +487,8 @@ instant node_checks_run(struct node *node)
 
     if (services->is_stale)
         checks_find(node);
+    if (services->has_compared && !services->has_reported)
+        checks_report_lost(node);
     while ((first = heap_first(&services->due)) && first->when <= node->now)
         check_due(node, list_entry(first, struct node_check, in_due));
     return services->is_stale ? node->now : heap_deadline(&services->due);

@@ -216,6 +216,13 @@ static int pair_compare(const void *a, const void *b)
     return memcmp(a, b, 16);
 }
 
+static void services_set_compared(struct node *node)
+{
+    if (!node->services->has_compared && catalog_all(node->catalog) > 0)
+        node_services_news(node); /* for checks_report_lost */
+    node->services->has_compared = true;
+}
+
 /* Sends what the other knows otherwise: whether that is older the receiver finds out. */
 static void services_compare(struct node *node, uint64_t peer, const struct message_services *told)
 {
@@ -235,7 +242,7 @@ static void services_compare(struct node *node, uint64_t peer, const struct mess
             service_send(node, peer, instance);
     }
     if (told->is_reply)
-        node->services->has_compared = true;
+        services_set_compared(node);
     else
         services_brief(node, peer, true);
 }
@@ -249,7 +256,7 @@ void node_services_placed(struct node *node)
             record->state != PLACE_GONE)
             return;
     }
-    node->services->has_compared = true;
+    services_set_compared(node);
 }
 
 /* The address and the health of an instance also depend on the member record of its peer. */
@@ -289,7 +296,8 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
     bool is_equal = digest == catalog_digest(node->catalog);
 
     node->services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
-    node->services->has_compared |= node->services->has_agreed; /* a bare ping has the digest 0 */
+    if (node->services->has_agreed) /* a bare ping has the digest 0 */
+        services_set_compared(node);
     if ((is_equal && node->services->has_compared) || !peer || peer->services_at > node->now ||
         !view || !(view->record->features & FEATURE_SERVICES))
         return;

@@ -94,6 +94,40 @@ TEST(test_a_restart_does_not_bring_back_the_initial_state)
     net_delete(net);
 }
 
+static uint64_t reported_at(struct net *net, unsigned index)
+{
+    const struct catalog *catalog = node_catalog(net->peers[index].node);
+
+    return catalog_reported(catalog, catalog_at(catalog, 0));
+}
+
+/* Other peers end a Consul session only on a report that is newer than the session. */
+TEST(test_a_state_that_all_peers_have_lost_is_reported_as_critical)
+{
+    struct net *net = net_formed(3, 3);
+    uint64_t before;
+
+    service_put_check(
+        net, 0, "web-1",
+        (struct service_check){.kind = CHECK_TTL, .interval_ms = 60000, .first = HEALTH_PASSING});
+    net_run(net, 1000);
+    before = reported_at(net, 1);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    net_run(net, 5000);
+    assert_int_equal(service_health(net, 0, "web-1"), HEALTH_PASSING); /* the others remember */
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    for (unsigned i = 0; i < 3; i++)
+        net_boot(net, i);
+    net_run(net, 5000);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(service_health(net, i, "web-1"), HEALTH_CRITICAL);
+        assert_true(reported_at(net, i) > before);
+    }
+    net_delete(net);
+}
+
 TEST(test_the_answer_to_a_heartbeat_shows_its_effect)
 {
     struct net *net = net_formed(3, 3);
