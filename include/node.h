@@ -100,6 +100,9 @@ void node_trace_names(const struct node *node, enum trace_code code, const uint6
 /* node_wall tells what time it is when this peer's wall clock says `wall_ms`: the same, unless most
  * other peers' clocks agree on another. Everything the node does goes by it. */
 uint64_t node_wall(const struct node *node, uint64_t wall_ms);
+/* node_wall_status returns whether the result of node_wall can be trusted at `now`: OK; INCOMPLETE,
+ * not yet, and an OP_PAUSE makes the node find out; UNREACHABLE, too few peers have replied. */
+MUST_USE enum status node_wall_status(const struct node *node, instant now, uint64_t wall_ms);
 /* node_count_keys returns how many keys this peer stores in all namespaces, and how many of them
  * have a TTL. False: it is still counting them. */
 bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring);

@@ -101,7 +101,8 @@ enum op_kind {
     OP_INVITE = 29, /* creates an invite (invite, invite) */
     OP_TOKENS = 30, /* lists, creates or revokes API tokens (tokens, tokens) */
     /* A script has used up its time slice. Any result will do, but the driver should let other work
-     * run, and set the wall clock, before it takes this client's next request. (-, -) */
+     * run, and set the wall clock, before it takes this client's next request. A node that does not
+     * know the time also asks other peers for it. (-, -) */
     OP_PAUSE = 45,
 };
 #define OP_KINDS (OP_ROLLBACK + 1)
@@ -533,7 +534,6 @@ struct op {
     uint64_t client;              /* a hash of the client's address, the same at every peer */
     uint64_t lock;                /* the id of the namespace lock under which it runs; 0: none */
     uint64_t at;                  /* a read shows this time (op_time_of); 0: the present */
-    uint64_t wall_ms;             /* the front end's time, if the request depends on it; or 0 */
     uint32_t writer;              /* token_writer of the client's token; 0: it has none */
     struct hash16 trace;          /* the trace id; zero: none */
     union {

@@ -111,3 +111,8 @@ void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
     if (!edge->born_ms)
         edge->born_ms = edge->wall_ms;
 }
+
+void edge_set_wall_status(struct edge *edge, enum status status)
+{
+    edge->wall_status = status;
+}

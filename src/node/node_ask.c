@@ -228,6 +228,8 @@ static void ask_change(struct node *node, const struct op *op, struct result *re
 
 static void ask_pause(struct node *node, const struct op *op, ticket asker)
 {
+    if (ask_is_open(node))
+        (void)node_clock_waits(node);
     (void)ask_reply(node, op, asker);
 }
 

@@ -186,7 +186,8 @@ struct resp {
     uint32_t txn_backoff;      /* what the next failed transaction adds to txn_pause */
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
     bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
-    bool is_held;                    /* its next command waits for a move (resp_wait_holds) */
+    bool is_held;                    /* its next command waits for a move, or for the clock */
+    instant clock_ask_at;            /* when resp_ask_clock may send its next op */
     instant hold_until;              /* its reads may be held until then, after a write */
     bool has_queued_write;           /* since MULTI */
     bool has_queued_growth;          /* the same for resp_may_grow */
@@ -617,6 +618,8 @@ bool resp_options(struct resp_call *call, uint32_t from, unsigned allowed,
 bool resp_number(struct resp_call *call, struct slice text, int64_t *number);
 /* resp_seconds reads seconds that may have a fraction, and gives microseconds. */
 bool resp_seconds(struct slice text, uint64_t *us);
+/* resp_knows_time returns whether the front end's time is confirmed. False: call->fault. */
+bool resp_knows_time(struct resp_call *call);
 /* resp_end_at reads a time that is meant as one of OPTIONS_TIME, and gives ms since 1970. */
 bool resp_end_at(struct resp_call *call, struct slice text, unsigned unit, int64_t *at_ms);
 /* resp_end_read gives the end that options say, 0: none. */

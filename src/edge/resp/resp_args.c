@@ -200,6 +200,14 @@ static bool option_no_end(struct resp_call *call)
     return false;
 }
 
+bool resp_knows_time(struct resp_call *call)
+{
+    if (call->conn->edge->wall_status == STATUS_OK)
+        return true;
+    (void)resp_fault(call, PROBLEM_QUORUM_UNREACHABLE, "no majority confirms this peer's clock");
+    return false;
+}
+
 bool resp_end_at(struct resp_call *call, struct slice text, unsigned unit, int64_t *at_ms)
 {
     bool is_seconds = (unit & (OPTION_EX | OPTION_EXAT)) != 0;

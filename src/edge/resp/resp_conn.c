@@ -458,6 +458,28 @@ static bool resp_is_paused(const struct resp *resp, const struct slice *args, ui
            command->build == resp_pfcount;
 }
 
+/* Returns whether the command that has been parsed must wait while the peer learns the time. */
+static bool resp_awaits_clock(const struct resp *resp)
+{
+    const struct resp_command *command = resp->last;
+
+    return resp->base.edge->wall_status == STATUS_INCOMPLETE && command &&
+           (command->scope != SCOPE_NONE || command->render == resp_exec ||
+            command->render == resp_time);
+}
+
+/* Makes the node ask for the time. The op has no slot, so its result is ignored. */
+static enum edge_step resp_ask_clock(struct resp *resp)
+{
+    resp->is_held = true;
+    if (resp->base.now < resp->clock_ask_at)
+        return STEP_WAIT;
+    resp->clock_ask_at = resp->base.now + HOLD_POLL_US;
+    resp->base.number = resp->base.ring.head - 1;
+    *resp->op = (struct op){.kind = OP_PAUSE};
+    return STEP_OUT;
+}
+
 /* Records what CLIENT LIST, CLIENT REPLY and CLIENT PAUSE need to know of a new command. */
 static void resp_note_command(struct resp_call *call)
 {
@@ -623,6 +645,8 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     resp->is_held = resp_wait_holds(resp, resp_peer(edge)->args, resp->parser.count);
     if (resp->is_paused || resp->is_held)
         return STEP_WAIT;
+    if (resp_awaits_clock(resp))
+        return resp_ask_clock(resp);
     if (!edge_ring_push(&conn->ring, &conn->number)) {
         edge_conn_abort(conn);
         return STEP_WAIT;

@@ -195,6 +195,8 @@ RESP_RENDER(resp_ttl)
         resp_put_number(call->out, result->status == STATUS_MISSING ? -2 : -1);
         return RESP_DONE;
     }
+    if (is_left && !resp_knows_time(call))
+        return RESP_FAULT;
     left = result->values[0].expires_ms > wall_ms ? result->values[0].expires_ms - wall_ms : 0;
     resp_put_number(call->out, (int64_t)(is_seconds ? (left + 500) / 1000 : left));
     return RESP_DONE;
@@ -413,8 +415,6 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
     struct op *op = call->op;
 
     op->kind = is_put ? OP_PUT : OP_DELETE;
-    if (plan.unit)
-        op->wall_ms = call->conn->edge->wall_ms; /* it decided whether the expiry has passed */
     if (is_put && plan.at_ms)
         resp_end_put(call, plan.at_ms, plan.unit);
     if (is_put && rule->kind != MODIFY_STORE)
@@ -568,6 +568,8 @@ static enum resp_verdict modify_read(struct resp_call *call, const struct modify
         plan.expires_ms = result->values[0].expires_ms;
     }
     modify_decide(call, rule, (int64_t)plan.expires_ms, &plan);
+    if (plan.unit && !resp_knows_time(call))
+        return RESP_FAULT;
     if (plan.change == PLAN_NOTHING)
         return modify_end(call, rule, &plan, false);
     if (!modify_save(&call->slot->base.text, &plan))

@@ -64,6 +64,8 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
     struct slice names[2];
     bool has_memory = true;
 
+    if (!resp_knows_time(call))
+        return false;
     run->has_time = run->is_time_early = false;
     run->over = 0;
     run->said.size = run->said_size = run->fed = 0;
@@ -138,7 +140,8 @@ static struct slice run_here(struct resp_call *here, struct resp_run *run)
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX + (here->count > 1 ? here->args[1].size : 0));
     here->out = &out;
     run->has_time |= command->render == resp_time;
-    if (command->render == resp_select && resp_select_in_script(here) != RESP_DONE)
+    if ((command->render == resp_select && resp_select_in_script(here) != RESP_DONE) ||
+        (command->render == resp_time && !resp_knows_time(here)))
         return run_fault(here, run, NULL);
     if (command->render != resp_select && command->render(here, NULL) != RESP_DONE)
         return SLICE_NONE;
@@ -449,10 +452,10 @@ RESP_BUILD(resp_run)
                           "keys in another database");
     if (!run) {
         run = resp_run_new(call);
-        if (run && !resp_wait_read(call, run))
-            return RESP_FAULT;
-        if (!run || !run_begin(call, run))
+        if (!run)
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        if (!resp_wait_read(call, run) || !run_begin(call, run))
+            return RESP_FAULT;
         run_on(call, run, SLICE_NONE);
         resp_wait_first(call, run);
     } else if (run->asked == RUN_RESUME) {
@@ -549,7 +552,8 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
     if (run->losses == RUN_TRIES)
         return resp_fault(call, PROBLEM_OVERLOADED,
                           "other clients keep changing these keys: try again");
-    if (run->is_direct && run->tries > 1 && run->asked != RUN_WAIT && run->asked != RUN_REST) {
+    if (call->conn->edge->wall_status == STATUS_INCOMPLETE ||
+        (run->is_direct && run->tries > 1 && run->asked != RUN_WAIT && run->asked != RUN_REST)) {
         run->asked = RUN_REST;
         return RESP_OP;
     }

@@ -162,13 +162,14 @@ RESP_RENDER(resp_no_effect)
 RESP_RENDER(resp_time)
 {
     struct date_clock *clock = &resp_peer(call->conn->edge)->clock;
+    char number[EDGE_NUMBER_TEXT];
     uint64_t wall_us;
 
+    (void)result;
+    if (!resp_knows_time(call))
+        return RESP_FAULT;
     clock->wall_us = call->conn->edge->wall_us;
     wall_us = date_clock_next(clock);
-    char number[EDGE_NUMBER_TEXT];
-
-    (void)result;
     resp_put_count(call->out, 2);
     resp_put_text(call->out, edge_text_number(number, wall_us / 1000000));
     resp_put_text(call->out, edge_text_number(number, wall_us % 1000000));

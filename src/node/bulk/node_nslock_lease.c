@@ -288,7 +288,6 @@ static void lease_resume(struct node *node, node_nslock_start *start)
             lease_refuse(node, op, delayed->asker, STATUS_OVERLOAD);
         } else if (!lease_delays(node, op, delayed->is_lifted ? NSLOCK_EXCLUSIVE : NSLOCK_PAUSE)) {
             op->timeout_ms -= op->timeout_ms > 0 ? (uint32_t)waited_ms : 0;
-            op->wall_ms += op->wall_ms > 0 ? waited_ms : 0; /* the delay is no clock error */
             effects_hold_blob(node->fx, blob_take(delayed->memory));
             start(node, op, delayed->asker);
         } else {

@@ -195,6 +195,19 @@ uint64_t node_wall(const struct node *node, uint64_t wall_ms)
     return wall_ms - (uint64_t)node->clocks.ahead_ms;
 }
 
+enum status node_wall_status(const struct node *node, instant now, uint64_t wall_ms)
+{
+    const struct node_clock *clock = &node->clocks;
+
+    if (node->phase != NODE_OPEN || !node->is_founded)
+        return STATUS_OK; /* there are no peers to ask, and no keys */
+    if (clock_apart((int64_t)wall_ms - (int64_t)(now / 1000u), clock->own) >= JUMP_MS)
+        return STATUS_INCOMPLETE; /* the node notices the jump with its next event */
+    if (clock->is_known || clock->count + 1 >= clock_voters(node))
+        return STATUS_OK;
+    return clock_gave_up(node) ? STATUS_UNREACHABLE : STATUS_INCOMPLETE;
+}
+
 void node_clock_tell(const struct node *node, struct message_ack *ack)
 {
     ack->wall = node->clocks.wall_ms;
@@ -309,27 +322,12 @@ bool node_clock_waits(struct node *node)
     return true;
 }
 
-/* Returns whether the front end built the request from a time that is unconfirmed or was wrong. */
-static bool clock_misled(struct node *node, struct node_task *task)
-{
-    uint64_t arrived_ms = node->wall_ms - (node->now - task->started) / 1000u;
-
-    if (task->op.wall_ms == 0)
-        return false;
-    if (node_clock_is_pending(node) ||
-        clock_apart((int64_t)task->op.wall_ms, (int64_t)arrived_ms) >= JUMP_MS)
-        return true;
-    task->op.wall_ms = 0; /* a request that waits for a long time is not checked again */
-    return false;
-}
-
 bool node_clock_holds(struct node *node, struct node_task *task)
 {
     if (node_clock_waits(node))
         node_task_pause_for(node, task, PAUSE_US);
-    else if (clock_misled(node, task) ||
-             (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE &&
-              task->op.kind != OP_SNAPSHOT)) /* which reports the clock error itself */
+    else if (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE &&
+             task->op.kind != OP_SNAPSHOT) /* which reports the clock error itself */
         node_task_fail(node, task, STATUS_UNREACHABLE);
     else
         return false;

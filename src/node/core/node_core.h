@@ -92,7 +92,7 @@ bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. It also returns true after it has failed a
- * task that needs a quorum while the time is disputed, or whose `op.wall_ms` is not confirmed. */
+ * task that needs a quorum while the time is disputed. */
 bool node_clock_holds(struct node *node, struct node_task *task);
 /* The clock that is farthest from that of most, for people. */
 void node_clock_show(struct node *node, struct result_cluster *cluster);

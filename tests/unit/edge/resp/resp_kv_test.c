@@ -23,6 +23,26 @@ TEST(test_get)
     client_close(&client);
 }
 
+/* The clock jumps while the key is being read. */
+TEST(test_an_expiry_is_not_compared_with_an_unconfirmed_time)
+{
+    static const char *const commands[] = {"EXPIREAT k 1", "TTL k"};
+    struct result_value value = {.type = TYPE_VALUE, .expires_ms = CLIENT_WALL_MS + 5000};
+    struct result result = {
+        .kind = OP_GET, .types = 1u << TYPE_VALUE, .value_count = 1, .values = &value};
+    struct client client;
+
+    redis_open(&client);
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        edge_set_wall_status(client.edge, STATUS_OK);
+        assert_true(redis_ask(&client, commands[i]));
+        edge_set_wall_status(client.edge, STATUS_INCOMPLETE);
+        assert_false(redis_reply(&client, &result));
+        assert_has(client_take(&client), "no majority confirms this peer's clock");
+    }
+    client_close(&client);
+}
+
 TEST(test_keys_are_any_bytes)
 {
     struct client client;

@@ -155,6 +155,40 @@ TEST(test_time_is_read_after_all_keys)
     owner_close(owner);
 }
 
+TEST(test_a_script_waits_until_the_time_is_confirmed)
+{
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
+
+    edge_set_wall(client->edge, 7000);
+    edge_set_wall_status(client->edge, STATUS_INCOMPLETE);
+    assert_true(redis_ask(client, "EVAL return~redis.call('TIME')[1] 0"));
+    assert_int_equal(client->op.kind, OP_PAUSE);
+    assert_false(owner_answer(owner));
+    assert_string_equal(client_take(client), "");
+    edge_set_wall(client->edge, 5000);
+    edge_set_wall_status(client->edge, STATUS_OK);
+    for (bool is_open = redis_next(client); is_open;)
+        is_open = owner_answer(owner);
+    redis_hears(client, "$1\r\n5\r\n");
+    owner_close(owner);
+}
+
+TEST(test_an_unconfirmed_time_is_not_used)
+{
+    static const char *const commands[] = {"TIME", "EVAL redis.call('EXPIREAT',KEYS[1],1) 2 a b",
+                                           "MULTI;EXPIREAT a 1;EVAL return 0;EXEC"};
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "RPUSH a x", ":1\r\n");
+    edge_set_wall_status(owner->client.edge, STATUS_UNREACHABLE);
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
+        assert_non_null(strstr(owner_ask_all(owner, commands[i]),
+                               "-NOQUORUM no majority confirms this peer's clock\r\n"));
+    owner_says(owner, "LLEN a", ":1\r\n");
+    owner_close(owner);
+}
+
 TEST(test_a_script_may_name_keys_after_the_time)
 {
     struct owner *owner = owner_open();

@@ -202,6 +202,14 @@ uint64_t node_wall(const struct node *node, uint64_t wall_ms)
     return wall_ms;
 }
 
+enum status node_wall_status(const struct node *node, instant now, uint64_t wall_ms)
+{
+    (void)node;
+    (void)now;
+    (void)wall_ms;
+    return STATUS_OK;
+}
+
 void node_trace_names(const struct node *node, enum trace_code code, const uint64_t numbers[3],
                       struct label names[3])
 {

@@ -228,19 +228,32 @@ TEST(test_a_write_after_a_machine_pause_gets_its_whole_ttl)
     net_delete(net);
 }
 
+static enum status wall_status(struct net *net, unsigned index)
+{
+    return node_wall_status(net->peers[index].node, net->now,
+                            NET_WALL_MS + net->now / 1000u + net->wall_ahead_ms[index]);
+}
+
 /* A front end turns EXPIREAT into a delete if its clock shows that the time has passed. */
-TEST(test_a_request_built_from_a_wrong_time_is_refused)
+TEST(test_a_front_end_learns_whether_its_time_is_confirmed)
 {
     struct net *net = net_formed(3, 3);
-    struct op del = net_op(OP_DELETE, "k", NULL);
+    struct op pause = {.kind = OP_PAUSE};
 
-    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(wall_status(net, 1), STATUS_OK);
     net->wall_ahead_ms[1] = HOUR_MS;
-    del.wall_ms = NET_WALL_MS + net->now / 1000u + HOUR_MS;
-    assert_int_equal(net_do(net, 1, &del)->outcome, OUTCOME_NOT_STORED);
-    assert_int_equal(net_value(net, 0, "k")->status, STATUS_OK);
-    del.wall_ms = NET_WALL_MS + net->now / 1000u;
-    assert_int_equal(net_do(net, 1, &del)->status, STATUS_OK);
+    assert_int_equal(wall_status(net, 1), STATUS_INCOMPLETE);
+    (void)net_do(net, 1, &pause);
+    net_run(net, 20);
+    assert_int_equal(wall_status(net, 1), STATUS_OK);
+    net_kill(net, 0);
+    net_kill(net, 2);
+    net->wall_ahead_ms[1] = 2 * HOUR_MS;
+    (void)net_do(net, 1, &pause);
+    assert_int_equal(wall_status(net, 1), STATUS_INCOMPLETE);
+    net_run(net, 2000);
+    assert_int_equal(wall_status(net, 1), STATUS_UNREACHABLE);
     net_delete(net);
 }
 
