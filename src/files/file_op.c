@@ -116,6 +116,7 @@ bool file_fail(struct file_flow *flow, const struct result *result)
                                   .status = result->status,
                                   .outcome = result->outcome,
                                   .is_nslock = result->is_nslock,
+                                  .lacks_time = result->lacks_time,
                                   .acks = result->acks,
                                   .required = result->required,
                                   .total = result->total,

@@ -1,4 +1,4 @@
-/* edge_transfer_test.c: downloads while the memory for clients is exhausted. */
+/* edge_transfer_test.c: uploads and downloads that are refused. */
 #include "edge_client.h"
 
 #define CHUNK 200000u
@@ -50,5 +50,18 @@ TEST(test_a_download_is_refused_at_its_start_or_not_at_all)
     for (unsigned i = 0; i < 4; i++) /* the flow retries */
         assert_string_equal(reply_with_chunk(&client), "");
     assert_has(reply_with_chunk(&client), "HTTP/1.1 503 ");
+    client_close(&client);
+}
+
+TEST(test_a_file_error_names_an_unconfirmed_clock)
+{
+    const struct result refusal = {.status = STATUS_UNREACHABLE, .lacks_time = true};
+    struct client client;
+
+    client_open(&client, NULL);
+    for (bool is_open = client_ask(&client, "GET /v1/files/strong/file", ""); is_open;
+         is_open = edge_conn_next(client.conn, &client.op, &client.slot))
+        client_reply(&client, &refusal);
+    assert_has(client_take(&client), "no majority confirms this peer's clock");
     client_close(&client);
 }
