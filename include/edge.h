@@ -129,6 +129,9 @@ typedef uint32_t edge_distance_to(void *context, uint64_t id8);
 /* Returns whether a namespace has the property for which edge_config uses this type. */
 typedef bool edge_ns_test(void *context, struct slice ns);
 
+/* Returns the quota of a namespace in bytes, or 0 if it has none. */
+typedef uint64_t edge_quota_of(void *context, struct slice ns);
+
 /* Returns whether the peer has joined its cluster and knows the settings of its namespaces. */
 typedef bool edge_is_joined(void *context);
 
@@ -187,6 +190,7 @@ struct edge_config {
     edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
     edge_ns_test *full;         /* its quota has no space for another key; NULL: never */
+    edge_quota_of *quota;       /* NULL: no namespace has one */
     edge_is_joined *joined;     /* NULL: always */
     edge_is_joined *isolated;   /* no majority of the peers is reachable; NULL: never */
     edge_is_joined *upgraded;   /* no peer runs the previous release; NULL: none does */

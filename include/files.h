@@ -147,6 +147,7 @@ enum file_outcome {
     FILE_PRECONDITION, /* a condition is false */
     FILE_NOT_MODIFIED, /* the same, for a condition that makes a read unnecessary */
     FILE_TOO_LARGE,    /* it exceeds FILE_BYTES_MAX */
+    FILE_OVER_QUOTA,   /* its expected size exceeds the bucket's whole quota */
     FILE_NOT_STRONG,   /* the namespace exists, and is not strong */
     FILE_NOT_EMPTY,    /* the bucket still has keys */
     FILE_HAS_TTL,      /* the namespace has a TTL, so chunks would expire before their file */
@@ -171,6 +172,7 @@ struct file_flow {
     struct slice bucket, path;
     uint64_t wall_ms;      /* when flow.elapsed was 0 */
     uint64_t versioned_ms; /* when the bucket's versioning began; 0: it has none */
+    uint64_t quota;        /* of the bucket, in bytes; 0: none */
     /* Outcome. */
     enum file_outcome outcome;
     struct result error; /* it points to nothing */

@@ -121,6 +121,8 @@ bool node_takes_batches(struct node *node, struct slice ns);
 /* node_is_out_of_quota returns whether a namespace has no space for another key, and cannot evict.
  */
 bool node_is_out_of_quota(const struct node *node, struct slice ns);
+/* node_quota_limit returns the quota of a namespace in bytes, or 0 if it has none. */
+uint64_t node_quota_limit(const struct node *node, struct slice ns);
 /* node_is_isolated returns whether a node that has joined cannot reach a majority of its cell. */
 bool node_is_isolated(struct node *node);
 /* node_script_flushes returns the node's counter of the messages on SCRIPT_FLUSH_CHANNEL. */

@@ -198,6 +198,13 @@ size_t file_write_feed(struct file_write *write, struct slice bytes)
         write_stop(write, FILE_TOO_LARGE);
         return 0;
     }
+    /* The chunks of a refused upload would fill the bucket until they are collected. A file of one
+     * chunk leaves nothing behind, and may replace a larger one. */
+    if (write->base.quota > 0 && write->expected_size > write->base.quota &&
+        write->expected_size > write->chunk.max) {
+        write_stop(write, FILE_OVER_QUOTA);
+        return 0;
+    }
     if (!buffer_append(&write->chunk, bytes.data, taken))
         ensure_unreachable();
     if (taken > 0)

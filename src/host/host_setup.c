@@ -503,6 +503,13 @@ static bool host_is_out_of_quota(void *context, struct slice ns)
     return node_is_out_of_quota(host->node, ns);
 }
 
+static uint64_t host_quota_of(void *context, struct slice ns)
+{
+    const struct host *host = context;
+
+    return node_quota_limit(host->node, ns);
+}
+
 static bool host_is_isolated(void *context)
 {
     const struct host *host = context;
@@ -555,6 +562,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .ordered = host_is_ordered,
         .batches = host_takes_batches,
         .full = host_is_out_of_quota,
+        .quota = host_quota_of,
         .isolated = host_is_isolated,
         .upgraded = host_is_upgraded,
         .awaited = host_number(host, SETTING_RESP_CONFLICT) != 0 ? host_is_awaited : NULL,

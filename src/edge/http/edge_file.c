@@ -9,6 +9,7 @@ void edge_file_prepare(const struct edge *edge, struct file_flow *flow, struct s
     flow->bucket = bucket;
     flow->path = path;
     flow->wall_ms = edge->wall_ms;
+    flow->quota = edge->config.quota ? edge->config.quota(edge->config.context, bucket) : 0;
 }
 
 bool edge_file_is_path(struct edge_fault *fault, struct slice path)
@@ -47,6 +48,8 @@ void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
         [FILE_PRECONDITION] = {PROBLEM_PRECONDITION_FAILED, "a precondition is false", ""},
         [FILE_NOT_MODIFIED] = {PROBLEM_PRECONDITION_FAILED, "a precondition is false", ""},
         [FILE_TOO_LARGE] = {PROBLEM_TOO_LARGE, "a file may have at most 1 TiB", ""},
+        [FILE_OVER_QUOTA] = {PROBLEM_QUOTA_EXCEEDED, "the file is larger than the bucket's quota",
+                             "raise the namespace's `quota_bytes` setting"},
         [FILE_NOT_STRONG] = {PROBLEM_NO_ORDER, "a namespace of this name exists and is not strong",
                              "choose another name, or run `gossamer namespaces set NAME "
                              "conflict=strong` if it is empty"},

@@ -192,6 +192,13 @@ bool node_quota_has_space(const struct node *node, struct slice ns, uint64_t byt
     return !quota || quota_fits(node, quota, bytes);
 }
 
+uint64_t node_quota_limit(const struct node *node, struct slice ns)
+{
+    const struct node_quota *quota = node_quota_of(node, ns);
+
+    return quota ? quota->limit : 0;
+}
+
 void node_quota_show(const struct node *node, struct slice ns, struct result *result)
 {
     const struct node_quota *quota;

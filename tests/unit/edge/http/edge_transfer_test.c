@@ -65,3 +65,24 @@ TEST(test_a_file_error_names_an_unconfirmed_clock)
     assert_has(client_take(&client), "no majority confirms this peer's clock");
     client_close(&client);
 }
+
+static uint64_t quota_of(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return 20000000;
+}
+
+TEST(test_an_upload_above_the_whole_quota_stores_nothing)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    client.edge->config.quota = quota_of;
+    assert_false(client_ask(&client, "PUT /v1/files/strong/file", "Content-Length: 20000001\r\n"));
+    assert_true(client_send(&client, "x"));
+    assert_int_equal(client.op.kind, OP_PAUSE);
+    client_reply(&client, &(struct result){.kind = OP_PAUSE});
+    assert_has(client_take(&client), "HTTP/1.1 507 ");
+    client_close(&client);
+}

@@ -122,6 +122,13 @@ bool node_is_out_of_quota(const struct node *node, struct slice ns)
     return false;
 }
 
+uint64_t node_quota_limit(const struct node *node, struct slice ns)
+{
+    (void)node;
+    (void)ns;
+    return 0;
+}
+
 bool node_is_isolated(struct node *node)
 {
     (void)node;
