@@ -116,7 +116,7 @@ TEST(test_put_refuses_a_file_above_the_quota)
 {
     expect("gossamer namespaces set tight conflict=strong quota_bytes=3000000 && "
            "head -c 9000000 /dev/urandom >huge && gossamer file put huge tight",
-           1, "its 9000000 bytes exceed the bucket's quota of 3000000");
+           1, "the file is larger than the bucket's quota");
     expect("head -c 2000000 huge >fits && gossamer file put fits tight", 0, "uploaded");
 }
 

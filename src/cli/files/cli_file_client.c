@@ -16,7 +16,6 @@
 #define AHEAD_SIZE ((size_t)8 << 20)   /* bytes; at the following rate they last for 68 minutes */
 #define TRICKLE_SIZE ((size_t)8 << 10) /* bytes */
 #define TRICKLE_S 4
-#define SMALL_FILE_MAX (1 << 20) /* bytes; a peer stores larger files in chunks */
 
 /* The bytes that an upload has read from a pipe, but not sent. A peer aborts an upload that falls
  * below EDGE_BODY_RATE_MIN, so they are sent slowly while the producer pauses. */
@@ -397,31 +396,6 @@ static int upload_finish(struct transfer *transfer, CURLcode outcome, json_t **f
     return CLI_DONE;
 }
 
-/* Refuses a large file that exceeds the whole quota. A peer would store chunks until the bucket is
- * full, and keep them for files.grace. The check is skipped if the token may not read the quota. */
-static int upload_check_quota(const struct transfer *transfer)
-{
-    const struct file_name *name = transfer->name;
-    char path[CLI_URL_MAX];
-    struct cli_reply reply;
-    json_t *settings = NULL;
-    json_int_t quota;
-
-    if (transfer->size <= SMALL_FILE_MAX || cli_space_path(name->bucket, path) != CLI_DONE)
-        return CLI_DONE;
-    if (cli_file_try(transfer->client, &(struct cli_request){.method = "GET", .path = path},
-                     &reply) == 200)
-        settings = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
-    quota = json_integer_value(json_object_get(settings, "quota_bytes"));
-    json_decref(settings);
-    cli_reply_close(&reply);
-    if (quota == 0 || transfer->size <= quota)
-        return CLI_DONE;
-    return cli_fail(CLI_FAILURE, "raise the namespace's `quota_bytes` setting",
-                    "cannot upload %s/%s: its %" PRId64 " bytes exceed the bucket's quota of %lld",
-                    name->bucket, name->path, transfer->size, quota);
-}
-
 int cli_file_upload(struct file_client *client, const struct file_name *name, int fd, json_t **file)
 {
     struct transfer transfer = {.client = client, .name = name, .fd = fd, .size = -1};
@@ -444,8 +418,6 @@ int cli_file_upload(struct file_client *client, const struct file_name *name, in
     /* The files of /proc and /sys have no blocks, and their sizes are not those of the content. */
     if (transfer.first == 0 && transfer.source.st_blocks > 0)
         transfer.size = transfer.source.st_size;
-    if ((code = upload_check_quota(&transfer)) != CLI_DONE)
-        return code;
     do {
         if (transfer.done > 0 && lseek(fd, transfer.first, SEEK_SET) < 0)
             transfer.error = errno;
