@@ -425,7 +425,7 @@ static bool http_goes_on(const struct cli_request *request, const struct cli_rep
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply)
 {
     struct cli_peer peers[CLI_ADDRESSES_MAX];
-    unsigned count, at = 0;
+    unsigned count, at;
     CURLcode outcome;
 
     memset(reply, 0, sizeof(*reply));
@@ -433,9 +433,12 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
     count = cli_peers_parse(cli->addresses, peers);
     if (count == 0)
         return CLI_USAGE;
-    while (http_goes_on(request, reply, outcome = cli_ask_at(cli, request, &peers[at], reply)) &&
-           at + 1 < count)
-        at++;
+    for (unsigned tries = 0;; tries++) {
+        at = (request->first + tries) % count;
+        outcome = cli_ask_at(cli, request, &peers[at], reply);
+        if (!http_goes_on(request, reply, outcome) || tries + 1 == count)
+            break;
+    }
     if (outcome == CURLE_OK ||
         (request->take && (reply->status == 200 || outcome == CURLE_ABORTED_BY_CALLBACK)))
         return CLI_DONE; /* a stream ends somehow */

@@ -245,6 +245,7 @@ struct cli_request {
     const char *type; /* of the body; NULL: none */
     const char *context;
     const char *once;     /* Idempotency-Key; NULL: none */
+    unsigned first;       /* the address to try first, modulo their number */
     const char *etag;     /* of the answer that is known, as it came; NULL: none */
     const char *if_match; /* write only in place of the value with this tag; NULL: of any */
     bool is_new;          /* write only where there is none */

@@ -1,9 +1,11 @@
-/* cli_watch.c: changes of keys as they happen, one line each, until it is interrupted. When the
- * peer goes away it is asked again from where we were, once a second for as long as it takes. */
+/* cli_watch.c: changes of keys as they happen, one line each, until it is interrupted. If the
+ * stream ends or falls silent, it resumes at the next address, and retries once a second. */
 #include "cli_room.h"
 
 #include <stdio.h>
 #include <unistd.h>
+
+#define QUIET_S 25L /* a live watch sends a line every 10 seconds */
 
 struct watch {
     const struct cli *cli;
@@ -51,6 +53,13 @@ static bool watch_take(void *context, struct slice bytes)
     return fflush(stdout) == 0;
 }
 
+static void watch_prepare(void *context, CURL *curl)
+{
+    (void)context;
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, QUIET_S);
+}
+
 static int watch_path(const struct watch *watch, char path[CLI_URL_MAX])
 {
     const char *what = watch->cli->arguments[0], *slash = strchr(what, '/');
@@ -79,6 +88,7 @@ int cli_watch(struct cli *cli)
     struct cli_request request = {.method = "GET",
                                   .path = path,
                                   .accept = "application/x-ndjson",
+                                  .prepare = watch_prepare,
                                   .take = watch_take,
                                   .taker = &watch};
     bool is_told = false;
@@ -90,9 +100,11 @@ int cli_watch(struct cli *cli)
 
         if (watch.is_any) { /* it was there a moment ago */
             if (!is_told)
-                fprintf(stderr,
-                        "lost the connection to the peer; the watch will resume when it is back\n");
+                fprintf(
+                    stderr,
+                    "lost the connection to the peer; the watch will resume when one responds\n");
             is_told = true;
+            request.first++;
             sleep(1);
         }
         request.is_quiet = watch.is_any;

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#define QUIET_S 40L /* without news a stream may be dead: it is opened again where it was */
+#define QUIET_S 25L /* a live watch sends a heartbeat every 10 seconds */
 
 struct watch {
     struct gossamer *store;

@@ -15,7 +15,7 @@
 const PAUSE_MS = 50; // before the second round of all peers; then twice as long each time
 const PAUSE_MAX_MS = 1000;
 const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
-const QUIET_MS = 40000; // a watched stream says something every 15 seconds
+const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
 const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };

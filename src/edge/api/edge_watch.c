@@ -89,6 +89,7 @@ enum edge_verdict edge_watch(struct edge_call *call)
     slot->has_values = op->watch.with_values = values == 0;
     slot->is_http10 = call->head->is_http10;
     slot->is_stream = true;
+    slot->is_mute = true; /* the node sends WATCH_BEAT, but only while the watch is live */
     slot->is_lines = edge_accepts(call, "application/x-ndjson");
     return VERDICT_OP;
 }

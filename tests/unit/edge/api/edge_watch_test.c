@@ -77,7 +77,9 @@ TEST_ANEW(test_lines)
     assert_has(text, "\r\n{\"reason\":\"overflow\",\"event\":\"reset\",\"id\":\"w1.");
     assert_has(text, "\"}\n\r\n");
     edge_conn_expire(client.conn, INSTANT_S(EDGE_BEAT_S));
-    assert_string_equal(client_take(&client), "00000001\r\n\n\r\n");
+    assert_string_equal(client_take(&client), ""); /* only the node knows that it is live */
+    tell(WATCH_BEAT, "", NULL);
+    assert_has(client_take(&client), "\"event\":\"beat\"");
 }
 
 TEST_ANEW(test_large_values_are_announced)

@@ -173,12 +173,14 @@ TEST(test_watches_go_on_while_a_failure_domain_is_silent)
     net_delete(net);
 }
 
-TEST(test_a_cursor_does_not_advance_while_changes_may_be_missed)
+TEST(test_a_watch_is_silent_while_changes_may_be_missed)
 {
     struct net *net = net_formed(5, 3);
     ticket asker = watch_ready(net, 0, &watch_all);
     uint64_t silent_from;
 
+    watch_run(net, 0, asker, 11000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_BEAT, NULL), 1);
     net_kill(net, 3);
     net_kill(net, 4);
     silent_from = net->peers[0].node->clock.last;
@@ -187,8 +189,8 @@ TEST(test_a_cursor_does_not_advance_while_changes_may_be_missed)
             (void)node_stamp(net->peers[peer].node);
         watch_run(net, 0, asker, 1000);
     }
-    assert_int_equal(net->told[net->told_count - 1].event, WATCH_BEAT);
-    assert_true(crdt_stamp_ms(net->told[net->told_count - 1].cursor.stamp) <
-                crdt_stamp_ms(silent_from) + 5000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_BEAT, NULL), 1);
+    assert_true(crdt_stamp_ms(net->peers[0].node->watches->items[0]->stamp) <
+                crdt_stamp_ms(silent_from) + 5000); /* the cursor has not advanced */
     net_delete(net);
 }
