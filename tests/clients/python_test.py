@@ -208,6 +208,29 @@ class ClientTest(unittest.TestCase):
             os.kill(hung, signal.SIGCONT)
         self.assertEqual(store.add("hits", 0) - before, 30)
 
+    def test_an_abandoned_attempt_does_not_undo_a_later_write(self) -> None:
+        with open(f"{os.environ['GOSSAMER_RUN']}/peer-2/pid", encoding="utf-8") as file:
+            hung = int(file.read().split()[0])
+        with mock.patch("random.randrange", return_value=1):
+            store = Store("python", PEERS, patience=30)
+        store.put("late", "first")
+        abandoned = socket.socket(fileno=os.dup(store._connection.sock.fileno()))
+        os.kill(hung, signal.SIGSTOP)
+        try:
+            store.put("late", "old")
+            store.put("late", "new")
+        finally:
+            os.kill(hung, signal.SIGCONT)
+        with abandoned:
+            abandoned.settimeout(30)
+            self.assertEqual(abandoned.recv(12), b"HTTP/1.1 408")
+        self.assertEqual(store.get("late"), b"new")
+
+    def test_the_client_may_have_a_wrong_clock(self) -> None:
+        with mock.patch("time.time", return_value=time.time() - 3600):
+            self.store.put("clock", "v")
+        self.assertEqual(self.store.get("clock"), b"v")
+
     def test_a_watch_of_nothing_tells_what_is_written_while_it_begins(self) -> None:
         class Late(Store):
             def items(self, prefix: str = "") -> Iterator[tuple[str, bytes]]:

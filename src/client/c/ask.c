@@ -2,6 +2,7 @@
  * repeated. */
 #include "ask.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,13 +15,20 @@
 #define PAUSE_MS 50u /* before the second round of all peers; then twice as long each time */
 #define PAUSE_MAX_MS 1000u
 #define ASK_MS 5000L /* for one peer, which gives up by itself after two seconds */
+#define LATE_MS 3000 /* a peer refuses a write that arrives later, so it cannot outlive ASK_MS */
+#define BYTES_PER_MS 256u /* both grow with the size of the value */
 
-static uint64_t ask_now_ms(void)
+static int64_t ask_clock_ms(clockid_t clock)
 {
     struct timespec now;
 
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000u + (uint64_t)now.tv_nsec / 1000000u;
+    clock_gettime(clock, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static uint64_t ask_now_ms(void)
+{
+    return (uint64_t)ask_clock_ms(CLOCK_MONOTONIC);
 }
 
 void ask_pause(unsigned ms)
@@ -163,19 +171,25 @@ static void ask_keep(CURL *curl, const char *name, char into[ASK_FIELD_MAX])
 static void ask_peer(struct gossamer *store, const struct ask *ask, const char *once,
                      struct answer *answer)
 {
-    char url[ASK_URL_MAX];
+    char url[ASK_URL_MAX], deadline[24];
+    long extra_ms = (long)(ask->body.size / BYTES_PER_MS);
     CURL *curl = store->curl;
     struct curl_slist *fields = ask_field(ask_fields(store, ask), "Idempotency-Key", once);
     CURLcode code = CURLE_URL_MALFORMAT;
     struct curl_header *found;
+    time_t date;
 
+    /* Without a deadline, an abandoned attempt could undo a later write. */
+    snprintf(deadline, sizeof deadline, "%" PRId64,
+             ask_clock_ms(CLOCK_REALTIME) + store->ahead_ms + LATE_MS + extra_ms);
+    fields = ask_field(fields, "Gossamer-Deadline", ask->method ? deadline : NULL);
     curl_easy_reset(curl);
     if (ask_url(store, ask, url)) {
         curl_easy_setopt(curl, CURLOPT_URL, url);
         ask_trust(store, curl);
         curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
         curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, ASK_MS);
+        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, ASK_MS + extra_ms);
         curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fields);
         curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, ask_on_body);
         curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
@@ -197,6 +211,9 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
         return;
     }
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer->status);
+    if (curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &found) == CURLHE_OK &&
+        (date = curl_getdate(found->value, NULL)) > 0)
+        store->ahead_ms = (int64_t)date * 1000 - ask_clock_ms(CLOCK_REALTIME);
     ask_keep(curl, "Gossamer-Context", answer->context);
     answer->is_strong =
         curl_easy_header(curl, "Gossamer-Revision", 0, CURLH_HEADER, -1, &found) == CURLHE_OK;

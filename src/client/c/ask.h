@@ -16,6 +16,7 @@ struct gossamer {
     const char *peer[ASK_PEERS_MAX]; /* in `peers` */
     unsigned peer_count, at;         /* the one that is asked */
     CURL *curl;                      /* keeps its connections */
+    int64_t ahead_ms;                /* by which the peers' clock is ahead of ours */
     char session[ASK_FIELD_MAX], error[512];
 };
 

@@ -15,6 +15,8 @@
 const PAUSE_MS = 50; // before the second round of all peers; then twice as long each time
 const PAUSE_MAX_MS = 1000;
 const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
+const LATE_MS = 3000; // a peer refuses a write that arrives later, so it cannot outlive ASK_MS
+const BYTES_PER_MS = 256; // both grow with the size of the value
 const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
@@ -41,6 +43,7 @@ export class Store {
   #at;
   #token;
   #ca;
+  #ahead = 0; // milliseconds by which the peers' clock is ahead of ours
   #last = Promise.resolve(); // requests of a session go one after the other
 
   constructor(namespace, { peers, merge, token, ca, patience = 10000, seen = "", binary = false } = {}) {
@@ -249,6 +252,7 @@ export class Store {
   async #askPeers(method, path, { body, fields = {}, also = [] }) {
     const end = Date.now() + this.patience;
     let pause = PAUSE_MS;
+    const extra = Math.floor((body?.byteLength ?? body?.size ?? body?.length ?? 0) / BYTES_PER_MS);
     let before;
     let untrusted = 0; // consecutive certificate errors; waiting does not fix those
     for (let tries = 1; ; tries++) {
@@ -257,8 +261,11 @@ export class Store {
       let code = "";
       try {
         const headers = this.#fields(fields);
-        const signal = AbortSignal.timeout(ASK_MS);
+        // Without a deadline, an abandoned attempt could undo a later write.
+        if (method !== "GET") headers["Gossamer-Deadline"] = String(Date.now() + this.#ahead + LATE_MS + extra);
+        const signal = AbortSignal.timeout(ASK_MS + extra);
         const answer = await this.#fetch(path, { method, body, headers, signal, cache: "no-store" });
+        this.#ahead = Date.parse(answer.headers.get("Date")) - Date.now() || this.#ahead;
         const bytes = new Uint8Array(await answer.arrayBuffer());
         status = answer.status;
         this.seen &&= answer.headers.get("Gossamer-Session") ?? this.seen;

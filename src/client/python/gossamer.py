@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import base64
 import copy
+import email.utils
 import http.client
 import json
 import os
@@ -38,6 +39,8 @@ Params = Union[Sequence[Param], Mapping[str, Param], None]  # noqa: UP007
 PAUSE_S = 0.05  # before the second round of all peers; then twice as long each time
 PAUSE_MAX_S = 1.0
 ASK_S = 5.0  # for one peer, which gives up by itself after two
+LATE_S = 3.0  # a peer refuses a write that arrives later, so it cannot outlive ASK_S
+BYTES_PER_S = 256 * 1024  # both grow with the size of the value
 QUIET_S = 25.0  # a live watch sends a heartbeat every 10 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
 MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
@@ -121,6 +124,7 @@ class Store:
         if not self._token.isprintable():  # http.client would put the secret in its error message
             raise ValueError("the token must be a single line")
         self._connection: http.client.HTTPConnection | None = None
+        self._ahead = 0.0  # seconds by which the peers' clock is ahead of ours
 
     def session(self, seen: str = "new") -> Store:
         """Returns a client with read-your-writes and monotonic reads across all peers. To continue
@@ -421,6 +425,24 @@ class Store:
                fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
         return self._ask(method, path, _bytes(value), fields or {}, none)
 
+    def _send(self, method: str, path: str, body: bytes | None,
+              fields: dict[str, str]) -> http.client.HTTPResponse:
+        """Makes one attempt. A write gets a deadline, so that it cannot undo a later one."""
+        extra = len(body or b"") / BYTES_PER_S
+        if method != "GET":
+            deadline = time.time() + self._ahead + LATE_S + extra
+            fields["Gossamer-Deadline"] = str(int(deadline * 1000))
+        self._connection = self._connection or self._connect(ASK_S)
+        self._connection.timeout = ASK_S + extra
+        if self._connection.sock:
+            self._connection.sock.settimeout(ASK_S + extra)
+        self._connection.request(method, path, body, fields)
+        answer = self._connection.getresponse()
+        date = email.utils.parsedate_tz(answer.headers.get("Date"))
+        if date:
+            self._ahead = email.utils.mktime_tz(date) - time.time()
+        return answer
+
     def _ask(self, method: str, path: str, body: bytes | None = None,
              fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
         """Asks peers until one knows. Statuses in `none` are answers too."""
@@ -429,9 +451,7 @@ class Store:
         while True:
             status, said, is_sent, is_untrusted = 0, b"", True, False
             try:
-                self._connection = self._connection or self._connect(ASK_S)
-                self._connection.request(method, path, body, self._fields(fields or {}))
-                answer = self._connection.getresponse()
+                answer = self._send(method, path, body, self._fields(fields or {}))
                 status, said = answer.status, answer.read()
                 self.seen = answer.headers.get("Gossamer-Session") or self.seen
                 if status < 300 or (status in none and (status != 404 or MISSING in said)):

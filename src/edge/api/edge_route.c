@@ -476,6 +476,18 @@ static bool edge_route_session(struct edge_call *call)
     return true;
 }
 
+/* Only parses the header. It is checked when the body has arrived (edge_serve.c). */
+static bool edge_route_deadline(struct edge_call *call)
+{
+    if (!call->head->seen[EDGE_FIELD_DEADLINE] ||
+        (edge_decimal(call->head->fields[EDGE_FIELD_DEADLINE], &call->slot->deadline_ms) &&
+         call->slot->deadline_ms > 0))
+        return true;
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                          "Gossamer-Deadline must be a time in milliseconds since 1970");
+    return false;
+}
+
 /* A fence that nobody looks at would protect nothing. */
 static bool edge_route_promises(struct edge_call *call)
 {
@@ -597,7 +609,7 @@ enum edge_verdict edge_route_call(struct edge_call *call)
     if (edge_route_is_part(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "Content-Range is not supported: a PUT must send the whole value");
-    if (!edge_route_conditions(call) || !edge_route_session(call) ||
+    if (!edge_route_conditions(call) || !edge_route_session(call) || !edge_route_deadline(call) ||
         !edge_route_idempotency(call) || !edge_route_balance(call) || !edge_query_parse(call))
         return VERDICT_FAULT;
     return edge_auth_reach(call, call->route->build(call));

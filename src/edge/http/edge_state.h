@@ -173,6 +173,7 @@ struct http_slot {
     struct slice origin;            /* of a page that may call, in `text` */
     struct slice tags;              /* of If-None-Match, in `text` */
     uint64_t at_ms;                 /* the parameter `at` */
+    uint64_t deadline_ms;           /* Gossamer-Deadline; 0: none */
     uint64_t modified;              /* If-Modified-Since: in seconds, and 1; 0: not asked */
     uint64_t unmodified;            /* If-Unmodified-Since: same */
     void *route_data;               /* owned; what the route needs until its response */

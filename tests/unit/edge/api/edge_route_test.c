@@ -23,6 +23,25 @@ TEST(test_unknown_and_reserved)
     expect("POST /v1/cluster/else", " 501 ", "not-implemented");
 }
 
+TEST(test_a_request_after_its_deadline_is_refused)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    assert_false(client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: soon\r\n"));
+    assert_has(client_take(&client), " 400 ");
+    assert_false(
+        client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257599999\r\n"));
+    assert_has(client_take(&client), " 408 ");
+    assert_false(client_ask(&client, "PUT /v1/kv/app/k",
+                            "Gossamer-Deadline: 1795257600000\r\nContent-Length: 1\r\n"));
+    edge_set_wall(client.edge, CLIENT_WALL_MS + 1);
+    assert_false(client_send(&client, "v"));
+    assert_has(client_take(&client), "\"outcome\":\"not-stored\"");
+    assert_true(client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257600001\r\n"));
+    client_close(&client);
+}
+
 TEST(test_methods)
 {
     expect("POST /v1/kv/app/k", " 405 ", "Allow: GET, HEAD, PUT, DELETE, OPTIONS\r\n");
