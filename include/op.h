@@ -192,7 +192,7 @@ enum meta_tag {
     /* Consul's lock on a strong key. Later writes keep it until the key is deleted or expires:
      * deletes u8 | session 16 bytes, zero if none | lock delay in ms u16 | LockIndex u32 */
     META_LOCK = 17,
-    /* The tag 18 belongs to rows.h. */
+    /* The tag 18 belongs to rows.h, and 19 to node_record.c. */
 };
 
 /* As META_CREATED, this also means that the write created the key, although it replaces a value. */

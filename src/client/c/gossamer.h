@@ -90,7 +90,7 @@ enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
 /* gossamer_delete deletes a key. It is not an error if the key does not exist. */
 enum gossamer_outcome gossamer_delete(struct gossamer *store, const char *key);
 /* gossamer_add adds to a counter exactly once. Unless `sum` is NULL, it receives the value that
- * this addition produced. After a retry, that value may include later additions. */
+ * this addition produced. */
 enum gossamer_outcome gossamer_add(struct gossamer *store, const char *key, int64_t amount,
                                    int64_t *sum);
 /* gossamer_watch calls `hear` for each existing key with `prefix` and then for each change, until

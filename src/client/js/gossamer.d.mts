@@ -80,7 +80,6 @@ export class Store<Binary extends boolean = false> {
   /** Deletes a key. It is not an error if the key does not exist. */
   delete(key: string): Promise<void>;
   /** Adds to a counter exactly once, and returns the value that this addition produced. The default amount is 1.
-   * After a retry, the value may include later additions.
    * Throws a RangeError after adding if the value exceeds 2^53. */
   add(key: string, amount?: number): Promise<number>;
   /** Yields [key, value] for each key with `prefix`, in order. CRDTs are skipped. */

@@ -178,8 +178,7 @@ class Store:
         self._write("DELETE", self._path(key), b"", {}, (404,))
 
     def add(self, key: str, amount: int = 1) -> int:
-        """Adds to a counter exactly once, and returns the value that this addition produced. After
-        a retry, the value may include later additions."""
+        """Adds to a counter exactly once, and returns the value that this addition produced."""
         body = json.dumps({"counter": {"add": amount}})
         path = self._path(key, "crdt") + "?return=body"
         reply = self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})[2]

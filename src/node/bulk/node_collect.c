@@ -223,6 +223,10 @@ bool node_collect_show(struct node *node, struct node_group *group)
             result->types = 1u << result->elements[0].path.data[0];
             result->status = STATUS_OK;
         }
+        /* A retried update has succeeded even if the key was deleted after the first attempt. */
+        if (result->status == STATUS_MISSING && parent->op.kind == OP_UPDATE &&
+            parent->op.idempotency.size > 0)
+            result->status = STATUS_OK;
     }
     node_group_end(node, parent);
     if (parent->done)

@@ -33,10 +33,15 @@
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
 #define EXCLUSIVE_MARGIN_MS 5000u /* for writes in transit, and for clocks that differ */
 
+/* The reply to a retry whose original result cannot be determined. */
+static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
+    .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
+
 /* What a look shows. */
 struct idempotency_view {
     bool has_done, has_own, has_other, has_mismatch, is_own_first;
     struct node_record done, other;
+    struct slice value; /* the object that `done` returned, if it was recorded */
     struct dot other_dot;
 };
 
@@ -50,6 +55,13 @@ static bool idempotency_is_mutex(const struct node_task *task)
 static bool idempotency_frees_space(const struct op *op)
 {
     return op->kind == OP_DELETE || (op->kind == OP_UPDATE && op->kv.update == UPDATE_REMOVE);
+}
+
+/* Returns whether the reply to a write contains the new value of a CRDT. */
+static bool idempotency_returns_value(const struct op *op)
+{
+    return op->kind == OP_UPDATE && op->kv.returns_value && op->kv.update != UPDATE_TABLE &&
+           op->kv.update != UPDATE_EDIT;
 }
 
 /* `op` on the record row; `replaces` is the one dot it discards, stamp 0: none. `parent` hears of
@@ -110,14 +122,17 @@ static void idempotency_put(struct node *node, struct node_task *task,
     uint8_t room[NODE_RECORD_SIZE_MAX];
     struct writer out = writer_over(room, sizeof(room));
     struct op op = {.kind = OP_PUT, .kv.ttl_ms = IDEMPOTENCY_TTL_MS};
+    struct slice returned = SLICE_NONE;
 
+    if (value->is_done && idempotency_returns_value(&task->op))
+        returned = node_record_kept(node, task)->object;
     if (idempotency_is_mutex(task))
         op.kv.ttl_ms = EXCLUSIVE_MARGIN_MS +
                        (task->deadline > node->now ? (task->deadline - node->now) / 1000 : 0);
     node_record_write(&out, value);
     ensure(!out.is_full);
     op.kv.body = writer_done(&out);
-    op.kv.meta = node_record_meta(node, task);
+    op.kv.meta = node_record_meta(node, task, returned);
     idempotency_ask(node, task, &op, task->idempotency.claim, phase);
 }
 
@@ -152,6 +167,7 @@ static void idempotency_view_add(struct idempotency_view *view, const struct nod
     if (value.is_done) {
         view->has_done = true;
         view->done = value;
+        view->value = node_record_value(stored->meta);
         return;
     }
     view->has_other = true;
@@ -194,7 +210,8 @@ static void idempotency_wait(struct node *node, struct node_task *task, uint64_t
         node_task_pause_for(node, task, pause);
 }
 
-/* Reads what the change of a typed row comes to by now. */
+/* Reads the current value for a retry whose record has none: an older peer wrote the record, the
+ * value was too large, or the first attempt did not request it. */
 static void idempotency_show(struct node *node, struct node_task *task)
 {
     struct op op = {.kind = OP_GET, .kv.has_siblings = true, .key = task->op.key};
@@ -279,7 +296,7 @@ static struct slice idempotency_reply(struct node *node, const struct node_recor
 
 /* The first result, again. */
 static void idempotency_replay(struct node *node, struct node_task *task,
-                               const struct node_record *done)
+                               const struct node_record *done, struct slice value)
 {
     struct node_outcome outcome = done->result;
 
@@ -295,10 +312,14 @@ static void idempotency_replay(struct node *node, struct node_task *task,
         node_finish(node, task, &outcome);
         return;
     }
-    if (task->op.kv.returns_value && node_record_keep(task, &outcome))
+    if (idempotency_returns_value(&task->op))
+        outcome.object = value;
+    if (!idempotency_returns_value(&task->op) || value.size > 0)
+        node_finish(node, task, &outcome);
+    else if (node_record_keep(task, &outcome))
         idempotency_show(node, task);
     else
-        node_finish(node, task, &outcome);
+        node_task_fail(node, task, STATUS_OVERLOAD);
 }
 
 static void idempotency_claim(struct node *node, struct node_task *task)
@@ -350,7 +371,7 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
     if (view.has_mismatch && !idempotency_is_mutex(task)) {
         node_finish(node, task, &mismatch);
     } else if (view.has_done) {
-        idempotency_replay(node, task, &view.done);
+        idempotency_replay(node, task, &view.done, view.value);
     } else if (view.has_other) {
         idempotency_contended(node, task, &view);
     } else if (!view.has_own ||
@@ -413,31 +434,40 @@ static bool idempotency_record(struct node *node, struct node_task *task,
     return true;
 }
 
+/* Returns the reply to a retry after idempotency_show. The write was applied, so neither a failed
+ * read nor a deleted key may be reported as "not stored". */
+static const struct node_outcome *idempotency_shown(struct node *node, const struct node_task *task,
+                                                    const struct node_outcome *read)
+{
+    struct node_outcome *kept = node_record_kept(node, task);
+
+    kept->object = read->object;
+    if (read->status != STATUS_OK) {
+        kept->status = STATUS_DEADLINE;
+        kept->outcome = OUTCOME_UNKNOWN;
+    } else if (crdt_object_decode(read->object, &node->object_b) != STATUS_OK ||
+               crdt_object_is_dead(&node->object_b, node_wall_ms(node))) {
+        return &IDEMPOTENCY_UNKNOWN;
+    }
+    return kept;
+}
+
 /* A task is about to end: gives what is to be told, or NULL while the record of its success is
  * still to be written. The write is durable by then; if the record fails, a retry that nobody
  * expects might write the same value once more. */
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome)
 {
-    static const struct node_outcome unknown = {
-        .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
-
-    if (task->idempotency.phase == IDEMPOTENCY_RECORD ||
-        task->idempotency.phase == IDEMPOTENCY_SHOW) {
-        struct node_outcome *kept = node_record_kept(node, task);
-
-        if (task->idempotency.phase == IDEMPOTENCY_SHOW && outcome->status != STATUS_OK)
-            kept->status = outcome->status;
-        if (task->idempotency.phase == IDEMPOTENCY_SHOW)
-            kept->object = outcome->object;
-        return kept;
-    }
+    if (task->idempotency.phase == IDEMPOTENCY_RECORD)
+        return node_record_kept(node, task);
+    if (task->idempotency.phase == IDEMPOTENCY_SHOW)
+        return idempotency_shown(node, task, outcome);
     if (task->idempotency.claim.stamp != 0 && task->idempotency.phase == IDEMPOTENCY_FREE &&
         outcome->status == STATUS_OK && !idempotency_is_mutex(task) &&
         idempotency_record(node, task, outcome))
         return NULL;
     if (idempotency_is_unverified(node, &task->op, outcome))
-        outcome = &unknown;
+        outcome = &IDEMPOTENCY_UNKNOWN;
     if (task->idempotency.claim.stamp == 0)
         return outcome;
     if (task->op.kv.once.stamp > 0 &&

@@ -6,6 +6,10 @@
 #define RECORD_VERSION 1u
 /* In place of is_created: the record ends with the reply to a failed request, not a context. */
 #define RECORD_FAILED 2u
+/* The field of a record's metadata that holds the object that the write returned. It is not in the
+ * body, because older peers read the whole rest of the body as a context. */
+#define RECORD_VALUE_TAG 19u
+#define RECORD_FIELD_SIZE 3u /* bytes of a field's tag and length */
 
 /* Hashes what must be the same in a retry. */
 static struct hash16 record_hash(const uint8_t *seed, const struct node_task *task)
@@ -32,22 +36,44 @@ struct hash16 node_record_body(struct node *node, const struct node_task *task)
     return record_hash(node->founding.hash_seed, task);
 }
 
-struct slice node_record_meta(struct node *node, const struct node_task *task)
+static void record_write_retry(struct node *node, const struct node_task *task, struct writer *out)
 {
     const struct op *op = &task->op;
     struct row_retry retry = {.text = op->retry_text};
     struct hash16 name;
-    struct writer out;
 
     if (retry.text.size == 0)
-        return SLICE_NONE;
+        return;
     retry.request = record_hash(ROW_RETRY_SEED, task);
     name = node_idempotency_hash(node, op->ns, op->key, retry.text);
     if (!slice_equal(op->idempotency, slice_of(name.bytes, sizeof(name.bytes))))
         retry.scope = slice_of(op->key.data, op->key.size + task->coord.path_size);
-    out = effects_writer(node->fx, ROW_RETRY_SIZE + retry.text.size + retry.scope.size);
-    row_retry_write(&out, &retry);
+    row_retry_write(out, &retry);
+}
+
+struct slice node_record_meta(struct node *node, const struct node_task *task, struct slice value)
+{
+    struct writer out = effects_writer(node->fx, META_SIZE_MAX);
+
+    record_write_retry(node, task, &out);
+    if (value.size > 0 && out.size + RECORD_FIELD_SIZE + value.size <= META_SIZE_MAX) {
+        write_u8(&out, RECORD_VALUE_TAG);
+        write_u16(&out, (uint16_t)value.size);
+        write_slice(&out, value);
+    }
     return writer_done(&out);
+}
+
+struct slice node_record_value(struct slice meta)
+{
+    for (struct reader in = reader_over(meta); reader_left(&in) > 0 && !in.is_bad;) {
+        uint8_t tag = read_u8(&in);
+        struct slice field = read_slice(&in, read_u16(&in));
+
+        if (tag == RECORD_VALUE_TAG && !in.is_bad)
+            return field;
+    }
+    return SLICE_NONE;
 }
 
 bool node_record_is_restored(const struct node_task *task, const struct crdt_value *stored)

@@ -84,8 +84,11 @@ bool node_gc_is_apart(struct node *node, uint64_t request, const struct quorum_a
 
 /* node_record.c */
 struct hash16 node_record_body(struct node *node, const struct node_task *task);
-/* Returns the metadata of the task's record: a struct row_retry (rows.h), or nothing. */
-struct slice node_record_meta(struct node *node, const struct node_task *task);
+/* Returns the metadata of the task's record: a struct row_retry (rows.h) if the task has one, and
+ * `value`, the object that the write returns, if it fits. */
+struct slice node_record_meta(struct node *node, const struct node_task *task, struct slice value);
+/* Returns the `value` in such metadata, or nothing. */
+struct slice node_record_value(struct slice meta);
 /* Returns whether a record with another hash is that of the task's request in another cluster. */
 bool node_record_is_restored(const struct node_task *task, const struct crdt_value *stored);
 struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX]);

@@ -167,7 +167,83 @@ TEST(test_an_increment_counts_once)
     op.idempotency = slice_text("key-2");
     assert_int_equal(net_do(net, 1, &op)->number, 10);
     op.idempotency = slice_text("key-1");
-    assert_int_equal(net_do(net, 2, &op)->number, 10); /* what it comes to by now */
+    assert_int_equal(net_do(net, 2, &op)->number, 5);
+    net_delete(net);
+}
+
+static struct op increment(const char *once, bool is_strong)
+{
+    static const uint8_t one[8] = {0, 0, 0, 0, 0, 0, 0, 1};
+    struct op op = keyed(OP_UPDATE, "hits", NULL, once);
+
+    if (is_strong)
+        op.ns = slice_text(LOCKS);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(one, sizeof(one));
+    op.kv.returns_value = true;
+    return op;
+}
+
+static void delete_counter(struct net *net, const struct op *add)
+{
+    struct op gone = net_op(OP_DELETE, "hits", NULL);
+
+    gone.ns = add->ns;
+    gone.consistency = CONSISTENCY_ALL;
+    assert_int_equal(net_do(net, 0, &gone)->status, STATUS_OK);
+}
+
+TEST(test_a_retried_increment_returns_its_own_value)
+{
+    for (unsigned is_strong = 0; is_strong < 2; is_strong++) {
+        struct net *net = strong_net(5);
+        struct op first = increment("a", is_strong), second = increment("b", is_strong);
+
+        assert_int_equal(net_do(net, 0, &first)->number, 1);
+        assert_int_equal(net_do(net, 1, &second)->number, 2);
+        for (unsigned i = 0; i < 5; i++)
+            assert_int_equal(net_do(net, i, &first)->number, 1);
+        delete_counter(net, &first);
+        for (unsigned i = 0; i < 5; i++) {
+            assert_int_equal(net_do(net, i, &second)->status, STATUS_OK);
+            assert_int_equal(net->reply.number, 2);
+        }
+        net_delete(net);
+    }
+}
+
+/* A first attempt without `returns_value` leaves the same record as an older peer does. */
+TEST(test_a_retry_without_a_recorded_value_is_never_reported_as_missing)
+{
+    for (unsigned is_strong = 0; is_strong < 2; is_strong++) {
+        struct net *net = strong_net(5);
+        struct op op = increment("a", is_strong);
+
+        op.kv.returns_value = false;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        op.kv.returns_value = true;
+        assert_int_equal(net_do(net, 1, &op)->number, 1);
+        delete_counter(net, &op);
+        for (unsigned i = 0; i < 5; i++) {
+            assert_int_equal(net_do(net, i, &op)->status, STATUS_DEADLINE);
+            assert_int_equal(net->reply.outcome, OUTCOME_UNKNOWN);
+        }
+        net_delete(net);
+    }
+}
+
+TEST(test_a_retried_update_of_a_deleted_set_succeeds)
+{
+    static const uint8_t list[] = {0, 2, TYPE_SET, 'x', UPDATE_ADD, 0, 0, 0, 0};
+    struct net *net = net_formed(3, 3);
+    struct op op = keyed(OP_UPDATE, "tags", NULL, "0123456789abcdef");
+    struct op gone = net_op(OP_DELETE, "tags", NULL);
+
+    op.kv.body = slice_of(list, sizeof(list));
+    op.kv.is_multi_row = op.kv.returns_value = true;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &gone)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
 }
 
