@@ -481,6 +481,7 @@ struct op_weight {
 struct op_jobs {
     struct slice peer; /* receives the order and the cancellation; empty: no peer does */
     enum job_order order;
+    uint8_t needed_kind; /* 1 + the enum job_kind of the transfer that `order` is for; 0: any */
     bool cancels_deletion, cancels_resize, cancels_rollback;
 };
 

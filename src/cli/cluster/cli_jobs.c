@@ -178,12 +178,6 @@ static int jobs_change(struct cli *cli, struct cli_request *request, const char 
                         cli->arguments[0]);
     (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli->arguments[0]);
     request->path = path;
-    /* A peer pauses or resumes all of its transfers before it checks that the named one exists. */
-    code = cli_get_json(cli, path, &job, &reply);
-    json_decref(job);
-    cli_reply_close(&reply);
-    if (code != CLI_DONE)
-        return code;
     code = cli_ask_json(cli, request, &job, &reply);
     state = cli_text(job, "state", text);
     if (code == CLI_DONE && !jobs_is_open(job) &&

@@ -72,6 +72,7 @@ enum edge_verdict edge_job_change(struct edge_call *call)
             call, PROBLEM_CONFLICT,
             "a transfer cannot be paused at the sending peer: pause it at the receivers");
     call->op->jobs.order = kind == JOB_DELETE ? JOB_DELETION_RUNS : JOB_MOVES_RUN;
+    call->op->jobs.needed_kind = kind == JOB_DELETE ? 0 : (uint8_t)(1 + kind);
     return verdict;
 }
 

@@ -130,7 +130,7 @@ static enum job_state job_state_of(const struct node *node, enum job_kind kind)
     bool is_move =
         kind == JOB_JOIN || kind == JOB_LEAVE || kind == JOB_WEIGH || kind == JOB_REPLICAS;
 
-    if (kind != JOB_LEAVE && node_moves_are_paused(node))
+    if (kind != JOB_LEAVE && kind != JOB_HAND_OFF && node_moves_are_paused(node))
         return JOB_PAUSED;
     return is_move && place_current(node->place) != node->self ? JOB_WAITING : JOB_RUNNING;
 }
@@ -211,7 +211,11 @@ static void jobs_cancel_resize(struct node *node, struct writer *out)
 static void jobs_serve(struct node *node, const struct message_jobs *request,
                        struct message_jobs *reply, struct writer *out)
 {
-    node_jobs_told(node, request);
+    unsigned needed = request->needed_kind;
+
+    if (needed == 0 ||
+        (needed <= JOB_KINDS && node->place && job_runs(node, (enum job_kind)(needed - 1))))
+        node_jobs_told(node, request);
     if (!node->place || node->phase != NODE_OPEN)
         return;
     if (request->cancels_resize)
@@ -284,6 +288,7 @@ void node_jobs_begin(struct node *node, struct node_task *task)
     order.jobs.cancels_resize = task->op.jobs.cancels_resize;
     order.jobs.cancels_rollback = task->op.jobs.cancels_rollback;
     order.jobs.order = (uint8_t)task->op.jobs.order;
+    order.jobs.needed_kind = task->op.jobs.needed_kind;
     jobs_serve(node, told == node->self ? &order.jobs : &ask.jobs, &own.jobs, &out);
     jobs_add(task, node->self, &own.jobs);
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {

@@ -77,6 +77,7 @@ TEST(test_pause)
     assert_int_equal(client.op.jobs.order, JOB_MOVES_PAUSE);
     assert_true(patch("refill-peer-1", running));
     assert_int_equal(client.op.jobs.order, JOB_MOVES_RUN);
+    assert_int_equal(client.op.jobs.needed_kind, 1 + JOB_REFILL);
     client_close(&client);
     client_open(&client, NULL);
     assert_false(patch("delete-peer-1", "{\"state\":\"done\"}"));

@@ -1,5 +1,6 @@
 /* node_pause_test.c: what a peer takes from others pauses, and goes on, when somebody says so. */
 #include "field.h"
+#include "move/node_move.h"
 #include "net.h"
 #include "room.h"
 
@@ -76,5 +77,37 @@ TEST(test_an_order_for_a_peer_id_has_no_effect)
     field_put_hex(node_self(net->peers[2].node)->bytes, sizeof(id) / 2, id);
     assert_int_equal(net_do(net, 0, &op)->job_count, 1);
     assert_false(node_moves_are_paused(net->peers[2].node));
+    net_delete(net);
+}
+
+TEST(test_an_order_for_another_kind_of_job_has_no_effect)
+{
+    struct net *net = joining();
+    struct node *node = net->peers[2].node;
+    struct op op = {.kind = OP_JOBS, .jobs = {slice_text("peer-2"), JOB_MOVES_PAUSE}};
+
+    op.jobs.needed_kind = 1 + JOB_REFILL;
+    assert_int_not_equal(net_do(net, 0, &op)->jobs[0].state, JOB_PAUSED);
+    op.jobs.needed_kind = 1 + JOB_JOIN;
+    assert_int_equal(net_do(net, 0, &op)->jobs[0].state, JOB_PAUSED);
+    op.jobs.order = JOB_MOVES_RUN;
+    op.jobs.needed_kind = UINT8_MAX; /* a kind that only a later version knows */
+    assert_int_equal(net_do(net, 0, &op)->jobs[0].state, JOB_PAUSED);
+    assert_true(node_moves_are_paused(node));
+    net_delete(net);
+}
+
+TEST(test_a_handoff_is_not_shown_as_paused)
+{
+    struct net *net = net_formed(3, 3);
+    struct node *node = net->peers[0].node;
+    struct op op = {.kind = OP_JOBS};
+
+    node->config.is_rebalance_paused = true;
+    node->handoffs->items[0].is_active = true;
+    assert_int_equal(net_do(net, 0, &op)->job_count, 1);
+    assert_int_equal(net->reply.jobs[0].kind, JOB_HAND_OFF);
+    assert_int_equal(net->reply.jobs[0].state, JOB_RUNNING);
+    node->handoffs->items[0].is_active = false;
     net_delete(net);
 }
