@@ -454,6 +454,7 @@ struct op_space {
     /* OP_SPACE_PUT: if either is set, only those fields of `settings` change. */
     bool changes_quota, changes_eviction;
     bool is_forced;  /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
+    bool is_dry_run; /* OP_SPACE_PUT: it is only checked, and the result has only a status */
     bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
 };
 

@@ -113,12 +113,34 @@ def test_replicas_that_other_namespaces_share_are_refused_before_any_change(p):
         for flag in ("--dry-run", "--yes"):
             done = p.run(f"namespaces:\n  first: {{ttl: 1h}}\n  {name}: {{replicas: 4}}", flag)
             assert done.returncode == 2 and "cluster.yaml:3: " in done.stderr, done
+            assert f"namespaces set {name} replicas=4" in done.stderr, done
     assert p.state() == before
     for entries in ("plain: {replicas: 3}", "right: {replicas: 4}", "single: {replicas: 4}",
                     "right: {replicas: 3}, left: {replicas: 4}"):
         done = p.run(f"namespaces: {{{entries}}}", "--dry-run")
         assert done.returncode == 0, done
     p.apply("namespaces: {right: {replicas: 3}, left: {replicas: 4}}")
+
+
+def test_the_dry_run_of_a_namespace_checks_the_cluster_and_stores_nothing(p):
+    wait_until("no job runs", lambda: not json.loads(p.api("/v1/jobs")[1])["jobs"])
+    p.apply("namespaces: {past: {history: 1h}}")
+    assert p.api("/v1/kv/filled/k", "PUT", b"v")[0] == 201
+    before = p.state(), p.api("/v1/namespaces")
+    for name, body, status in (
+            ("filled", {"replicas": 4}, 409), ("filled", {"conflict": "strong"}, 409),
+            ("past", {"conflict": "strong"}, 409), ("past", {"eviction": "allkeys-lru"}, 409),
+            ("past", {"history": "off", "conflict": "strong"}, 204), ("new", {"ttl": "1h"}, 204),
+            ("new", {"history_bytes": 5}, 400), ("new", {"history": "1h", "replicas": 6}, 204),
+            ("_default", {"replicas": 4}, 409)):
+        reply = p.api(f"/v1/namespaces/{name}?dry_run=true", "PUT", json.dumps(body).encode())
+        assert reply[0] == status, (name, body, reply)
+    forced = p.api("/v1/namespaces/filled?dry_run=true&force=true", "PUT", b'{"replicas":4}')
+    assert forced[0] == 204, forced
+    done = p.run("namespaces: {first: {ttl: 1h}, past: {conflict: strong}}", "--yes")
+    assert done.returncode == 2 and "history" in done.stderr, done
+    assert (p.state(), p.api("/v1/namespaces")) == before
+    p.apply("namespaces: {past: {history: default, eviction: allkeys-lru}}")
 
 
 def test_a_site_is_deployed_only_if_its_files_differ(p):
@@ -221,7 +243,7 @@ def test_an_error_names_its_line_and_nothing_changes(p):
             ("namespaces:\n  a:\n    ttl: soon\n", 6, "duration"),
             ("namespaces:\n  a b: {ttl: 1h}\n", 5, "namespace"),
             ("namespaces:\n  a: {history: 1d, eviction: allkeys-lru}\n", 5, "combined"),
-            ("namespaces:\n  used:\n    conflict: strong\n", 6, "has keys")):
+            ("namespaces:\n  used:\n    conflict: strong\n", 5, "there are keys")):
         done = p.run((good + rest).encode("latin-1"), "--yes", "--prune")
         assert done.returncode == 2 and f"cluster.yaml:{line}: " in done.stderr, (rest, done.stderr)
         assert cause in done.stderr, (rest, done.stderr)

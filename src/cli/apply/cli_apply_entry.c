@@ -109,6 +109,11 @@ static int validate_rejected(const struct apply *apply, struct apply_entry *entr
                               "unknown key \"%s\" in a %s; the keys are the fields of the API, "
                               "such as max_body_bytes, not the flags",
                               field, cli_apply_kind(entry));
+    if (hint && strstr(hint, "force=true"))
+        return cli_apply_fail(apply, cli_apply_line(entry, "replicas"),
+                              "%s; use `gossamer namespaces set %s replicas=%lld`", detail,
+                              entry->name,
+                              json_integer_value(json_object_get(entry->fields, "replicas")));
     if (!fallback)
         return cli_apply_fail(apply, cli_apply_line(entry, field), "%s%s%s", detail,
                               hint ? "; " : "", hint ? hint : "");
@@ -123,7 +128,7 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
     char url[CLI_URL_MAX + 16];
     int code = CLI_DONE;
 
-    (void)snprintf(url, sizeof(url), "%s?dry_run=true", path);
+    (void)snprintf(url, sizeof(url), "%s%cdry_run=true", path, strchr(path, '?') ? '&' : '?');
     *shown = NULL;
     for (bool is_valid = false; code == CLI_DONE && !is_valid;) {
         struct cli_reply reply;
@@ -134,7 +139,8 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
         is_valid = code == CLI_DONE && reply.status < 300;
         if (is_valid)
             *shown = json_incref(json);
-        else if (code == CLI_DONE && (reply.status == 400 || reply.status == 413) &&
+        else if (code == CLI_DONE &&
+                 (reply.status == 400 || reply.status == 409 || reply.status == 413) &&
                  json_is_string(json_object_get(json, "detail")))
             code = validate_rejected(apply, entry, json);
         else if (code == CLI_DONE)

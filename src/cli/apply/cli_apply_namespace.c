@@ -42,7 +42,8 @@ static int namespace_read(const struct apply *apply, struct apply_entry *entry, 
     struct cli_reply reply;
     int code = cli_ask(apply->cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
 
-    if (code == CLI_DONE && reply.status >= 300 && reply.status != 404)
+    /* The dry run reports an invalid name, with its line. */
+    if (code == CLI_DONE && reply.status >= 300 && reply.status != 400 && reply.status != 404)
         code = cli_problem(apply->cli, &reply);
     entry->before = namespace_own(&reply);
     cli_reply_close(&reply);
@@ -59,87 +60,32 @@ static void namespace_match_duration(struct apply_entry *entry, const char *name
         (void)json_object_set(entry->after, name, json_object_get(entry->before, name));
 }
 
-/* Returns a number from the response to a GET of `route` followed by a namespace, or -1. */
-static json_int_t namespace_number(const struct apply *apply, const char *route, const char *name,
-                                   const char *field)
+/* Returns whether an earlier entry moves away from the number of replicas that this one has. */
+static bool namespace_follows_move(const struct apply *apply, const struct apply_entry *entry)
 {
-    char path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof(path) - 1);
-    struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
-    struct cli_reply reply;
-    json_t *shown = NULL, *value;
-    json_int_t number;
-
-    write_slice(&out, slice_text(route));
-    cli_escape(&out, slice_text(name), false);
-    path[out.size] = 0;
-    if (cli_ask(apply->cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
-    value = json_object_get(shown, field);
-    number = value ? json_integer_value(value) : -1;
-    json_decref(shown);
-    cli_reply_close(&reply);
-    return number;
-}
-
-/* Returns a number that identifies the partitions of a namespace: 0 for those of `_default`, or -1
- * if it is unknown. Each class of partitions starts at a multiple of its size (prefix.h). */
-static json_int_t namespace_class(const struct apply *apply, const char *name)
-{
-    json_int_t partition, count;
-
-    if (strcmp(name, "_default") == 0)
-        return 0;
-    partition = namespace_number(apply, "/v1/ring/lookup?key=k&ns=", name, "partition");
-    count = namespace_number(apply, "/v1/ring?ns=", name, "partitions");
-    return partition >= 0 && count > 0 ? partition / count : -1;
-}
-
-/* Returns the number of replicas that a namespace will have when the plan reaches `entry`. */
-static json_int_t namespace_replicas(const struct apply *apply, const struct apply_entry *entry,
-                                     const json_t *shown)
-{
-    const json_t *next = json_object_get(shown, "replicas_next");
+    const json_t *own = json_object_get(entry->before, "replicas");
 
     for (const struct apply_entry *at = apply->entries; at < entry; at++)
-        if (at->kind == APPLY_NAMESPACE && json_object_get(at->after, "replicas") &&
-            strcmp(at->name, cli_file_text(shown, "namespace")) == 0)
-            next = json_object_get(at->after, "replicas");
-    return json_integer_value(next ? next : json_object_get(shown, "replicas"));
+        if (at->kind == APPLY_NAMESPACE &&
+            json_equal(json_object_get(at->before, "replicas"), own) &&
+            !json_equal(json_object_get(at->after, "replicas"), own))
+            return true;
+    return false;
 }
 
-/* Refuses a change of `replicas` that would also change other namespaces, as the peer would. */
-static int namespace_check_replicas(const struct apply *apply, const struct apply_entry *entry)
+/* Runs the peer's checks. These do not know of earlier entries, after which the namespace may no
+ * longer share its partitions. In that case, `force` skips the check for shared partitions. */
+static int namespace_validate(const struct apply *apply, struct apply_entry *entry,
+                              const char *path)
 {
-    json_int_t wanted = json_integer_value(json_object_get(entry->after, "replicas"));
-    json_int_t own = json_integer_value(json_object_get(entry->before, "replicas")), class;
-    struct cli_reply reply;
-    json_t *list, *other;
-    size_t at;
+    char url[CLI_URL_MAX + 16];
+    json_t *shown;
     int code;
 
-    if (wanted == own ||
-        (strcmp(entry->name, "_default") != 0 && !cli_census_count(apply->cli, entry->name, NULL)))
-        return CLI_DONE;
-    class = namespace_class(apply, entry->name);
-    code = cli_get_json(apply->cli, "/v1/namespaces", &list, &reply);
-    json_array_foreach(json_object_get(list, "namespaces"), at, other)
-    {
-        const char *name = cli_file_text(other, "namespace");
-        json_int_t replicas = namespace_replicas(apply, entry, other);
-        bool is_shared = class == 0
-                             ? strcmp(name, "_default") == 0 && replicas != wanted
-                             : class > 0 && replicas == own && strcmp(name, entry->name) != 0 &&
-                                   namespace_class(apply, name) == class;
-
-        if (code == CLI_DONE && is_shared)
-            code = cli_apply_fail(apply, cli_apply_line(entry, "replicas"),
-                                  "this would also change `replicas` of other namespaces; use "
-                                  "`gossamer namespaces set %s replicas=%lld`",
-                                  entry->name, wanted);
-    }
-    json_decref(list);
-    cli_reply_close(&reply);
+    (void)snprintf(url, sizeof(url), "%s%s", path,
+                   namespace_follows_move(apply, entry) ? "?force=true" : "");
+    code = cli_apply_validate(apply, entry, url, &shown);
+    json_decref(shown);
     return code;
 }
 
@@ -147,7 +93,6 @@ static int namespace_check_replicas(const struct apply *apply, const struct appl
 static int namespace_check(const struct apply *apply, const struct apply_entry *entry)
 {
     bool was_strong = strcmp(cli_file_text(entry->before, "conflict"), "strong") == 0;
-    bool is_strong = strcmp(cli_file_text(entry->after, "conflict"), "strong") == 0;
 
     if (json_object_get(entry->before, "replicas") && !json_object_get(entry->after, "replicas"))
         return cli_apply_fail(apply, cli_apply_line(entry, "replicas"),
@@ -160,28 +105,25 @@ static int namespace_check(const struct apply *apply, const struct apply_entry *
                               "`history_bytes` needs `history`, which is off");
     if (json_object_get(entry->after, "history") && json_object_get(entry->after, "eviction"))
         return cli_apply_fail(apply, entry->line, "`eviction` cannot be combined with `history`");
-    if (was_strong != is_strong && cli_census_count(apply->cli, entry->name, NULL))
-        return cli_apply_fail(apply, cli_apply_line(entry, "conflict"),
-                              "%s has keys, so it cannot change to or from `conflict: strong`",
-                              entry->name);
-    return namespace_check_replicas(apply, entry);
+    return CLI_DONE;
 }
 
 int cli_apply_namespace_plan(const struct apply *apply, struct apply_entry *entry)
 {
     char path[CLI_URL_MAX];
-    json_t *value, *shown = NULL;
+    json_t *value;
     int code = cli_space_path(entry->name, path);
     const char *name;
 
     json_object_foreach(entry->fields, name, value)
     {
         if (strcmp(cli_file_text(entry->fields, name), "default") == 0)
-            (void)json_object_set_new(entry->fields, name, json_null());
+            (void)json_object_set_new(entry->fields, name,
+                                      strcmp(name, "history") == 0 ? json_string("off")
+                                                                   : json_null());
     }
-    code = code == CLI_DONE ? cli_apply_validate(apply, entry, path, &shown) : code;
-    json_decref(shown);
     code = code == CLI_DONE ? namespace_read(apply, entry, path) : code;
+    code = code == CLI_DONE ? namespace_validate(apply, entry, path) : code;
     if (code != CLI_DONE)
         return code;
     entry->after = json_copy(entry->before);

@@ -48,7 +48,7 @@ enum edge_verdict edge_space_put(struct edge_call *call)
 
     if (dry_run == -2)
         return VERDICT_FAULT;
-    call->slot->is_dry_run = dry_run == 1;
+    call->op->space.is_dry_run = call->slot->is_dry_run = dry_run == 1;
     call->op->space.is_forced = force == 1;
     return force != -2 && space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
 }
@@ -425,7 +425,7 @@ void edge_space_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body;
 
-    if (answer->slot->is_dry_run) {
+    if (answer->slot->is_dry_run && result->status == STATUS_OK) {
         edge_answer_no_content(answer, NULL);
         return;
     }

@@ -163,7 +163,7 @@ static enum status space_store_history(struct node *node, const struct op *op)
 
     if (keep_ms == 0 ? op->space.history_bytes > 0 : op->ns.data[0] == '_')
         return STATUS_NO_HISTORY;
-    return node_policy_set(node, op->ns, keep_ms, bytes);
+    return op->space.is_dry_run ? STATUS_OK : node_policy_set(node, op->ns, keep_ms, bytes);
 }
 
 /* A running backup could no longer read the keys that a strong namespace had at its time. */
@@ -188,6 +188,8 @@ static enum status space_store(struct node *node, const struct op *op, bool is_e
         return STATUS_CONFLICT;
     if (space_sets_history(op) && (status = space_store_history(node, op)) != STATUS_OK)
         return status;
+    if (op->space.is_dry_run)
+        return place_spaces_has_room(node->spaces, op->ns) ? STATUS_OK : STATUS_FULL;
     if (node_space_moves(node, op->ns, &plan.settings, false)) {
         node_policy_restart(node, op->ns); /* its rows get another place or another meaning */
         space_end_snapshots(node, op->ns);
@@ -240,7 +242,7 @@ static void space_put(struct node *node, const struct op *op, struct result *res
     }
     result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
     result->status = space_store(node, op, false);
-    if (result->status == STATUS_OK)
+    if (result->status == STATUS_OK && !op->space.is_dry_run)
         space_get(node, op->ns, result);
     else if (result->status == STATUS_MISMATCH)
         node_factor_others(node, op->ns, result);
@@ -275,14 +277,15 @@ bool node_space_asks_all(struct node *node, const struct op *op)
 static void space_end(struct node *node, struct node_task *task, enum status status)
 {
     struct node_outcome outcome = {.status = status};
+    bool is_stored =
+        task->op.kind == OP_SPACE_PUT && status == STATUS_OK && !task->op.space.is_dry_run;
 
-    if (task->op.kind == OP_SPACE_PUT && status == STATUS_OK &&
-        !node_policy_confirm(node, task->op.ns)) {
+    if (is_stored && !node_policy_confirm(node, task->op.ns)) {
         task->list.awaits_history = true;
         node_task_pause_for(node, task, HISTORY_POLL_US);
         return;
     }
-    if (task->op.kind == OP_SPACE_PUT && (status == STATUS_OK || status == STATUS_MISMATCH) &&
+    if (task->op.kind == OP_SPACE_PUT && (is_stored || status == STATUS_MISMATCH) &&
         !task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
@@ -319,7 +322,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
         task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
         status = space_store(node, op, is_empty);
     }
-    if (status != STATUS_OK || !(op->lock || space_is_ordered(op))) {
+    if (status != STATUS_OK || op->space.is_dry_run || !(op->lock || space_is_ordered(op))) {
         space_end(node, task, status);
         return;
     }
@@ -357,7 +360,8 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
         return;
     if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
         space_end(node, task, status);
-    } else if (is_empty && !task->op.lock && node_nslock_check(node, &task->op) == STATUS_OK) {
+    } else if (is_empty && !task->op.lock && !task->op.space.is_dry_run &&
+               node_nslock_check(node, &task->op) == STATUS_OK) {
         node_nslock_ask(node, &task->op, task->ticket);
         node_task_end(node, task);
     } else {
