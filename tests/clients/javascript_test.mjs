@@ -24,6 +24,22 @@ function spoil(...fates) {
 }
 
 const tests = {
+  async "a write has a deadline in the time of the peer"() {
+    const [ask, now, statuses] = [globalThis.fetch, Date.now, []];
+    Date.now = () => now() - 3600000;
+    globalThis.fetch = async (url, how) => {
+      const answer = await ask(url, how);
+      statuses.push(answer.status);
+      return answer;
+    };
+    try {
+      await new Store("javascript", { peers }).put("clock", "v");
+    } finally {
+      [globalThis.fetch, Date.now] = [ask, now];
+    }
+    assert.deepEqual(statuses, [408, 201]);
+  },
+
   async "a counter is not rounded"() {
     assert.equal(await store.add("huge", 2 ** 53 - 1), 2 ** 53 - 1);
     await assert.rejects(store.add("huge", 2), RangeError);

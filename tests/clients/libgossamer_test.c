@@ -357,6 +357,25 @@ static void test_add_returns_its_own_result(void)
     assert(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
+/* The peer's clock shows 1,000,000,000 seconds, so a deadline is three seconds later. */
+static void has_another_time(int listener)
+{
+    answers(listener,
+            "Gossamer-Deadline: ", "HTTP/1.1 408 Late\r\nDate: Sun, 09 Sep 2001 01:46:40 GMT");
+    answers(listener, "Gossamer-Deadline: 10000000", "HTTP/1.1 204 No Content");
+}
+
+static void test_a_deadline_is_in_the_time_of_the_peer(void)
+{
+    int status;
+    pid_t pid;
+    struct gossamer *store = played(has_another_time, &pid);
+
+    assert(gossamer_delete(store, "k") == GOSSAMER_OK);
+    gossamer_close(store);
+    assert(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
 int main(int count, char **peers)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -373,6 +392,7 @@ int main(int count, char **peers)
     test_a_token_may_end_with_a_newline();
     test_what_may_be_stored_is_not_refused();
     test_add_returns_its_own_result();
+    test_a_deadline_is_in_the_time_of_the_peer();
     test_no_write_is_lost("c", "a+b");
     test_no_write_is_lost("strong", "ab");
     test_no_write_is_lost("strong", "ab");
