@@ -174,16 +174,6 @@ static bool serve_finish_op(struct edge_conn *conn, struct http_slot *slot, stru
     return slot->route->finish(&call, body) != VERDICT_FAULT;
 }
 
-/* Returns false, and sets the fault, if the client may have given up on the request. */
-static bool serve_is_in_time(struct edge *edge, const struct http_slot *slot)
-{
-    if (slot->deadline_ms == 0 || edge->wall_ms <= slot->deadline_ms)
-        return true;
-    edge_fault_set(&edge->fault, PROBLEM_REQUEST_TIMEOUT,
-                   "the request arrived after its Gossamer-Deadline", NULL);
-    return false;
-}
-
 /* The request's body is complete (or it has none): the op is ready, or refused after all. */
 static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
 {
@@ -191,7 +181,7 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
 
     conn->phase = slot->is_last ? PHASE_CLOSED : PHASE_HEAD;
     conn->since = conn->now;
-    if (!serve_is_in_time(conn->edge, slot) ||
+    if (!edge_is_in_time(conn->edge, slot) ||
         (slot->route->finish && !serve_finish_op(conn, slot, body))) {
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;

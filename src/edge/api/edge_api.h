@@ -10,6 +10,8 @@ extern const struct edge_routes edge_api_routes;
 /* --- edge_route.c */
 /* edge_call_begin decides from the head; afterwards the head is not needed any more. */
 enum edge_verdict edge_call_begin(struct edge_call *call);
+/* Returns false, and sets edge->fault, if the request's Gossamer-Deadline has passed. */
+bool edge_is_in_time(struct edge *edge, const struct http_slot *slot);
 
 /* --- edge_audit_routes.c */
 /* edge_audit_action returns the action as which a route of Gossamer's API is audited, or NULL. */

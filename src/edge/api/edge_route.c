@@ -476,13 +476,22 @@ static bool edge_route_session(struct edge_call *call)
     return true;
 }
 
-/* Only parses the header. It is checked when the body has arrived (edge_serve.c). */
+bool edge_is_in_time(struct edge *edge, const struct http_slot *slot)
+{
+    if (slot->deadline_ms == 0 || edge->wall_ms <= slot->deadline_ms)
+        return true;
+    edge_fault_set(&edge->fault, PROBLEM_REQUEST_TIMEOUT,
+                   "the request arrived after its Gossamer-Deadline", NULL);
+    return false;
+}
+
 static bool edge_route_deadline(struct edge_call *call)
 {
-    if (!call->head->seen[EDGE_FIELD_DEADLINE] ||
-        (edge_decimal(call->head->fields[EDGE_FIELD_DEADLINE], &call->slot->deadline_ms) &&
-         call->slot->deadline_ms > 0))
+    if (!call->head->seen[EDGE_FIELD_DEADLINE])
         return true;
+    if (edge_decimal(call->head->fields[EDGE_FIELD_DEADLINE], &call->slot->deadline_ms) &&
+        call->slot->deadline_ms > 0)
+        return edge_is_in_time(call->edge, call->slot);
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                           "Gossamer-Deadline must be a time in milliseconds since 1970");
     return false;

@@ -31,7 +31,7 @@ TEST(test_a_request_after_its_deadline_is_refused)
     assert_false(client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: soon\r\n"));
     assert_has(client_take(&client), " 400 ");
     assert_false(
-        client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257599999\r\n"));
+        client_ask(&client, "PUT /v1/files/app/k", "Gossamer-Deadline: 1795257599999\r\n"));
     assert_has(client_take(&client), " 408 ");
     assert_false(client_ask(&client, "PUT /v1/kv/app/k",
                             "Gossamer-Deadline: 1795257600000\r\nContent-Length: 1\r\n"));
