@@ -52,7 +52,8 @@ TEST(test_a_pause_ends_with_its_job)
 {
     struct net *net = joining();
     struct node *node = net->peers[2].node;
-    struct op op = {.kind = OP_JOBS, .jobs = {slice_text("peer-2"), JOB_MOVES_PAUSE}};
+    struct op op = {.kind = OP_JOBS,
+                    .jobs = {.peer = slice_text("peer-2"), .order = JOB_MOVES_PAUSE}};
 
     net_run(net, 12000);
     assert_int_equal(net_do(net, 0, &op)->job_count, 0);
@@ -72,7 +73,8 @@ TEST(test_an_order_for_a_peer_id_has_no_effect)
 {
     struct net *net = joining();
     char id[8];
-    struct op op = {.kind = OP_JOBS, .jobs = {slice_of(id, sizeof(id)), JOB_MOVES_PAUSE}};
+    struct op op = {.kind = OP_JOBS,
+                    .jobs = {.peer = slice_of(id, sizeof(id)), .order = JOB_MOVES_PAUSE}};
 
     field_put_hex(node_self(net->peers[2].node)->bytes, sizeof(id) / 2, id);
     assert_int_equal(net_do(net, 0, &op)->job_count, 1);
@@ -84,7 +86,8 @@ TEST(test_an_order_for_another_kind_of_job_has_no_effect)
 {
     struct net *net = joining();
     struct node *node = net->peers[2].node;
-    struct op op = {.kind = OP_JOBS, .jobs = {slice_text("peer-2"), JOB_MOVES_PAUSE}};
+    struct op op = {.kind = OP_JOBS,
+                    .jobs = {.peer = slice_text("peer-2"), .order = JOB_MOVES_PAUSE}};
 
     op.jobs.needed_kind = 1 + JOB_REFILL;
     assert_int_not_equal(net_do(net, 0, &op)->jobs[0].state, JOB_PAUSED);
