@@ -14,7 +14,8 @@
  * one claimed first; the other's look then met that claim. So two never execute. A claim ends by
  * being withdrawn for ever or by the record of its result, and by nothing else while its
  * coordinator may still act: a retry meanwhile is told 503, outcome unknown, rather than counted
- * twice. A coordinator that restarted since acts no more; its claim on a PUT or DELETE is cleared.
+ * twice. A coordinator that restarted since acts no more; its claim on a PUT or DELETE is cleared,
+ * unless that has a condition.
  *
  * A change of a key with one order has a name, which takes effect once whoever makes it. The claim
  * tells the name: whoever repeats the request when its coordinator is gone goes on under both.
@@ -55,6 +56,14 @@ static bool idempotency_is_mutex(const struct node_task *task)
 static bool idempotency_frees_space(const struct op *op)
 {
     return op->kind == OP_DELETE || (op->kind == OP_UPDATE && op->kv.update == UPDATE_REMOVE);
+}
+
+/* Returns whether a write that may have been stored can run again. With a condition, it would fail
+ * because of its own value, and report that nothing was stored. */
+static bool idempotency_is_repeatable(const struct node_task *task)
+{
+    return node_update_is_repeatable(&task->op) &&
+           (task->op.condition == 0 || idempotency_is_mutex(task));
 }
 
 /* Returns whether the reply to a write contains the new value of a CRDT. */
@@ -349,7 +358,7 @@ static void idempotency_contended(struct node *node, struct node_task *task,
     if (view->has_own && (is_left || !view->is_own_first)) {
         idempotency_withdraw(node, task, task->idempotency.claim);
         task->idempotency.claim = (struct dot){0};
-    } else if (node_update_is_repeatable(&task->op) && idempotency_is_over(node, &view->other)) {
+    } else if (idempotency_is_repeatable(task) && idempotency_is_over(node, &view->other)) {
         idempotency_withdraw(node, task, view->other_dot);
     }
     idempotency_wait(node, task, view->other.peer);
@@ -475,7 +484,7 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};
 
         idempotency_put(node, task, &left, IDEMPOTENCY_NONE);
-    } else if (node_update_is_repeatable(&task->op) || outcome->outcome == OUTCOME_NOT_STORED) {
+    } else if (idempotency_is_repeatable(task) || outcome->outcome == OUTCOME_NOT_STORED) {
         idempotency_withdraw(node, task, task->idempotency.claim);
     }
     task->idempotency.claim = (struct dot){0};

@@ -119,6 +119,25 @@ TEST(test_a_lost_coordinator_leaves_it_undecided_until_it_restarts)
     net_delete(net);
 }
 
+/* The coordinator is killed at each step in turn, also between its write and the record. */
+TEST(test_a_retried_create_is_not_refused_because_of_its_own_value)
+{
+    for (unsigned ms = 0; ms < 16; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_PUT, "k", "v", "key-1");
+
+        op.condition = CONDITION_ABSENT;
+        (void)net_ask(net, 0, &op);
+        net_run(net, ms);
+        net_kill(net, 0);
+        net_boot(net, 0);
+        net_run(net, 5000);
+        if (net_do(net, 1, &op)->status != STATUS_OK)
+            assert_int_equal(net->reply.outcome, OUTCOME_UNKNOWN);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_refused_condition_may_be_tried_again)
 {
     struct net *net = net_formed(3, 3);
