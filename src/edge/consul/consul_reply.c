@@ -3,13 +3,21 @@
 
 #include "consul_entity.h"
 
+static bool reply_is_isolated(const struct edge *edge)
+{
+    return edge->config.isolated && edge->config.isolated(edge->config.context);
+}
+
 void consul_reply_head(struct edge_answer *answer, unsigned status, uint64_t index)
 {
     edge_answer_head(answer, status);
     edge_answer_no_store(answer);
     EDGE_PUT(&answer->out, "X-Consul-Index: ");
     edge_put_number(&answer->out, index > 0 ? index : 1);
-    EDGE_PUT(&answer->out, "\r\nX-Consul-KnownLeader: true\r\nX-Consul-LastContact: 0\r\n");
+    if (reply_is_isolated(answer->edge))
+        EDGE_PUT(&answer->out, "\r\nX-Consul-KnownLeader: false\r\nX-Consul-LastContact: 0\r\n");
+    else
+        EDGE_PUT(&answer->out, "\r\nX-Consul-KnownLeader: true\r\nX-Consul-LastContact: 0\r\n");
 }
 
 void consul_reply(struct edge_answer *answer, uint64_t index, json_t *body)
@@ -31,9 +39,15 @@ bool consul_has_failed(struct edge_answer *answer, const struct result *result)
     struct edge_fault fault;
     char most[EDGE_NUMBER_TEXT];
 
-    if (result->status == STATUS_OK)
+    if (result->status != STATUS_OK)
+        edge_fault_of_result(&fault, result);
+    else if (result->kind == OP_SERVICE && consul_ask_of(answer->slot)->is_consistent &&
+             reply_is_isolated(answer->edge))
+        edge_fault_set(&fault, PROBLEM_QUORUM_UNREACHABLE,
+                       "`consistent` needs a majority of the peers, which this peer cannot reach",
+                       NULL);
+    else
         return false;
-    edge_fault_of_result(&fault, result);
     if (result->status == STATUS_OVERLOAD && answer->slot->is_stream)
         edge_fault_set(
             &fault, PROBLEM_OVERLOADED,

@@ -1,4 +1,5 @@
 /* consul_health_test.c: what a query chooses, and what it refuses. */
+#include "conn/edge_conn.h"
 #include "consul_client.h"
 
 static struct consul consul;
@@ -35,6 +36,23 @@ TEST(test_what_is_asked_for)
     consul_counts(&consul, "/v1/health/state/critical", 1);
     consul_counts(&consul, "/v1/health/node/peer-2", 2);
     consul_counts(&consul, "/v1/health/node/peer-9", 0);
+}
+
+static bool is_isolated(void *context)
+{
+    (void)context;
+    return true;
+}
+
+TEST(test_a_peer_without_a_majority_does_not_claim_to_be_current)
+{
+    consul_counts(&consul, "/v1/health/service/web?consistent", 2);
+    consul.client.edge->config.isolated = is_isolated;
+    assert_true(client_ask(&consul.client, "GET /v1/health/service/web", ""));
+    assert_has(consul_done(&consul, STATUS_OK), "X-Consul-KnownLeader: false");
+    assert_true(client_ask(&consul.client, "GET /v1/health/service/web?consistent", ""));
+    assert_has(consul_done(&consul, STATUS_OK), " 503 ");
+    consul.client.edge->config.isolated = NULL;
 }
 
 TEST(test_what_is_refused)
