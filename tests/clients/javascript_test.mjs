@@ -116,6 +116,7 @@ const tests = {
       return "a,c";
     });
     assert.equal(await store.get("list"), "a,b,c");
+    await assert.rejects(new Store("javascript", { peers }).change("list", () => "lost"), { kind: "conflict" });
     await store.change("list", (now) => `${now},d`);
     assert.equal(await new Store("javascript", { peers }).get("list"), "a,b,c,d");
   },

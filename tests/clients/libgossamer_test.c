@@ -96,11 +96,13 @@ static void test_values(struct gossamer *store)
 
 static void test_siblings(struct gossamer *store)
 {
-    struct gossamer *other = opened(all, joined, NULL);
+    struct gossamer *other = opened(all, joined, NULL), *plain = opened(all, NULL, NULL);
     char c[] = "c";
 
     assert(gossamer_put(store, "k", gossamer_text("old"), NULL) == GOSSAMER_OK);
     assert(gossamer_change(store, "k", becomes_b_after_a, other) == GOSSAMER_OK);
+    assert(gossamer_change(plain, "k", becomes, c) == GOSSAMER_REFUSED);
+    gossamer_close(plain);
     assert(holds(store, "k", "a+b"));
     assert(gossamer_change(store, "k", becomes, c) == GOSSAMER_OK && holds(other, "k", "c"));
     gossamer_close(other);

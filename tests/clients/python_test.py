@@ -63,6 +63,8 @@ class ClientTest(unittest.TestCase):
             return b"a,c"
 
         self.store.change("list", meanwhile)
+        with self.assertRaisesRegex(Error, "no `merge` is set"):
+            Store("python", PEERS).change("list", lambda _: b"lost")
         self.assertEqual(self.store.get("list"), b"a,b,c")
         self.assertEqual(dict(self.store.items("list")), {"list": b"a,b,c"})
         self.store.change("list", lambda value: (value or b"") + b",d")

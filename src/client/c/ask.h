@@ -38,6 +38,7 @@ struct answer {
     struct gossamer_bytes body;
     char context[ASK_FIELD_MAX];
     bool is_strong;    /* the key has a revision */
+    bool is_unmerged;  /* `body` is only the newest of several different values */
     bool is_unsent;    /* no connection was made */
     bool is_untrusted; /* the peer's certificate failed verification */
 };

@@ -122,6 +122,9 @@ static enum gossamer_outcome siblings_merge(struct gossamer *store, struct answe
 
     json_decref(document);
     gossamer_free(&answer->body);
+    for (unsigned i = 1; i < count && !store->options.merge; i++)
+        answer->is_unmerged |= values[i].size != values[0].size ||
+                               memcmp(values[i].data, values[0].data, values[0].size) != 0;
     if (count > 1 && store->options.merge)
         is_made = store->options.merge(store->options.context, values, count, &merged);
     else if (count > 0)
@@ -205,7 +208,11 @@ static enum gossamer_outcome store_change(struct gossamer *store, const char *ke
                       .is_first = !shown.context[0],
                       .is_once = outcome == GOSSAMER_MISSING || shown.is_strong};
 
-    if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
+    if (shown.is_unmerged) {
+        outcome = GOSSAMER_REFUSED;
+        snprintf(store->error, sizeof store->error,
+                 "the key has concurrent values, but no `merge` is set");
+    } else if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
         outcome = GOSSAMER_REFUSED;
         snprintf(store->error, sizeof store->error, "the update function returned no new value");
         if (update(context, &shown.body, &ask.body) && ask.body.data)

@@ -69,8 +69,8 @@ export class Store<Binary extends boolean = false> {
   create(key: string, value: Storable, options?: WriteOptions): Promise<boolean>;
   /**
    * Reads the value, stores update(value) and returns the new value. A concurrent write is kept as a sibling, which
-   * `merge` combines on the next read. In a strong namespace, `update` is instead called again with the concurrent
-   * value.
+   * `merge` combines on the next read. Without `merge`, a key that has siblings throws GossamerError. In a strong
+   * namespace, `update` is instead called again with the concurrent value.
    */
   change<New extends Storable>(
     key: string,

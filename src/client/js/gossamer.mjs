@@ -20,6 +20,7 @@ const BYTES_PER_MS = 256; // both grow with the size of the value
 const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
+const UNMERGED = { type: "conflict", detail: "the key has concurrent values, but no `merge` is set" };
 const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };
 
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -80,7 +81,7 @@ export class Store {
   async change(key, update, { ttl } = {}) {
     const end = Date.now() + this.patience;
     for (let pause = PAUSE_MS; ; pause = await relax(pause)) {
-      const { value, headers } = await this.#read(key);
+      const { value, headers } = await this.#read(key, true);
       const body = stored(await update(value));
       const context = headers.get("Gossamer-Context"); // older peers have none for a key that is new
       const fields = context ? { "Gossamer-Context": context } : { "If-None-Match": "*" };
@@ -171,12 +172,13 @@ export class Store {
   }
 
   /* The merged value, and the fields that it came with. */
-  async #read(key) {
+  async #read(key, mustMerge = false) {
     const path = this.#path(key, { siblings: "all" });
     const { status, headers, bytes } = await this.#ask("GET", path, { also: [300, 404] });
     if (status === 404) return { value: null, headers };
     if (status !== 300) return { value: this.#value(key, bytes), headers };
     const values = JSON.parse(text(bytes)).values.map((one) => this.#data(key, one)).filter((one) => one !== null);
+    if (mustMerge && !this.merge && new Set(values.map(String)).size > 1) throw new GossamerError(409, UNMERGED);
     return { value: values.length > 1 && this.merge ? this.merge(values) : values[0] ?? null, headers };
   }
 

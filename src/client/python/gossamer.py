@@ -45,6 +45,7 @@ QUIET_S = 25.0  # a live watch sends a heartbeat every 10 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
 MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
 OVERTAKEN = b'{"type": "precondition-failed", "detail": "every attempt lost to a concurrent write"}'
+UNMERGED = b'{"type": "conflict", "detail": "the key has concurrent values, but no `merge` is set"}'
 
 
 class Error(OSError):
@@ -153,12 +154,13 @@ class Store:
                ttl: str = "") -> bytes:
         """Reads the value, stores update(value) and returns the new value.
 
-        A concurrent write is kept as a sibling, which `merge` combines on the next read. In a
-        strong namespace, `update` is instead called again with the concurrent value.
+        A concurrent write is kept as a sibling, which `merge` combines on the next read. Without
+        `merge`, a key that has siblings raises Error. In a strong namespace, `update` is instead
+        called again with the concurrent value.
         """
         end, pause = time.monotonic() + self.patience, PAUSE_S
         while True:
-            value, shown = self._read(key)
+            value, shown = self._read(key, must_merge=True)
             made = _bytes(update(value))
             context = shown["Gossamer-Context"]  # older peers have none for a key that is new
             fields = {"Gossamer-Context": context} if context else {"If-None-Match": "*"}
@@ -354,7 +356,8 @@ class Store:
         asked = urllib.parse.urlencode({name: text for name, text in query.items() if text})
         return path + ("?" + asked if asked else "")
 
-    def _read(self, key: str) -> tuple[bytes | None, http.client.HTTPMessage]:
+    def _read(self, key: str,
+              must_merge: bool = False) -> tuple[bytes | None, http.client.HTTPMessage]:
         """The merged value, and the fields that it came with."""
         status, fields, body = self._ask("GET", self._path(key, siblings="all"), none=(300, 404))
         if status != 300:
@@ -363,6 +366,8 @@ class Store:
         live = [value for value in values if value is not None]
         if len(live) > 1 and self.merge:
             return self.merge(live), fields
+        if len(set(live)) > 1 and must_merge:
+            raise Error(409, UNMERGED)
         return (live[0] if live else None), fields
 
     def _all(self, prefix: str, known: set[str]) -> Iterator[tuple[str, bytes | None]]:
