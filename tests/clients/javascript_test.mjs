@@ -24,6 +24,10 @@ function spoil(...fates) {
 }
 
 const tests = {
+  async "a wrong route is not a missing key"() {
+    await assert.rejects(new Store("javascript", { peers: `${peers[0]}/v1` }).get("k"), { status: 404 });
+  },
+
   async "a write has a deadline in the time of the peer"() {
     const [ask, now, statuses] = [globalThis.fetch, Date.now, []];
     Date.now = () => now() - 3600000;

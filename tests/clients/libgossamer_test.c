@@ -154,6 +154,10 @@ static void test_peers(const char *peer)
 
     assert(gossamer_put(store, "k", gossamer_text("v"), NULL) == GOSSAMER_SILENT);
     gossamer_close(store);
+    snprintf(both, sizeof both, "%s/v1", peer);
+    store = opened(both, NULL, NULL);
+    assert(gossamer_delete(store, "k") == GOSSAMER_REFUSED);
+    gossamer_close(store);
     snprintf(both, sizeof both, "%s,%s", away, peer);
     store = opened(both, NULL, "new");
     assert(gossamer_put(store, "mine", gossamer_text("v"), NULL) == GOSSAMER_OK);

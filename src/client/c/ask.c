@@ -232,9 +232,15 @@ static void ask_explain(struct gossamer *store, const struct answer *answer)
     json_decref(problem);
 }
 
+static bool ask_has_text(const struct answer *answer, const char *text)
+{
+    return answer->body.data && strstr(answer->body.data, text);
+}
+
 static bool ask_is_again(long status)
 {
-    return status == 0 || status == 408 || status == 429 || (status >= 500 && status != 501);
+    return status == 0 || status == 408 || status == 429 ||
+           (status >= 500 && status != 501 && status != 507);
 }
 
 enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
@@ -256,18 +262,19 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
             return GOSSAMER_OK;
         if (answer->status != 0)
             ask_explain(store, answer);
-        /* Any other 404 comes from another server or port. */
-        if ((answer->status == 404 && answer->body.data &&
-             strstr(answer->body.data, "/problems/not-found")) ||
+        /* Any other 404 comes from a wrong address. */
+        if ((answer->status == 404 && ask_has_text(answer, "/problems/not-found") &&
+             !ask_has_text(answer, "\"there is no such route\"")) ||
             (answer->status == 412 && ask->is_first))
             return GOSSAMER_MISSING;
+        may_be_stored |= ask->method && !answer->is_unsent && answer->status / 100 != 4 &&
+                         !ask_has_text(answer, "\"outcome\":\"not-stored\"");
         gossamer_free(&answer->body);
         if (!ask_is_again(answer->status))
             return may_be_stored ? GOSSAMER_SILENT : GOSSAMER_REFUSED;
         untrusted = answer->is_untrusted ? untrusted + 1 : 0;
         if (untrusted == store->peer_count || !ask_is_patient(&patience))
             return GOSSAMER_SILENT;
-        may_be_stored |= ask->method && !answer->is_unsent && answer->status / 100 != 4;
         store->at = (store->at + 1) % store->peer_count;
         if (tries % store->peer_count == 0)
             ask_rest(&patience);

@@ -272,7 +272,8 @@ export class Store {
         status = answer.status;
         this.seen &&= answer.headers.get("Gossamer-Session") ?? this.seen;
         if (status > 300) problem = problemOf(bytes);
-        const isForeign = status === 404 && problem.type !== "/problems/not-found"; // from another server or port
+        const isForeign = // the address is wrong
+          status === 404 && (problem.type !== "/problems/not-found" || problem.detail === "there is no such route");
         if (status < 300 || (also.includes(status) && !isForeign)) return { status, headers: answer.headers, bytes };
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
