@@ -173,6 +173,19 @@ static void space_end_snapshots(struct node *node, struct slice ns)
         node_snapshots_end(node);
 }
 
+/* If the holder of the lock stored a move first and was then cut off or killed, the move would take
+ * effect on its return, when the namespace is no longer empty. So other peers store it first. */
+static enum status space_publish(struct node *node, const struct op *op,
+                                 const struct space_settings *settings)
+{
+    bool is_deleted = op->kind == OP_SPACE_DELETE;
+
+    return node_nslock_is_shared(node, op->lock) &&
+                   node_space_moves(node, op->ns, settings, is_deleted)
+               ? node_space_propose(node, op->ns, settings, is_deleted)
+               : node_space_write(node, op->ns, settings, is_deleted);
+}
+
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
  * the namespace would have to be empty. */
 static enum status space_store(struct node *node, const struct op *op, bool is_empty)
@@ -194,7 +207,7 @@ static enum status space_store(struct node *node, const struct op *op, bool is_e
         node_policy_restart(node, op->ns); /* its rows get another place or another meaning */
         space_end_snapshots(node, op->ns);
     }
-    status = node_space_write(node, op->ns, &plan.settings, false);
+    status = space_publish(node, op, &plan.settings);
     if (status == STATUS_OK && plan.resize.replicas > 0) {
         node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, plan.resize.class),
                    plan.resize.replicas, 0);
@@ -317,7 +330,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
             (void)node_policy_set(node, op->ns, 0, 0);
             space_end_snapshots(node, op->ns);
         }
-        status = is_empty ? node_space_write(node, op->ns, &none, true) : STATUS_CONFLICT;
+        status = is_empty ? space_publish(node, op, &none) : STATUS_CONFLICT;
     } else {
         task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
         status = space_store(node, op, is_empty);
@@ -351,6 +364,14 @@ static bool space_keeps_history(const struct node *node, const struct op *op)
            !(op->space.has_history && op->space.history_ms == 0);
 }
 
+/* Returns whether settings that this peer has proposed have not come back yet. */
+static bool space_is_pending(struct node *node, const struct op *op)
+{
+    return op->kind == OP_SPACE_PUT
+               ? space_needs_listing(node, op)
+               : node_space_moves(node, op->ns, &(struct space_settings){0}, true);
+}
+
 void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
     bool is_empty = done->item_count == 0 && !space_keeps_history(node, &task->op);
@@ -358,7 +379,10 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
 
     if (node_list_repeats(node, task, status))
         return;
-    if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
+    if (status == STATUS_OK && task->list.is_set && task->op.lock &&
+        space_is_pending(node, &task->op)) {
+        node_task_pause(node, task);
+    } else if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
         space_end(node, task, status);
     } else if (is_empty && !task->op.lock && !task->op.space.is_dry_run &&
                node_nslock_check(node, &task->op) == STATUS_OK) {

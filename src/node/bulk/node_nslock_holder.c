@@ -58,6 +58,16 @@ bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8)
     return peer && peer->is_member;
 }
 
+bool node_nslock_is_shared(struct node *node, uint64_t id)
+{
+    const struct nslock_holder *holder = node_nslock_find(node, id);
+
+    for (uint32_t i = 0; holder && i < holder->peer_count; i++)
+        if (holder->peers[i].is_member && holder->peers[i].id8 != node->self)
+            return true;
+    return false;
+}
+
 void node_nslock_listed(struct node *node, const struct node_task *child,
                         const struct quorum_output *done)
 {

@@ -133,6 +133,16 @@ static void space_changed(struct node *node, const struct space_record *record)
     node->above->spaces_changed(node);
 }
 
+static struct message space_message(struct node *node, const struct space_record *record)
+{
+    struct writer out = effects_writer(node->fx, NAMESPACE_RECORD_SIZE_MAX);
+    struct message message = {.kind = MESSAGE_NAMESPACE};
+
+    if (wire_space_encode(record, &out) == STATUS_OK)
+        message.namespace.record = writer_done(&out);
+    return message;
+}
+
 void node_space_received(struct node *node, struct slice bytes)
 {
     struct space_record record;
@@ -147,18 +157,17 @@ void node_space_received(struct node *node, struct slice bytes)
     if (record.replicas_stamp > CRDT_STAMP_MAX)
         return;
     crdt_clock_observe(&node->clock, node->wall_ms, record.replicas_stamp);
-    if (place_spaces_merge(node->spaces, &record) == STATUS_OK)
-        space_changed(node, &record);
-}
+    if (place_spaces_merge(node->spaces, &record) != STATUS_OK)
+        return;
+    space_changed(node, &record);
+    if (!node->nslocks || record.replicas_stamp != record.stamp)
+        return;
+    node_persist(node); /* it may be a proposal, which its author adopts only now */
+    if (record.by != node->self) {
+        struct message message = space_message(node, &record);
 
-static struct message space_message(struct node *node, const struct space_record *record)
-{
-    struct writer out = effects_writer(node->fx, NAMESPACE_RECORD_SIZE_MAX);
-    struct message message = {.kind = MESSAGE_NAMESPACE};
-
-    if (wire_space_encode(record, &out) == STATUS_OK)
-        message.namespace.record = writer_done(&out);
-    return message;
+        (void)node_send_plain(node, record.by, &message);
+    }
 }
 
 bool node_space_moves(const struct node *node, struct slice name,
@@ -190,20 +199,16 @@ static void space_keep(struct space_record *record, const struct space_record *k
     }
 }
 
-enum status node_space_write(struct node *node, struct slice name,
-                             const struct space_settings *settings, bool is_deleted)
+static struct space_record space_record_new(struct node *node, struct slice name,
+                                            const struct space_settings *settings, bool is_deleted)
 {
     const struct space_record *known = place_spaces_find(node->spaces, name);
     struct space_record record = {.name_size = (uint8_t)name.size,
                                   .is_deleted = is_deleted,
                                   .settings = *settings,
                                   .by = node->self};
-    struct message message;
-    enum status status;
 
     ensure(name.size <= NS_SIZE_MAX);
-    if (!is_deleted && !place_spaces_has_room(node->spaces, name))
-        return STATUS_FULL;
     memcpy(record.name, name.data, name.size);
     record.stamp = crdt_clock_next(&node->clock, node->wall_ms, known ? known->stamp : 0);
     if (node_space_moves(node, name, settings, is_deleted))
@@ -212,12 +217,34 @@ enum status node_space_write(struct node *node, struct slice name,
         record.replicas_stamp = known->replicas_stamp; /* said again */
     if (record.replicas_stamp && !is_deleted)
         space_keep(&record, known);
-    status = place_spaces_merge(node->spaces, &record);
+    return record;
+}
+
+enum status node_space_propose(struct node *node, struct slice name,
+                               const struct space_settings *settings, bool is_deleted)
+{
+    struct space_record record = space_record_new(node, name, settings, is_deleted);
+    struct message message = space_message(node, &record);
+
+    if (!is_deleted && !place_spaces_has_room(node->spaces, name))
+        return STATUS_FULL;
+    node_send_all(node, &message);
+    return STATUS_OK;
+}
+
+enum status node_space_write(struct node *node, struct slice name,
+                             const struct space_settings *settings, bool is_deleted)
+{
+    struct space_record record = space_record_new(node, name, settings, is_deleted);
+    struct message message = space_message(node, &record);
+    enum status status = is_deleted || place_spaces_has_room(node->spaces, name)
+                             ? place_spaces_merge(node->spaces, &record)
+                             : STATUS_FULL;
+
     if (status != STATUS_OK)
         return status;
     space_changed(node, &record);
     node_persist(node);
-    message = space_message(node, &record);
     node_send_all(node, &message);
     return STATUS_OK;
 }

@@ -131,6 +131,30 @@ TEST(test_Q8_concurrent_changes_do_not_undo_each_other)
     }
 }
 
+/* The holder of the lock is cut off at each step of a move in turn. */
+TEST(test_Q8_a_failed_move_does_not_take_effect_later)
+{
+    struct op move = {.kind = OP_SPACE_PUT,
+                      .ns = slice_text("new"),
+                      .space.settings = {.set = SPACE_REPLICAS, .replicas = 1}};
+
+    for (unsigned ms = 0; ms < 14; ms++) {
+        struct net *net = net_formed(3, 3);
+        uint8_t replicas;
+
+        (void)net_ask(net, 0, &move);
+        net_run(net, ms);
+        net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
+        net_run(net, 4000);
+        replicas = holds(net, 1, "new").replicas;
+        memset(net->cut, 0, sizeof(net->cut));
+        net_run(net, 20000);
+        for (unsigned i = 0; i < 3; i++)
+            assert_int_equal(holds(net, i, "new").replicas, replicas);
+        net_delete(net);
+    }
+}
+
 TEST(test_settings_outlive_the_process)
 {
     struct net *net = net_formed(1, 3);
