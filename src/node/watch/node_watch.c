@@ -66,6 +66,9 @@ struct result *node_watch_say(struct node *node, struct node_watch *watch, enum 
     static const struct op op = {.kind = OP_WATCH};
     struct result *result = node_reply_client(node, &op, watch->ticket, &outcome);
 
+    /* The client's next listing may lack what was reported, so later notices must count as new. */
+    if (event == WATCH_RESET && watch->told)
+        memset(watch->told, 0, watch->told_max * sizeof(*watch->told));
     result->watch.event = event; /* which a watch of our own looks at now */
     node_watch_said(node, watch, result);
     metric_add(&node->metrics, METRIC_WATCH_RESETS, event == WATCH_RESET);

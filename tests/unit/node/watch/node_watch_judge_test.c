@@ -43,6 +43,25 @@ TEST(test_the_second_to_restart_costs_a_reset)
     net_delete(net);
 }
 
+/* The listing after a reset may use a replica that gets the value only later. */
+TEST(test_a_value_is_reported_again_after_a_reset)
+{
+    struct net *net = net_formed(3, 3);
+    ticket asker = watch_ready(net, 0, &watch_all);
+
+    net->peers[2].is_full = true;
+    assert_int_equal(net_put(net, 0, "a", "1")->status, STATUS_OK);
+    watch_run(net, 0, asker, 100);
+    net->peers[1].sleeps_until = net->peers[2].sleeps_until = net->now + INSTANT_S(6);
+    watch_run(net, 0, asker, 12000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, "a"), 1);
+    net->peers[2].is_full = false;
+    watch_run(net, 0, asker, 60000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, "a"), 2);
+    net_delete(net);
+}
+
 TEST(test_nothing_is_promised_without_a_quorum)
 {
     struct net *net = net_formed(3, 3);
