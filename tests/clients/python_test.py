@@ -104,6 +104,18 @@ class ClientTest(unittest.TestCase):
                     store.change("python/once", lambda now: (now or b"") + b"x")
                 self.assertEqual(store.get("python/once"), wanted)
 
+    def test_a_retry_does_not_undo_another_write_to_a_strong_key(self) -> None:
+        store, key = Store("strong", PEERS), "python/twice"
+
+        def meanwhile() -> None:
+            Store._next_peer(store)
+            Store("strong", PEERS).put(key, "theirs")
+
+        for call in (lambda: store.put(key, "mine"), lambda: store.delete(key)):
+            with spoiled("lost"), mock.patch.object(store, "_next_peer", meanwhile):
+                call()
+            self.assertEqual(store.get(key), b"theirs")
+
     def test_what_may_be_stored_is_not_called_not_stored(self) -> None:
         for fates in (("lost", "409"), ("502", "409"), ("501",)):
             with spoiled(*fates), self.assertRaises(Error) as caught:

@@ -174,7 +174,9 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     char url[ASK_URL_MAX], deadline[24];
     long extra_ms = (long)(ask->body.size / BYTES_PER_MS);
     CURL *curl = store->curl;
-    struct curl_slist *fields = ask_field(ask_fields(store, ask), "Idempotency-Key", once);
+    struct curl_slist *fields =
+        ask_field(ask_fields(store, ask),
+                  ask->is_once ? "Idempotency-Key" : "Gossamer-Strong-Idempotency-Key", once);
     CURLcode code = CURLE_URL_MALFORMAT;
     struct curl_header *found;
     time_t date;
@@ -252,7 +254,7 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
     unsigned untrusted = 0;     /* consecutive certificate errors; waiting does not fix those */
     char number[40] = "";
 
-    if (ask->is_once && getrandom(once, sizeof once, 0) == sizeof once)
+    if (ask->method && getrandom(once, sizeof once, 0) == sizeof once)
         snprintf(number, sizeof number, "%016llx%016llx", (unsigned long long)once[0],
                  (unsigned long long)once[1]);
     for (unsigned tries = 1;; tries++) {

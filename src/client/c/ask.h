@@ -28,7 +28,7 @@ struct ask {
     const char *query;  /* escaped, without the question mark */
     const char *ttl;
     const char *context; /* what a write replaces */
-    bool is_once;        /* takes effect once, however often it is repeated */
+    bool is_once;        /* takes effect once, even in an eventual namespace */
     bool is_first;       /* only if there is no value */
     struct gossamer_bytes body;
 };

@@ -23,6 +23,7 @@ const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate tha
 const UNMERGED = { type: "conflict", detail: "the key has concurrent values, but no `merge` is set" };
 const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };
 
+const onceIfStrong = () => ({ "Gossamer-Strong-Idempotency-Key": number() });
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 /* Sleeps about so long, and returns the next pause. */
 const relax = (pause) => sleep(pause * (0.5 + Math.random() / 2)).then(() => Math.min(2 * pause, PAUSE_MAX_MS));
@@ -69,7 +70,7 @@ export class Store {
   }
 
   async put(key, value, { ttl } = {}) {
-    await this.#ask("PUT", this.#path(key, { ttl }), { body: stored(value) });
+    await this.#ask("PUT", this.#path(key, { ttl }), { body: stored(value), fields: onceIfStrong() });
   }
 
   async create(key, value, { ttl } = {}) {
@@ -95,7 +96,7 @@ export class Store {
   }
 
   async delete(key) {
-    await this.#ask("DELETE", this.#path(key), { also: [404] });
+    await this.#ask("DELETE", this.#path(key), { fields: onceIfStrong(), also: [404] });
   }
 
   async add(key, amount = 1) {

@@ -44,6 +44,7 @@ BYTES_PER_S = 256 * 1024  # both grow with the size of the value
 QUIET_S = 25.0  # a live watch sends a heartbeat every 10 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
 MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
+ONCE_IF_STRONG = "Gossamer-Strong-Idempotency-Key"
 OVERTAKEN = b'{"type": "precondition-failed", "detail": "every attempt lost to a concurrent write"}'
 UNMERGED = b'{"type": "conflict", "detail": "the key has concurrent values, but no `merge` is set"}'
 
@@ -142,7 +143,7 @@ class Store:
 
     def put(self, key: str, value: str | bytes, ttl: str = "") -> None:
         """Stores a value, replacing any existing one. It expires after `ttl`, such as "30m"."""
-        self._write("PUT", self._path(key, ttl=ttl), value)
+        self._write("PUT", self._path(key, ttl=ttl), value, {ONCE_IF_STRONG: str(uuid.uuid4())})
 
     def create(self, key: str, value: str | bytes, ttl: str = "") -> bool:
         """Stores a value if the key does not exist, and returns whether it did. Concurrent calls
@@ -177,7 +178,7 @@ class Store:
 
     def delete(self, key: str) -> None:
         """Deletes a key. It is not an error if the key does not exist."""
-        self._write("DELETE", self._path(key), b"", {}, (404,))
+        self._write("DELETE", self._path(key), b"", {ONCE_IF_STRONG: str(uuid.uuid4())}, (404,))
 
     def add(self, key: str, amount: int = 1) -> int:
         """Adds to a counter exactly once, and returns the value that this addition produced."""

@@ -536,13 +536,27 @@ static bool edge_route_conditions(struct edge_call *call)
     return true;
 }
 
+/* Returns the header that has the request's idempotency key. */
+static enum edge_field edge_route_idempotency_field(const struct edge_call *call)
+{
+    const struct edge_config *config = &call->edge->config;
+
+    return call->head->seen[EDGE_FIELD_STRONG_IDEMPOTENCY_KEY] &&
+                   !call->head->seen[EDGE_FIELD_IDEMPOTENCY_KEY] &&
+                   edge_words_have(KEY_ROUTES, slice_text(call->route->pattern)) &&
+                   config->ordered && config->ordered(config->context, call->parts[0])
+               ? EDGE_FIELD_STRONG_IDEMPOTENCY_KEY
+               : EDGE_FIELD_IDEMPOTENCY_KEY;
+}
+
 /* A write that is to take effect once however often it is sent. Reads are harmless anyway. */
 static bool edge_route_idempotency(struct edge_call *call)
 {
-    struct slice key = call->head->fields[EDGE_FIELD_IDEMPOTENCY_KEY];
+    enum edge_field field = edge_route_idempotency_field(call);
+    struct slice key = call->head->fields[field];
     bool is_good = key.size >= 1 && key.size <= IDEMPOTENCY_SIZE_MAX;
 
-    if (!call->head->seen[EDGE_FIELD_IDEMPOTENCY_KEY] || (call->head->method & EDGE_SAFE))
+    if (!call->head->seen[field] || (call->head->method & EDGE_SAFE))
         return true;
     for (size_t i = 0; i < key.size; i++)
         is_good = is_good && key.data[i] > 0x20 && key.data[i] < 0x7f;

@@ -49,6 +49,7 @@ enum edge_method {
     EDGE_FIELD(CONTEXT, "gossamer-context", false)                                                 \
     EDGE_FIELD(SESSION, "gossamer-session", false)                                                 \
     EDGE_FIELD(IDEMPOTENCY_KEY, "idempotency-key", false)                                          \
+    EDGE_FIELD(STRONG_IDEMPOTENCY_KEY, "gossamer-strong-idempotency-key", false)                   \
     EDGE_FIELD(DEADLINE, "gossamer-deadline", false)                                               \
     EDGE_FIELD(BALANCE, "gossamer-balance", false)                                                 \
     EDGE_FIELD(IF_FENCE, "if-fence", false)                                                        \

@@ -42,6 +42,19 @@ TEST(test_a_request_after_its_deadline_is_refused)
     client_close(&client);
 }
 
+TEST(test_an_idempotency_key_may_apply_only_to_strong_keys)
+{
+    static const char field[] = "Gossamer-Strong-Idempotency-Key: a\r\n";
+    struct client client;
+
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "DELETE /v1/kv/strong/k", field));
+    assert_int_equal(client.op.idempotency.size, 1);
+    assert_true(client_ask(&client, "DELETE /v1/kv/app/k", field));
+    assert_int_equal(client.op.idempotency.size, 0);
+    client_close(&client);
+}
+
 TEST(test_methods)
 {
     expect("POST /v1/kv/app/k", " 405 ", "Allow: GET, HEAD, PUT, DELETE, OPTIONS\r\n");
