@@ -473,3 +473,19 @@ int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct 
 {
     return cli_ask_json(cli, &(struct cli_request){.method = "GET", .path = path}, json, reply);
 }
+
+int cli_ask_with_json(const struct cli *cli, const char *method, const char *path,
+                      const json_t *body, struct cli_reply *reply)
+{
+    struct cli_request request = {.method = method, .path = path, .type = "application/json"};
+    char *text = json_dumps(body, JSON_COMPACT);
+    int code;
+
+    *reply = (struct cli_reply){0};
+    if (!text)
+        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    request.body = slice_text(text);
+    code = cli_ask(cli, &request, reply);
+    free(text);
+    return code;
+}

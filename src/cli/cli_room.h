@@ -291,6 +291,9 @@ const char *cli_patience(const struct cli *cli, char mark, char room[CLI_PATIENC
 /* cli_ask sends one request to the first address that takes connections. CLI_DONE for any reply;
  * else told already. */
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply);
+/* cli_ask_with_json is cli_ask for a request with a JSON body. */
+int cli_ask_with_json(const struct cli *cli, const char *method, const char *path,
+                      const json_t *body, struct cli_reply *reply);
 /* cli_ask_at sends one request to one peer and prints nothing. The caller closes `reply`. */
 CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
                     const struct cli_peer *peer, struct cli_reply *reply);
@@ -388,6 +391,10 @@ int cli_consent_known(const struct cli *cli, bool is_old);
 int cli_space_path(const char *name, char path[CLI_URL_MAX]);
 /* cli_space_own makes an object of what a namespace, shown by /v1/namespaces, sets itself. */
 json_t *cli_space_own(const json_t *shown);
+/* cli_space_patch changes the settings that `patch` names; null resets one. If the peer is older or
+ * has no quorum, it reads all settings and replaces them. The caller checks and closes `reply`. */
+int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool is_forced,
+                    struct cli_reply *reply);
 
 /* --- which namespaces there are (cli_census.c) */
 

@@ -25,14 +25,9 @@ const describe = (space) =>
       `${space.history_since ? `, reaches back to ${moment(space.history_since)},` : ""} and uses about ` +
       `${bytes(space.history_used_bytes)}${space.history_bytes ? ` of ${bytes(space.history_bytes)}` : ""}.`;
 
-/* A PUT resets the settings that it omits, so those of the namespace are read again and sent along. */
 async function saveSettings(ns, fields) {
-  const space = await spaceOf(ns),
-    own = Object.fromEntries(space.set.map((name) => [name, space[name] ?? "none"])),
-    history = fields.get("history").trim();
-  delete own.replicas; /* it stays as it is, even while it is changing */
-  await change("PUT", spacePath(ns), {
-    ...own,
+  const history = fields.get("history").trim();
+  await change("PATCH", spacePath(ns), {
     history,
     history_bytes: history === "off" ? 0 : Number(fields.get("bytes")),
   });

@@ -217,7 +217,11 @@ def strong(call: Checker) -> None:
     for target in ("", "?sizes=true", "/brief"):
         call("GET /v1/namespaces" + target)
     call("PUT /v1/namespaces/brief?dry_run=true", {"ttl": "2h"})
+    call("PATCH /v1/namespaces/brief?dry_run=true", {"ttl": "2h"})
+    assert call("PATCH /v1/namespaces/brief", {"ttl": "2h"})["set"] == ["ttl", "quota_bytes"]
+    assert call("PATCH /v1/namespaces/brief", {"quota_bytes": None})["set"] == ["ttl"]
     call("DELETE /v1/namespaces/brief")
+    call("PATCH /v1/namespaces/brief", {"sloppy": True})
     call("PUT /v1/namespaces/kept", {"history": "1h", "history_bytes": 1 << 30})
     call("PUT /v1/kv/kept/k?ttl=1h", "v", Content_Type="text/plain")
     call("DELETE /v1/kv/kept/k")

@@ -5,7 +5,8 @@
  *   L11  what was acknowledged is shown after heal, what was refused is not, and a counter holds
  *        each count that was acknowledged once
  *   Q8   `conflict=strong` and `replicas` both hold after heal if they were acknowledged, although
- *        two operators set them at the same time (in even seeds, which have the namespace lock)
+ *        two operators set them at the same time (in even seeds, which have the namespace lock).
+ *        In every fourth seed, they send patches, and two more operators set `ttl` and `sloppy`.
  *
  * Whether a namespace is strong in the end does not matter for that: one that was not empty, or
  * whose change failed, is not. Draws are of a generator of its own. */
@@ -33,7 +34,7 @@ struct early_client {
     ticket ticket; /* 0: it asks nothing */
     uint32_t node, boot, space, key;
     bool is_last;
-    uint8_t setting; /* SPACE_CONFLICT or SPACE_REPLICAS, if the request sets one */
+    uint8_t setting; /* the SPACE_* bit of the setting that the request changes, if any */
 };
 
 struct sim_early {
@@ -97,9 +98,13 @@ static void early_ask(struct sim *sim, struct early_client *client, struct sim_n
 static void early_change(struct sim *sim, struct early_client *client, struct sim_node *peer,
                          struct space_settings settings)
 {
+    struct op op = {.kind = OP_SPACE_PUT, .space.settings = settings};
+
     *client =
         (struct early_client){.space = sim->early->count - 1, .key = KEYS, .setting = settings.set};
-    early_ask(sim, client, peer, &(struct op){.kind = OP_SPACE_PUT, .space.settings = settings});
+    op.space.is_patch = sim->seed % 4 == 0;
+    op.space.changes = op.space.is_patch ? settings.set : 0;
+    early_ask(sim, client, peer, &op);
 }
 
 /* One more namespace becomes strong. */
@@ -117,6 +122,12 @@ static void early_set(struct sim *sim, struct early_client *client, struct sim_n
         (peer = sim_awake_peer(sim, &early->rng)))
         early_change(sim, early->clients, peer,
                      (struct space_settings){.set = SPACE_REPLICAS, .replicas = REPLICAS});
+    for (unsigned i = 1; sim->seed % 4 == 0 && i <= 2; i++)
+        if (!early->clients[i].ticket && (peer = sim_awake_peer(sim, &early->rng)))
+            early_change(sim, &early->clients[i], peer,
+                         i == 1
+                             ? (struct space_settings){.set = SPACE_TTL}
+                             : (struct space_settings){.set = SPACE_SLOPPY, .sloppy = SLOPPY_NO});
 }
 
 static void early_write(struct sim *sim, struct early_client *client, struct sim_node *peer)

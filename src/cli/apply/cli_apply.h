@@ -46,9 +46,6 @@ int cli_apply_fail(const struct apply *apply, unsigned line, const char *format,
 unsigned cli_apply_line(const struct apply_entry *entry, const char *field);
 /* cli_apply_text returns a field as it was written. NULL: it is absent, or a list or mapping. */
 const char *cli_apply_text(const struct apply_entry *entry, const char *field);
-/* cli_apply_put sends `body` to `path`. The caller closes `reply` and checks its status. */
-int cli_apply_put(const struct apply *apply, const char *path, const json_t *body,
-                  struct cli_reply *reply);
 /* cli_apply_validate has the peer validate the entry's fields as the body of a PUT to `path`, and
  * gives them the types that it accepts. `shown` receives the response; free it with json_decref. */
 int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, const char *path,

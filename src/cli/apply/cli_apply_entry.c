@@ -62,22 +62,6 @@ const char *cli_apply_text(const struct apply_entry *entry, const char *field)
     return text ? text : json_string_value(json_object_get(entry->fallbacks, field));
 }
 
-int cli_apply_put(const struct apply *apply, const char *path, const json_t *body,
-                  struct cli_reply *reply)
-{
-    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
-    char *text = json_dumps(body, JSON_COMPACT);
-    int code;
-
-    *reply = (struct cli_reply){0};
-    if (!text)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    request.body = slice_text(text);
-    code = cli_ask(apply->cli, &request, reply);
-    free(text);
-    return code;
-}
-
 /* Returns the field whose name is the first quoted word of the peer's message, or NULL. */
 static const char *validate_field(const struct apply_entry *entry, const char *detail)
 {
@@ -134,7 +118,7 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
         struct cli_reply reply;
         json_t *json;
 
-        code = cli_apply_put(apply, url, entry->fields, &reply);
+        code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
         json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
         is_valid = code == CLI_DONE && reply.status < 300;
         if (is_valid)

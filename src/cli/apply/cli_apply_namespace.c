@@ -137,26 +137,19 @@ int cli_apply_namespace_plan(const struct apply *apply, struct apply_entry *entr
     return namespace_check(apply, entry);
 }
 
-/* A PUT keeps the two settings of the history unless it names them. */
 int cli_apply_namespace_run(const struct apply *apply, const struct apply_entry *entry)
 {
     char path[CLI_URL_MAX];
-    json_t *body = json_copy(entry->after);
     struct cli_reply reply = {0};
     int code = cli_space_path(entry->name, path);
 
-    if (json_object_get(entry->before, "history") && !json_object_get(body, "history"))
-        (void)json_object_set_new(body, "history", json_string("off"));
-    else if (json_object_get(entry->before, "history_bytes") &&
-             !json_object_get(body, "history_bytes"))
-        (void)json_object_set_new(body, "history_bytes", json_integer(0));
-    code = code == CLI_DONE ? cli_apply_put(apply, path, body, &reply) : code;
+    code =
+        code == CLI_DONE ? cli_space_patch(apply->cli, path, entry->fields, false, &reply) : code;
     if (code == CLI_DONE && reply.status >= 300)
         code = cli_problem(apply->cli, &reply);
     if (reply.status == 409 && memmem(reply.body.data, reply.body.size, "force=true", 10))
         fprintf(stderr, "note: make this change with `gossamer namespaces set %s replicas=%lld`\n",
-                entry->name, json_integer_value(json_object_get(body, "replicas")));
+                entry->name, json_integer_value(json_object_get(entry->after, "replicas")));
     cli_reply_close(&reply);
-    json_decref(body);
     return code;
 }

@@ -208,7 +208,7 @@ int cli_apply_route_put(const struct apply *apply, const struct apply_entry *ent
     int code;
 
     route_url(entry->id, url);
-    code = cli_apply_put(apply, url, entry->fields, &reply);
+    code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
     if (code == CLI_DONE && reply.status >= 300)
         code = cli_problem(apply->cli, &reply);
     cli_reply_close(&reply);

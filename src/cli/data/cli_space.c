@@ -1,5 +1,4 @@
-/* cli_space.c: settings of namespaces. `set` changes what it names and keeps the rest: it reads
- * what the namespace sets, changes that, and writes it back whole. */
+/* cli_space.c: settings of namespaces. `set` changes those that it names, and keeps the rest. */
 #include "cli_room.h"
 
 #include <stdio.h>
@@ -252,7 +251,7 @@ json_t *cli_space_own(const json_t *shown)
     return own;
 }
 
-/* NAME=VALUE; the value "default" gives the setting up. */
+/* Adds NAME=VALUE to a patch. The value "default" resets the setting. */
 static bool space_change(json_t *own, const char *word)
 {
     const char *mark = strchr(word, '=');
@@ -263,12 +262,8 @@ static bool space_change(json_t *own, const char *word)
         return false;
     memcpy(name, word, (size_t)(mark - word));
     name[mark - word] = 0;
-    if (strcmp(name, "history") == 0) /* the peer keeps these two if they are left out */
-        json_object_set_new(own, name, json_string(strcmp(mark + 1, "default") ? mark + 1 : "off"));
-    else if (strcmp(name, "history_bytes") == 0 && strcmp(mark + 1, "default") == 0)
-        json_object_set_new(own, name, json_integer(0));
-    else if (strcmp(mark + 1, "default") == 0)
-        json_object_del(own, name);
+    if (strcmp(mark + 1, "default") == 0)
+        json_object_set_new(own, name, json_null());
     else if (strcmp(mark + 1, "true") == 0 || strcmp(mark + 1, "false") == 0)
         json_object_set_new(own, name, json_boolean(mark[1] == 't'));
     else if (cli_number(mark + 1, NUMBER_MAX, &number) ||
@@ -280,7 +275,7 @@ static bool space_change(json_t *own, const char *word)
 }
 
 /* Reads the settings as they are. CLI_DONE also when there are none. */
-static int space_read(struct cli *cli, const char *path, json_t **own)
+static int space_read(const struct cli *cli, const char *path, json_t **own)
 {
     struct cli_request request = {.method = "GET", .path = path};
     struct cli_reply reply;
@@ -294,6 +289,52 @@ static int space_read(struct cli *cli, const char *path, json_t **own)
     *own = code == CLI_DONE ? cli_space_own(shown) : NULL;
     json_decref(shown);
     cli_reply_close(&reply);
+    return code;
+}
+
+/* Applies a patch to the body of a PUT, in which null would keep the settings of the history. */
+static void space_merge(json_t *own, json_t *patch)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(patch, name, value)
+    {
+        if (!json_is_null(value))
+            json_object_set(own, name, value);
+        else if (strcmp(name, "history") == 0)
+            json_object_set_new(own, name, json_string("off"));
+        else if (strcmp(name, "history_bytes") == 0)
+            json_object_set_new(own, name, json_integer(0));
+        else
+            json_object_del(own, name);
+    }
+}
+
+int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool is_forced,
+                    struct cli_reply *reply)
+{
+    char url[CLI_URL_MAX + 16];
+    bool lacks_quorum;
+    json_t *own;
+    int code;
+
+    (void)snprintf(url, sizeof(url), "%s%s", path, is_forced ? "?force=true" : "");
+    code = cli_ask_with_json(cli, "PATCH", url, patch, reply);
+    lacks_quorum = reply->status == 503;
+    if (code != CLI_DONE || !(lacks_quorum || reply->status == 405 || reply->status == 501))
+        return code;
+    code = space_read(cli, path, &own);
+    if (code != CLI_DONE)
+        return code;
+    space_merge(own, patch);
+    cli_reply_close(reply);
+    code = cli_ask_with_json(cli, "PUT", url, own, reply);
+    if (code == CLI_DONE && reply->status < 300 && lacks_quorum)
+        fputs("warning: no majority confirmed this change, so it may undo changes that were made "
+              "at unreachable peers\n",
+              stderr);
+    json_decref(own);
     return code;
 }
 
@@ -315,21 +356,19 @@ static int space_confirm(const struct cli *cli, const char *detail)
 }
 
 /* Sends the settings, and once more with force=true if that is needed and confirmed. */
-static int space_put(const struct cli *cli, struct cli_request request, struct cli_reply *reply)
+static int space_put(const struct cli *cli, const char *path, json_t *patch,
+                     struct cli_reply *reply)
 {
-    char path[CLI_URL_MAX + 16];
-    int code = cli_ask(cli, &request, reply);
+    int code = cli_space_patch(cli, path, patch, false, reply);
     json_t *problem = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
     const char *hint = json_string_value(json_object_get(problem, "hint"));
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     if (code == CLI_DONE && reply->status == 409 && detail && hint && strstr(hint, "force=true")) {
         code = space_confirm(cli, detail);
-        (void)snprintf(path, sizeof(path), "%s?force=true", request.path);
-        request.path = path;
         if (code == CLI_DONE) {
             cli_reply_close(reply);
-            code = cli_ask(cli, &request, reply);
+            code = cli_space_patch(cli, path, patch, true, reply);
         } else if (cli->is_json) {
             (void)cli_put_body(reply);
         }
@@ -338,11 +377,11 @@ static int space_put(const struct cli *cli, struct cli_request request, struct c
     return code == CLI_DONE && reply->status >= 400 ? cli_problem(cli, reply) : code;
 }
 
-static int space_send(const struct cli *cli, const struct cli_request *request)
+static int space_send(const struct cli *cli, const char *path, json_t *patch)
 {
     char done[CLI_SAY_MAX];
     struct cli_reply reply;
-    int code = space_put(cli, *request, &reply);
+    int code = space_put(cli, path, patch, &reply);
     json_t *shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
 
     snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
@@ -358,23 +397,15 @@ static int space_send(const struct cli *cli, const struct cli_request *request)
 int cli_space_set(struct cli *cli)
 {
     char path[CLI_URL_MAX];
-    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
-    json_t *own = NULL;
-    char *text;
+    json_t *patch = json_object();
     int code = cli_space_path(cli->arguments[0], path);
 
-    if (code == CLI_DONE)
-        code = space_read(cli, path, &own);
     for (unsigned i = 1; code == CLI_DONE && i < cli->argument_count; i++)
-        if (!space_change(own, cli->arguments[i]))
+        if (!space_change(patch, cli->arguments[i]))
             code = cli_fail(CLI_USAGE, cli->command->example, "expected NAME=VALUE, got \"%s\"",
                             cli->arguments[i]);
-    text = own ? json_dumps(own, JSON_COMPACT) : NULL;
-    if (code == CLI_DONE && text) {
-        request.body = slice_text(text);
-        code = space_send(cli, &request);
-    }
-    free(text);
-    json_decref(own);
+    if (code == CLI_DONE)
+        code = space_send(cli, path, patch);
+    json_decref(patch);
     return code;
 }

@@ -13,6 +13,7 @@ static const struct {
     const char *action;
 } AUDITED[] = {
     {"/v1/namespaces/{ns}", EDGE_PUT, "namespace.set"},
+    {"/v1/namespaces/{ns}", EDGE_PATCH, "namespace.set"},
     {"/v1/namespaces/{ns}", EDGE_DELETE, "namespace.reset"},
     {"/v1/indexes/{ns}/{field}", EDGE_PUT, "index.add"},
     {"/v1/indexes/{ns}/{field}", EDGE_DELETE, "index.remove"},

@@ -1,7 +1,8 @@
 /* edge_space.c: settings of namespaces (docs/reference/namespaces.md): GET, PUT and DELETE of one,
  * and the list. A PUT names all that shall differ from the defaults; what it leaves out or gives as
  * null is a default again, but for the replicas: they say where keys lie, and stay until they are
- * named. Only what this version acts on is taken: a setting without effect would be a promise. */
+ * named. A PATCH also keeps all other settings that it leaves out. Only what this version acts on
+ * is taken: a setting without effect would be a promise. */
 #include "edge_api_impl.h"
 
 #include <stdio.h>
@@ -49,6 +50,7 @@ enum edge_verdict edge_space_put(struct edge_call *call)
     if (dry_run == -2)
         return VERDICT_FAULT;
     call->op->space.is_dry_run = call->slot->is_dry_run = dry_run == 1;
+    call->op->space.is_patch = call->head->method == EDGE_PATCH;
     call->op->space.is_forced = force == 1;
     return force != -2 && space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
 }
@@ -71,6 +73,12 @@ static uint8_t space_word(const json_t *value, const char *const *words)
     return 0;
 }
 
+static const struct {
+    uint8_t bit;
+    const char *name;
+} space_bits[] = {{SPACE_REPLICAS, "replicas"}, {SPACE_CONSISTENCY, "consistency"},
+                  {SPACE_CONFLICT, "conflict"}, {SPACE_TTL, "ttl"},
+                  {SPACE_BALANCE, "balance"},   {SPACE_SLOPPY, "sloppy"}};
 static const char *const space_consistencies[] = {"one", "quorum", "all", NULL};
 static const char *const space_conflicts[] = {"siblings", "lww", "strong", NULL};
 static const char *const space_evictions[] = {EVICTION_NAMES, NULL};
@@ -177,13 +185,23 @@ static bool space_is_history(const char *name)
     return strcmp(name, "history") == 0 || strcmp(name, "history_bytes") == 0;
 }
 
-static bool space_is_known(const char *name)
+/* Returns whether a setting exists, and records that a PATCH names it. */
+static bool space_mark(struct op_space *space, const char *name)
 {
-    return strcmp(name, "replicas") == 0 || strcmp(name, "consistency") == 0 ||
-           strcmp(name, "conflict") == 0 || strcmp(name, "ttl") == 0 ||
-           strcmp(name, "balance") == 0 || strcmp(name, "sloppy") == 0 ||
-           strcmp(name, "quota_bytes") == 0 || strcmp(name, "eviction") == 0 ||
-           space_is_history(name);
+    bool is_quota = strcmp(name, "quota_bytes") == 0, is_eviction = strcmp(name, "eviction") == 0;
+    uint8_t bit = 0;
+
+    for (size_t i = 0; i < sizeof space_bits / sizeof space_bits[0]; i++)
+        if (strcmp(name, space_bits[i].name) == 0)
+            bit = space_bits[i].bit;
+    if (space->is_patch) {
+        space->changes |= bit;
+        space->changes_quota |= is_quota;
+        space->changes_eviction |= is_eviction;
+        space->has_history |= strcmp(name, "history") == 0;
+        space->has_history_bytes |= strcmp(name, "history_bytes") == 0;
+    }
+    return bit || is_quota || is_eviction || space_is_history(name);
 }
 
 /* false: call->fault */
@@ -193,7 +211,7 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
     char text[40];
 
     edge_text_copy(text, sizeof text, slice_text(name));
-    if (!space_is_known(name)) {
+    if (!space_mark(&call->op->space, name)) {
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
         edge_fault_hint(call->fault,
                         "the valid settings are replicas, consistency, conflict, ttl, balance, "
@@ -270,12 +288,6 @@ static void space_put_history(json_t *object, const struct result_space *space)
 
 static json_t *space_json(const struct result_space *space)
 {
-    static const struct {
-        uint8_t bit;
-        const char *name;
-    } names[] = {{SPACE_REPLICAS, "replicas"}, {SPACE_CONSISTENCY, "consistency"},
-                 {SPACE_CONFLICT, "conflict"}, {SPACE_TTL, "ttl"},
-                 {SPACE_BALANCE, "balance"},   {SPACE_SLOPPY, "sloppy"}};
     const struct space_settings *full = &space->full;
     json_t *object = json_object(), *own = json_array();
 
@@ -293,9 +305,9 @@ static json_t *space_json(const struct result_space *space)
     if (full->quota)
         edge_json_put(object, "used_bytes", json_integer((json_int_t)space->used));
     edge_json_put(object, "eviction", json_string(space_evictions[full->eviction]));
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (space->own.set & names[i].bit)
-            (void)json_array_append_new(own, json_string(names[i].name));
+    for (size_t i = 0; i < sizeof space_bits / sizeof space_bits[0]; i++)
+        if (space->own.set & space_bits[i].bit)
+            (void)json_array_append_new(own, json_string(space_bits[i].name));
     if (space->own.quota)
         (void)json_array_append_new(own, json_string("quota_bytes"));
     if (space->own.eviction != EVICTION_NONE)

@@ -9,7 +9,8 @@
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told
  *
  * All this runs under the namespace lock. Otherwise a key could be written after the check, and
- * two such changes at different peers could undo each other. */
+ * two such changes at different peers could undo each other. For the second reason, every patch
+ * takes the lock, and merges its settings with the stored ones only then. */
 #include "node_admin_impl.h"
 #include "bulk/node_bulk.h"
 #include "history/node_history.h"
@@ -45,6 +46,8 @@ static void space_show(struct node *node, const struct space_record *record,
     shown->own = space_own(record);
     node_space_settings(node, shown->name, &shown->full);
     planned = place_replicas_planned(node->place, node_class(node, shown->name));
+    if (shown->own.set & SPACE_REPLICAS)
+        shown->own.replicas = planned; /* the stored number only names the class */
     shown->replicas_next = planned == shown->full.replicas ? 0 : planned;
     shown->created_ms = crdt_stamp_ms(record->replicas_stamp);
     shown->used = node_quota_used(node, shown->name);
@@ -186,13 +189,42 @@ static enum status space_publish(struct node *node, const struct op *op,
                : node_space_write(node, op->ns, settings, is_deleted);
 }
 
+/* Returns the settings of a partial change, completed with the stored ones. `replicas` and
+ * `conflict=strong` stay anyway unless a request names them. */
+static struct space_settings space_merged(const struct node *node, const struct op *op)
+{
+    const struct space_record *record = place_spaces_find(node->spaces, op->ns);
+    struct space_settings known = record ? record->settings : (struct space_settings){0};
+    struct space_settings own = op->space.settings;
+    unsigned kept = known.set & SPACE_ALL & ~(op->space.changes | SPACE_REPLICAS);
+
+    if (known.set & SPACE_STRONG)
+        kept &= ~SPACE_CONFLICT;
+    own.consistency = kept & SPACE_CONSISTENCY ? known.consistency : own.consistency;
+    own.conflict = kept & SPACE_CONFLICT ? known.conflict : own.conflict;
+    own.ttl_ms = kept & SPACE_TTL ? known.ttl_ms : own.ttl_ms;
+    own.balance = kept & SPACE_BALANCE ? known.balance : own.balance;
+    own.sloppy = kept & SPACE_SLOPPY ? known.sloppy : own.sloppy;
+    own.quota = op->space.changes_quota ? own.quota : known.quota;
+    own.eviction = op->space.changes_eviction ? own.eviction : known.eviction;
+    if (own.eviction != EVICTION_NONE && own.quota >= SPACE_QUOTA_TTL_ONLY)
+        own.quota = SPACE_QUOTA_TTL_ONLY - 1;
+    own.set = (uint8_t)((own.set | kept) & ~SPACE_QUOTA);
+    own.set |= space_quota_word(&own) ? SPACE_QUOTA : 0;
+    return own;
+}
+
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
  * the namespace would have to be empty. */
-static enum status space_store(struct node *node, const struct op *op, bool is_empty)
+static enum status space_store(struct node *node, const struct op *request, bool is_empty)
 {
+    struct op whole = *request, *op = &whole;
     struct node_factor_plan plan;
-    enum status status = space_check(node, op);
+    enum status status;
 
+    if (op->space.is_patch)
+        op->space.settings = space_merged(node, op);
+    status = space_check(node, op);
     if (status == STATUS_OK)
         status = node_factor_plan(node, op, is_empty, &plan);
     if (status != STATUS_OK)
@@ -231,17 +263,10 @@ static bool space_needs_listing(struct node *node, const struct op *op)
 static enum status space_store_quota(struct node *node, const struct op *op)
 {
     const struct space_record *known = place_spaces_find(node->spaces, op->ns);
-    struct space_settings own = known ? space_own(known) : (struct space_settings){0};
-    uint64_t before = space_quota_word(&own);
+    struct space_settings own = space_merged(node, op);
+    uint64_t before = known ? space_quota_word(&known->settings) : 0;
     enum status status = space_check(node, op);
 
-    if (op->space.changes_quota)
-        own.quota = op->space.settings.quota;
-    if (op->space.changes_eviction)
-        own.eviction = op->space.settings.eviction;
-    if (own.eviction != EVICTION_NONE && own.quota >= SPACE_QUOTA_TTL_ONLY)
-        own.quota = SPACE_QUOTA_TTL_ONLY - 1;
-    own.set = (uint8_t)((own.set & ~SPACE_QUOTA) | (space_quota_word(&own) ? SPACE_QUOTA : 0));
     return status != STATUS_OK || space_quota_word(&own) == before
                ? status
                : node_space_write(node, op->ns, &own, false);
@@ -249,7 +274,7 @@ static enum status space_store_quota(struct node *node, const struct op *op)
 
 static void space_put(struct node *node, const struct op *op, struct result *result)
 {
-    if (op->space.changes_quota || op->space.changes_eviction) {
+    if (!op->space.is_patch && (op->space.changes_quota || op->space.changes_eviction)) {
         result->status = space_store_quota(node, op);
         return;
     }
@@ -283,7 +308,8 @@ bool node_space_asks_all(struct node *node, const struct op *op)
 {
     return op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
            space_check(node, op) == STATUS_OK &&
-           (space_is_ordered(op) || space_sets_history(op) || space_needs_listing(node, op));
+           (op->space.is_patch || space_is_ordered(op) || space_sets_history(op) ||
+            space_needs_listing(node, op));
 }
 
 /* The end of a change that had to look first. */
@@ -343,16 +369,34 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
     node_list_begin(node, task);
 }
 
+/* Writes the settings, or first starts the request again under the lock if it needs that. */
+static void space_lock_or_write(struct node *node, struct node_task *task, bool is_empty)
+{
+    struct op *op = &task->op;
+    bool needs_lock = is_empty || op->space.is_patch;
+
+    if (needs_lock && !op->lock && !op->space.is_dry_run &&
+        node_nslock_check(node, op) == STATUS_OK) {
+        op->space.is_in_place = !is_empty;
+        node_nslock_ask(node, op, task->ticket);
+        node_task_end(node, task);
+    } else {
+        space_write(node, task, is_empty);
+    }
+}
+
 void node_space_change(struct node *node, struct node_task *task)
 {
-    if (task->op.kind == OP_SPACE_DELETE &&
-        !space_is_there(place_spaces_find(node->spaces, task->op.ns))) {
+    const struct op *op = &task->op;
+    bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
+
+    if (op->kind == OP_SPACE_DELETE && !space_is_there(place_spaces_find(node->spaces, op->ns)))
         space_end(node, task, STATUS_MISSING);
-        return;
-    }
-    if (slice_equal(task->op.ns, slice_text(SPACE_DEFAULT)) ||
-        (task->op.kind == OP_SPACE_PUT && !space_needs_listing(node, &task->op)))
-        space_write(node, task, task->op.kind == OP_SPACE_DELETE);
+    else if (op->kind == OP_SPACE_DELETE && is_default)
+        space_write(node, task, true);
+    else if (op->kind == OP_SPACE_PUT &&
+             (is_default || op->space.is_in_place || !space_needs_listing(node, op)))
+        space_lock_or_write(node, task, false);
     else
         node_list_begin(node, task);
 }
@@ -368,7 +412,7 @@ static bool space_keeps_history(const struct node *node, const struct op *op)
 static bool space_is_pending(struct node *node, const struct op *op)
 {
     return op->kind == OP_SPACE_PUT
-               ? space_needs_listing(node, op)
+               ? !op->space.is_in_place && space_needs_listing(node, op)
                : node_space_moves(node, op->ns, &(struct space_settings){0}, true);
 }
 
@@ -384,11 +428,7 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
         node_task_pause(node, task);
     } else if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
         space_end(node, task, status);
-    } else if (is_empty && !task->op.lock && !task->op.space.is_dry_run &&
-               node_nslock_check(node, &task->op) == STATUS_OK) {
-        node_nslock_ask(node, &task->op, task->ticket);
-        node_task_end(node, task);
     } else {
-        space_write(node, task, is_empty);
+        space_lock_or_write(node, task, is_empty);
     }
 }

@@ -264,7 +264,9 @@ static enum status holder_new(struct node *node, const struct op *op, ticket ask
     holder->asker = asker;
     if (holder->peers && node_op_keep(&holder->op, &holder->memory, op)) {
         holder->scope.names = holder_names(&holder->op);
-        holder->scope.prefix = op_key_prefix(&holder->op);
+        holder->scope.prefix = op->kind == OP_SPACE_PUT && op->space.is_in_place
+                                   ? NSLOCK_NO_KEYS
+                                   : op_key_prefix(&holder->op);
         if (holder_start(node, holder))
             return STATUS_OK;
     }

@@ -490,6 +490,8 @@ void node_space_received(struct node *node, struct slice bytes);
  * more. Both stay what they are unless they are named, or it is deleted. */
 bool node_space_moves(const struct node *node, struct slice name,
                       const struct space_settings *settings, bool is_deleted);
+/* Sends the settings of a namespace to a peer, if it has any. */
+void node_space_send(struct node *node, uint64_t peer, struct slice name);
 /* Sends new settings only to the other peers. The members of a namespace lock send them back, and
  * this peer adopts them then. OK; FULL. */
 enum status node_space_propose(struct node *node, struct slice name,

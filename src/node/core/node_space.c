@@ -143,6 +143,17 @@ static struct message space_message(struct node *node, const struct space_record
     return message;
 }
 
+void node_space_send(struct node *node, uint64_t peer, struct slice name)
+{
+    const struct space_record *record = node->spaces ? place_spaces_find(node->spaces, name) : NULL;
+
+    if (record) {
+        struct message message = space_message(node, record);
+
+        (void)node_send_plain(node, peer, &message);
+    }
+}
+
 void node_space_received(struct node *node, struct slice bytes)
 {
     struct space_record record;
@@ -163,11 +174,8 @@ void node_space_received(struct node *node, struct slice bytes)
     if (!node->nslocks || record.replicas_stamp != record.stamp)
         return;
     node_persist(node); /* it may be a proposal, which its author adopts only now */
-    if (record.by != node->self) {
-        struct message message = space_message(node, &record);
-
-        (void)node_send_plain(node, record.by, &message);
-    }
+    if (record.by != node->self)
+        node_space_send(node, record.by, space_name(&record));
 }
 
 bool node_space_moves(const struct node *node, struct slice name,

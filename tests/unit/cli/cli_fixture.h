@@ -164,6 +164,8 @@ static inline void stub_spaces(int fd, const char *method, const char *path, con
         stub_json(fd, "200 OK",
                   "{\"namespace\":\"app\",\"conflict\":\"lww\",\"ttl\":\"12h\",\"replicas\":3,"
                   "\"consistency\":\"quorum\",\"set\":[\"conflict\",\"ttl\"]}");
+    else if (strcmp(path, "/v1/namespaces/app") == 0 && strcmp(method, "PATCH") == 0)
+        stub_json(fd, "405 Method Not Allowed", "{}"); /* as version 0.1.0 does */
     else if (strcmp(path, "/v1/namespaces/app") == 0 &&
              (strcmp(method, "DELETE") == 0 ||
               strstr(body, "{\"ttl\":\"12h\",\"consistency\":\"one\"}")))

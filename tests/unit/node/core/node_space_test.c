@@ -155,6 +155,46 @@ TEST(test_Q8_a_failed_move_does_not_take_effect_later)
     }
 }
 
+static struct op space_patch(const char *ns, struct space_settings settings)
+{
+    return (struct op){.kind = OP_SPACE_PUT,
+                       .ns = slice_text(ns),
+                       .space = {.settings = settings, .changes = settings.set, .is_patch = true}};
+}
+
+TEST(test_Q8_concurrent_patches_both_take_effect)
+{
+    for (unsigned run = 0; run < 16; run++) {
+        const char *ns = run % 2 ? "n" : "_default";
+        struct op first = space_patch(ns, lww), second = space_patch(ns, brief);
+        struct net *net = net_formed(3, 3);
+
+        assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+        (void)net_ask(net, 0, &first);
+        net_run(net, run / 2);
+        assert_int_equal(net_do(net, 1, &second)->status, STATUS_OK);
+        net_run(net, 200);
+        assert_int_equal(holds(net, 2, "n").conflict, CONFLICT_LWW);
+        assert_int_equal(holds(net, 2, "n").ttl_ms, brief.ttl_ms);
+        net_delete(net);
+    }
+}
+
+TEST(test_Q8_a_patch_keeps_a_change_that_its_peer_has_missed)
+{
+    struct op first = space_patch("n", lww), second = space_patch("n", brief);
+    struct net *net = net_formed(3, 3);
+
+    net->cut[2][0] = net->cut[2][1] = net->cut[0][2] = net->cut[1][2] = true;
+    assert_int_equal(net_do(net, 0, &first)->status, STATUS_OK);
+    memset(net->cut, 0, sizeof(net->cut));
+    assert_int_equal(net_do(net, 2, &second)->status, STATUS_OK);
+    net_run(net, 200);
+    assert_int_equal(holds(net, 1, "n").conflict, CONFLICT_LWW);
+    assert_int_equal(holds(net, 1, "n").ttl_ms, brief.ttl_ms);
+    net_delete(net);
+}
+
 TEST(test_settings_outlive_the_process)
 {
     struct net *net = net_formed(1, 3);
