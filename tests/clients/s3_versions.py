@@ -203,6 +203,18 @@ def test_a_restore_keeps_the_versions_of_other_apis(c):
         assert [c.read("replaced", "k", VersionId=name) for name in versions] == [b"2", b"1"]
 
 
+def test_versioning_keeps_a_changed_number_of_replicas(c):
+    def shown():
+        return json.loads(c.api("/v1/namespaces/grown", peer=0)[2])
+
+    c.tool("namespaces", "set", "grown", "conflict=strong", "replicas=1")
+    put(c, "grown", "k", b"1")
+    c.tool("namespaces", "set", "grown", "replicas=3")
+    wait_until("the change has finished", lambda: shown()["replicas"] == 3)
+    set_versioning(c, "grown")
+    assert (shown().get("replicas_next"), shown()["replicas"]) == (None, 3)
+
+
 def test_versioning_is_refused_with_eviction(c):
     c.tool("namespaces", "set", "cache", "conflict=strong", "quota_bytes=1GB",
            "eviction=allkeys-lru")
