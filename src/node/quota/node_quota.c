@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node_quota_impl.h"
+#include "rows.h"
 #include "table.h"
 
 /* A namespace that evicts refuses writes only when it is this far above twice its quota. */
@@ -28,12 +29,12 @@ struct node_quota *node_quota_of(const struct node *node, struct slice ns)
 
 struct node_quota *node_quota_of_row(const struct node *node, struct slice row_key)
 {
-    struct slice ns, key;
+    struct row row = {0};
     uint64_t prefix;
 
-    return node->quotas && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK
-               ? node_quota_of(node, ns)
-               : NULL;
+    if (!node->quotas || store_key_split(row_key, &prefix, &row.ns, &row.name) != STATUS_OK)
+        return NULL;
+    return row_is_retry(&row) ? NULL : node_quota_of(node, row.ns);
 }
 
 static void quota_free(struct node_quota *quota)
@@ -230,7 +231,7 @@ uint64_t node_quota_data(const struct crdt_object *object)
     return data;
 }
 
-/* Records of idempotent writes pass: they are told what became of deletes too, and do not stay. */
+/* Idempotency records do not count, because a client can neither delete nor evict them. */
 enum status node_quota_admits(struct node *node, const struct node_task *task,
                               const struct crdt_object *object, uint64_t data)
 {
@@ -238,7 +239,7 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
     size_t name = HASH_PREFIX_SIZE + task->op.ns.size + 1 + task->op.key.size + STORE_RECORD_HEADER;
     uint64_t before, after, data_after;
 
-    if (!quota)
+    if (!quota || task->kind == TASK_RECORD)
         return STATUS_OK;
     before = task->old.size ? name + task->old.size : 0;
     after = name + crdt_object_size(object);
@@ -251,7 +252,7 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
     /* A small value can take fewer bytes than the tombstone that it replaces. It still counts. */
     if (data_after > data && after < before + (data_after - data))
         after = before + (data_after - data);
-    if (task->kind != TASK_RECORD && data_after > data && !quota_fits(node, quota, after - before))
+    if (data_after > data && !quota_fits(node, quota, after - before))
         return STATUS_QUOTA;
     /* Until the sum is made again: others hear of it then. */
     quota->used = quota->used + after > before ? quota->used + after - before : 0;

@@ -47,6 +47,22 @@ TEST(test_a_delete_always_passes)
     net_delete(net);
 }
 
+TEST(test_idempotency_records_do_not_count)
+{
+    struct net *net = net_formed(1, 3);
+    struct op put = net_op(OP_PUT, "k", "v");
+
+    quota_set(net, 0, 3000);
+    for (uint8_t i = 0; i < 50; i++) {
+        put.idempotency = slice_of(&i, 1);
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    }
+    assert_int_equal(quota_put(net, 0, "a", 1000), STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(quota_put(net, 0, "b", 1000), STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_members_of_a_set_count_as_keys_do)
 {
     struct net *net = net_formed(1, 3);
