@@ -99,6 +99,9 @@ struct slice node_group_path(const struct node_group *group, struct slice name);
 void node_group_scanned(struct node *node, const struct node_task *child,
                         const struct result *page);
 bool node_sweep_step(struct node *node, struct node_group *group);
+/* Returns the delete that follows a sweep: that of the root, or that of a map's field. A field has
+ * no row, so its delete only leaves an idempotency record. */
+struct op node_sweep_last(struct node *node, const struct node_group *group);
 bool node_sweep_list(struct node *node, struct node_group *group);
 
 /* node_values.c */

@@ -42,7 +42,7 @@ static bool group_start(struct node *node, struct node_task *parent)
     buffer_init(&group->after, ROW_NAME_SIZE_MAX);
     buffer_init(&group->rows, GROUP_BYTES_MAX * 4);
     parent->leads = (uint8_t)(group - node->groups + 1);
-    if (parent->op.kind == OP_UPDATE && parent->op.idempotency.size > 0)
+    if (node_op_is_write(&parent->op) && parent->op.retry_text.size == 0)
         node_idempotency_name(node, parent);
     /* A deleted collection counts as absent until an element is removed. */
     group->sum.is_created = parent->op.kind == OP_DELETE && !parent->op.kv.has_removed;
@@ -164,10 +164,11 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
         if (op->kind == OP_DELETE && op->kv.returns_value &&
             (op->kv.is_emptied || group->stage == GROUP_ERASE))
             sum->is_created = group_was_absent(node, op, outcome);
-        else if (group->stage == GROUP_SWEEP && op->kind != OP_SCAN && outcome->total > 0)
+        else if (group->stage == GROUP_SWEEP && node_op_is_write(op) && outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->is_root_gone |= group->is_root_sent && op->kind == OP_DELETE;
-        group->oks += op->kind == OP_UPDATE || op->kind == OP_DELETE;
+        group->oks +=
+            op->kind == OP_UPDATE || (op->kind == OP_DELETE && group->parent->op.kind != OP_UPDATE);
         if (outcome->total > 0) {
             if (sum->total == 0 || outcome->acks < sum->acks)
                 sum->acks = outcome->acks;
@@ -278,6 +279,8 @@ void node_group_heard(struct node *node, struct node_task *child,
     ensure(group->open > 0);
     group->open--;
     group_sum(node, group, &op, outcome);
+    if (group->stage == GROUP_SWEEP && op.kind == OP_GET && outcome->status == STATUS_OK)
+        group->is_last = node_record_is_done(node, outcome->object);
     if (group->stage == GROUP_VALUES && op.kind == OP_GET)
         node_values_read(node, group, &op, outcome);
     if (group->stage == GROUP_HEAD && outcome->status == STATUS_OK) {
@@ -302,7 +305,7 @@ static bool group_step(struct node *node, struct node_group *group)
     case GROUP_SWEEP:
         return node_sweep_step(node, group);
     case GROUP_LAST:
-        last = node_group_op(group, OP_DELETE);
+        last = node_sweep_last(node, group);
         last.kv.only_type = group->parent->op.kv.only_type;
         last.kv.is_emptied = !last.kv.only_type;
         last.kv.has_removed = !group->sum.is_created;

@@ -121,13 +121,55 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
     group->is_last_row = false;
 }
 
-static bool sweep_begin(struct node_group *group, struct slice prefix)
+/* Returns whether a sweep must not run again in a retry. If the parent has claimed the idempotency
+ * record itself, that claim covers the whole request. */
+static bool sweep_is_once(const struct node_group *group)
+{
+    return group->parent->op.idempotency.size > 0 && group->parent->idempotency.claim.stamp == 0;
+}
+
+struct op node_sweep_last(struct node *node, const struct node_group *group)
+{
+    const struct op *parent = &group->parent->op;
+    struct op op = node_group_op(group, OP_DELETE);
+
+    if (parent->kind == OP_UPDATE) {
+        struct writer name = effects_writer(node->fx, op.key.size + 1 + group->prefix.size);
+
+        write_slice(&name, op.key);
+        write_u8(&name, 0);
+        write_slice(&name, group->prefix);
+        op.key = writer_done(&name);
+        op.kv.context = SLICE_NONE;
+        sweep_once(node, group, op.key, &op);
+    } else if (sweep_is_once(group)) {
+        op.idempotency = parent->idempotency;
+        op.retry_text = parent->retry_text;
+    }
+    return op;
+}
+
+/* A retry would also remove the elements that were added since the first attempt. So a sweep first
+ * reads the idempotency record of its last delete, and is skipped if that has succeeded. */
+static bool sweep_read_record(struct node *node, struct node_group *group)
+{
+    struct op last = node_sweep_last(node, group), op = node_group_op(group, OP_GET);
+    uint8_t name[NODE_RECORD_NAME_MAX];
+
+    op.key = node_record_row(&last, name);
+    op.consistency = CONSISTENCY_QUORUM;
+    op.kv.has_siblings = true;
+    return node_group_child(node, group, &op);
+}
+
+static bool sweep_begin(struct node *node, struct node_group *group, struct slice prefix)
 {
     group->prefix = prefix;
     group->is_last = false;
     group->name_at = 0;
     buffer_clear(&group->names, 0);
-    return node_group_after(group, prefix);
+    return node_group_after(group, prefix) &&
+           (!sweep_is_once(group) || group->is_root_sent || sweep_read_record(node, group));
 }
 
 /* The scan after the delete of the root has found an element that was added meanwhile. It stays. */
@@ -147,8 +189,8 @@ bool node_sweep_step(struct node *node, struct node_group *group)
 {
     struct reader in;
 
-    if (group->after.size == 0 && !sweep_begin(group, SLICE_NONE))
-        return false;
+    if (group->after.size == 0)
+        return sweep_begin(node, group, SLICE_NONE);
     in = reader_over(slice_of(group->names.data, group->names.size));
     in.at = group->name_at;
     if (reader_left(&in) > 0) {
@@ -164,6 +206,12 @@ bool node_sweep_step(struct node *node, struct node_group *group)
     }
     if (group->open > 0)
         return false;
+    if (group->is_last && group->parent->op.kind == OP_UPDATE && sweep_is_once(group)) {
+        struct op last = node_sweep_last(node, group);
+
+        if (!node_group_child(node, group, &last))
+            return false;
+    }
     if (group->is_last) {
         group->stage = group->is_root_sent                   ? GROUP_DONE
                        : group->parent->op.kind == OP_DELETE ? GROUP_LAST
@@ -202,7 +250,7 @@ bool node_sweep_list(struct node *node, struct node_group *group)
             return false;
         group->at = in.at;
         group->stage = GROUP_SWEEP;
-        return sweep_begin(group, path);
+        return sweep_begin(node, group, path);
     }
     write_slice(&out, op->key);
     if (path.size > 0) {

@@ -21,7 +21,7 @@ static struct hash16 record_hash(const uint8_t *seed, const struct node_task *ta
     struct slice name = slice_of(op->key.data, op->key.size + task->coord.path_size);
 
     write_u8(&out, (uint8_t)op->kind);
-    write_u8(&out, node_op_type_byte(op));
+    write_u8(&out, op->kv.is_emptied ? 0 : node_op_type_byte(op)); /* as the client sent it */
     write_u64(&out, op->kv.ttl_ms);
     write_u16(&out, (uint16_t)name.size);
     write_slice(&out, name);
@@ -197,4 +197,18 @@ bool node_idempotency_may_repeat(const struct op *op)
 {
     return op->idempotency.size > 0 || op->kv.once.stamp > 0 ||
            (node_update_is_repeatable(op) && !(op->condition & CONDITION_EXCLUSIVE));
+}
+
+bool node_record_is_done(struct node *node, struct slice row)
+{
+    struct crdt_object *object = &node->object_c;
+    struct node_record record;
+
+    if (crdt_object_decode(row, object) != STATUS_OK)
+        return false;
+    for (uint16_t i = 0; i < object->value_count; i++)
+        if (crdt_value_is_live(object, &object->values[i], node_wall_ms(node)) &&
+            node_record_read(object->values[i].body, &record) && record.is_done)
+            return true;
+    return false;
 }

@@ -292,4 +292,11 @@ void node_lag_answered(struct node *node, uint64_t request, const struct message
 /* Replies with the versions that the owners have reported so far, and ends the task. */
 void node_verify_finish(struct node *node, struct node_task *task);
 
+/* --- node_record.c */
+
+/* Returns the row name of a write's idempotency record. */
+struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX]);
+/* Returns whether such a row holds the result of its write. */
+bool node_record_is_done(struct node *node, struct slice row);
+
 #endif

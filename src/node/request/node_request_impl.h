@@ -91,7 +91,6 @@ struct slice node_record_meta(struct node *node, const struct node_task *task, s
 struct slice node_record_value(struct slice meta);
 /* Returns whether a record with another hash is that of the task's request in another cluster. */
 bool node_record_is_restored(const struct node_task *task, const struct crdt_value *stored);
-struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX]);
 void node_record_write(struct writer *out, const struct node_record *value);
 bool node_record_read(struct slice bytes, struct node_record *value);
 bool node_record_keep(struct node_task *task, const struct node_outcome *outcome);

@@ -266,6 +266,34 @@ TEST(test_a_retried_update_of_a_deleted_set_succeeds)
     net_delete(net);
 }
 
+/* A map is deleted as a key or as a CRDT, or its field is removed, at owners and at other peers. */
+TEST(test_a_retried_removal_keeps_the_elements_that_were_added_since)
+{
+    static const uint8_t list[] = {0, 3, TYPE_MAP, 'f', 0, UPDATE_REMOVE, 0, 0, 0, 0};
+
+    for (unsigned run = 0; run < 15; run++) {
+        uint8_t name[] = {'m', 0, TYPE_MAP, 'f', 0, TYPE_SET, 'a'};
+        struct net *net = net_formed(5, 3);
+        struct op removal = keyed(run < 10 ? OP_DELETE : OP_UPDATE, "m", NULL, "once");
+        struct op add = net_op(OP_UPDATE, "m", NULL), get = net_op(OP_GET, "m", NULL);
+
+        removal.kv.is_multi_row = run >= 5;
+        removal.kv.body = run < 10 ? SLICE_NONE : slice_of(list, sizeof(list));
+        add.key = get.key = slice_of(name, sizeof(name));
+        add.kv.update = UPDATE_ADD;
+        assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+        assert_int_equal(net_do(net, run % 5, &removal)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 0, &get)->status, STATUS_MISSING);
+        name[6] = 'b';
+        assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+        for (unsigned peer = 0; peer < 5; peer++)
+            assert_int_equal(net_do(net, peer, &removal)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 0, &get)->status, STATUS_OK);
+        assert_int_equal(net_value(net, 0, "m")->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_record_ends_after_ten_minutes)
 {
     struct net *net = net_formed(3, 3);
