@@ -306,9 +306,9 @@ static void watch_tick(struct node *node, struct node_watch *watch)
     }
     watch->is_far_asked = false;
     node_watch_queue(node, watch);
-    /* A watch that may be missing changes is silent, so that its client tries another peer. */
-    if (watch->turn && !watch->unsure && !watch->until && !watch->origin &&
-        node->now - watch->said >= BEAT_US)
+    /* A peer that is cut off is silent, so that its client tries another one. */
+    if (watch->turn && !watch->until && !watch->origin && node->now - watch->said >= BEAT_US &&
+        !(watch->unsure && node_is_isolated(node)))
         (void)node_watch_say(node, watch, WATCH_BEAT);
 }
 

@@ -52,10 +52,10 @@ TEST(test_a_value_is_reported_again_after_a_reset)
     net->peers[2].is_full = true;
     assert_int_equal(net_put(net, 0, "a", "1")->status, STATUS_OK);
     watch_run(net, 0, asker, 100);
-    net->peers[1].sleeps_until = net->peers[2].sleeps_until = net->now + INSTANT_S(6);
-    watch_run(net, 0, asker, 12000);
-    assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, "a"), 1);
+    net->peers[0].node->watches->items[0]->is_lost = true; /* as after an overflow */
+    watch_run(net, 0, asker, 2000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     net->peers[2].is_full = false;
     watch_run(net, 0, asker, 60000);
     assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, "a"), 2);
@@ -192,14 +192,26 @@ TEST(test_watches_go_on_while_a_failure_domain_is_silent)
     net_delete(net);
 }
 
-TEST(test_a_watch_is_silent_while_changes_may_be_missed)
+TEST(test_a_watch_at_an_isolated_peer_is_silent)
+{
+    struct net *net = net_formed(3, 3);
+    ticket asker = watch_ready(net, 0, &watch_all);
+
+    watch_run(net, 0, asker, 11000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_BEAT, NULL), 1);
+    net_kill(net, 1);
+    net_kill(net, 2);
+    watch_run(net, 0, asker, 30000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_BEAT, NULL), 1);
+    net_delete(net);
+}
+
+TEST(test_a_cursor_does_not_advance_while_changes_may_be_missed)
 {
     struct net *net = net_formed(5, 3);
     ticket asker = watch_ready(net, 0, &watch_all);
     uint64_t silent_from;
 
-    watch_run(net, 0, asker, 11000);
-    assert_int_equal(watch_told(net, 0, asker, WATCH_BEAT, NULL), 1);
     net_kill(net, 3);
     net_kill(net, 4);
     silent_from = net->peers[0].node->clock.last;
@@ -208,8 +220,8 @@ TEST(test_a_watch_is_silent_while_changes_may_be_missed)
             (void)node_stamp(net->peers[peer].node);
         watch_run(net, 0, asker, 1000);
     }
-    assert_int_equal(watch_told(net, 0, asker, WATCH_BEAT, NULL), 1);
-    assert_true(crdt_stamp_ms(net->peers[0].node->watches->items[0]->stamp) <
-                crdt_stamp_ms(silent_from) + 5000); /* the cursor has not advanced */
+    assert_int_equal(net->told[net->told_count - 1].event, WATCH_BEAT);
+    assert_true(crdt_stamp_ms(net->told[net->told_count - 1].cursor.stamp) <
+                crdt_stamp_ms(silent_from) + 5000);
     net_delete(net);
 }
