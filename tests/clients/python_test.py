@@ -1,12 +1,14 @@
 """The Python client, with the peers that the arguments name."""
 import contextlib
 import http.client
+import http.server
 import json
 import os
 import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 import unittest
 import urllib.request
@@ -239,6 +241,21 @@ class ClientTest(unittest.TestCase):
             abandoned.settimeout(30)
             self.assertEqual(abandoned.recv(12), b"HTTP/1.1 408")
         self.assertEqual(store.get("late"), b"new")
+
+    def test_the_clock_of_a_failing_peer_is_ignored(self) -> None:
+        class CutOff(http.server.BaseHTTPRequestHandler):
+            def do_DELETE(self) -> None:
+                self.send_response_only(503)
+                self.send_header("Date", self.date_time_string(time.time() - 60))
+                self.end_headers()
+
+        with http.server.HTTPServer(("127.0.0.1", 0), CutOff) as server:
+            threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+            self.addCleanup(server.shutdown)
+            self.store.put("slow", "v")
+            with mock.patch("random.randrange", return_value=0):
+                Store("python", [f"127.0.0.1:{server.server_port}", PEERS[0]]).delete("slow")
+        self.assertIsNone(self.store.get("slow"))
 
     def test_the_client_may_have_a_wrong_clock(self) -> None:
         with mock.patch("time.time", return_value=time.time() - 3600):

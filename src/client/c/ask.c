@@ -213,7 +213,8 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
         return;
     }
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer->status);
-    if (curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &found) == CURLHE_OK &&
+    if (answer->status < 500 && /* a peer that is cut off may have a wrong clock */
+        curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &found) == CURLHE_OK &&
         (date = curl_getdate(found->value, NULL)) > 0)
         store->ahead_ms = (int64_t)date * 1000 - ask_clock_ms(CLOCK_REALTIME);
     ask_keep(curl, "Gossamer-Context", answer->context);

@@ -268,7 +268,8 @@ export class Store {
         if (method !== "GET") headers["Gossamer-Deadline"] = String(Date.now() + this.#ahead + LATE_MS + extra);
         const signal = AbortSignal.timeout(ASK_MS + extra);
         const answer = await this.#fetch(path, { method, body, headers, signal, cache: "no-store" });
-        this.#ahead = Date.parse(answer.headers.get("Date")) - Date.now() || this.#ahead;
+        // A peer that is cut off may have a wrong clock.
+        if (answer.status < 500) this.#ahead = Date.parse(answer.headers.get("Date")) - Date.now() || this.#ahead;
         const bytes = new Uint8Array(await answer.arrayBuffer());
         status = answer.status;
         this.seen &&= answer.headers.get("Gossamer-Session") ?? this.seen;
