@@ -226,8 +226,9 @@ void edge_delete(struct edge *edge);
  * microseconds. Either marks the start of a loop iteration. */
 void edge_set_wall(struct edge *edge, uint64_t wall_ms);
 void edge_set_wall_us(struct edge *edge, uint64_t wall_us);
-/* edge_set_wall_status passes on what node_wall_status returns for that time. The default is OK. */
-void edge_set_wall_status(struct edge *edge, enum status status);
+/* edge_set_wall_status passes on what node_wall_status returns for `own_ms`, the machine's own
+ * time. The default is OK. */
+void edge_set_wall_status(struct edge *edge, enum status status, uint64_t own_ms);
 /* edge_leave reports that the driver is stopping. Replies then ask the client to disconnect, if the
  * protocol can express that. */
 void edge_leave(struct edge *edge);

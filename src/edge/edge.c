@@ -112,7 +112,8 @@ void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
         edge->born_ms = edge->wall_ms;
 }
 
-void edge_set_wall_status(struct edge *edge, enum status status)
+void edge_set_wall_status(struct edge *edge, enum status status, uint64_t own_ms)
 {
     edge->wall_status = status;
+    edge->unconfirmed_ms = status == STATUS_OK ? 0 : own_ms;
 }

@@ -91,7 +91,8 @@ static void host_on_check(struct ev_loop *loop, ev_check *watcher, int events)
     (void)events;
     host_refresh(host);
     edge_set_wall_us(host->edge, node_wall(host->node, host->wall_ms) * 1000 + host->wall_us);
-    edge_set_wall_status(host->edge, node_wall_status(host->node, host->now, host->wall_ms));
+    edge_set_wall_status(host->edge, node_wall_status(host->node, host->now, host->wall_ms),
+                         host->wall_ms);
     metric_add(&host->metrics, METRIC_LOOP_TURNS, 1);
     host_memory_advise(host->wants_huge_pages);
 }

@@ -121,8 +121,10 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
     }
     edge_set_wall_us(*edge, node_wall(peer->node, sim_wall_ms(front->sim, peer)) * 1000 +
                                 front->sim->now % 1000);
-    edge_set_wall_status(*edge, node_wall_status(peer->node, sim_mono(front->sim, peer),
-                                                 sim_wall_ms(front->sim, peer)));
+    edge_set_wall_status(
+        *edge,
+        node_wall_status(peer->node, sim_mono(front->sim, peer), sim_wall_ms(front->sim, peer)),
+        sim_wall_ms(front->sim, peer));
     return *edge;
 }
 

@@ -481,7 +481,8 @@ static bool edge_route_session(struct edge_call *call)
 
 bool edge_is_in_time(struct edge *edge, const struct http_slot *slot)
 {
-    if (slot->deadline_ms == 0 || edge->wall_ms <= slot->deadline_ms)
+    if (slot->deadline_ms == 0 ||
+        (edge->wall_ms <= slot->deadline_ms && edge->unconfirmed_ms <= slot->deadline_ms))
         return true;
     edge_fault_set(&edge->fault, PROBLEM_REQUEST_TIMEOUT,
                    "the request arrived after its Gossamer-Deadline", NULL);

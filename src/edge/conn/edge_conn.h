@@ -154,8 +154,9 @@ struct edge {
     struct prng prng;
     bool is_leaving;           /* the driver is stopping */
     uint64_t wall_ms, wall_us; /* the wall clock */
-    enum status wall_status;   /* edge_set_wall_status */
     uint64_t born_ms;          /* its first value */
+    enum status wall_status;   /* edge_set_wall_status */
+    uint64_t unconfirmed_ms;   /* the machine's own time, while that may be the right one; else 0 */
     uint64_t work;             /* units of computation that requests did in this loop iteration */
     struct edge_fault fault;   /* scratch: why the present request is refused */
     size_t held;               /* bytes of EDGE_BUDGET that are in use */

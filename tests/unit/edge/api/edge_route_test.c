@@ -38,6 +38,11 @@ TEST(test_a_request_after_its_deadline_is_refused)
     edge_set_wall(client.edge, CLIENT_WALL_MS + 1);
     assert_false(client_send(&client, "v"));
     assert_has(client_take(&client), "\"outcome\":\"not-stored\"");
+    edge_set_wall_status(client.edge, STATUS_INCOMPLETE, CLIENT_WALL_MS + 6000); /* a VM resumes */
+    assert_false(
+        client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257600001\r\n"));
+    assert_has(client_take(&client), " 408 ");
+    edge_set_wall_status(client.edge, STATUS_OK, CLIENT_WALL_MS + 6000);
     assert_true(client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257600001\r\n"));
     client_close(&client);
 }

@@ -34,9 +34,9 @@ TEST(test_an_expiry_is_not_compared_with_an_unconfirmed_time)
 
     redis_open(&client);
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
-        edge_set_wall_status(client.edge, STATUS_OK);
+        edge_set_wall_status(client.edge, STATUS_OK, 0);
         assert_true(redis_ask(&client, commands[i]));
-        edge_set_wall_status(client.edge, STATUS_INCOMPLETE);
+        edge_set_wall_status(client.edge, STATUS_INCOMPLETE, 0);
         assert_false(redis_reply(&client, &result));
         assert_has(client_take(&client), "no majority confirms this peer's clock");
     }

@@ -161,13 +161,13 @@ TEST(test_a_script_waits_until_the_time_is_confirmed)
     struct client *client = &owner->client;
 
     edge_set_wall(client->edge, 7000);
-    edge_set_wall_status(client->edge, STATUS_INCOMPLETE);
+    edge_set_wall_status(client->edge, STATUS_INCOMPLETE, 0);
     assert_true(redis_ask(client, "EVAL return~redis.call('TIME')[1] 0"));
     assert_int_equal(client->op.kind, OP_PAUSE);
     assert_false(owner_answer(owner));
     assert_string_equal(client_take(client), "");
     edge_set_wall(client->edge, 5000);
-    edge_set_wall_status(client->edge, STATUS_OK);
+    edge_set_wall_status(client->edge, STATUS_OK, 0);
     for (bool is_open = redis_next(client); is_open;)
         is_open = owner_answer(owner);
     redis_hears(client, "$1\r\n5\r\n");
@@ -181,7 +181,7 @@ TEST(test_an_unconfirmed_time_is_not_used)
     struct owner *owner = owner_open();
 
     owner_says(owner, "RPUSH a x", ":1\r\n");
-    edge_set_wall_status(owner->client.edge, STATUS_UNREACHABLE);
+    edge_set_wall_status(owner->client.edge, STATUS_UNREACHABLE, 0);
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
         assert_non_null(strstr(owner_ask_all(owner, commands[i]),
                                "-NOQUORUM no majority confirms this peer's clock\r\n"));
