@@ -37,10 +37,12 @@ static bool host_http_ask(struct host_http *http)
             host_conn_next(conn, false, &http->asked[count]))
             asking[count++] = conn;
     }
+    if (count == 0)
+        return false; /* host_ask could cause replies or writes, which the caller would overlook */
     host_ask(http->host, http->asked, count);
     for (uint32_t i = 0; i < count; i++)
         host_conn_touch(asking[i]); /* it may have more */
-    return count > 0;
+    return true;
 }
 
 static bool host_http_ask_all(struct host_http *http)

@@ -1,3 +1,5 @@
+#include <poll.h>
+
 #include "host_world.h"
 
 /* Busy, not asleep: the process is what is stalled. */
@@ -107,6 +109,41 @@ TEST_WITH(test_ask_gets_to_the_end, world_open, world_close)
         assert_int_equal(world_count(EVENT_STORED), i);
         assert_int_equal(world.effects.count, 0);
     }
+}
+
+static unsigned writes_left;
+
+static void write_then_reply(struct node *node, const struct event *event, struct effects *effects)
+{
+    static const struct result result = {.kind = OP_GET, .status = STATUS_MISSING};
+    struct effect *effect;
+
+    if (event->kind != EVENT_REQUEST && event->kind != EVENT_STORED)
+        return;
+    if (writes_left-- > 0) {
+        push_write(effects);
+        return;
+    }
+    effect = effects_push(effects, EFFECT_REPLY);
+    effect->reply.ticket = node->last[EVENT_REQUEST].request.ticket;
+    effect->reply.result = &result;
+}
+
+TEST_WITH(test_a_request_with_many_writes_waits_for_no_timer, world_open, world_close)
+{
+    static const char get[] = "GET /v1/kv/app/key HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    int client = world_connect(&world_at.http_at[0].address, SOCK_STREAM);
+    char reply[4096];
+
+    world_node.answer = write_then_reply;
+    for (unsigned writes = 1; writes <= 6; writes++) {
+        writes_left = writes;
+        assert_int_equal(send(client, get, strlen(get), 0), strlen(get));
+        world_turn_until(EVENT_REQUEST, writes);
+        assert_int_equal(poll(&(struct pollfd){.fd = client, .events = POLLIN}, 1, 5000), 1);
+        assert_true(recv(client, reply, sizeof reply, 0) > 0);
+    }
+    close(client);
 }
 
 /* What peers are sent for one request survives the next: it leaves when the turn ends. */
