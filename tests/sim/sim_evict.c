@@ -237,6 +237,11 @@ static void evict_answered(struct sim *sim, struct evict_key *key, const struct 
 {
     struct evict *evict = sim->state;
 
+    if (sim->is_verbose)
+        fprintf(stderr,
+                "%10.6f cache/%u.%u at peer-%u since %.6f: action %d version %u status %d\n",
+                (double)sim->now / 1e6, (unsigned)(key - evict->keys), key->generation, key->node,
+                (double)key->used / 1e6, (int)key->action, key->version, (int)result->status);
     key->open = 0;
     if (key->action == DO_READ) {
         evict_check_read(sim, key, result);

@@ -452,6 +452,29 @@ TEST(test_nothing_is_strong_beside_an_older_peer)
     net_delete(net);
 }
 
+/* A restart moves the HLC ahead, and the second coordinator has seen neither that nor the value. */
+TEST(test_an_lww_write_replaces_an_earlier_one_with_a_later_timestamp)
+{
+    for (unsigned is_delete = 0; is_delete < 2; is_delete++) {
+        struct net *net = net_formed(3, 3);
+        struct op gone = net_op(OP_DELETE, "k", NULL);
+
+        assert_int_equal(space_set(net, 0, "n", lww)->status, STATUS_OK);
+        net_fill(net, 3, 3);
+        net_run(net, 100);
+        net->cut[0][2] = net->cut[1][2] = true;
+        net->peers[0].node->clock.last += crdt_stamp_of(4000);
+        assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+        if (is_delete)
+            assert_int_equal(net_do(net, 0, &gone)->status, STATUS_OK);
+        memset(net->cut, 0, sizeof(net->cut));
+        assert_int_equal(net_put(net, 2, "k", "new")->status, STATUS_OK);
+        assert_int_equal(net_value(net, 0, "k")->status, STATUS_OK);
+        assert_string_equal(net->reply.bodies[0], "new");
+        net_delete(net);
+    }
+}
+
 /* Rows of elements merge by the rules of their type, whatever the namespace says. */
 TEST(test_elements_are_not_collapsed)
 {
