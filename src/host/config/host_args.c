@@ -144,6 +144,9 @@ static bool host_args_add(struct host_args *args, const char *key, const char *t
     }
     if (args->set_count == HOST_SOURCES_MAX / 2)
         return host_args_fail(errors, "too many options at", source, "", NULL);
+    for (unsigned i = 0; i < args->set_count && strcmp(source, "--join") == 0; i++)
+        if (strcmp(args->sources[i], source) == 0)
+            fputs("warning: only the last --join applies; separate addresses by commas\n", errors);
     snprintf(args->sources[args->set_count], sizeof args->sources[0], "%s", source);
     args->sets[args->set_count].id = id;
     args->sets[args->set_count].text = text;
