@@ -367,6 +367,10 @@ unsigned catalog_checkers(const struct catalog *catalog, const struct catalog_in
 const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t id8);
 uint32_t catalog_peer_count(const struct catalog *catalog);
 const struct catalog_peer *catalog_peer_at(const struct catalog *catalog, uint32_t index);
+/* catalog_peer_named finds a peer by its name, in any case, and prefers a live one. NULL: none. */
+const struct catalog_peer *catalog_peer_named(const struct catalog *catalog, struct slice name);
+/* catalog_peer_is_replaced returns whether a peer is dead, and a live one has its name. */
+bool catalog_peer_is_replaced(const struct catalog *catalog, const struct catalog_peer *peer);
 
 /* catalog_load notes how busy an instance says it is, until another time; that is no change. False:
  * nobody told of it. */

@@ -36,6 +36,26 @@ const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t 
     return at < catalog->peer_count && catalog->peers[at].id8 == id8 ? &catalog->peers[at] : NULL;
 }
 
+const struct catalog_peer *catalog_peer_named(const struct catalog *catalog, struct slice name)
+{
+    const struct catalog_peer *named = NULL;
+
+    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
+
+        if (peer->name.size == name.size && (!named || (peer->is_alive && !named->is_alive)) &&
+            service_name_compare(slice_of(peer->name.text, peer->name.size), name) == 0)
+            named = peer;
+    }
+    return named;
+}
+
+bool catalog_peer_is_replaced(const struct catalog *catalog, const struct catalog_peer *peer)
+{
+    return !peer->is_alive &&
+           catalog_peer_named(catalog, slice_of(peer->name.text, peer->name.size))->is_alive;
+}
+
 uint32_t catalog_peer_count(const struct catalog *catalog)
 {
     return catalog->peer_count;

@@ -133,8 +133,8 @@ static bool server_of(const struct dns *dns, const struct catalog_instance *inst
     server->address = catalog_address(dns->catalog, instance);
     server->peer = catalog_peer(dns->catalog, instance->home);
     if (server->peer &&
-        dns_peer_named(dns->catalog, slice_of(server->peer->name.text, server->peer->name.size)) !=
-            server->peer)
+        catalog_peer_named(dns->catalog, slice_of(server->peer->name.text,
+                                                  server->peer->name.size)) != server->peer)
         server->peer = NULL; /* its name means another one */
     return server->address.family != 0;
 }
@@ -239,20 +239,6 @@ static void find_named(const struct dns *dns, const struct dns_query *query, uin
 
 /* --- peers and addresses */
 
-const struct catalog_peer *dns_peer_named(const struct catalog *catalog, struct slice name)
-{
-    const struct catalog_peer *named = NULL;
-
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
-
-        if (peer->name.size == name.size && (!named || (peer->is_alive && !named->is_alive)) &&
-            service_name_compare(slice_of(peer->name.text, peer->name.size), name) == 0)
-            named = peer;
-    }
-    return named;
-}
-
 /* Reads 8 or 32 hexadecimal digits. */
 static bool address_read(struct slice text, struct address *address)
 {
@@ -298,7 +284,7 @@ static void find_node(const struct catalog *catalog, const struct dns_query *que
     char buffer[256];
     struct slice name = labels_join(query, count, buffer);
     const struct catalog_instance *node = catalog_external(catalog, catalog_external_home(name));
-    struct dns_server server = {.peer = dns_peer_named(catalog, name)};
+    struct dns_server server = {.peer = catalog_peer_named(catalog, name)};
 
     if (server.peer)
         server.address = server.peer->address;

@@ -64,8 +64,6 @@ struct dns_found {
 /* dns_find tells what the first `count` labels of a question mean, those before the domain. */
 void dns_find(const struct dns *dns, const struct dns_query *query, uint64_t draw, unsigned count,
               struct dns_found *found);
-/* dns_peer_named returns the peer that a name means: of several a live one; NULL: none. */
-const struct catalog_peer *dns_peer_named(const struct catalog *catalog, struct slice name);
 
 /* --- dns_record.c */
 

@@ -309,7 +309,8 @@ function join(mesh) {
         share: shares.get(peer.id) ?? 0,
       };
     })
-    .sort(byName);
+    /* A lookup by name finds the first one, which must not be a peer that was replaced. */
+    .sort((a, b) => byName(a, b) || (a.state === "dead") - (b.state === "dead"));
   store.doubts = mesh.doubts.map((doubt) => ({
     by: ids[doubt.by],
     of: ids[doubt.of],

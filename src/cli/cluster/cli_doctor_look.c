@@ -114,20 +114,22 @@ void doctor_network(const struct doctor *doctor)
 
 /* --- between peers */
 
-/* How one peer sees another; NULL: it does not know it. */
+/* Returns how one peer sees another, or NULL. A live peer goes before one that it has replaced. */
 static const json_t *pair_view(const json_t *from, const char *to)
 {
-    json_t *member;
+    json_t *member, *found = NULL;
+    char text[32];
     size_t at;
 
     json_array_foreach(json_object_get(from, "members"), at, member)
     {
         const char *name = json_string_value(json_object_get(member, "name"));
 
-        if (name && strcmp(name, to) == 0)
-            return member;
+        if (name && strcmp(name, to) == 0 &&
+            (!found || strcmp(cli_text(member, "state", text), "alive") == 0))
+            found = member;
     }
-    return NULL;
+    return found;
 }
 
 /* Tells whether two peers have had the time to measure each other. */

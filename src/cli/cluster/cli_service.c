@@ -264,7 +264,8 @@ static int service_drained(const struct cli *cli)
         const char *state = cli_text(member, "state", room);
         bool is_silent = strcmp(state, "dead") == 0 || strcmp(state, "suspect") == 0;
 
-        if (is_silent && size < sizeof(names) - 1)
+        if (is_silent && strcmp(cli_text(member, "place", room), "forgotten") != 0 &&
+            size < sizeof(names) - 1)
             size += (size_t)snprintf(names + size, sizeof(names) - size, "%s%s", size ? ", " : "",
                                      cli_text(member, "name", room));
     }

@@ -232,6 +232,22 @@ static const struct catalog_instance *external_next(const struct catalog *catalo
     return catalog_node(catalog, home);
 }
 
+/* Finds a peer by its name. If only a peer that it has replaced has the service, that is meant. */
+static const struct catalog_peer *external_peer(const struct edge *edge, struct slice name,
+                                                struct slice service)
+{
+    const struct catalog_peer *found = consul_node_find(edge, name);
+
+    for (uint32_t i = 0; found && i < catalog_peer_count(edge->config.catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(edge->config.catalog, i);
+
+        if (!peer->is_alive && label_equal(&peer->name, &found->name) &&
+            consul_live(edge, peer->id8, service) && !consul_live(edge, found->id8, service))
+            return peer;
+    }
+    return found;
+}
+
 static enum edge_verdict external_deregister(struct edge_call *call, struct consul_edit *edit,
                                              const json_t *json)
 {
@@ -244,7 +260,7 @@ static enum edge_verdict external_deregister(struct edge_call *call, struct cons
         !consul_text(call, json, "ServiceID", SERVICE_ID_MAX, &service) ||
         !consul_text(call, json, "CheckID", UINT8_MAX, &check))
         return VERDICT_FAULT;
-    peer = consul_node_find(call->edge, node.name);
+    peer = external_peer(call->edge, node.name, service);
     if (peer && !catalog_node(call->edge->config.catalog, node.home))
         node.home = peer->id8;
     /* Consul's agent would register everything again, but here it would be lost. */

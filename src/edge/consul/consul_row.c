@@ -47,18 +47,16 @@ json_t *consul_node_name(const struct edge *edge, uint64_t id8)
 const struct catalog_peer *consul_node_find(const struct edge *edge, struct slice name)
 {
     const struct catalog *catalog = edge->config.catalog;
+    const struct catalog_peer *found = catalog_peer_named(catalog, name);
 
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
-        json_t *id = consul_node_id(peer->id8);
-        bool is_it = service_name_compare(name, slice_of(peer->name.text, peer->name.size)) == 0 ||
-                     slice_equal(name, slice_text(json_string_value(id)));
+    for (uint32_t i = 0; !found && i < catalog_peer_count(catalog); i++) {
+        json_t *id = consul_node_id(catalog_peer_at(catalog, i)->id8);
 
+        if (slice_equal(name, slice_text(json_string_value(id))))
+            found = catalog_peer_at(catalog, i);
         json_decref(id);
-        if (is_it)
-            return peer;
     }
-    return NULL;
+    return found;
 }
 
 uint64_t consul_home_find(const struct edge *edge, struct slice name)
@@ -74,8 +72,12 @@ uint64_t consul_home_next(const struct edge *edge, uint32_t *at)
     const struct catalog *catalog = edge->config.catalog;
     uint32_t peers = catalog_peer_count(catalog);
 
-    if (*at < peers)
-        return catalog_peer_at(catalog, (*at)++)->id8;
+    while (*at < peers) {
+        const struct catalog_peer *peer = catalog_peer_at(catalog, (*at)++);
+
+        if (!catalog_peer_is_replaced(catalog, peer))
+            return peer->id8;
+    }
     while (*at < peers + catalog_nodes(catalog)) {
         uint64_t home = catalog_node_at(catalog, (*at)++ - peers)->home;
 

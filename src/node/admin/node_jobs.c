@@ -265,14 +265,10 @@ static void jobs_add(struct node_task *task, uint64_t peer, const struct message
  * because the reply finds the job by that name and otherwise reports that there is none. */
 static uint64_t jobs_target(struct node *node, const struct op *op)
 {
-    for (uint32_t i = 0; op->jobs.peer.size > 0 && i < swim_count(node->swim); i++) {
-        uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
-        struct label name = node_peer_name(node, id8);
+    uint64_t id8 = op->jobs.peer.size > 0 ? node_peer_named(node, op->jobs.peer) : 0;
+    struct label name = node_peer_name(node, id8);
 
-        if (slice_equal(op->jobs.peer, slice_of(name.text, name.size)))
-            return id8;
-    }
-    return 0;
+    return slice_equal(op->jobs.peer, slice_of(name.text, name.size)) ? id8 : 0;
 }
 
 void node_jobs_begin(struct node *node, struct node_task *task)

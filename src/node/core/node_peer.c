@@ -189,19 +189,23 @@ struct label node_peer_name(struct node *node, uint64_t id8)
 
 uint64_t node_peer_named(struct node *node, struct slice text)
 {
+    const struct swim_view *named = NULL;
+    uint64_t by_id = 0;
+
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
-        struct label name = node_peer_name(node, id8);
+        struct label name = node_peer_name(node, id_prefix(&view->id));
         char prefix[2 * sizeof(uint64_t)];
 
-        if (slice_equal(text, slice_of(name.text, name.size)))
-            return id8;
+        /* A replaced peer stays in the member list for a while, under the same name. */
+        if (slice_equal(text, slice_of(name.text, name.size)) &&
+            (!named || view->rank < named->rank))
+            named = view;
         field_put_hex(view->id.bytes, sizeof(prefix) / 2, prefix);
-        if (text.size >= 4 && slice_has_prefix(slice_of(prefix, sizeof(prefix)), text))
-            return id8;
+        if (!by_id && text.size >= 4 && slice_has_prefix(slice_of(prefix, sizeof(prefix)), text))
+            by_id = id_prefix(&view->id);
     }
-    return 0;
+    return named ? id_prefix(&named->id) : by_id;
 }
 
 enum status node_block(struct node *node, struct slice names)

@@ -58,7 +58,8 @@ static void look_at_pairs(const char *view_of_b)
            *view = json_loads(view_of_b, 0, NULL);
 
     assert_non_null(view);
-    json_array_append_new(json_object_get(json_object_get(seen, "a"), "members"), view);
+    json_object_set_new(json_object_get(seen, "a"), "members",
+                        json_is_array(view) ? view : json_pack("[o]", view));
     doctor_pairs(&doctor, seen);
     json_decref(seen);
 }
@@ -70,6 +71,9 @@ TEST_WITH(test_pairs, set_up, tear_down)
     look_at_pairs("{\"name\":\"b\",\"state\":\"dead\"}");
     expect_found("a cannot reach b, which other peers can reach");
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"rtt_ms\":1,\"blocked\":true}");
+    expect_found("a blocks traffic from b");
+    look_at_pairs("[{\"name\":\"b\",\"state\":\"dead\"}," /* it was replaced */
+                  "{\"name\":\"b\",\"state\":\"alive\",\"blocked\":true}]");
     expect_found("a blocks traffic from b");
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"since\":\"2026-01-01T00:00:00.0Z\"}");
     expect_found("a reaches b only through other peers");

@@ -55,6 +55,20 @@ TEST(test_a_peer_without_a_majority_does_not_claim_to_be_current)
     consul.client.edge->config.isolated = NULL;
 }
 
+TEST(test_a_name_means_the_live_peer_and_not_one_that_it_replaced)
+{
+    consul_meet(&consul, 1, false); /* an earlier peer-2, whose id sorts first */
+    consul_counts(&consul, "/v1/health/node/peer-2", 2);
+    consul_counts(&consul, "/v1/health/state/critical", 1);
+    consul_counts(&consul, "/v1/catalog/nodes", 2);
+    consul_counts(&consul, "/v1/agent/members", 2);
+    consul_add(&consul, 1, 0, "{\"Name\":\"stale\",\"Port\":1}");
+    assert_true(consul_send(&consul, "PUT /v1/catalog/deregister",
+                            "{\"Node\":\"peer-2\",\"ServiceID\":\"stale\"}"));
+    assert_int_equal(consul.client.op.service.home, 1);
+    assert_has(consul_done(&consul, STATUS_OK), " 200 ");
+}
+
 TEST(test_what_is_refused)
 {
     static const char *const bad[][2] = {
