@@ -32,7 +32,8 @@
 
 #define IDEMPOTENCY_TTL_MS 600000u
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
-#define EXCLUSIVE_MARGIN_MS 5000u /* for writes in transit, and for clocks that differ */
+#define IDEMPOTENCY_RELEASE_US INSTANT_S(2) /* for the write that releases a claim */
+#define EXCLUSIVE_MARGIN_MS 5000u           /* for writes in transit, and for clocks that differ */
 
 /* The reply to a retry whose original result cannot be determined. */
 static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
@@ -40,10 +41,11 @@ static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
 
 /* What a look shows. */
 struct idempotency_view {
-    bool has_done, has_own, has_other, has_mismatch, is_own_first;
+    bool has_done, has_own, has_mismatch, is_own_first;
     struct node_record done, other;
     struct slice value; /* the object that `done` returned, if it was recorded */
     struct dot other_dot;
+    unsigned other_count; /* of claims */
 };
 
 /* --- operations on the record: tasks of their own that report back */
@@ -81,7 +83,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     uint8_t name[NODE_RECORD_NAME_MAX], token[CONTEXT_SIZE_MAX];
     struct writer out = writer_over(token, sizeof(token));
     struct crdt_scope scope = {node->founding.hash_seed, task->op.ns,
-                               node_record_row(&task->op, name)};
+                               task->kind == TASK_RECORD ? task->op.key
+                                                         : node_record_row(&task->op, name)};
     struct node_task *child;
 
     op->ns = task->op.ns;
@@ -109,11 +112,13 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
             node_task_fail(node, task, STATUS_OVERLOAD);
         return;
     }
-    node_task_child(child, node_idempotency_heard, phase == IDEMPOTENCY_NONE ? 0 : task->id, 0);
+    node_task_child(child, node_idempotency_heard, phase == IDEMPOTENCY_NONE ? 0 : task->id, phase);
     child->hash_prefix = task->hash_prefix;
     /* On a full disk, deletes must still work, and a claim must get its result. */
     child->may_use_reserve = phase != IDEMPOTENCY_CLAIM || idempotency_frees_space(&task->op);
-    child->deadline = task->deadline;
+    /* A claim is often released because the deadline has passed. */
+    child->deadline =
+        phase == IDEMPOTENCY_NONE ? node->now + IDEMPOTENCY_RELEASE_US : task->deadline;
     heap_set(&node->timers, &child->timer.in_timers, child->deadline + INSTANT_MS(50));
     node_task_begin(node, child);
 }
@@ -179,7 +184,7 @@ static void idempotency_view_add(struct idempotency_view *view, const struct nod
         view->value = node_record_value(stored->meta);
         return;
     }
-    view->has_other = true;
+    view->other_count++;
     view->other = value;
     view->other_dot = dot;
     view->is_own_first &= dot_is_before(task->idempotency.claim, dot);
@@ -201,6 +206,16 @@ static bool idempotency_is_left(struct node *node, const struct node_record *cla
     return claim->dot.stamp > 0 &&
            (claim->boot == 0 || idempotency_is_over(node, claim) ||
             !(claim->peer == node->self || node_peer_is_reachable(node, claim->peer)));
+}
+
+/* Returns whether the only claim on a strong key is so old that its coordinator must have timed
+ * out, and failed to release it. If not, the write's name still prevents a second effect. */
+static bool idempotency_is_stale(const struct node *node, const struct node_task *task,
+                                 const struct idempotency_view *view)
+{
+    return view->other.dot.stamp > 0 && view->other_count == 1 && task->waits > 0 &&
+           crdt_stamp_ms(view->other_dot.stamp) + 2u * node->config.request_timeout_ms <
+               node_wall_ms(node);
 }
 
 static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
@@ -344,7 +359,8 @@ static void idempotency_claim(struct node *node, struct node_task *task)
 static void idempotency_contended(struct node *node, struct node_task *task,
                                   const struct idempotency_view *view)
 {
-    bool is_left = idempotency_is_left(node, &view->other);
+    bool is_left =
+        idempotency_is_left(node, &view->other) || idempotency_is_stale(node, task, view);
 
     node_trace(node, TRACE_ONCE_CONTENDED, task->hash_prefix, view->has_own, view->is_own_first);
     if (is_left && !view->has_own) {
@@ -381,7 +397,7 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
         node_finish(node, task, &mismatch);
     } else if (view.has_done) {
         idempotency_replay(node, task, &view.done, view.value);
-    } else if (view.has_other) {
+    } else if (view.other_count > 0) {
         idempotency_contended(node, task, &view);
     } else if (!view.has_own ||
                !node_actor_is_ours(node, place_partition(node->place, task->hash_prefix),
@@ -502,6 +518,9 @@ void node_idempotency_heard(struct node *node, struct node_task *child,
     kept.object = effects_copy(node->fx, outcome->object); /* the child may own these */
     kept.context = effects_copy(node->fx, outcome->context);
     kept.session = effects_copy(node->fx, outcome->session);
+    if (!task && child->part == IDEMPOTENCY_CLAIM && kept.outcome != OUTCOME_NOT_STORED &&
+        dot.stamp)
+        idempotency_withdraw(node, child, dot); /* its write has timed out, and never ran */
     node_task_end(node, child);
     if (!task || task->step != STEP_IDEMPOTENCY)
         return;

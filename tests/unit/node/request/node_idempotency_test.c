@@ -294,6 +294,25 @@ TEST(test_a_retried_removal_keeps_the_elements_that_were_added_since)
     }
 }
 
+/* Both other replicas stall at each step of the first attempt in turn. */
+TEST(test_a_claim_does_not_outlive_a_timeout)
+{
+    for (unsigned run = 0; run < 2 * 3 * 12; run++) {
+        struct net *net = run % 2 ? strong_net(3) : net_formed(3, 3);
+        struct op op = keyed(OP_PUT, "k", "v", "key-1");
+        unsigned first = run / 2 % 3;
+
+        net_fill(net, 3, 3);
+        (void)net_ask(net, first, &op);
+        net_run(net, run / 6);
+        net->peers[(first + 1) % 3].sleeps_until = net->peers[(first + 2) % 3].sleeps_until =
+            net->now + INSTANT_MS(1500);
+        net_run(net, 5000);
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_record_ends_after_ten_minutes)
 {
     struct net *net = net_formed(3, 3);
