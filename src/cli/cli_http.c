@@ -411,15 +411,19 @@ int cli_unreachable(const struct cli_peer *peer, CURLcode outcome)
                     peer->socket[0] ? peer->socket : peer->base, curl_easy_strerror(outcome));
 }
 
+/* Returns whether a request may have arrived although it got no response. */
+static bool http_is_lost(CURLcode outcome)
+{
+    return outcome == CURLE_OPERATION_TIMEDOUT || outcome == CURLE_SEND_ERROR ||
+           outcome == CURLE_RECV_ERROR || outcome == CURLE_GOT_NOTHING;
+}
+
 /* Returns whether a request may go to the next peer: nothing was sent, or a GET got no response. */
 static bool http_goes_on(const struct cli_request *request, const struct cli_reply *reply,
                          CURLcode outcome)
 {
-    bool is_lost = outcome == CURLE_OPERATION_TIMEDOUT || outcome == CURLE_SEND_ERROR ||
-                   outcome == CURLE_RECV_ERROR || outcome == CURLE_GOT_NOTHING;
-
     return outcome == CURLE_COULDNT_CONNECT ||
-           (is_lost && reply->status == 0 && strcmp(request->method, "GET") == 0);
+           (http_is_lost(outcome) && reply->status == 0 && strcmp(request->method, "GET") == 0);
 }
 
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply)
@@ -444,6 +448,8 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
         return CLI_DONE; /* a stream ends somehow */
     if (request->is_quiet)
         return CLI_UNREACHABLE;
+    if (http_is_lost(outcome) && strcmp(request->method, "GET") != 0)
+        fputs("warning: the request got no response, and may still take effect\n", stderr);
     return cli_unreachable(&peers[at], outcome);
 }
 

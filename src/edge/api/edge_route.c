@@ -4,6 +4,7 @@
 #include <strings.h>
 #include "edge_api_impl.h"
 
+#define DEADLINE_TIMEOUT_MIN_MS 2000u
 #define KV_READ "consistency timeout siblings sibling wait at version timing"
 #define TXN_BODY_MAX (1u << 20)
 #define KV_READ_LATER "type"
@@ -487,6 +488,16 @@ bool edge_is_in_time(struct edge *edge, const struct http_slot *slot)
     edge_fault_set(&edge->fault, PROBLEM_REQUEST_TIMEOUT,
                    "the request arrived after its Gossamer-Deadline", NULL);
     return false;
+}
+
+void edge_limit_timeout(const struct edge *edge, const struct http_slot *slot, struct op *op)
+{
+    uint64_t ms = slot->deadline_ms - edge->wall_ms;
+
+    if (slot->deadline_ms == 0 || op->timeout_ms != 0 || !op_is_kv(op))
+        return;
+    ms = ms < DEADLINE_TIMEOUT_MIN_MS ? DEADLINE_TIMEOUT_MIN_MS : ms;
+    op->timeout_ms = (uint32_t)(ms < REQUEST_TIMEOUT_MAX_MS ? ms : REQUEST_TIMEOUT_MAX_MS);
 }
 
 static bool edge_route_deadline(struct edge_call *call)
