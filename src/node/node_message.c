@@ -174,6 +174,9 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
 {
     if (node->nslocks && node_nslock_fences(node, peer, message))
         return false;
+    if (message->kind == MESSAGE_NAMESPACE && frame->request != 0 &&
+        !node_nslock_has_lease(node, frame->request))
+        return false; /* a late proposal: the namespace may have keys by now */
     if (node_peer_is_too_old(node, peer) && message->kind != MESSAGE_JOIN &&
         message->kind != MESSAGE_JOINED && message->kind != MESSAGE_SELF)
         return false; /* those three announce its upgrade */

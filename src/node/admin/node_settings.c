@@ -183,10 +183,14 @@ static enum status space_publish(struct node *node, const struct op *op,
 {
     bool is_deleted = op->kind == OP_SPACE_DELETE;
 
-    return node_nslock_is_shared(node, op->lock) &&
-                   node_space_moves(node, op->ns, settings, is_deleted)
-               ? node_space_propose(node, op->ns, settings, is_deleted)
-               : node_space_write(node, op->ns, settings, is_deleted);
+    if (op->lock && node_space_moves(node, op->ns, settings, is_deleted) &&
+        (is_deleted || place_spaces_has_room(node->spaces, op->ns))) {
+        struct message proposal = node_space_proposal(node, op->ns, settings, is_deleted);
+
+        if (node_nslock_propose(node, op->lock, &proposal))
+            return STATUS_OK;
+    }
+    return node_space_write(node, op->ns, settings, is_deleted);
 }
 
 /* Returns the settings of a partial change, completed with the stored ones. `replicas` and
@@ -351,7 +355,9 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
     enum status status;
 
     ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
-    if (op->kind == OP_SPACE_DELETE) {
+    if (op->lock && !node_nslock_is_held(node, op->lock)) {
+        status = STATUS_UNREACHABLE;
+    } else if (op->kind == OP_SPACE_DELETE) {
         if (is_empty) {
             (void)node_policy_set(node, op->ns, 0, 0);
             space_end_snapshots(node, op->ns);

@@ -75,8 +75,13 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 /* Returns whether a request can lock its namespaces: see OP_NSLOCK. Only a change of settings can
  * lock an eventual one. */
 enum status node_nslock_check(const struct node *node, const struct op *op);
-/* Returns whether this peer holds the lock `id`, and another peer is a member of it. */
-bool node_nslock_is_shared(struct node *node, uint64_t id);
+/* Returns whether this peer still holds the lock `id`. */
+bool node_nslock_is_held(struct node *node, uint64_t id);
+/* Sends new settings to the other members of a held lock. False: there are none. The frame's
+ * `request` has the number of the member's lease. */
+bool node_nslock_propose(struct node *node, uint64_t id, const struct message *message);
+/* Returns whether this peer has the lease with this number, and it is not about to expire. */
+bool node_nslock_has_lease(const struct node *node, uint64_t number);
 /* Handles an OP_NSLOCK, an OP_LIST that asks for a snapshot, or an OP_ERASE under a lock. For a
  * change of a namespace's settings, it takes the lock and then starts the request with it. */
 void node_nslock_ask(struct node *node, const struct op *op, ticket asker);

@@ -58,14 +58,25 @@ bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8)
     return peer && peer->is_member;
 }
 
-bool node_nslock_is_shared(struct node *node, uint64_t id)
+bool node_nslock_is_held(struct node *node, uint64_t id)
 {
     const struct nslock_holder *holder = node_nslock_find(node, id);
 
-    for (uint32_t i = 0; holder && i < holder->peer_count; i++)
-        if (holder->peers[i].is_member && holder->peers[i].id8 != node->self)
-            return true;
-    return false;
+    return holder && !holder->is_lost && !node_nslock_has_stalled(node, holder);
+}
+
+bool node_nslock_propose(struct node *node, uint64_t id, const struct message *message)
+{
+    const struct nslock_holder *holder = node_nslock_find(node, id);
+    bool has_others = false;
+
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
+        if (!peer->is_member || peer->id8 == node->self)
+            continue;
+        (void)node_send(node, peer->id8, &(struct frame){.request = peer->lease}, message);
+        has_others = true;
+    }
+    return has_others;
 }
 
 void node_nslock_listed(struct node *node, const struct node_task *child,

@@ -380,6 +380,19 @@ void node_nslock_stored(struct node *node, const struct node_write *write, struc
     }
 }
 
+bool node_nslock_has_lease(const struct node *node, uint64_t number)
+{
+    if (!node->nslocks)
+        return false;
+    list_for_each (&node->nslocks->leases, link) {
+        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+
+        if (lease->number == number) /* the lease of another member may expire a little earlier */
+            return node->now + NSLOCK_LEASE_US / 3 < lease->expires;
+    }
+    return false;
+}
+
 bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder *holder)
 {
     list_for_each (&node->nslocks->leases, link) {

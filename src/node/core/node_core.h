@@ -492,10 +492,9 @@ bool node_space_moves(const struct node *node, struct slice name,
                       const struct space_settings *settings, bool is_deleted);
 /* Sends the settings of a namespace to a peer, if it has any. */
 void node_space_send(struct node *node, uint64_t peer, struct slice name);
-/* Sends new settings only to the other peers. The members of a namespace lock send them back, and
- * this peer adopts them then. OK; FULL. */
-enum status node_space_propose(struct node *node, struct slice name,
-                               const struct space_settings *settings, bool is_deleted);
+/* Returns a message with new settings, which this peer adopts only when another sends them back. */
+struct message node_space_proposal(struct node *node, struct slice name,
+                                   const struct space_settings *settings, bool is_deleted);
 /* Writes the settings of a name anew: here, to the disk, and to everybody. OK; FULL. */
 enum status node_space_write(struct node *node, struct slice name,
                              const struct space_settings *settings, bool is_deleted);

@@ -176,6 +176,9 @@ void node_space_received(struct node *node, struct slice bytes)
     node_persist(node); /* it may be a proposal, which its author adopts only now */
     if (record.by != node->self)
         node_space_send(node, record.by, space_name(&record));
+    else
+        node_send_all(node,
+                      &(struct message){.kind = MESSAGE_NAMESPACE, .namespace.record = bytes});
 }
 
 bool node_space_moves(const struct node *node, struct slice name,
@@ -228,16 +231,12 @@ static struct space_record space_record_new(struct node *node, struct slice name
     return record;
 }
 
-enum status node_space_propose(struct node *node, struct slice name,
-                               const struct space_settings *settings, bool is_deleted)
+struct message node_space_proposal(struct node *node, struct slice name,
+                                   const struct space_settings *settings, bool is_deleted)
 {
     struct space_record record = space_record_new(node, name, settings, is_deleted);
-    struct message message = space_message(node, &record);
 
-    if (!is_deleted && !place_spaces_has_room(node->spaces, name))
-        return STATUS_FULL;
-    node_send_all(node, &message);
-    return STATUS_OK;
+    return space_message(node, &record);
 }
 
 enum status node_space_write(struct node *node, struct slice name,

@@ -131,23 +131,32 @@ TEST(test_Q8_concurrent_changes_do_not_undo_each_other)
     }
 }
 
-/* The holder of the lock is cut off at each step of a move in turn. */
+/* The holder of the lock is cut off, paused or has slow links, at each step of a move in turn. */
 TEST(test_Q8_a_failed_move_does_not_take_effect_later)
 {
     struct op move = {.kind = OP_SPACE_PUT,
                       .ns = slice_text("new"),
                       .space.settings = {.set = SPACE_REPLICAS, .replicas = 1}};
+    struct op put = net_op(OP_PUT, "k", "v");
 
-    for (unsigned ms = 0; ms < 14; ms++) {
+    put.ns = move.ns;
+    for (unsigned run = 0; run < 3 * 14; run++) {
         struct net *net = net_formed(3, 3);
         uint8_t replicas;
 
+        net->bytes_per_ms = 1u << 20;
         (void)net_ask(net, 0, &move);
-        net_run(net, ms);
-        net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
+        net_run(net, run / 3);
+        net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = run % 3 == 0;
+        if (run % 3 == 1)
+            net->peers[0].sleeps_until = net->now + INSTANT_MS(4100);
+        for (unsigned at = 0; run % 3 == 2 && at < 2 * NET_LINKS; at++)
+            if (net->links[at / 2].peer[at % 2] == 0)
+                net->links[at / 2].wires[at % 2].busy_until = net->now + INSTANT_MS(4100);
         net_run(net, 4000);
         replicas = holds(net, 1, "new").replicas;
         memset(net->cut, 0, sizeof(net->cut));
+        (void)net_do(net, 1, &put); /* a move that starts again must now fail */
         net_run(net, 20000);
         for (unsigned i = 0; i < 3; i++)
             assert_int_equal(holds(net, i, "new").replicas, replicas);
