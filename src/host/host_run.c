@@ -85,8 +85,11 @@ static int host_start_storage(struct host *host, bool *is_recovering)
     if (*is_recovering)
         host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
-    if (*is_recovering && host_members_load(host))
+    /* A peer that has former members at its first start has lost its boot counter. */
+    if ((*is_recovering || host->directory.boot.counter == 1) && host_members_load(host)) {
         host->are_seeds_volatile = config.is_memory;
+        *is_recovering = true;
+    }
     *is_recovering |= host_absence_is_long(host);
     return HOST_EXIT_OK;
 }

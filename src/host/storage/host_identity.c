@@ -112,8 +112,8 @@ static bool host_directory_has(const struct host_directory *directory, const cha
 static enum status host_directory_bad_key(const char *path, const char *how, char *detail)
 {
     snprintf(detail, HOST_DETAIL_SIZE,
-             "%.800s %s. Restore the file from a backup, or start with an empty directory: the "
-             "peer will then join with a new identity and fetch its data from the other peers",
+             "%.800s %s. Restore the file from a backup, or start with an empty directory and "
+             "--join: the peer will then get a new identity and fetch its data from the others",
              path, how);
     return STATUS_CORRUPT;
 }
@@ -170,7 +170,8 @@ static enum status host_directory_read_boot(struct host_directory *directory, ch
     }
     snprintf(detail, HOST_DETAIL_SIZE,
              "%.400s is damaged. Move the directory away and start with one that contains only "
-             "identity.key: the peer will then fetch its data from the other peers",
+             "identity.key, cluster.key and members: the peer will then fetch its data from the "
+             "other peers",
              path);
     return STATUS_CORRUPT;
 }
