@@ -319,6 +319,8 @@ json_t *cli_by_name(json_t *rows, const char *member);
 int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, unsigned *silent);
 /* cli_report_silent prints an error and returns CLI_PARTIAL, unless `silent` is 0. */
 int cli_report_silent(unsigned silent);
+/* Returns `code`. After a success, it warns that the other peers of --peers have not changed. */
+int cli_warn_of_shared_port(const struct cli *cli, int code);
 #define CLI_SILENT_HINT                                                                            \
     "if they use TLS or tokens, pass --ca-file and --token-file; if they accept only local "       \
     "connections, run this command on each machine"

@@ -162,6 +162,17 @@ TEST(test_one_port_reaches_all)
     json_decref(members);
 }
 
+TEST(test_the_tool_reaches_every_peer_behind_the_port)
+{
+    char tool[512], address[32];
+    char *argv[] = {tool, "conflicts", "--addr", address, NULL};
+
+    snprintf(tool, sizeof tool, "%.*s", (int)strlen(cluster_daemon()) - 1, cluster_daemon());
+    snprintf(address, sizeof address, "127.0.0.1:%u", client.port);
+    for (unsigned i = 0; i < 8; i++)
+        assert_int_equal(proc_wait(proc_start(argv, log_path), 60000), 0);
+}
+
 static bool all_list_one_instance(void *context)
 {
     (void)context;

@@ -83,16 +83,18 @@ int cli_drain(struct cli *cli)
 {
     struct cli_request request = {.method = "POST", .path = "/v1/self/drain"};
 
-    return cli_change(cli, &request,
-                      "draining: /readyz now returns 503, so that clients use other peers");
+    return cli_warn_of_shared_port(
+        cli, cli_change(cli, &request,
+                        "draining: /readyz now returns 503, so that clients use other peers"));
 }
 
 int cli_undrain(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE", .path = "/v1/self/drain"};
 
-    return admin_change(cli, &request,
-                        "no longer draining: /readyz returns 200 if the peer is ready");
+    return cli_warn_of_shared_port(
+        cli, admin_change(cli, &request,
+                          "no longer draining: /readyz returns 200 if the peer is ready"));
 }
 
 int cli_join(struct cli *cli)
@@ -156,7 +158,7 @@ static int admin_configure(struct cli *cli, const struct cli_request *request)
         code = code == CLI_DONE ? CLI_PARTIAL : code;
     }
     json_decref(body);
-    return code;
+    return cli_warn_of_shared_port(cli, code);
 }
 
 int cli_config_reload(struct cli *cli)

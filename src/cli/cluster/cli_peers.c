@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#define SHARED_PORT_TRIES 24u /* per peer, because each connection reaches a random one */
+
 static int peers_order(const void *one, const void *two, void *member)
 {
     const char *first = json_string_value(json_object_get(*(json_t *const *)one, member));
@@ -76,6 +78,42 @@ static void peers_keep(json_t *answers, json_t *answer)
     json_decref(answer);
 }
 
+/* Returns how many other live peers of a member's machine serve its HTTP address (--peers). */
+static unsigned peers_sharing(const json_t *members, const json_t *member)
+{
+    unsigned count = 0;
+    json_t *other;
+    char text[32];
+    size_t at;
+
+    json_array_foreach(members, at, other)
+    {
+        count += other != member && strcmp(cli_text(other, "state", text), "alive") == 0 &&
+                 json_string_length(json_object_get(other, "http")) > 0 &&
+                 json_equal(json_object_get(other, "http"), json_object_get(member, "http")) &&
+                 json_equal(json_object_get(other, "host"), json_object_get(member, "host"));
+    }
+    return count;
+}
+
+int cli_warn_of_shared_port(const struct cli *cli, int code)
+{
+    json_t *json = code == CLI_DONE ? cli_ask_peer(cli, "", "/v1/members") : NULL, *member;
+    const json_t *members = json_object_get(json, "members");
+    size_t at;
+
+    json_array_foreach(members, at, member)
+    {
+        if (json_is_true(json_object_get(member, "self")) && peers_sharing(members, member) > 0)
+            fprintf(stderr,
+                    "warning: this changed only one of the machine's %u peers; use "
+                    "--addr unix:DIR/peer-N/api.sock for each\n",
+                    1 + peers_sharing(members, member));
+    }
+    json_decref(json);
+    return code;
+}
+
 int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, unsigned *silent)
 {
     struct cli_reply reply;
@@ -93,11 +131,15 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
         const char *name = json_string_value(json_object_get(member, "name"));
         const char *http = json_string_value(json_object_get(member, "http"));
         const char *state = json_string_value(json_object_get(member, "state"));
+        json_t *answer;
+        unsigned tries;
 
         if (!name || !state || strcmp(state, "alive") != 0 || json_object_get(*answers, name))
             continue;
-        if (http && http[0])
-            peers_keep(*answers, cli_ask_peer(cli, http, path));
+        tries = 1 + SHARED_PORT_TRIES * peers_sharing(json_object_get(json, "members"), member);
+        while (http && http[0] && tries-- > 0 && !json_object_get(*answers, name) &&
+               (answer = cli_ask_peer(cli, http, path)))
+            peers_keep(*answers, answer);
         *silent += json_object_get(*answers, name) == NULL;
     }
     json_decref(json);
