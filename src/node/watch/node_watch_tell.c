@@ -8,10 +8,13 @@
 #include "edit.h"
 #include "node_watch_impl.h"
 
+#define SKEW_MS 2000u /* each of two peers may be up to a second away from the agreed time */
+
 /* What a read was about, and what came of it. */
 struct watch_answer {
     struct op op;
     const struct node_outcome *outcome;
+    bool expires_soon; /* the value is live, but may have expired by its owner's clock */
 };
 
 static uint64_t watch_fingerprint(const struct node *node, const struct op *op, uint64_t prefix,
@@ -104,7 +107,9 @@ static void watch_found(struct node *node, struct node_watch *watch, struct node
         key->is_stuck = !was.is_again;
         return;
     }
-    if (!was.is_again || (!was.is_mixed && was.fingerprint == now->fingerprint)) {
+    if (was.is_expired && was.newest == 0 && answer->expires_soon) {
+        key->is_stuck = !was.is_again; /* no further notice may come, so the next tick reads it */
+    } else if (!was.is_again || (!was.is_mixed && was.fingerprint == now->fingerprint)) {
         node_watch_drop(watch, key);
     } else {
         key->is_part = key->is_part_again;
@@ -117,7 +122,7 @@ static void watch_found(struct node *node, struct node_watch *watch, struct node
 }
 
 /* Shows what was read as it is now, in the node's scratch. */
-static void watch_look(struct node *node, uint64_t prefix, const struct watch_answer *answer,
+static void watch_look(struct node *node, uint64_t prefix, struct watch_answer *answer,
                        struct node_watch_told *now)
 {
     struct crdt_object *object = &node->object_c;
@@ -136,6 +141,8 @@ static void watch_look(struct node *node, uint64_t prefix, const struct watch_an
     now->shown = has_order ? crdt_object_stamp_max(object) : now->fingerprint;
     now->is_live =
         crdt_object_winner(object, &index) && object->values[index].kind != CRDT_TOMBSTONE;
+    answer->expires_soon =
+        now->is_live && crdt_object_is_dead(object, node_wall_ms(node) + SKEW_MS);
 }
 
 /* The streams that may have shared a read. */

@@ -78,6 +78,29 @@ TEST(test_expiry_is_told)
     net_delete(net);
 }
 
+TEST(test_expiry_is_reported_although_the_watchers_clock_is_behind)
+{
+    struct net *net = net_formed(3, 1);
+    ticket asker = watch_ready(net, 0, &watch_all);
+    char keys[24][8];
+
+    net->wall_ahead_ms[1] = net->wall_ahead_ms[2] = 900;
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    for (unsigned i = 0; i < 24; i++) {
+        struct op op;
+
+        (void)snprintf(keys[i], sizeof(keys[i]), "k%u", i);
+        op = net_op(OP_PUT, keys[i], "1");
+        op.kv.ttl_ms = 5000 + 200 * i;
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    }
+    watch_run(net, 0, asker, 30000);
+    for (unsigned i = 0; i < 24; i++)
+        assert_int_equal(watch_last(net, asker, keys[i])->event, WATCH_DELETE);
+    net_delete(net);
+}
+
 /* Peer 2 proposes the collection of some keys as soon as it is back. */
 TEST(test_expiry_is_reported_although_its_collector_has_just_started)
 {
