@@ -205,17 +205,19 @@ static bool knows_members(void *context)
 }
 
 /* The first peer has no seeds. Without its database it must not found a second cluster. */
-TEST(test_the_founder_loses_its_database)
+static void founder_loses(const char *const *names)
 {
     static char log[1 << 18];
     struct peer *founder = &cluster.peers[0];
-    char database[160];
+    char path[160];
     FILE *file;
 
     cluster_await(knows_members, founder, 20, "the founder has saved the other members");
     assert_int_equal(peer_stop(founder), 0);
-    snprintf(database, sizeof database, "%s/db", founder->directory);
-    scratch_remove(database);
+    for (; *names; names++) {
+        snprintf(path, sizeof path, "%s/%s", founder->directory, *names);
+        scratch_remove(path);
+    }
     assert_int_equal(truncate(founder->log, 0), 0);
     peer_start_with(founder, cluster_syncing);
     cluster_await_full(3);
@@ -225,6 +227,16 @@ TEST(test_the_founder_loses_its_database)
     assert_true(fread(log, 1, sizeof log - 1, file) > 0);
     fclose(file);
     assert_null(strstr(log, "founded a cluster"));
+}
+
+TEST(test_the_founder_loses_its_database)
+{
+    founder_loses((const char *[]){"db", NULL});
+}
+
+TEST(test_the_founder_keeps_only_its_keys_and_members)
+{
+    founder_loses((const char *[]){"db", "boot", "mark", NULL});
 }
 
 TEST(test_S2_refill_refused)

@@ -151,7 +151,7 @@ TEST(test_Q8_a_failed_move_does_not_take_effect_later)
         if (run % 3 == 1)
             net->peers[0].sleeps_until = net->now + INSTANT_MS(4100);
         for (unsigned at = 0; run % 3 == 2 && at < 2 * NET_LINKS; at++)
-            if (net->links[at / 2].peer[at % 2] == 0)
+            if (net->links[at / 2].peer[1 - at % 2] == 0)
                 net->links[at / 2].wires[at % 2].busy_until = net->now + INSTANT_MS(4100);
         net_run(net, 4000);
         replicas = holds(net, 1, "new").replicas;

@@ -80,13 +80,14 @@ TEST(test_expiry_is_told)
 
 TEST(test_expiry_is_reported_although_the_watchers_clock_is_behind)
 {
-    struct net *net = net_formed(3, 1);
+    struct net *net = net_formed(5, 3);
     ticket asker = watch_ready(net, 0, &watch_all);
     char keys[24][8];
 
-    net->wall_ahead_ms[1] = net->wall_ahead_ms[2] = 900;
-    for (unsigned i = 0; i < 3; i++)
+    for (unsigned i = 0; i < 5; i++) {
+        net->wall_ahead_ms[i] = i > 0 ? 900 : 0;
         gc_on(net, i);
+    }
     for (unsigned i = 0; i < 24; i++) {
         struct op op;
 
