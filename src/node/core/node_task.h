@@ -192,9 +192,10 @@ struct task_round {
 /* An idempotent write and its record (node_idempotency.c). */
 struct task_idempotency {
     enum node_idempotency phase;
-    struct dot claim;   /* stamp 0: none */
-    struct hash16 name; /* op.idempotency points here at the edge */
-    struct blob *done;  /* the outcome to tell, while the record is written or read */
+    bool has_default_ttl; /* op.kv.ttl_ms is that of the namespace, and no part of the request */
+    struct dot claim;     /* stamp 0: none */
+    struct hash16 name;   /* op.idempotency points here at the edge */
+    struct blob *done;    /* the outcome to tell, while the record is written or read */
 };
 
 struct node;

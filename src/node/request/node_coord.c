@@ -36,6 +36,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
 {
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
         return;
+    task->idempotency.has_default_ttl |= task->op.kind == OP_PUT && task->op.kv.ttl_ms == 0;
     node_space_complete(node, &task->op);
     if (task->op.session.size > 0 && store_name_is_element(task->op.key))
         node_space_require_quorum(node, &task->op); /* as the session's reads of all elements do */

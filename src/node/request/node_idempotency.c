@@ -33,7 +33,8 @@
 #define IDEMPOTENCY_TTL_MS 600000u
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
 #define IDEMPOTENCY_RELEASE_US INSTANT_S(2) /* for the write that releases a claim */
-#define EXCLUSIVE_MARGIN_MS 5000u           /* for writes in transit, and for clocks that differ */
+#define IDEMPOTENCY_STALL_MS 1000u /* after which other peers may consider a coordinator gone */
+#define EXCLUSIVE_MARGIN_MS 5000u  /* for writes in transit, and for clocks that differ */
 
 /* The reply to a retry whose original result cannot be determined. */
 static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
@@ -214,8 +215,15 @@ static bool idempotency_is_stale(const struct node *node, const struct node_task
                                  const struct idempotency_view *view)
 {
     return view->other.dot.stamp > 0 && view->other_count == 1 && task->waits > 0 &&
-           crdt_stamp_ms(view->other_dot.stamp) + 2u * node->config.request_timeout_ms <
+           crdt_stamp_ms(view->other_dot.stamp) + node->config.request_timeout_ms +
+                   2 * IDEMPOTENCY_STALL_MS <
                node_wall_ms(node);
+}
+
+bool node_idempotency_may_be_taken(const struct node *node, const struct node_task *task)
+{
+    return task->idempotency.claim.stamp != 0 &&
+           node->now >= task->started + INSTANT_MS(IDEMPOTENCY_STALL_MS);
 }
 
 static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)

@@ -22,7 +22,7 @@ static struct hash16 record_hash(const uint8_t *seed, const struct node_task *ta
 
     write_u8(&out, (uint8_t)op->kind);
     write_u8(&out, op->kv.is_emptied ? 0 : node_op_type_byte(op)); /* as the client sent it */
-    write_u64(&out, op->kv.ttl_ms);
+    write_u64(&out, task->idempotency.has_default_ttl ? 0 : op->kv.ttl_ms);
     write_u16(&out, (uint16_t)name.size);
     write_slice(&out, name);
     write_slice(&out, op->kv.meta);

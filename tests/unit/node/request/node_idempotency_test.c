@@ -298,10 +298,11 @@ TEST(test_a_retried_removal_keeps_the_elements_that_were_added_since)
 TEST(test_a_claim_does_not_outlive_a_timeout)
 {
     for (unsigned run = 0; run < 2 * 3 * 12; run++) {
-        struct net *net = run % 2 ? strong_net(3) : net_formed(3, 3);
+        struct net *net = strong_net(3);
         struct op op = keyed(OP_PUT, "k", "v", "key-1");
         unsigned first = run / 2 % 3;
 
+        op.ns = run % 2 ? slice_text(LOCKS) : op.ns;
         net_fill(net, 3, 3);
         (void)net_ask(net, first, &op);
         net_run(net, run / 6);
@@ -309,6 +310,54 @@ TEST(test_a_claim_does_not_outlive_a_timeout)
             net->now + INSTANT_MS(1500);
         net_run(net, 5000);
         assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_retry_is_recognized_in_a_namespace_with_a_ttl)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = keyed(OP_PUT, "k", "v", "key-1");
+    struct op brief = {
+        .kind = OP_SPACE_PUT, .ns = op.ns, .space.settings = {.set = SPACE_TTL, .ttl_ms = 9000}};
+
+    assert_int_equal(net_do(net, 0, &brief)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+    assert_int_equal(net->traces[TRACE_ONCE_REPLAYED], 2);
+    net_delete(net);
+}
+
+/* While the coordinator is paused, a retry succeeds, and later writes evict the write's name. */
+TEST(test_a_paused_coordinator_does_not_repeat_a_write_that_was_taken_over)
+{
+    for (unsigned first = 0; first < 3; first++) {
+        struct net *net = strong_net(3);
+        struct op op = keyed(OP_PUT, "k", "old", "key-1"), later = keyed(OP_PUT, "k", "new", "");
+        struct op get = net_op(OP_GET, "k", NULL);
+        unsigned other = (first + 1) % 3;
+
+        op.ns = later.ns = get.ns = slice_text(LOCKS);
+        assert_int_equal(net_do(net, first, &later)->status, STATUS_OK);
+        op.timeout_ms = 30000;
+        for (uint8_t i = 100; i < 112; i++) { /* each is at another step */
+            op.idempotency = slice_of(&i, 1);
+            (void)net_ask(net, first, &op);
+            net_run(net, 1);
+        }
+        net->peers[first].sleeps_until = net->now + INSTANT_S(20);
+        net_run(net, 5000);
+        for (uint8_t i = 100; i < 112; i++) {
+            op.idempotency = slice_of(&i, 1);
+            assert_int_equal(net_do(net, other, &op)->status, STATUS_OK);
+        }
+        for (uint8_t i = 0; i < 80; i++) {
+            later.idempotency = slice_of(&i, 1);
+            assert_int_equal(net_do(net, other, &later)->status, STATUS_OK);
+        }
+        net->peers[first].sleeps_until = net->now;
+        net_run(net, 3000);
+        assert_string_equal(net_do(net, other, &get)->bodies[0], "new");
         net_delete(net);
     }
 }
