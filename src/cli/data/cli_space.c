@@ -314,7 +314,7 @@ static void space_merge(json_t *own, json_t *patch)
 int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool is_forced,
                     struct cli_reply *reply)
 {
-    char url[CLI_URL_MAX + 16];
+    char url[CLI_URL_MAX + 16], text[32];
     bool lacks_quorum;
     json_t *own;
     int code;
@@ -327,6 +327,8 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
     code = space_read(cli, path, &own);
     if (code != CLI_DONE)
         return code;
+    if (lacks_quorum && strcmp(cli_text(own, "conflict", text), "strong") == 0)
+        json_object_del(own, "conflict"); /* it stays, and naming it needs a quorum */
     space_merge(own, patch);
     cli_reply_close(reply);
     code = cli_ask_with_json(cli, "PUT", url, own, reply);

@@ -405,6 +405,9 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         "use the number of replicas that `_default` has, or change that one", NULL);
+    } else if (result->status == STATUS_TYPE) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "`replicas` and `conflict=strong` cannot be reset; specify a value", NULL);
     } else if (result->status == STATUS_MISMATCH) {
         space_refuse_shared(&fault, result);
     } else if (result->status == STATUS_BUSY) {

@@ -128,8 +128,9 @@ enum edge_verdict consul_kv_get(struct edge_call *call)
     ask->keys.holders.is_optional = ask->is_stale && !ask->is_consistent;
     if (ask->is_keys || ask->is_recursive)
         return consul_list(call, ask->keys.read.key);
-    ask->keys.read.consistency =
-        ask->is_stale && !ask->is_consistent ? CONSISTENCY_ONE : CONSISTENCY_DEFAULT;
+    ask->keys.read.consistency = ask->is_consistent ? CONSISTENCY_QUORUM
+                                 : ask->is_stale    ? CONSISTENCY_ONE
+                                                    : CONSISTENCY_DEFAULT;
     ask->keys.resume = kv_found;
     *call->op = ask->keys.read;
     return edge_call_steps(call, &ask->keys.flow, kv_found);

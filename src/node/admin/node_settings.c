@@ -113,10 +113,19 @@ static bool space_starts_eviction(const struct node *node, const struct op *op)
            op->space.settings.eviction != known.eviction;
 }
 
+/* Returns whether a patch resets `replicas` or `conflict=strong`, which only a value replaces. */
+static bool space_resets_placement(const struct node *node, const struct op *op)
+{
+    unsigned reset = op->space.changes & ~(unsigned)op->space.settings.set;
+
+    return (reset & SPACE_REPLICAS && place_spaces_replicas(node->spaces, op->ns)) ||
+           (reset & SPACE_CONFLICT && place_spaces_is_strong(node->spaces, op->ns));
+}
+
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. FOREIGN: a peer of an older
  * version would not know what is strong, or what to evict. BAD: eviction would free no space,
- * because the namespace keeps history. */
+ * because the namespace keeps history. TYPE: see space_resets_placement. */
 static enum status space_check(const struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -124,6 +133,8 @@ static enum status space_check(const struct node *node, const struct op *op)
 
     if (op->condition & CONDITION_ABSENT && space_is_there(place_spaces_find(node->spaces, op->ns)))
         return STATUS_PRECONDITION;
+    if (space_resets_placement(node, op))
+        return STATUS_TYPE;
     if (is_strong && is_default)
         return STATUS_UNSUPPORTED;
     if (op->space.settings.eviction != EVICTION_NONE && space_will_keep_history(node, op))
@@ -276,14 +287,21 @@ static enum status space_store_quota(struct node *node, const struct op *op)
                : node_space_write(node, op->ns, &own, false);
 }
 
+/* Returns NO_SPACE for a change that is in effect, but that a restart could undo. */
+static enum status space_saved(const struct node *node, const struct op *op, enum status status)
+{
+    return status == STATUS_OK && node->is_out_of_reserve && !op->space.is_dry_run ? STATUS_NO_SPACE
+                                                                                   : status;
+}
+
 static void space_put(struct node *node, const struct op *op, struct result *result)
 {
     if (!op->space.is_patch && (op->space.changes_quota || op->space.changes_eviction)) {
-        result->status = space_store_quota(node, op);
+        result->status = space_saved(node, op, space_store_quota(node, op));
         return;
     }
     result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
-    result->status = space_store(node, op, false);
+    result->status = space_saved(node, op, space_store(node, op, false));
     if (result->status == STATUS_OK && !op->space.is_dry_run)
         space_get(node, op->ns, result);
     else if (result->status == STATUS_MISMATCH)
@@ -317,8 +335,9 @@ bool node_space_asks_all(struct node *node, const struct op *op)
 }
 
 /* The end of a change that had to look first. */
-static void space_end(struct node *node, struct node_task *task, enum status status)
+static void space_end(struct node *node, struct node_task *task, enum status stored)
 {
+    enum status status = space_saved(node, &task->op, stored);
     struct node_outcome outcome = {.status = status};
     bool is_stored =
         task->op.kind == OP_SPACE_PUT && status == STATUS_OK && !task->op.space.is_dry_run;

@@ -19,6 +19,12 @@ void node_space_settings(const struct node *node, struct slice ns, struct space_
                                         .sloppy = SLOPPY_NO};
     if (node->spaces)
         place_spaces_apply(node->spaces, ns, settings);
+    if (settings->consistency == CONSISTENCY_ONE && node_is_ordered(node, ns)) {
+        const struct space_record *own = place_spaces_find(node->spaces, ns);
+
+        if (!own || !(own->settings.set & SPACE_CONSISTENCY)) /* stale reads are not inherited */
+            settings->consistency = CONSISTENCY_QUORUM;
+    }
     if (node->place) /* the stored number only names the class */
         settings->replicas =
             place_replicas(node->place, place_class(node->place, settings->replicas));

@@ -162,7 +162,7 @@ TEST_ANEW(test_corner_cases_of_consul)
     assert_false(consul_send(&consul, "PUT /v1/kv/a?acquire=", ""));
     assert_has(client_take(&consul.client), "HTTP/1.1 501 ");
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?stale&consistent", ""));
-    assert_int_equal(consul.client.op.consistency, CONSISTENCY_DEFAULT);
+    assert_int_equal(consul.client.op.consistency, CONSISTENCY_QUORUM);
     (void)consul_done(&consul, STATUS_MISSING);
     consul_counts(&consul, "/v1/kv/?keys", 0);
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse=false", ""));

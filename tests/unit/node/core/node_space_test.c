@@ -204,6 +204,34 @@ TEST(test_Q8_a_patch_keeps_a_change_that_its_peer_has_missed)
     net_delete(net);
 }
 
+TEST(test_a_strong_namespace_neither_inherits_stale_reads_nor_is_reset)
+{
+    struct space_settings one = {.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ONE};
+    struct op reset = space_patch("n", (struct space_settings){0});
+    struct net *net = net_formed(1, 3);
+
+    assert_int_equal(space_set(net, 0, "n", strong)->status, STATUS_OK);
+    assert_int_equal(space_set(net, 0, "_default", one)->status, STATUS_OK);
+    assert_int_equal(holds(net, 0, "m").consistency, CONSISTENCY_ONE);
+    assert_int_equal(holds(net, 0, "n").consistency, CONSISTENCY_QUORUM);
+    assert_int_equal(space_set(net, 0, "n", one)->status, STATUS_OK);
+    assert_int_equal(holds(net, 0, "n").consistency, CONSISTENCY_ONE);
+    reset.space.changes = SPACE_CONFLICT;
+    assert_int_equal(net_do(net, 0, &reset)->status, STATUS_TYPE);
+    net_delete(net);
+}
+
+TEST(test_a_change_that_cannot_be_saved_is_reported)
+{
+    struct net *net = net_formed(1, 3);
+
+    net->peers[0].node->is_out_of_reserve = true;
+    assert_int_equal(space_set(net, 0, "n", brief)->status, STATUS_NO_SPACE);
+    assert_int_equal(holds(net, 0, "n").ttl_ms, brief.ttl_ms);
+    assert_int_equal(space_set(net, 0, "n", strong)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}
+
 TEST(test_settings_outlive_the_process)
 {
     struct net *net = net_formed(1, 3);
