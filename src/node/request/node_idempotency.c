@@ -491,6 +491,9 @@ static const struct node_outcome *idempotency_shown(struct node *node, const str
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome)
 {
+    /* A retry may have run under the claim's name, so the claim must stay. */
+    bool is_shared = node_idempotency_may_be_taken(node, task) && task->op.kv.once.stamp > 0;
+
     if (task->idempotency.phase == IDEMPOTENCY_RECORD)
         return node_record_kept(node, task);
     if (task->idempotency.phase == IDEMPOTENCY_SHOW)
@@ -508,7 +511,8 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};
 
         idempotency_put(node, task, &left, IDEMPOTENCY_NONE);
-    } else if (idempotency_is_repeatable(task) || outcome->outcome == OUTCOME_NOT_STORED) {
+    } else if (!is_shared &&
+               (idempotency_is_repeatable(task) || outcome->outcome == OUTCOME_NOT_STORED)) {
         idempotency_withdraw(node, task, task->idempotency.claim);
     }
     task->idempotency.claim = (struct dot){0};
@@ -526,9 +530,10 @@ void node_idempotency_heard(struct node *node, struct node_task *child,
     kept.object = effects_copy(node->fx, outcome->object); /* the child may own these */
     kept.context = effects_copy(node->fx, outcome->context);
     kept.session = effects_copy(node->fx, outcome->session);
+    /* The write has timed out. A named claim stays, because a retry may have run under its name. */
     if (!task && child->part == IDEMPOTENCY_CLAIM && kept.outcome != OUTCOME_NOT_STORED &&
-        dot.stamp)
-        idempotency_withdraw(node, child, dot); /* its write has timed out, and never ran */
+        dot.stamp && !node_is_ordered(node, child->op.ns))
+        idempotency_withdraw(node, child, dot);
     node_task_end(node, child);
     if (!task || task->step != STEP_IDEMPOTENCY)
         return;

@@ -204,24 +204,23 @@ static struct slice replica_object(const struct node_task *task)
     return task->kind == TASK_PUT ? task->op.kv.body : blob_slice(task->object);
 }
 
-/* Notes for the acknowledgement whether a write has siblings. `is_resolved`: last-writer-wins has
- * just discarded some values, which may include the written one. */
+/* Notes for the acknowledgement whether a write has siblings, or has lost to a newer value. */
 static void replica_note_siblings(const struct node *node, struct node_task *task,
                                   const struct crdt_object *merged,
-                                  const struct crdt_object *written, bool is_resolved)
+                                  const struct crdt_object *written)
 {
     unsigned types = crdt_object_types(merged);
     bool is_split = node_object_is_split(merged) || (types & (types - 1)) != 0;
     uint16_t at;
 
     if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self ||
-        !(is_split || is_resolved) || !crdt_object_winner(merged, &at))
+        !crdt_object_winner(merged, &at))
         return;
-    if (!crdt_object_covers(written,
-                            &(struct dot){merged->values[at].actor, merged->values[at].stamp}, 1))
+    if (crdt_object_covers(written,
+                           &(struct dot){merged->values[at].actor, merged->values[at].stamp}, 1))
+        task->siblings = is_split ? SIBLINGS_OLDER : SIBLINGS_NONE;
+    else if (is_split || node_space_is_lww(node, task->op.ns, task->op.key))
         task->siblings = SIBLINGS_NEWER;
-    else if (is_split)
-        task->siblings = SIBLINGS_OLDER;
 }
 
 /* Writes what comes of the two objects. */
@@ -231,7 +230,7 @@ static enum status replica_write(struct node *node, struct node_task *task,
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
     struct writer out;
     enum status status;
-    size_t size, count;
+    size_t size;
 
     node_task_go(task, STEP_WRITE);
     if (crdt_object_succeeds(theirs, ours))
@@ -239,9 +238,8 @@ static enum status replica_write(struct node *node, struct node_task *task,
     status = crdt_object_merge(ours, theirs);
     if (status != STATUS_OK)
         return status;
-    count = ours->value_count;
     node_space_resolve(node, &task->op, ours);
-    replica_note_siblings(node, task, ours, theirs, ours->value_count < count);
+    replica_note_siblings(node, task, ours, theirs);
     size = crdt_object_size(ours);
     out = effects_writer(node->fx, size);
     if (crdt_object_encode(ours, &out) != STATUS_OK)
@@ -279,7 +277,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_CONFLICT;
     if (status == STATUS_OK && crdt_object_dominates(ours, theirs) &&
         !store_pending_get(node->pending, row_key)) {
-        replica_note_siblings(node, task, ours, theirs, false);
+        replica_note_siblings(node, task, ours, theirs);
         if (node->history.on_count > 0 && !slice_equal(row, replica_object(task)))
             node_retain_copy(node, task, replica_object(task), ours);
         replica_knew(node, task);
