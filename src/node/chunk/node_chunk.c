@@ -514,6 +514,20 @@ enum chunks_progress node_chunks_write(struct node *node, struct node_task *roun
     return chunks_begin(node, round, CHUNK_NEW, done);
 }
 
+bool node_chunks_are_missing(const struct node_task *round)
+{
+    const struct round_chunks *chunks = round->round.chunks;
+    bool is_missing = false;
+
+    for (uint32_t i = 0; chunks && chunks->status == STATUS_OK && i < chunks->count; i++) {
+        if (chunks->all[i].state == CHUNK_MISSING)
+            is_missing = true;
+        else if (chunks->all[i].state != CHUNK_LOADED)
+            return false;
+    }
+    return is_missing;
+}
+
 enum status node_chunks_status(const struct node_task *round)
 {
     return round->round.chunks->status;

@@ -47,6 +47,8 @@ enum chunks_progress node_chunks_write(struct node *node, struct node_task *roun
 struct node_task *node_chunk_done(struct node *node, struct node_task *child,
                                   const struct node_outcome *outcome);
 enum status node_chunks_status(const struct node_task *round);
+/* Returns whether a round lacks chunks, has changed none, and has had no failed transfer. */
+bool node_chunks_are_missing(const struct node_task *round);
 /* Returns whether the new chunks were created so long ago that they may have been deleted. */
 bool node_chunks_are_old(const struct node *node, const struct node_task *round);
 /* Ends an attempt of the round, and deletes the chunks that are certain to be unused. */

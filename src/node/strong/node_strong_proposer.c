@@ -256,6 +256,11 @@ static void round_apply(struct node *node, struct node_task *round, const struct
         node_round_retry(node, round, STATUS_NO_SPACE); /* it has no ballot */
         return;
     }
+    /* Otherwise chunks are fetched only in an attempt without a prepare phase, and a peer that may
+     * not vote makes none. */
+    if (list_is_empty(&round->round.batch) && node_chunks_are_missing(round) &&
+        !node_strong_may_vote(node, round))
+        is_new = false;
     round->round.phase = is_new ? ROUND_STORE_CHUNKS : ROUND_FETCH_CHUNKS;
     round->round.batch_size = round_batch_size(round);
     round->may_use_reserve = node_strong_may_use_reserve(round);

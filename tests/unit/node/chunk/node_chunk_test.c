@@ -1,4 +1,5 @@
 /* node_chunk_test.c: a list that is too long for its row. */
+#include "chunk/node_chunk.h"
 #include "gc_net.h"
 #include "strong/list_net.h"
 #include "repair/node_repair.h"
@@ -69,6 +70,23 @@ TEST(test_a_lost_disk)
     is_whole(net);
     assert_int_equal(pages(net, 0).live, pages(net, 1).live);
     net_delete(net);
+}
+
+/* Such a peer begins every attempt with a prepare phase. */
+TEST(test_a_recovering_peer_fetches_chunks)
+{
+    for (unsigned peer = 0; peer < 3; peer++) {
+        struct net *net = filled(3);
+        struct node *node = net->peers[peer].node;
+
+        net_run(net, 1000);
+        node_chunks_close(node);
+        net->peers[peer].is_cold = node->is_lacking = true;
+        memset(node->lacks, 0xff, sizeof(node->lacks));
+        assert_memory_equal(list_do(net, peer, "lrem", "0", item(50)), ":1", 2);
+        assert_true(node->is_lacking);
+        net_delete(net);
+    }
 }
 
 TEST(test_who_deletes_the_key_deletes_them)
