@@ -42,11 +42,11 @@ static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
 
 /* What a look shows. */
 struct idempotency_view {
-    bool has_done, has_own, has_mismatch, is_own_first;
+    bool has_done, has_own, has_other, has_mismatch, is_own_first;
     struct node_record done, other;
     struct slice value; /* the object that `done` returned, if it was recorded */
     struct dot other_dot;
-    unsigned other_count; /* of claims */
+    bool has_several_names; /* among the other claims; the write may have run under any of them */
 };
 
 /* --- operations on the record: tasks of their own that report back */
@@ -185,7 +185,9 @@ static void idempotency_view_add(struct idempotency_view *view, const struct nod
         view->value = node_record_value(stored->meta);
         return;
     }
-    view->other_count++;
+    view->has_several_names |= view->has_other && (view->other.dot.actor != value.dot.actor ||
+                                                   view->other.dot.stamp != value.dot.stamp);
+    view->has_other = true;
     view->other = value;
     view->other_dot = dot;
     view->is_own_first &= dot_is_before(task->idempotency.claim, dot);
@@ -209,12 +211,12 @@ static bool idempotency_is_left(struct node *node, const struct node_record *cla
             !(claim->peer == node->self || node_peer_is_reachable(node, claim->peer)));
 }
 
-/* Returns whether the only claim on a strong key is so old that its coordinator must have timed
+/* Returns whether a claim on a strong key is so old that its coordinator must have timed
  * out, and failed to release it. If not, the write's name still prevents a second effect. */
 static bool idempotency_is_stale(const struct node *node, const struct node_task *task,
                                  const struct idempotency_view *view)
 {
-    return view->other.dot.stamp > 0 && view->other_count == 1 && task->waits > 0 &&
+    return view->other.dot.stamp > 0 && task->waits > 0 &&
            crdt_stamp_ms(view->other_dot.stamp) + node->config.request_timeout_ms +
                    2 * IDEMPOTENCY_STALL_MS <
                node_wall_ms(node);
@@ -223,7 +225,8 @@ static bool idempotency_is_stale(const struct node *node, const struct node_task
 bool node_idempotency_may_be_taken(const struct node *node, const struct node_task *task)
 {
     return task->idempotency.claim.stamp != 0 &&
-           node->now >= task->started + INSTANT_MS(IDEMPOTENCY_STALL_MS);
+           (node->now >= task->started + INSTANT_MS(IDEMPOTENCY_STALL_MS) ||
+            node->clocks.jumped >= task->started); /* its virtual machine may have been paused */
 }
 
 static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
@@ -371,7 +374,7 @@ static void idempotency_contended(struct node *node, struct node_task *task,
         idempotency_is_left(node, &view->other) || idempotency_is_stale(node, task, view);
 
     node_trace(node, TRACE_ONCE_CONTENDED, task->hash_prefix, view->has_own, view->is_own_first);
-    if (is_left && !view->has_own) {
+    if (is_left && !view->has_own && !view->has_several_names) {
         task->idempotency.claim = view->other_dot;
         task->idempotency.phase = IDEMPOTENCY_FREE;
         task->op.kv.once = view->other.dot;
@@ -382,7 +385,8 @@ static void idempotency_contended(struct node *node, struct node_task *task,
     if (view->has_own && (is_left || !view->is_own_first)) {
         idempotency_withdraw(node, task, task->idempotency.claim);
         task->idempotency.claim = (struct dot){0};
-    } else if (idempotency_is_repeatable(task) && idempotency_is_over(node, &view->other)) {
+    } else if (!is_left && idempotency_is_repeatable(task) &&
+               idempotency_is_over(node, &view->other)) {
         idempotency_withdraw(node, task, view->other_dot);
     }
     idempotency_wait(node, task, view->other.peer);
@@ -405,7 +409,7 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
         node_finish(node, task, &mismatch);
     } else if (view.has_done) {
         idempotency_replay(node, task, &view.done, view.value);
-    } else if (view.other_count > 0) {
+    } else if (view.has_other) {
         idempotency_contended(node, task, &view);
     } else if (!view.has_own ||
                !node_actor_is_ours(node, place_partition(node->place, task->hash_prefix),
