@@ -186,7 +186,7 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;
     }
-    edge_limit_timeout(conn->edge, slot, &http_conn(conn)->op);
+    edge_limit_timeout(slot, &http_conn(conn)->op);
     if (slot->is_dry_run && slot->kind != OP_SPACE_PUT) { /* the core checks those */
         serve_local(conn, conn->number);
         return STEP_AGAIN;

@@ -12,9 +12,9 @@ extern const struct edge_routes edge_api_routes;
 enum edge_verdict edge_call_begin(struct edge_call *call);
 /* Returns false, and sets edge->fault, if the request's Gossamer-Deadline has passed. */
 bool edge_is_in_time(struct edge *edge, const struct http_slot *slot);
-/* Derives the default timeout of a request that is in time from its Gossamer-Deadline, because the
- * client does not know http.request_timeout. */
-void edge_limit_timeout(const struct edge *edge, const struct http_slot *slot, struct op *op);
+/* Gives a request with a Gossamer-Deadline a fixed default timeout, because its client does not
+ * know http.request_timeout. */
+void edge_limit_timeout(const struct http_slot *slot, struct op *op);
 
 /* --- edge_audit_routes.c */
 /* edge_audit_action returns the action as which a route of Gossamer's API is audited, or NULL. */

@@ -4,7 +4,8 @@
 #include <strings.h>
 #include "edge_api_impl.h"
 
-#define DEADLINE_TIMEOUT_MIN_MS 2000u
+#define DEADLINE_TIMEOUT_MS 2000u
+#define DEADLINE_BYTES_PER_MS 1024u
 #define KV_READ "consistency timeout siblings sibling wait at version timing"
 #define TXN_BODY_MAX (1u << 20)
 #define KV_READ_LATER "type"
@@ -490,14 +491,10 @@ bool edge_is_in_time(struct edge *edge, const struct http_slot *slot)
     return false;
 }
 
-void edge_limit_timeout(const struct edge *edge, const struct http_slot *slot, struct op *op)
+void edge_limit_timeout(const struct http_slot *slot, struct op *op)
 {
-    uint64_t ms = slot->deadline_ms - edge->wall_ms;
-
-    if (slot->deadline_ms == 0 || op->timeout_ms != 0 || !op_is_kv(op))
-        return;
-    ms = ms < DEADLINE_TIMEOUT_MIN_MS ? DEADLINE_TIMEOUT_MIN_MS : ms;
-    op->timeout_ms = (uint32_t)(ms < REQUEST_TIMEOUT_MAX_MS ? ms : REQUEST_TIMEOUT_MAX_MS);
+    if (slot->deadline_ms != 0 && op->timeout_ms == 0 && op_is_kv(op))
+        op->timeout_ms = DEADLINE_TIMEOUT_MS + (uint32_t)(op->kv.body.size / DEADLINE_BYTES_PER_MS);
 }
 
 static bool edge_route_deadline(struct edge_call *call)

@@ -44,6 +44,9 @@ TEST(test_a_request_after_its_deadline_is_refused)
     assert_has(client_take(&client), " 408 ");
     edge_set_wall_status(client.edge, STATUS_OK, CLIENT_WALL_MS + 6000);
     assert_true(client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257600001\r\n"));
+    client_close(&client);
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "DELETE /v1/kv/app/k", "Gossamer-Deadline: 1795257630000\r\n"));
     assert_int_equal(client.op.timeout_ms, 2000);
     client_close(&client);
 }
