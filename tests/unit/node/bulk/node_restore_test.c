@@ -360,6 +360,21 @@ TEST(test_an_emptied_table_comes_back_without_its_events)
     net_delete(net);
 }
 
+TEST(test_a_newer_table_of_another_cluster_replaces_no_entries)
+{
+    struct net *net = strong_net(3);
+
+    net_run(net, 20000);
+    assert_int_equal(table_put(net, 1, "other", "x", 0).status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    net_delete(net);
+    net = strong_net(3);
+    assert_int_equal(table_put(net, 1, "kept", "x", 0).status, STATUS_OK);
+    assert_int_equal(restore(net, 0, archive_size)->rows_known, 1);
+    assert_int_equal(table_get(net, 2, "kept").result.total, 1);
+    net_delete(net);
+}
+
 TEST(test_the_etcd_marker_does_not_prevent_a_restore)
 {
     const struct table_op clear = {.kind = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
