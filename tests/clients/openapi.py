@@ -221,7 +221,8 @@ def strong(call: Checker) -> None:
     assert call("PATCH /v1/namespaces/brief", {"ttl": "2h"})["set"] == ["ttl", "quota_bytes"]
     assert call("PATCH /v1/namespaces/brief", {"quota_bytes": None})["set"] == ["ttl"]
     call("DELETE /v1/namespaces/brief")
-    call("PATCH /v1/namespaces/brief", {"sloppy": True})
+    call("PATCH /v1/namespaces/brief", {"replicas": 3})
+    assert call("PATCH /v1/namespaces/brief", {"sloppy": True})["set"] == ["replicas", "sloppy"]
     call("PUT /v1/namespaces/kept", {"history": "1h", "history_bytes": 1 << 30})
     call("PUT /v1/kv/kept/k?ttl=1h", "v", Content_Type="text/plain")
     call("DELETE /v1/kv/kept/k")

@@ -232,7 +232,8 @@ static struct space_record space_record_new(struct node *node, struct slice name
         record.replicas_stamp = record.stamp;
     else if (known && (settings->set & SPACE_REPLICAS || settings->conflict == CONFLICT_STRONG))
         record.replicas_stamp = known->replicas_stamp; /* said again */
-    if (record.replicas_stamp && !is_deleted)
+    /* A merge keeps `replicas` by itself only if the namespace has ever moved. */
+    if (!is_deleted && (record.replicas_stamp || (known && !known->replicas_stamp)))
         space_keep(&record, known);
     return record;
 }
