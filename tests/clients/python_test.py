@@ -230,6 +230,7 @@ class ClientTest(unittest.TestCase):
         with mock.patch("random.randrange", return_value=1):
             store = Store("python", PEERS, patience=30)
         store.put("late", "first")
+        assert store._connection
         abandoned = socket.socket(fileno=os.dup(store._connection.sock.fileno()))
         os.kill(hung, signal.SIGSTOP)
         try:
@@ -246,7 +247,7 @@ class ClientTest(unittest.TestCase):
         class CutOff(http.server.BaseHTTPRequestHandler):
             def do_DELETE(self) -> None:
                 self.send_response_only(503)
-                self.send_header("Date", self.date_time_string(time.time() - 60))
+                self.send_header("Date", self.date_time_string(int(time.time()) - 60))
                 self.end_headers()
 
         with http.server.HTTPServer(("127.0.0.1", 0), CutOff) as server:

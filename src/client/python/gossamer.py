@@ -443,7 +443,7 @@ class Store:
             self._connection.sock.settimeout(ASK_S + extra)
         self._connection.request(method, path, body, fields)
         answer = self._connection.getresponse()
-        date = email.utils.parsedate_tz(answer.headers.get("Date"))
+        date = email.utils.parsedate_tz(answer.headers.get("Date", ""))
         if date and answer.status < 500:  # a peer that is cut off may have a wrong clock
             self._ahead = email.utils.mktime_tz(date) - time.time()
         return answer
