@@ -78,6 +78,7 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
         "s3-key.add|GKAUDIT|ok|token|ops|127.0.0.1|http|1\n",
         "flushdb|default|ok|token|ops|127.0.0.1|resp|1\n",
         "prefix.delete|default/tree/|ok|token|ops|127.0.0.1|consul|1\n",
+        "prefix.txn|default/bush/|ok|token|ops|127.0.0.1|consul|1\n",
         "range.delete|a to b|ok|token|ops|127.0.0.1|etcd|1\n",
         "bucket.create|media|ok|s3-key|GKAUDIT|127.0.0.1|s3|1\n"};
     struct peer *entry = start_with_listeners();
@@ -90,6 +91,8 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
              "-d '{\"name\":\"a\",\"secret_access_key\":\"" SECRET "\"}'");
     run("REDISCLI_AUTH=$GOSSAMER_TOKEN redis-cli -p ${resp#*:} flushdb");
     run(CURL "-XDELETE $consul/v1/kv/tree/?recurse");
+    run("gossamer namespaces set default conflict=strong");
+    run(CURL "-XPUT $consul/v1/txn -d '[{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"bush/\"}}]'");
     await_line(CURL "$etcd/v3/kv/deleterange -d '{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}'");
     run("curl -sf -XPUT --aws-sigv4 aws:amz:us-east-1:s3 -u GKAUDIT:" SECRET
         " -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' $s3/media");

@@ -127,6 +127,8 @@ static bool txn_test(struct txn_in *in, const json_t *part)
     if (!txn_knows(in, part, "name prefix exists data data_b64 version created changed lease is") ||
         !txn_range(in, part, "name", &test.range, room) || !txn_relation(in, part, &test))
         return false;
+    if (exists && test.relation != TABLE_EQUAL)
+        return txn_fault(in, "`exists` can only be compared with =", NULL);
     if (json_is_boolean(exists))
         test.relation = json_is_true(exists) ? TABLE_GREATER : TABLE_EQUAL;
     for (unsigned i = 0; i < sizeof TXN_FIELDS / sizeof *TXN_FIELDS; i++) {

@@ -81,6 +81,22 @@ static bool body_fill(struct edge_call *call, struct consul_verb *verb, struct s
     return (verb->key && verb->value) || body_refuse(call, PROBLEM_OVERLOADED, "out of memory");
 }
 
+/* Audits the deletions of trees. Those of one transaction share an entry. */
+static void body_audit(struct edge_conn *conn, const struct consul_keys *keys)
+{
+    for (uint32_t i = 0; i < keys->txn->verb_count; i++) {
+        if (keys->txn->verbs[i].kind != VERB_DELETE_TREE)
+            continue;
+        if (conn->audit)
+            edge_audit_target(conn, slice_text(", "));
+        else
+            edge_audit_begin(conn, "prefix.txn", http_conn(conn)->token, SLICE_NONE);
+        edge_audit_target(conn, keys->read.ns);
+        edge_audit_target(conn, slice_text("/"));
+        edge_audit_target(conn, blob_slice(keys->txn->verbs[i].key));
+    }
+}
+
 static enum edge_verdict body_start(struct edge_call *call)
 {
     struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
@@ -91,6 +107,7 @@ static enum edge_verdict body_start(struct edge_call *call)
     keys->flow.context = call->slot;
     if (!consul_txn_start(&keys->flow))
         return edge_call_fault(call, keys->problem, keys->detail);
+    body_audit(call->conn, keys);
     return edge_call_flow(call, &keys->flow);
 }
 

@@ -128,6 +128,8 @@ TEST_ANEW(test_mistakes_are_named)
         {"{\"then\":[{\"data\":\"1\"}]}", "must name a key"},
         {"{\"then\":[{\"get\":\"a\",\"prefix\":true}]}", "`put`, `get` or `delete`"},
         {"{\"if\":[{\"name\":\"a\"}]}", "exactly one field"},
+        {"{\"if\":[{\"table\":\"t\",\"name\":\"a\",\"exists\":true,\"is\":\"!=\"}]}",
+         "only be compared"},
         {"{\"if\":[{\"name\":\"a\",\"revision\":\"x\"}]}", "revision"},
         {"{\"if\":[{\"table\":\"t\",\"name\":\"a\"}]}", "exactly one field"},
         {"{\"then\":[{\"table\":7,\"put\":\"a\",\"data\":\"1\"}]}", "must name a key"},
