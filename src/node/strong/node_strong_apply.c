@@ -249,6 +249,9 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
                           : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_RESTORE
                               ? node_strong_restore(node, task, object, order)
                               : apply_change(node, task, object);
+    /* The answer of an earlier attempt has been overwritten, so a replay must not use it. */
+    if (node_op_is_edit(&task->op) && task->coord.verdict != STATUS_OK)
+        task->coord.dot = (struct dot){0};
     if (task->coord.verdict == STATUS_COLD)
         return false;
     apply_attach_value(node, task, object);
