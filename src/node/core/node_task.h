@@ -193,6 +193,7 @@ struct task_round {
 struct task_idempotency {
     enum node_idempotency phase;
     bool has_default_ttl; /* op.kv.ttl_ms is that of the namespace, and no part of the request */
+    bool is_inherited;    /* op.kv.once is from the claim of another attempt */
     struct dot claim;     /* stamp 0: none */
     struct hash16 name;   /* op.idempotency points here at the edge */
     struct blob *done;    /* the outcome to tell, while the record is written or read */

@@ -17,8 +17,10 @@
  * twice. A coordinator that restarted since acts no more; its claim on a PUT or DELETE is cleared,
  * unless that has a condition.
  *
- * A change of a key with one order has a name, which takes effect once whoever makes it. The claim
- * tells the name: whoever repeats the request when its coordinator is gone goes on under both.
+ * A write to a strong key has a name, and Paxos applies each name once. The claim holds the name.
+ * If its coordinator seems gone, a retry inherits the name: it replaces the claim with its own, and
+ * looks again. So every coordinator that executes has a claim at a quorum and has seen no other
+ * name. Timeouts and the failure detector therefore affect only progress.
  *
  * A write with CONDITION_EXCLUSIVE uses the same claims as a mutex of its key. The row has an empty
  * op16 and never holds a result. The coordinator claims it only when the condition holds, reads the
@@ -33,7 +35,7 @@
 #define IDEMPOTENCY_TTL_MS 600000u
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
 #define IDEMPOTENCY_RELEASE_US INSTANT_S(2) /* for the write that releases a claim */
-#define IDEMPOTENCY_STALL_MS 1000u /* after which other peers may consider a coordinator gone */
+#define IDEMPOTENCY_STALL_MS 2000u /* past the request timeout; a retry may then take over */
 #define EXCLUSIVE_MARGIN_MS 5000u  /* for writes in transit, and for clocks that differ */
 
 /* The reply to a retry whose original result cannot be determined. */
@@ -116,7 +118,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     node_task_child(child, node_idempotency_heard, phase == IDEMPOTENCY_NONE ? 0 : task->id, phase);
     child->hash_prefix = task->hash_prefix;
     /* On a full disk, deletes must still work, and a claim must get its result. */
-    child->may_use_reserve = phase != IDEMPOTENCY_CLAIM || idempotency_frees_space(&task->op);
+    child->may_use_reserve = phase != IDEMPOTENCY_CLAIM || task->idempotency.is_inherited ||
+                             idempotency_frees_space(&task->op);
     /* A claim is often released because the deadline has passed. */
     child->deadline =
         phase == IDEMPOTENCY_NONE ? node->now + IDEMPOTENCY_RELEASE_US : task->deadline;
@@ -160,6 +163,11 @@ static void idempotency_withdraw(struct node *node, struct node_task *task, stru
 
 /* --- what a look decides */
 
+static bool dot_is_equal(struct dot a, struct dot b)
+{
+    return a.actor == b.actor && a.stamp == b.stamp;
+}
+
 static bool dot_is_before(struct dot a, struct dot b)
 {
     return a.stamp != b.stamp ? a.stamp < b.stamp : a.actor < b.actor;
@@ -173,7 +181,7 @@ static void idempotency_view_add(struct idempotency_view *view, const struct nod
 
     if (!node_record_read(stored->body, &value))
         return;
-    if (dot.actor == task->idempotency.claim.actor && dot.stamp == task->idempotency.claim.stamp) {
+    if (dot_is_equal(dot, task->idempotency.claim)) {
         view->has_own = true;
         return;
     }
@@ -185,8 +193,9 @@ static void idempotency_view_add(struct idempotency_view *view, const struct nod
         view->value = node_record_value(stored->meta);
         return;
     }
-    view->has_several_names |= view->has_other && (view->other.dot.actor != value.dot.actor ||
-                                                   view->other.dot.stamp != value.dot.stamp);
+    if (task->idempotency.is_inherited && dot_is_equal(value.dot, task->op.kv.once))
+        return; /* coordinators with the same name need not exclude each other */
+    view->has_several_names |= view->has_other && !dot_is_equal(view->other.dot, value.dot);
     view->has_other = true;
     view->other = value;
     view->other_dot = dot;
@@ -218,15 +227,8 @@ static bool idempotency_is_stale(const struct node *node, const struct node_task
 {
     return view->other.dot.stamp > 0 && task->waits > 0 &&
            crdt_stamp_ms(view->other_dot.stamp) + node->config.request_timeout_ms +
-                   2 * IDEMPOTENCY_STALL_MS <
+                   IDEMPOTENCY_STALL_MS <
                node_wall_ms(node);
-}
-
-bool node_idempotency_may_be_taken(const struct node *node, const struct node_task *task)
-{
-    return task->idempotency.claim.stamp != 0 &&
-           (node->now >= task->started + INSTANT_MS(IDEMPOTENCY_STALL_MS) ||
-            node->clocks.jumped >= task->started); /* its virtual machine may have been paused */
 }
 
 static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
@@ -376,13 +378,12 @@ static void idempotency_contended(struct node *node, struct node_task *task,
     node_trace(node, TRACE_ONCE_CONTENDED, task->hash_prefix, view->has_own, view->is_own_first);
     if (is_left && !view->has_own && !view->has_several_names) {
         task->idempotency.claim = view->other_dot;
-        task->idempotency.phase = IDEMPOTENCY_FREE;
+        task->idempotency.is_inherited = task->op.kv.is_again = true;
         task->op.kv.once = view->other.dot;
-        task->op.kv.is_again = true;
-        node_coord_begin(node, task);
+        idempotency_claim(node, task);
         return;
     }
-    if (view->has_own && (is_left || !view->is_own_first)) {
+    if (view->has_own && !task->idempotency.is_inherited && (is_left || !view->is_own_first)) {
         idempotency_withdraw(node, task, task->idempotency.claim);
         task->idempotency.claim = (struct dot){0};
     } else if (!is_left && idempotency_is_repeatable(task) &&
@@ -489,15 +490,21 @@ static const struct node_outcome *idempotency_shown(struct node *node, const str
     return kept;
 }
 
-/* A task is about to end: gives what is to be told, or NULL while the record of its success is
- * still to be written. The write is durable by then; if the record fails, a retry that nobody
- * expects might write the same value once more. */
+/* Returns whether the claim of a failed write to a strong key must stay, for a retry to inherit. */
+static bool idempotency_name_may_be_applied(const struct node_task *task,
+                                            const struct node_outcome *outcome)
+{
+    if (task->idempotency.phase != IDEMPOTENCY_FREE)
+        return task->idempotency.is_inherited;
+    return task->op.kv.once.stamp > 0 &&
+           node_idempotency_outcome(&task->op, outcome) != OUTCOME_NOT_STORED;
+}
+
+/* Returns the reply of a task that is about to finish, or NULL if it must first write its record or
+ * a new claim. If the record fails, a retry may write the same value once more. */
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome)
 {
-    /* A retry may have run under the claim's name, so the claim must stay. */
-    bool is_shared = node_idempotency_may_be_taken(node, task) && task->op.kv.once.stamp > 0;
-
     if (task->idempotency.phase == IDEMPOTENCY_RECORD)
         return node_record_kept(node, task);
     if (task->idempotency.phase == IDEMPOTENCY_SHOW)
@@ -510,13 +517,20 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         outcome = &IDEMPOTENCY_UNKNOWN;
     if (task->idempotency.claim.stamp == 0)
         return outcome;
-    if (task->op.kv.once.stamp > 0 &&
-        node_idempotency_outcome(&task->op, outcome) != OUTCOME_NOT_STORED) {
+    /* The row may have evicted the name. If a retry has used it, the next look finds that out. */
+    if (task->idempotency.phase == IDEMPOTENCY_FREE && outcome->status == STATUS_STALE &&
+        task->kind == TASK_CLIENT && task->op.kv.once.stamp > 0) {
+        node_order_name(node, task, outcome->revision);
+        task->coord.dot = (struct dot){0};
+        idempotency_claim(node, task);
+        return NULL;
+    }
+    if (idempotency_name_may_be_applied(task, outcome)) {
         struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};
 
         idempotency_put(node, task, &left, IDEMPOTENCY_NONE);
-    } else if (!is_shared &&
-               (idempotency_is_repeatable(task) || outcome->outcome == OUTCOME_NOT_STORED)) {
+    } else if (task->idempotency.phase != IDEMPOTENCY_FREE || idempotency_is_repeatable(task) ||
+               outcome->outcome == OUTCOME_NOT_STORED) {
         idempotency_withdraw(node, task, task->idempotency.claim);
     }
     task->idempotency.claim = (struct dot){0};
@@ -534,7 +548,7 @@ void node_idempotency_heard(struct node *node, struct node_task *child,
     kept.object = effects_copy(node->fx, outcome->object); /* the child may own these */
     kept.context = effects_copy(node->fx, outcome->context);
     kept.session = effects_copy(node->fx, outcome->session);
-    /* The write has timed out. A named claim stays, because a retry may have run under its name. */
+    /* The write has timed out. A named claim stays, because it may be inherited. */
     if (!task && child->part == IDEMPOTENCY_CLAIM && kept.outcome != OUTCOME_NOT_STORED &&
         dot.stamp && !node_is_ordered(node, child->op.ns))
         idempotency_withdraw(node, child, dot);

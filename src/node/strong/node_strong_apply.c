@@ -125,18 +125,18 @@ static void apply_replay(struct node_task *task, const struct crdt_once *known)
 
 /* Returns whether a change whose name is not in the row is certain not to have been applied. If the
  * row may have evicted the name, the change gets a new one, unless another peer may have received
- * it. */
+ * it. STALE leaves that to the entry peer, or to the idempotency claim. */
 static bool apply_is_new(struct node *node, struct node_task *task, const struct crdt_order *order)
 {
     uint64_t forgot = crdt_order_forgot(order, task->op.kv.once.actor);
 
     if (task->op.kv.once.stamp > forgot)
         return true;
-    if (apply_may_be_duplicated(task) || node_idempotency_may_be_taken(node, task)) {
+    if (apply_may_be_duplicated(task)) {
         task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
         return false;
     }
-    if (task->kind == TASK_CLIENT) {
+    if (task->kind == TASK_CLIENT && task->idempotency.claim.stamp == 0) {
         node_order_name(node, task, forgot);
         return true;
     }
