@@ -334,7 +334,8 @@ uint64_t node_op_time_ms(const struct node *node, const struct op *op);
 /* Raises the floor, and writes it to the disk. node_history_save_floor repeats a failed write. */
 void node_history_raise(struct node *node, uint64_t time);
 void node_history_save_floor(struct node *node);
-/* Prepares this replica for a read at `time`; 0 is the present. LAYOUT: ask again. */
+/* Prepares this replica for a read at `time`; 0 is the present. LAYOUT: ask again. NO_SPACE: it
+ * cannot store its floor, so ask another replica. */
 enum status node_history_admits(struct node *node, struct slice ns, uint64_t time);
 /* Returns whether only a wrong wall clock can have given a time that far in the future. */
 bool node_history_is_far(const struct node *node, uint64_t time);

@@ -46,5 +46,7 @@ enum status node_history_admits(struct node *node, struct slice ns, uint64_t tim
     if (!node_history_covers(node, ns, time))
         return STATUS_LAYOUT;
     node_history_raise(node, time);
-    return time <= node->history.floor_saved ? STATUS_OK : STATUS_LAYOUT;
+    if (time <= node->history.floor_saved)
+        return STATUS_OK;
+    return node->is_out_of_reserve ? STATUS_NO_SPACE : STATUS_LAYOUT;
 }

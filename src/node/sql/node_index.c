@@ -15,6 +15,7 @@ struct index_poll {
     ticket asker;
     uint64_t request;
     uint32_t open;
+    bool is_change;
     instant due;
     struct {
         uint64_t stamp; /* of the index that had this place */
@@ -230,6 +231,7 @@ void node_index_ask(struct node *node, const struct op *op, ticket asker)
         return;
     }
     poll->asker = asker;
+    poll->is_change = op->ns.size > 0;
     poll->request = ++node->serial;
     poll->due = node->now + POLL_US;
     list_push_back(&indexes->polls, &poll->in_polls);
@@ -247,8 +249,10 @@ static void poll_reply(struct node *node, const struct index_poll *poll)
 {
     const struct node_indexes *indexes = &node->sql->indexes;
     struct result_index *items = effects_alloc(node->fx, (indexes->count + 1) * sizeof(*items));
-    struct result *result = node_reply_client(node, &(struct op){.kind = OP_INDEXES}, poll->asker,
-                                              &(struct node_outcome){.status = STATUS_OK});
+    bool is_unsaved = poll->is_change && indexes->saved < indexes->version && node->is_full;
+    struct result *result = node_reply_client(
+        node, &(struct op){.kind = OP_INDEXES}, poll->asker,
+        &(struct node_outcome){.status = is_unsaved ? STATUS_NO_SPACE : STATUS_OK});
 
     result->indexes.items = items;
     for (uint32_t i = 0; i < indexes->count; i++) {

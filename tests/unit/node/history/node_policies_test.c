@@ -81,3 +81,21 @@ TEST(test_a_snapshot_names_full_disks)
     assert_int_equal(open_after_error(net, 1, 0)->status, STATUS_NO_SPACE);
     net_delete(net);
 }
+
+TEST(test_the_past_is_read_without_a_replica_that_cannot_store_its_floor)
+{
+    for (unsigned full = 0; full < 3; full++) {
+        struct net *net = history_net();
+        uint64_t at;
+
+        net->peers[full].commit = STATUS_NO_SPACE;
+        net_run(net, 15000);
+        history_put(net, "strong", "k", "old");
+        at = history_moment(net);
+        history_put(net, "strong", "k", "new");
+        assert_int_equal(history_do(net, OP_GET, "strong", "k", at)->status, STATUS_OK);
+        assert_string_equal(net->reply.bodies[0], "old");
+        assert_int_equal(history_do(net, OP_LIST, "strong", "", at)->items, 1);
+        net_delete(net);
+    }
+}

@@ -409,3 +409,18 @@ TEST(test_a_lookup_of_strong_keys_needs_every_index)
     assert_string_equal(rows(net, 0, "SELECT count(*) FROM " LOCKS " WHERE a = 1"), "[1]\n");
     net_delete(net);
 }
+
+TEST(test_an_index_that_a_restart_would_undo_is_reported)
+{
+    struct net *net = net_formed(1, 1);
+    struct op add = {
+        .kind = OP_INDEXES, .ns = slice_text("n"), .indexes = {slice_text("a"), false}};
+
+    net->peers[0].commit = STATUS_NO_SPACE;
+    assert_int_equal(net_do(net, 0, &add)->status, STATUS_NO_SPACE);
+    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_INDEXES})->status, STATUS_OK);
+    net->peers[0].commit = STATUS_OK;
+    net_run(net, 15000);
+    assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+    net_delete(net);
+}
