@@ -144,6 +144,14 @@ void edge_audit_begin(struct edge_conn *conn, const char *action, uint64_t token
         audit_report(conn->edge, AUDIT_LOST, &entry);
 }
 
+void edge_audit_next_target(struct edge_conn *conn, const char *action, uint64_t token)
+{
+    if (conn->audit)
+        edge_audit_target(conn, slice_text(", "));
+    else
+        edge_audit_begin(conn, action, token, SLICE_NONE);
+}
+
 void edge_audit_target(struct edge_conn *conn, struct slice text)
 {
     if (conn->audit)

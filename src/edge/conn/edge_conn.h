@@ -250,6 +250,8 @@ enum audit_outcome { AUDIT_OK, AUDIT_FAILED, AUDIT_UNKNOWN };
 void edge_audit_begin(struct edge_conn *conn, const char *action, uint64_t token,
                       struct slice s3_key);
 void edge_audit_target(struct edge_conn *conn, struct slice text);
+/* Begins an entry, or separates the next target if the request already has one. */
+void edge_audit_next_target(struct edge_conn *conn, const char *action, uint64_t token);
 /* edge_audit_end records the request of conn->audit, which must not be NULL. */
 void edge_audit_end(struct edge_conn *conn, enum audit_outcome outcome);
 /* edge_audit_recent puts the entries that are in memory into an object, under their ids. */

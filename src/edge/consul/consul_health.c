@@ -92,6 +92,7 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
 {
     const struct catalog *catalog = edge->config.catalog;
     enum health best = HEALTH_CRITICAL;
+    const struct catalog_peer *peer = catalog_peer(catalog, id8);
     json_t *checks = json_array();
 
     for (uint32_t i = 0; i < catalog_count(catalog); i++) {
@@ -104,7 +105,8 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
         best = health > best ? health : best;
         consul_checks(edge, instance, checks);
     }
-    consul_node_check(edge, id8, best, checks);
+    if (!peer || !catalog_peer_is_replaced(catalog, peer)) /* its name means the live peer */
+        consul_node_check(edge, id8, best, checks);
     return checks;
 }
 
@@ -120,7 +122,7 @@ void consul_state_reply(struct edge_answer *answer, const struct result *result)
     if (consul_has_failed(answer, result))
         return;
     body = json_array();
-    while ((home = consul_home_next(answer->edge, &at))) {
+    while ((home = consul_home_next(answer->edge, &at, true))) {
         all = consul_home_matches(answer, home) ? checks_at(answer->edge, home) : NULL;
         json_array_foreach(all, i, check)
         {

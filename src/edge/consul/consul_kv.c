@@ -126,11 +126,12 @@ enum edge_verdict consul_kv_get(struct edge_call *call)
         return VERDICT_FAULT;
     call->slot->is_stream = ask->index > 0; /* nothing is read behind it meanwhile */
     ask->keys.holders.is_optional = ask->is_stale && !ask->is_consistent;
+    if (ask->is_consistent)
+        ask->keys.read.consistency = CONSISTENCY_QUORUM;
     if (ask->is_keys || ask->is_recursive)
         return consul_list(call, ask->keys.read.key);
-    ask->keys.read.consistency = ask->is_consistent ? CONSISTENCY_QUORUM
-                                 : ask->is_stale    ? CONSISTENCY_ONE
-                                                    : CONSISTENCY_DEFAULT;
+    if (ask->is_stale && !ask->is_consistent)
+        ask->keys.read.consistency = CONSISTENCY_ONE;
     ask->keys.resume = kv_found;
     *call->op = ask->keys.read;
     return edge_call_steps(call, &ask->keys.flow, kv_found);

@@ -281,6 +281,7 @@ static bool list_again(struct flow *flow, const struct result *result)
         return false;
     if (list_gather(flow->context, ask, result)) {
         op = consul_get_op(keys, keys->read.ns, slice_of(keys->last, keys->last_size));
+        op.consistency = keys->read.consistency;
         return consul_next(flow, &op, list_large);
     }
     if (result->list.is_truncated && result->list.item_count > 0 && !keys->is_full) {
@@ -298,6 +299,7 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
     struct consul_ask *ask = consul_ask_of(call->slot);
 
     ask->keys.read = (struct op){.kind = OP_LIST,
+                                 .consistency = ask->keys.read.consistency,
                                  .list.limit = LIST_LIMIT_DEFAULT,
                                  .list.with_values = !ask->is_keys,
                                  .ns = ask->keys.read.ns,

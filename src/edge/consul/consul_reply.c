@@ -179,12 +179,12 @@ json_t *consul_nodes(const struct edge_answer *answer)
     struct node_row *found;
     json_t *rows;
 
-    while (consul_home_next(answer->edge, &at))
+    while (consul_home_next(answer->edge, &at, false))
         count++;
     found = calloc(count + 1, sizeof *found);
     rows = found ? json_array() : NULL; /* without memory the connection is closed */
     at = count = 0;
-    while (found && (home = consul_home_next(answer->edge, &at)))
+    while (found && (home = consul_home_next(answer->edge, &at, false)))
         if (consul_home_matches(answer, home))
             found[count++] = (struct node_row){near_distance(&answer->edge->config, near, home),
                                                consul_node(answer->edge, home)};

@@ -87,10 +87,7 @@ static void body_audit(struct edge_conn *conn, const struct consul_keys *keys)
     for (uint32_t i = 0; i < keys->txn->verb_count; i++) {
         if (keys->txn->verbs[i].kind != VERB_DELETE_TREE)
             continue;
-        if (conn->audit)
-            edge_audit_target(conn, slice_text(", "));
-        else
-            edge_audit_begin(conn, "prefix.txn", http_conn(conn)->token, SLICE_NONE);
+        edge_audit_next_target(conn, "prefix.txn", http_conn(conn)->token);
         edge_audit_target(conn, keys->read.ns);
         edge_audit_target(conn, slice_text("/"));
         edge_audit_target(conn, blob_slice(keys->txn->verbs[i].key));

@@ -29,11 +29,8 @@ static void kv_audit(const struct edge_call *call, const struct table_range *ran
 {
     struct edge_conn *conn = call->conn;
 
-    if (conn->audit)
-        edge_audit_target(conn, slice_text(", "));
-    else
-        edge_audit_begin(conn, call->route->finish == etcd_delete ? "range.delete" : "range.txn",
-                         http_conn(conn)->token, SLICE_NONE);
+    edge_audit_next_target(conn, call->route->finish == etcd_delete ? "range.delete" : "range.txn",
+                           http_conn(conn)->token);
     edge_audit_target(conn, range->from);
     edge_audit_target(conn, slice_text(" to "));
     edge_audit_target(conn, range->to);

@@ -62,7 +62,8 @@ TEST(test_a_name_means_the_live_peer_and_not_one_that_it_replaced)
     consul_counts(&consul, "/v1/health/state/critical", 1);
     consul_counts(&consul, "/v1/catalog/nodes", 2);
     consul_counts(&consul, "/v1/agent/members", 2);
-    consul_add(&consul, 1, 0, "{\"Name\":\"stale\",\"Port\":1}");
+    consul_add(&consul, 1, 0, "{\"Name\":\"stale\",\"Port\":1,\"Check\":{\"TTL\":\"9s\"}}");
+    consul_counts(&consul, "/v1/health/state/critical", 2);
     assert_true(consul_send(&consul, "PUT /v1/catalog/deregister",
                             "{\"Node\":\"peer-2\",\"ServiceID\":\"stale\"}"));
     assert_int_equal(consul.client.op.service.home, 1);

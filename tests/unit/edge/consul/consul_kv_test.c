@@ -164,6 +164,9 @@ TEST_ANEW(test_corner_cases_of_consul)
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?stale&consistent", ""));
     assert_int_equal(consul.client.op.consistency, CONSISTENCY_QUORUM);
     (void)consul_done(&consul, STATUS_MISSING);
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse&consistent", ""));
+    assert_int_equal(consul.client.op.consistency, CONSISTENCY_QUORUM);
+    (void)consul_done(&consul, STATUS_OK);
     consul_counts(&consul, "/v1/kv/?keys", 0);
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse=false", ""));
     assert_int_equal(consul.client.op.kind, OP_LIST);
