@@ -449,7 +449,8 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
     if (request->is_quiet)
         return CLI_UNREACHABLE;
     if (http_is_lost(outcome) && strcmp(request->method, "GET") != 0)
-        fputs("warning: the request got no response, and may still take effect\n", stderr);
+        fputs("warning: no response; if the request changes anything, it may still take effect\n",
+              stderr);
     return cli_unreachable(&peers[at], outcome);
 }
 

@@ -315,19 +315,27 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
                     struct cli_reply *reply)
 {
     char url[CLI_URL_MAX + 16], text[32];
-    bool lacks_quorum;
+    bool lacks_quorum, is_strong;
     json_t *own;
     int code;
 
     (void)snprintf(url, sizeof(url), "%s%s", path, is_forced ? "?force=true" : "");
     code = cli_ask_with_json(cli, "PATCH", url, patch, reply);
-    lacks_quorum = reply->status == 503;
+    lacks_quorum = reply->status == 503 && reply->body.size > 0 &&
+                   memmem(reply->body.data, reply->body.size, "/problems/quorum-", 17);
     if (code != CLI_DONE || !(lacks_quorum || reply->status == 405 || reply->status == 501))
         return code;
     code = space_read(cli, path, &own);
     if (code != CLI_DONE)
         return code;
-    if (lacks_quorum && strcmp(cli_text(own, "conflict", text), "strong") == 0)
+    is_strong = strcmp(cli_text(own, "conflict", text), "strong") == 0;
+    if (json_is_null(json_object_get(patch, "replicas")) ||
+        (is_strong && json_is_null(json_object_get(patch, "conflict")))) {
+        json_decref(own);
+        return cli_fail(CLI_USAGE, "specify a value",
+                        "`replicas` and `conflict=strong` cannot be reset");
+    }
+    if (lacks_quorum && is_strong)
         json_object_del(own, "conflict"); /* it stays, and naming it needs a quorum */
     space_merge(own, patch);
     cli_reply_close(reply);
