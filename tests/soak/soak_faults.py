@@ -71,9 +71,19 @@ def change_weight(cluster: Cluster, victim: Peer) -> None:
     retry("weight", lambda: cluster.any().tool("weight", victim.name, random.randint(1, 2)))
 
 
-def change_replicas(cluster: Cluster, _: Peer) -> None:
-    words = random.choice(["bank", "notes", "strong"]), f"replicas={random.choice([3, 5])}"
-    retry("replicas", lambda: cluster.any().tool("namespaces", "set", *words, "--yes"), 600)
+def set_replicas(cluster: Cluster, name: str, count: int) -> None:
+    words = "namespaces", "set", name, f"replicas={count}", "--yes"
+    retry("replicas", lambda: cluster.any().tool(*words), 600)
+    cluster.await_health()
+
+
+def change_replicas(cluster: Cluster, victim: Peer) -> None:
+    """Runs another fault with five replicas. Returning to three keeps the disk size comparable."""
+    name = random.choice(["bank", "notes", "strong"])
+    set_replicas(cluster, name, 5)
+    random.choice(FAULTS)(cluster, victim)
+    cluster.await_health()
+    set_replicas(cluster, name, 3)
 
 
 FAULTS: list[Callable[[Cluster, Peer], None]] = [
