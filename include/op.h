@@ -451,10 +451,10 @@ struct op_space {
     uint64_t history_ms;    /* 0: off */
     uint64_t history_bytes; /* 0: no limit */
     bool has_history, has_history_bytes;
-    /* OP_SPACE_PUT: if any of these is set, only the fields of `settings` that they name change. */
+    /* OP_SPACE_PUT: a patch changes only the fields of `settings` that these name. */
     uint8_t changes; /* SPACE_* bits other than SPACE_QUOTA */
     bool changes_quota, changes_eviction;
-    bool is_patch;    /* it also takes the namespace lock, so it undoes no concurrent change */
+    bool is_patch;    /* it takes the namespace lock, so it undoes no concurrent change */
     bool is_in_place; /* set by the node: the patch moves no keys, so its lock covers none */
     bool is_forced;   /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
     bool is_dry_run;  /* OP_SPACE_PUT: it is only checked, and the result has only a status */

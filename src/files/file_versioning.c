@@ -89,7 +89,7 @@ static bool versioning_settings_read(struct flow *flow, const struct result *res
     if (versioning->wanted == VERSIONING_SUSPENDED || space->since_ms > 0)
         return versioning_read_key(versioning, versioning_store);
     file_op(base, versioning_store, OP_SPACE_PUT, base->bucket, SLICE_NONE);
-    flow->op.space = (struct op_space){.settings = space->own,
+    flow->op.space = (struct op_space){.is_patch = true,
                                        .has_history = true,
                                        .history_ms = versioning->has_history ? space->history_ms
                                                                              : HISTORY_FOREVER_MS};

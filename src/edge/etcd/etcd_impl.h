@@ -35,8 +35,7 @@ static inline struct etcd_peer *etcd_peer(const struct edge *edge)
 enum etcd_turn {
     TURN_READ,   /* the mark is read before a write */
     TURN_MARK,   /* the mark is put, unless it is there */
-    TURN_SPACE,  /* its namespace keeps no order: which settings has it? */
-    TURN_STRONG, /* it gets one */
+    TURN_STRONG, /* the namespace is made strong */
     TURN_ASK,    /* what the client wants */
 };
 

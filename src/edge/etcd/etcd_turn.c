@@ -3,7 +3,7 @@
  *
  *   put the mark --> done ----------------------------------------------> what the client wants
  *        |                                                         ^
- *        '--> the namespace keeps no order --> read its settings --> make it strong --> again
+ *        '--> the namespace is eventual --> make it strong --> again
  *
  * So does a request that finds it gone. Any other write first reads the table, because a restore
  * may have replaced the mark, from which revisions are counted.
@@ -148,13 +148,12 @@ static bool turn_mark_again(struct http_slot *slot, struct etcd_ask *ask)
     return flow_continue(&ask->flow, &op);
 }
 
-static bool turn_strong(struct etcd_ask *ask, const struct result *result)
+static bool turn_strong(struct etcd_ask *ask)
 {
     struct op op = turn_op(ask->edge, OP_SPACE_PUT);
 
-    if (result->spaces.count > 0)
-        op.space.settings = result->spaces.items[0].own;
-    op.space.settings.set |= SPACE_CONFLICT;
+    op.space.is_patch = true;
+    op.space.changes = op.space.settings.set = SPACE_CONFLICT;
     op.space.settings.conflict = CONFLICT_STRONG;
     ask->turn = TURN_STRONG;
     return flow_continue(&ask->flow, &op);
@@ -187,7 +186,6 @@ static bool turn_again(struct flow *flow, const struct result *result)
 {
     struct http_slot *slot = flow->context;
     struct etcd_ask *ask = etcd_ask_of(slot);
-    struct op settings = turn_op(ask->edge, OP_SPACE_GET);
 
     switch (ask->turn) {
     case TURN_READ:
@@ -198,13 +196,7 @@ static bool turn_again(struct flow *flow, const struct result *result)
     case TURN_MARK:
         if (result->status == STATUS_OK)
             return turn_marked(slot, ask, result);
-        if (result->status != STATUS_NO_ORDER || ask->is_strong)
-            return false;
-        ask->turn = TURN_SPACE;
-        return flow_continue(&ask->flow, &settings);
-    case TURN_SPACE:
-        return (result->status == STATUS_OK || result->status == STATUS_MISSING) &&
-               turn_strong(ask, result);
+        return result->status == STATUS_NO_ORDER && !ask->is_strong && turn_strong(ask);
     case TURN_STRONG:
         ask->is_strong = true;
         return result->status == STATUS_OK && turn_mark_again(slot, ask);

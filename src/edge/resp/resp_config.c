@@ -123,6 +123,7 @@ static enum resp_verdict config_set_quota(struct resp_call *call, const struct o
                           "the database was selected with a read-only token: SELECT it again");
     call->op->kind = OP_SPACE_PUT;
     call->op->space = *space;
+    call->op->space.is_patch = true;
     return RESP_OP;
 }
 

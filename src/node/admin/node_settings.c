@@ -274,19 +274,6 @@ static bool space_needs_listing(struct node *node, const struct op *op)
            node_space_moves(node, op->ns, &plan.settings, false);
 }
 
-/* Changes only the quota, the eviction policy, or both. */
-static enum status space_store_quota(struct node *node, const struct op *op)
-{
-    const struct space_record *known = place_spaces_find(node->spaces, op->ns);
-    struct space_settings own = space_merged(node, op);
-    uint64_t before = known ? space_quota_word(&known->settings) : 0;
-    enum status status = space_check(node, op);
-
-    return status != STATUS_OK || space_quota_word(&own) == before
-               ? status
-               : node_space_write(node, op->ns, &own, false);
-}
-
 /* Returns NO_SPACE for a change that is in effect, but that a restart could undo. */
 static enum status space_saved(const struct node *node, const struct op *op, enum status status)
 {
@@ -296,10 +283,6 @@ static enum status space_saved(const struct node *node, const struct op *op, enu
 
 static void space_put(struct node *node, const struct op *op, struct result *result)
 {
-    if (!op->space.is_patch && (op->space.changes_quota || op->space.changes_eviction)) {
-        result->status = space_saved(node, op, space_store_quota(node, op));
-        return;
-    }
     result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
     result->status = space_saved(node, op, space_store(node, op, false));
     if (result->status == STATUS_OK && !op->space.is_dry_run)

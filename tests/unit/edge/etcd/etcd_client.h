@@ -78,11 +78,12 @@ static inline bool etcd_answer(struct etcd *etcd)
         return false;
     if (op->kind == OP_SPACE_PUT) {
         assert_int_equal(op->space.settings.conflict, CONFLICT_STRONG);
+        assert_true(op->space.is_patch && op->space.changes == SPACE_CONFLICT);
         result.status = etcd->refusal;
         etcd->is_strong = etcd->refusal == STATUS_OK;
     } else if (op->kind == OP_UPDATE && !etcd->is_strong) {
         result.status = STATUS_NO_ORDER;
-    } else if (op->kind != OP_SPACE_GET && etcd->status != STATUS_OK) {
+    } else if (etcd->status != STATUS_OK) {
         result.status = etcd->status;
     } else if (op->kind == OP_UPDATE) {
         assert_slice(op->ns, "app");

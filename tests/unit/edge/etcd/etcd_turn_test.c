@@ -50,7 +50,7 @@ TEST_ANEW(test_a_namespace_becomes_strong)
 {
     etcd.is_strong = false;
     etcd_fill(&etcd, "YQ==", "MQ==");
-    assert_int_equal(etcd.op_count, 5); /* mark, settings, strong, mark, put */
+    assert_int_equal(etcd.op_count, 4); /* mark, strong, mark, put */
     assert_true(etcd.is_strong);
 }
 
