@@ -63,7 +63,17 @@ function acceptSlowly(socket) {
   setTimeout(() => servers.good.emit("connection", socket), idleAt - Date.now());
 }
 
+// Counts each path, and fails the first request for it: /reset after accepting it, others before.
+function failOnce(stream, { ":path": path }) {
+  stream.on("error", () => {}).resume();
+  requests[path] = (requests[path] ?? 0) + 1;
+  if (path === "/" || requests[path] > 1) stream.on("end", () => stream.respond({}, { endStream: true }));
+  else if (path === "/goaway") stream.session.goaway(0, stream.id - 2);
+  else stream.close(http2.constants[path === "/reset" ? "NGHTTP2_INTERNAL_ERROR" : "NGHTTP2_REFUSED_STREAM"]);
+}
+
 const servers = {
+  refusing: http2.createServer((request) => failOnce(request.stream, request.headers)),
   good: https.createServer(pair("good"), respond).on("upgrade", upgrade),
   h2: http2.createSecureServer(pair("good"), respond),
   h2c: http2.createServer(respond),

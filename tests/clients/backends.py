@@ -174,6 +174,14 @@ def test_http2_is_required_if_the_route_says_so(s):
     s.assert_fails(s.route(s.service("closing"), "h2"), "did not select HTTP/2")
 
 
+def test_a_post_is_retried_only_if_http2_has_refused_it(s):
+    host = s.route(s.service("refusing"), "h2c")
+    for path, status in ("/", 200), ("/goaway", 200), ("/refuse", 200), ("/reset", 502):
+        assert fetch(s.port, host, path, b"body")[0] == status, path
+    seen = json.loads(fetch(s.port, s.route(s.service("h2c"), "h2c"), "/requests")[1])
+    assert (seen["/goaway"], seen["/refuse"], seen["/reset"]) == (2, 2, 1), seen
+
+
 def test_large_bodies_arrive_with_every_protocol(s):
     for server, protocol in (("good", "https"), ("h2", "h2"), ("h2c", "h2c")):
         host = s.route(s.service(server), protocol)

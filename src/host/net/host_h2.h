@@ -33,6 +33,13 @@ struct host_h2_home {
     void (*left)(void *context);
 };
 
+/* The state of a connection to an HTTP/2 server that HTTP/1.1 cannot express. */
+struct host_h2_call {
+    struct h2_conn *conn; /* NULL: it has been closed */
+    bool
+        is_submitted; /* a request was sent and not refused; the caller clears it before the next */
+};
+
 struct host_h2;
 
 /* host_h2_begins tells whether a client speaks HTTP/2, by its first bytes: OK; BAD: it does not;
@@ -47,8 +54,10 @@ void host_h2_count_in(struct host_h2 *h2, struct host_origins *origins);
 /* host_h2_take takes over a connection, and what was read from it. */
 void host_h2_take(struct host_h2 *h2, const struct host_h2_client *client, struct slice bytes);
 /* host_h2_call takes over a connection to an HTTP/2 server, with its established TLS (NULL: none).
- * It returns a socket that speaks HTTP/1.1; closing that ends the connection. -1: no memory. */
-int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl);
+ * It returns a socket that speaks HTTP/1.1; closing that ends the connection. -1: no memory.
+ * The connection updates `call` until host_h2_call_detach. */
+int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl, struct host_h2_call *call);
+void host_h2_call_detach(struct host_h2_call *call);
 /* host_h2_yield closes the connection that has been idle longest, or else stalled longest. False:
  * there is none. */
 bool host_h2_yield(struct host_h2 *h2);

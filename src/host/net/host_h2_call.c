@@ -33,6 +33,8 @@ static bool call_ask(struct h2_lane *lane, const struct proxy_head *head)
     lane->chunks = (struct h2_chunks){.left = 0};
     lane->is_done = lane->body.is_done;
     lane->is_asked = lane->is_answered = false;
+    if (lane->conn->call)
+        lane->conn->call->is_submitted = true;
     lane->id = nghttp2_submit_request(lane->conn->session, NULL, fields, count,
                                       lane->is_done ? NULL : &body, lane);
     return lane->id > 0;
@@ -87,10 +89,14 @@ void h2_call_head(struct h2_conn *conn, struct h2_lane *lane, bool is_whole)
     h2_lane_push(lane);
 }
 
-void h2_call_done(struct h2_lane *lane, bool is_whole)
+void h2_call_done(struct h2_lane *lane, uint32_t error)
 {
+    /* nghttp2 also reports this for the streams that a GOAWAY excludes (RFC 9113 section 8.7). */
+    if (error == NGHTTP2_REFUSED_STREAM && lane->conn->call)
+        lane->conn->call->is_submitted = false;
     lane->id = 0;
-    if (!is_whole || !lane->is_asked || !lane->is_done || lane->taken < lane->down.size)
+    if (error != NGHTTP2_NO_ERROR || !lane->is_asked || !lane->is_done ||
+        lane->taken < lane->down.size)
         call_break(lane);
 }
 
@@ -108,7 +114,7 @@ static bool call_begin(struct h2_conn *conn)
                0;
 }
 
-int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl)
+int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl, struct host_h2_call *call)
 {
     struct h2_conn *conn = h2_conn_new(h2, &(struct host_h2_client){.fd = fd, .ssl = ssl});
     struct h2_lane *lane = NULL;
@@ -117,6 +123,8 @@ int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl)
     if (!conn)
         return -1;
     conn->is_call = true;
+    conn->call = call;
+    call->conn = conn;
     if (call_begin(conn))
         lane = h2_lane_new(conn, &other);
     if (!lane) {
@@ -128,4 +136,11 @@ int host_h2_call(struct host_h2 *h2, int fd, struct ssl_st *ssl)
     ev_io_start(h2->host->loop, &lane->io);
     h2_conn_soon(conn);
     return other;
+}
+
+void host_h2_call_detach(struct host_h2_call *call)
+{
+    if (call->conn)
+        call->conn->call = NULL;
+    call->conn = NULL;
 }

@@ -117,7 +117,7 @@ static int h2_on_close(nghttp2_session *session, int32_t id, uint32_t error, voi
     if (id == conn->head_id)
         conn->head_id = 0;
     if (lane && conn->is_call)
-        h2_call_done(lane, error == NGHTTP2_NO_ERROR);
+        h2_call_done(lane, error);
     else if (lane)
         h2_lane_leave(lane, error == NGHTTP2_NO_ERROR);
     if (list_is_empty(&conn->lanes)) {
@@ -321,6 +321,8 @@ void h2_conn_free(struct h2_conn *conn)
     host_origin_remove(&conn->origin);
     h2_fields_close(&conn->fields);
     buffer_close(&conn->out);
+    if (conn->call)
+        host_h2_call_detach(conn->call);
     if (!conn->is_call)
         h2->home.left(h2->home.context);
     free(conn);

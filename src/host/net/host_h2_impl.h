@@ -40,6 +40,7 @@ struct h2_conn {
     ev_timer next; /* never started: fed when there may be something to say */
     struct host_h2 *h2;
     struct host_h2_client client;
+    struct host_h2_call *call; /* borrowed; may be NULL */
     struct host_origin origin;
     nghttp2_session *session;
     struct list in_conns;
@@ -119,8 +120,8 @@ bool h2_lanes_reclaim(struct h2_conn *needy);
 void h2_call_head(struct h2_conn *conn, struct h2_lane *lane, bool is_whole);
 /* h2_call_read takes what the lane wants to ask. */
 void h2_call_read(struct h2_lane *lane);
-/* h2_call_done ends an exchange. */
-void h2_call_done(struct h2_lane *lane, bool is_whole);
+/* h2_call_done ends an exchange with the error code of its stream. */
+void h2_call_done(struct h2_lane *lane, uint32_t error);
 
 /* --- host_h2_lane.c */
 

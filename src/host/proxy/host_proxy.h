@@ -167,6 +167,7 @@ struct host_proxy_server {
     struct host_proxy *proxy;
     struct proxy_target *target;
     struct host_backend backend;
+    struct host_h2_call call;
     struct host_proxy_client *client; /* NULL: it waits */
     struct host_proxy_client *owner;  /* the only client that may use it; NULL: any may */
     struct list in_idle;              /* or in the list of those that wait for a name */

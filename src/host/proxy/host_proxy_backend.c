@@ -128,6 +128,7 @@ void host_backend_close(struct host_proxy_server *server)
     if (server->end.ssl && !server->client) /* an aborted request must not appear to end normally */
         host_tls_socket_end(server->end.ssl);
     host_tls_socket_delete(server->end.ssl);
+    host_h2_call_detach(&server->call);
     blob_drop(&server->backend.name);
     blob_drop(&server->backend.ca);
 }
@@ -153,7 +154,8 @@ static enum status backend_handshake(struct host_proxy_server *server)
 static bool backend_translate(struct host_proxy_server *server)
 {
     ev_io_stop(server->proxy->host->loop, &server->io);
-    server->end.fd = host_h2_call(server->proxy->h2, server->end.fd, server->end.ssl);
+    server->end.fd =
+        host_h2_call(server->proxy->h2, server->end.fd, server->end.ssl, &server->call);
     server->end.ssl = NULL;
     if (server->end.fd < 0)
         return false;

@@ -303,6 +303,7 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
         server->client = client;
         server->asked = host->now;
         server->is_sent = server->is_deaf = server->is_last = server->is_failing = false;
+        server->call.is_submitted = false;
         client->server = server;
         return;
     }
@@ -311,9 +312,10 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
 static struct proxy_try server_try(const struct host_proxy_server *server)
 {
     const struct host_proxy_client *client = server->client;
+    bool is_refused = server->backend.is_http2 && !server->call.conn && !server->call.is_submitted;
 
     return (struct proxy_try){.tries = client->tries + 1,
-                              .is_sent = server->is_sent,
+                              .is_sent = server->is_sent && !is_refused,
                               .is_idempotent = client->is_idempotent,
                               .is_whole = client->up.is_kept,
                               .is_answered =

@@ -15,6 +15,7 @@
 
 static struct host host;
 static struct host_h2 *h2;
+static struct host_h2_call call;
 static int here, there; /* -1: none yet */
 
 static void serve(void *context, int fd, const struct host_h2_client *client)
@@ -41,7 +42,7 @@ FIXTURE(setup)
     there = -1;
     h2 = host_h2_new(&host, &home);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-    here = host_h2_call(h2, ends[0], NULL);
+    here = host_h2_call(h2, ends[0], NULL, &call);
     assert_true(here >= 0);
     host_h2_take(h2, &(struct host_h2_client){.fd = ends[1]}, SLICE_NONE);
     return 0;
