@@ -86,6 +86,7 @@ static void update_leave_root(struct node_task *task)
 {
     task->op.key.size += task->coord.path_size;
     task->coord.path_size = 0;
+    task->coord.is_root_sent |= task->coord.is_sent;
     task->coord.is_written = task->coord.is_read_done = task->coord.is_sent = false;
     blob_drop(&task->object);
 }

@@ -328,3 +328,28 @@ TEST(test_a_stale_owner_finds_the_head_elsewhere)
     assert_int_equal(types_of(net, 0, IN_SET("b")), 1u << TYPE_VALUE);
     net_delete(net);
 }
+
+/* The other replicas crash at each step in turn, also between the root and the element. */
+TEST(test_an_update_that_has_created_its_collection_is_not_reported_as_not_stored)
+{
+    static const uint8_t name[] = {'s', 0, TYPE_SET, 'a'};
+
+    for (unsigned ms = 0; ms < 12; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op add = net_op(OP_UPDATE, "s", NULL), get = net_op(OP_GET, "s", NULL);
+
+        add.key = slice_of(name, sizeof(name));
+        add.kv.update = UPDATE_ADD;
+        add.condition = CONDITION_ABSENT; /* so that the element is read first */
+        get.consistency = CONSISTENCY_ONE;
+        net_fill(net, 3, 3);
+        net->kept.ticket = net_ask(net, 0, &add);
+        net_run(net, ms);
+        net_kill(net, 1);
+        net_kill(net, 2);
+        net_run(net, 3000);
+        if (net_do(net, 0, &get)->status != STATUS_MISSING)
+            assert_int_not_equal(net->kept.outcome, OUTCOME_NOT_STORED);
+        net_delete(net);
+    }
+}
