@@ -138,10 +138,10 @@ static void status_keys(const json_t *json)
     char room[4][32];
 
     if (json_integer_value(json_object_get(keys, "total")) > 0)
-        cli_print(
-            "keys        about %s with all copies, %s with fewer, %s with one, %s with none\n",
-            cli_text(keys, "full", room[0]), cli_text(keys, "fewer", room[1]),
-            cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
+        cli_print("keys        about %s with all copies, %s with fewer, %s with one, %s with none\n"
+                  "            (elements, chunks and idempotency records count as keys)\n",
+                  cli_text(keys, "full", room[0]), cli_text(keys, "fewer", room[1]),
+                  cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
 }
 
 /* A percentage that is 0 or 100 only if it is exactly so. */

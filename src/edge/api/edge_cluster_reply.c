@@ -264,13 +264,15 @@ static void edge_member_ambiguous(struct edge_answer *answer, const struct resul
         const struct result_member *member = &result->view.members[i];
 
         if (!edge_member_fits(member, answer->slot->filter) ||
-            edge_out_size(&out) + member->name.size + 12 > text.max)
+            edge_out_size(&out) + member->name.size + sizeof ", ~00000000 (dead)" > text.max)
             continue;
         if (edge_out_size(&out))
             EDGE_PUT(&out, ", ");
         edge_put_label(&out, &member->name);
         EDGE_PUT(&out, "~");
         edge_put_hex(&out, member->id.bytes, 4);
+        if (member->rank == RANK_DEAD)
+            EDGE_PUT(&out, " (dead)");
     }
     ensure(edge_out_end(&out, 0));
     edge_fault_set(&fault, PROBLEM_BAD_REQUEST, "several members match", NULL);

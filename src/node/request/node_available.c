@@ -445,7 +445,7 @@ void node_view_count(struct node *node, uint32_t partition, const struct place_o
             (owners->base_count == 1 || !node_available_misses(node, id8)))
             up++;
     }
-    counts->under += up < owners->base_count;
+    counts->under += up < owners->base_count + owners->gone_count;
     counts->moving +=
         owners->count > owners->base_count || owners->target_count != owners->base_count;
 }

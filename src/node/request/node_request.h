@@ -34,7 +34,7 @@ void node_available_tick(struct node *node);
  * An empty name stands for the namespaces without settings. */
 uint32_t node_available_failing(struct node *node, struct slice ns);
 /* Counts a partition with these owners if it is moving or under-replicated: one of its replicas is
- * down, is recovering, or misses writes because its disk is full. */
+ * down, has yet to be replaced, is recovering, or misses writes because its disk is full. */
 void node_view_count(struct node *node, uint32_t partition, const struct place_owners *owners,
                      struct node_counts *counts);
 /* Returns a hash of the peers for which node_available_misses is true; 0 if there are none. */

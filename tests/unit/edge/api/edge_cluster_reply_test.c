@@ -132,9 +132,10 @@ TEST(test_one_member)
     assert_int_equal(json_integer_value(json_object_get(json, "status")), 404);
     json_decref(json);
     members[1].id.bytes[1] = 0;
+    members[1].rank = RANK_DEAD;
     json = ask("GET /v1/members/ab00", &result);
     assert_int_equal(json_integer_value(json_object_get(json, "status")), 400);
-    expect_text(json, "hint", "one of: peer-1~ab000000, peer-2~ab000000");
+    expect_text(json, "hint", "one of: peer-1~ab000000, peer-2~ab000000 (dead)");
     json_decref(json);
     client_close(&client);
 }

@@ -157,3 +157,17 @@ TEST(test_D1_nobody_moves_up_before_it_has_pulled)
     assert_keys(net, 1);
     net_delete(net);
 }
+
+TEST(test_partitions_are_under_replicated_until_a_forgotten_peer_is_replaced)
+{
+    struct net *net = forgetful(4, 3);
+    const struct op status = {.kind = OP_CLUSTER};
+
+    net_kill(net, 3);
+    for (unsigned ms = 0; ms < NET_FOREVER && net_place(net, 0, 3) != PLACE_GONE; ms++)
+        net_run(net, 1);
+    assert_true(net_do(net, 0, &status)->cluster.partitions_under > 0);
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &status)->cluster.partitions_under, 0);
+    net_delete(net);
+}
