@@ -313,6 +313,7 @@ struct op_watch {
     struct slice prefix;
     struct watch_cursor cursor; /* changes after it are reported; stamp 0: from now on */
     bool with_values;           /* those of at most WATCH_VALUE_MAX bytes */
+    bool awaits_gc; /* while GC is paused, an expiry is reported late rather than twice */
 };
 
 /* With a key, the job continues the OP_DELETE of one large collection. */
@@ -451,6 +452,7 @@ struct op_space {
     uint64_t history_ms;    /* 0: off */
     uint64_t history_bytes; /* 0: no limit */
     bool has_history, has_history_bytes;
+    bool is_history_default; /* history_ms applies only if the history is off */
     /* OP_SPACE_PUT: a patch changes only the fields of `settings` that these name. */
     uint8_t changes; /* SPACE_* bits other than SPACE_QUOTA */
     bool changes_quota, changes_eviction;

@@ -74,6 +74,9 @@ void node_loaded(struct node *node, const struct event *event)
     case READ_GC:
         node_gc_loaded(node, read, event);
         break;
+    case READ_EXPIRY:
+        node_gc_expiry_loaded(node, read, event);
+        break;
     case READ_SCRUB:
         node_scrub_loaded(node, read, event);
         break;

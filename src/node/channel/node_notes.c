@@ -47,7 +47,7 @@ static unsigned notes_classes(const struct node_channels *channels)
  * is divided into cells, whose peers cannot all be asked for their events. */
 static bool notes_watch(struct node *node, struct node_note *note)
 {
-    struct op op = {.kind = OP_WATCH, .ns = notes_ns(note)};
+    struct op op = {.kind = OP_WATCH, .ns = notes_ns(note), .watch.awaits_gc = !note->is_keys};
     unsigned classes = notes_classes(node->channels);
 
     if (classes != 0 && !note->is_keys && node_cell_depth(node) > 0)

@@ -36,7 +36,10 @@ bool node_gc_new(struct node *node)
     gc->due = calloc(place_partition_max(node->place), sizeof(*gc->due));
     gc->reported = calloc(place_partition_max(node->place), sizeof(*gc->reported));
     gc->history = calloc(place_partition_max(node->place), sizeof(*gc->history));
-    return gc->again && gc->ended && gc->due && gc->reported && gc->history;
+    gc->expiry.partitions =
+        calloc(place_partition_max(node->place), sizeof(*gc->expiry.partitions));
+    return gc->expiry.partitions && gc->again && gc->ended && gc->due && gc->reported &&
+           gc->history;
 }
 
 void node_gc_delete(struct node *node)
@@ -52,6 +55,7 @@ void node_gc_delete(struct node *node)
     free(node->gc->due);
     free(node->gc->reported);
     free(node->gc->history);
+    free(node->gc->expiry.partitions);
     free(node->gc);
     node->gc = NULL;
 }

@@ -34,6 +34,11 @@ void node_gc_dropped(struct node *node, struct gc_round *round, uint64_t write, 
 void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice row_key,
                           const struct gc_item *item);
 
+/* node_gc_expiry.c */
+/* Notes that a row of a partition may expire at wall time `due`; 0 means never. */
+void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due);
+void node_gc_expiry_tick(struct node *node);
+
 /* node_gc_history.c */
 /* Returns whether history needs the row in node->object_a, and notes that. */
 bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice row_key);
@@ -43,6 +48,8 @@ void node_gc_purge_more(struct node *node, struct gc_round *round);
 void node_gc_purge_page(struct node *node, struct gc_round *round, bool is_last);
 
 /* node_gc_read.c */
+/* Decodes a row into node->object_a. False: it is damaged. */
+bool node_gc_decode(struct node *node, const struct store_row *row);
 struct slice node_gc_item_key(const struct gc_round *round, const struct gc_item *item);
 void node_gc_range(struct node *node, struct gc_round *round, const struct gc_key *after);
 bool node_gc_range_of(struct node *node, struct gc_round *round, struct slice first,
@@ -68,6 +75,8 @@ bool node_gc_marks_read(struct gc_round *round, struct slice bytes);
 void node_gc_settle(struct node *node, struct gc_round *round);
 
 /* node_gc_turn.c */
+/* Returns whether this peer may start any GC round. */
+bool node_gc_may_start(struct node *node);
 unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[REPLICAS_MAX],
                         uint64_t *absent);
 bool node_gc_is_able(const struct node *node);

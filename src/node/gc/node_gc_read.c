@@ -131,7 +131,7 @@ static bool gc_item_fill(struct node *node, struct gc_round *round, struct gc_it
     return true;
 }
 
-static bool gc_decode(struct node *node, const struct store_row *row)
+bool node_gc_decode(struct node *node, const struct store_row *row)
 {
     struct slice body;
 
@@ -273,7 +273,7 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
 
     *item = (struct gc_item){.prefix = bytes_load_u64(row->key.data),
                              .id = node_gc_row_id(node, row->key)};
-    if (!gc_decode(node, row))
+    if (!node_gc_decode(node, row))
         return true;
     if (node_gc_is_kept_back(node, round->partition) ||
         node_clock_may_misjudge(node, &node->object_a, CONSISTENCY_ONE)) {
@@ -284,11 +284,11 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     if (node_gc_holds_history(node, round->partition, row->key) &&
         !crdt_order_is_locked(&node->object_a) && !gc_needs_round(node, row)) {
         if (gc_has_expired(node))
-            node_watch_expired(node, round->partition, row->key);
+            node_watch_expired(node, round->partition, row->key, false);
         return true;
     }
     if (is_over && gc_has_expired(node))
-        node_watch_expired(node, round->partition, row->key);
+        node_watch_expired(node, round->partition, row->key, false);
     if (!is_over && !gc_is_queued(node, round, row))
         node_gc_marks_own(node, round, item);
     if (!is_over && item->marks == 0) {
@@ -324,7 +324,7 @@ static void gc_row_asked(struct node *node, struct gc_round *round, const struct
 
         if (item->id != id)
             continue;
-        if (!gc_decode(node, row) || node_gc_is_kept_back(node, round->partition) ||
+        if (!node_gc_decode(node, row) || node_gc_is_kept_back(node, round->partition) ||
             (item->marks > 0 ? gc_is_queued(node, round, row)
                              : !gc_is_done_with(node, round, row) || gc_is_recent(node, row)) ||
             !gc_item_fill(node, round, item, row))
@@ -335,7 +335,7 @@ static void gc_row_asked(struct node *node, struct gc_round *round, const struct
             item->is_kept |= crdt_order_latest(&node->object_a) > round->ballot.stamp;
         /* The proposer may have just started, and not know yet which peers watch. */
         if (!item->is_kept && item->marks == 0 && gc_has_expired(node))
-            node_watch_expired(node, round->partition, row->key);
+            node_watch_expired(node, round->partition, row->key, false);
         return;
     }
 }
@@ -357,7 +357,7 @@ static void gc_row_older(struct node *node, struct gc_round *round, const struct
         round->is_again = true;
         return;
     }
-    if (!gc_decode(node, row))
+    if (!node_gc_decode(node, row))
         crdt_object_clear(&node->object_a);
     if (gc_is_newer(node, round))
         return;

@@ -97,7 +97,20 @@ struct gc_voter {
     uint32_t confirmed;
 };
 
+/* The search for expired keys while no GC round can run (node_gc_expiry.c). */
+struct gc_expiry {
+    struct gc_expiry_times {
+        uint64_t due_ms;      /* no unreported row expires earlier; 0: none expires */
+        uint64_t reported_ms; /* all expiries up to this time have been reported */
+    } * partitions;           /* owned */
+    instant starts;           /* the current pass, or the next one at the earliest */
+    uint64_t until_ms;        /* when the read of partition `at` began */
+    uint32_t at;
+    bool is_reading;
+};
+
 struct node_gc {
+    struct gc_expiry expiry;
     struct gc_voter *voters; /* SET_MAX for each partition; NULL until they are needed */
     struct gc_round rounds[GC_ROUNDS_MAX];
     uint32_t open; /* rounds that are not free: every write asks, and mostly there are none */

@@ -44,6 +44,8 @@ void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
 {
     if (node->gc && due > 0 && (node->gc->due[partition] == 0 || due < node->gc->due[partition]))
         node->gc->due[partition] = due;
+    if (node->gc)
+        node_gc_expiry_by(node, partition, due);
 }
 
 uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
@@ -263,4 +265,5 @@ void node_gc_due_put(struct node *node, uint32_t partition, uint64_t due)
 {
     ensure(partition < place_partition_max(node->place));
     node->gc->due[partition] = due;
+    node_gc_expiry_by(node, partition, due);
 }

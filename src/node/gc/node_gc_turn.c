@@ -86,6 +86,13 @@ bool node_gc_is_able(const struct node *node)
            !node->is_leaving;
 }
 
+/* A minority moves partitions among itself while it is cut off; it must not collect as well. */
+bool node_gc_may_start(struct node *node)
+{
+    return node_gc_is_able(node) && node_has_majority(node, node_peer_is_reachable) &&
+           node->above->are_classes_settled(node);
+}
+
 /* The first owner asks. Others may, now and then, about rows that are wider than the first one's.
  */
 static bool gc_is_turn(const struct node *node, uint32_t partition, const uint64_t *owners,
@@ -205,9 +212,9 @@ void node_gc_tick(struct node *node)
             node_gc_fail(node, round, STATUS_DEADLINE);
         }
     }
-    /* A minority moves partitions among itself while it is cut off; it must not collect as well. */
-    if (node->config.gc_interval_ms && node_gc_is_able(node) &&
-        node_has_majority(node, node_peer_is_reachable) && node->above->are_classes_settled(node))
+    if (node->config.gc_interval_ms)
+        node_gc_expiry_tick(node);
+    if (node->config.gc_interval_ms && node_gc_may_start(node))
         for (unsigned i = gc_is_pressed(node) ? GC_OWN_MAX : 1u; i > 0 && gc_next(node); i--)
             continue;
     if (node->config.gc_interval_ms)

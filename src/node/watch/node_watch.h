@@ -46,9 +46,10 @@ void node_watch_asked(struct node *node, uint64_t id8, const struct message_watc
 bool node_watch_is_asked(struct node *node);
 /* A row is durable here. */
 void node_watch_stored(struct node *node, const struct node_write *done, struct slice row_key);
-/* Collection found a row whose last value has expired: nothing is written when that happens, so
- * nobody has told of it. */
-void node_watch_expired(struct node *node, uint32_t partition, struct slice row_key);
+/* Reports a row whose last value has expired, which causes no commit. `is_before_gc`: no GC round
+ * has found it yet. */
+void node_watch_expired(struct node *node, uint32_t partition, struct slice row_key,
+                        bool is_before_gc);
 
 /* --- node_watch_peer.c */
 

@@ -93,6 +93,7 @@ static void owner_tell(struct node *node, struct node_peer *peer, const struct n
     changed->floor = node->watches->log.floor;
     changed->fingerprint = row ? row->fingerprint : 0;
     changed->newest = row ? row->newest : 0;
+    changed->is_before_gc = row && row->is_before_gc;
     (void)node_send_plain(node, peer->id8, &message);
 }
 
@@ -190,9 +191,10 @@ void node_watch_stored(struct node *node, const struct node_write *done, struct 
     owner_changed(node, done->partition, row_key, &row);
 }
 
-void node_watch_expired(struct node *node, uint32_t partition, struct slice row_key)
+void node_watch_expired(struct node *node, uint32_t partition, struct slice row_key,
+                        bool is_before_gc)
 {
-    struct node_watch_row row = {0};
+    struct node_watch_row row = {.is_before_gc = is_before_gc};
 
     owner_changed(node, partition, row_key, &row);
 }

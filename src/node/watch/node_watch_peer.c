@@ -65,7 +65,8 @@ void node_watch_note_one(struct node *node, struct node_watch *watch, struct sli
     bool is_its = watch->op.kind == OP_GET ? slice_equal(key, watch->op.key)
                                            : slice_has_prefix(key, watch->op.watch.prefix);
 
-    if (!is_its || !(watch->turn || watch->start.stamp))
+    if (!is_its || !(watch->turn || watch->start.stamp) ||
+        (row->is_before_gc && watch->op.kind == OP_WATCH && watch->op.watch.awaits_gc))
         return;
     if (watch->origin)
         node_far_tell(node, watch, name, row);
@@ -122,8 +123,10 @@ static void watch_follow(struct node *node, struct node_watch_peer *watch,
 static void watch_heard(struct node *node, uint64_t id8, const struct message_changed *changed)
 {
     struct node_peer *peer = node_peer(node, id8);
-    const struct node_watch_row row = {
-        .stamp = changed->stamp, .fingerprint = changed->fingerprint, .newest = changed->newest};
+    const struct node_watch_row row = {.stamp = changed->stamp,
+                                       .fingerprint = changed->fingerprint,
+                                       .newest = changed->newest,
+                                       .is_before_gc = changed->is_before_gc};
     struct node_watch_peer *watch = peer ? &peer->watch : NULL;
     struct node_watch_peer was;
 

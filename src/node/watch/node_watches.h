@@ -92,6 +92,7 @@ struct node_watch_row {
     uint64_t fingerprint; /* prefix of its fingerprint */
     uint64_t newest;      /* largest stamp in it */
     struct blob *row_key;
+    bool is_before_gc; /* it has expired, and a GC round will report that again */
 };
 
 /* The last of them (node_watch_log.c). */

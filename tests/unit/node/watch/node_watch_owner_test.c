@@ -132,3 +132,32 @@ TEST(test_expiry_is_reported_although_its_collector_has_just_started)
         assert_int_equal(watch_last(net, asker, keys[i])->event, WATCH_DELETE);
     net_delete(net);
 }
+
+TEST(test_expiry_is_reported_while_a_replica_is_down)
+{
+    struct net *net = net_formed(3, 3);
+    struct op late = {.kind = OP_WATCH, .ns = watch_all.ns, .watch.awaits_gc = true};
+    ticket asker = watch_ready(net, 0, &watch_all), awaiting;
+    char keys[24][8];
+
+    net_kill(net, 2);
+    gc_on(net, 0);
+    gc_on(net, 1);
+    for (unsigned i = 0; i < 24; i++) {
+        struct op op;
+
+        (void)snprintf(keys[i], sizeof(keys[i]), "k%u", i);
+        op = net_op(OP_PUT, keys[i], "1");
+        op.kv.ttl_ms = 8000 + 300 * i;
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    }
+    watch_run(net, 0, asker, 1000);
+    awaiting = watch_ready(net, 1, &late);
+    watch_take(net, 1, awaiting);
+    watch_run(net, 0, asker, 20000);
+    watch_run(net, 1, awaiting, 100);
+    for (unsigned i = 0; i < 24; i++)
+        assert_int_equal(watch_told(net, 0, asker, WATCH_DELETE, keys[i]), 1);
+    assert_int_equal(watch_told(net, 0, awaiting, WATCH_DELETE, NULL), 0);
+    net_delete(net);
+}

@@ -1,0 +1,116 @@
+/* node_gc_expiry.c: reports expired keys to watches while garbage collection is paused.
+ *
+ * Normally a GC round finds them, but it needs all replicas. Without it, each replica makes passes
+ * over its own partitions, and reads those in which a row may have expired since the last pass. */
+#include "node_gc_impl.h"
+#include "watch/node_watch.h"
+
+#define EXPIRY_GRACE_MS 1000u /* most pauses are shorter */
+#define EXPIRY_PAGE_BYTES (1u << 20)
+#define EXPIRY_REST 4u /* the time between two passes, in durations of a pass */
+
+void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due)
+{
+    uint64_t *known = &node->gc->expiry.partitions[partition].due_ms;
+
+    if (due > 0 && (*known == 0 || due < *known))
+        *known = due;
+}
+
+static bool expiry_is_due(struct node *node, uint32_t partition)
+{
+    uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
+
+    return due > 0 && due + EXPIRY_GRACE_MS <= node->wall_ms &&
+           (node->gc->is_awaiting || !node_gc_may_start(node) ||
+            node_gc_owners(node, partition, owners, &absent) == 0);
+}
+
+/* Reads a page of the current partition, from its start or after a row. */
+static void expiry_read(struct node *node, struct slice after)
+{
+    struct gc_expiry *expiry = &node->gc->expiry;
+    uint8_t bounds[16];
+    bool has_end = store_key_partition(node->founding.partition_bits, expiry->at, bounds);
+    struct writer next = effects_writer(node->fx, after.size + 1);
+    struct store_range range = {.family = STORE_OBJ,
+                                .until = slice_of(bounds + 8, has_end ? 8 : 0),
+                                .rows_max = SCAN_ROWS_MAX,
+                                .bytes_max = EXPIRY_PAGE_BYTES,
+                                .is_passing = true};
+
+    write_slice(&next, after);
+    write_u8(&next, 0);
+    range.from = after.size > 0 ? writer_done(&next) : slice_of(bounds, 8);
+    expiry->is_reading = node->phase == NODE_OPEN && node_read_start(node, READ_EXPIRY, &range);
+    if (!expiry->is_reading)
+        node_gc_expiry_by(node, expiry->at, 1);
+}
+
+/* Continues the pass with the first partition from `first` on that is due. */
+static void expiry_continue(struct node *node, uint32_t first)
+{
+    struct gc_expiry *expiry = &node->gc->expiry;
+
+    for (expiry->at = first; expiry->at < place_partition_count(node->place); expiry->at++) {
+        struct gc_expiry_times *times = &expiry->partitions[expiry->at];
+
+        if (!expiry_is_due(node, expiry->at))
+            continue;
+        if (times->reported_ms > node->wall_ms) /* the clock was set back */
+            times->reported_ms = 0;
+        times->due_ms = 0;
+        expiry->until_ms = node->wall_ms;
+        expiry_read(node, SLICE_NONE);
+        return;
+    }
+    expiry->is_reading = false;
+    expiry->starts = node->now + INSTANT_S(1) +
+                     instant_min(EXPIRY_REST * (node->now - expiry->starts), GC_AGAIN_US);
+}
+
+void node_gc_expiry_tick(struct node *node)
+{
+    struct gc_expiry *expiry = &node->gc->expiry;
+
+    if (expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known ||
+        !node_watch_is_asked(node))
+        return;
+    expiry->starts = node->now;
+    expiry_continue(node, 0);
+}
+
+static void expiry_check_row(struct node *node, const struct store_row *row)
+{
+    const struct gc_expiry *expiry = &node->gc->expiry;
+    uint64_t gone = node_gc_decode(node, row) ? crdt_object_gone(&node->object_a) : UINT64_MAX;
+
+    if (gone == UINT64_MAX || crdt_object_is_dead(&node->object_a, 0))
+        return;
+    if (gone > expiry->until_ms)
+        node_gc_expiry_by(node, expiry->at, gone);
+    else if (gone > expiry->partitions[expiry->at].reported_ms)
+        node_watch_expired(node, expiry->at, row->key, true);
+}
+
+void node_gc_expiry_loaded(struct node *node, struct node_read *read, const struct event *event)
+{
+    struct gc_expiry *expiry = node->gc ? &node->gc->expiry : NULL;
+    bool is_ok = event->loaded.status == STATUS_OK || event->loaded.status == STATUS_END;
+    uint32_t count = is_ok ? event->loaded.count : 0;
+
+    node_read_end(node, read);
+    if (!expiry || !expiry->is_reading)
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        expiry_check_row(node, &event->loaded.rows[i]);
+    if (event->loaded.status == STATUS_OK && count > 0) {
+        expiry_read(node, event->loaded.rows[count - 1].key);
+        return;
+    }
+    if (is_ok)
+        expiry->partitions[expiry->at].reported_ms = expiry->until_ms;
+    else
+        node_gc_expiry_by(node, expiry->at, 1);
+    expiry_continue(node, expiry->at + 1);
+}
