@@ -93,6 +93,7 @@ struct task_coord {
     bool is_sent;           /* and it has left: it may be stored somewhere */
     bool was_sent;          /* in a try before this one */
     bool is_root_sent;      /* the root of the element's collection may have been created */
+    bool is_decided;        /* a Paxos round has committed `verdict` */
     enum siblings siblings; /* what the replicas have reported with their acknowledgements */
     bool is_second;         /* the value under `dot` is written again, to replace its siblings */
     bool is_retracted;      /* or deleted again, because the key has another type */

@@ -497,7 +497,8 @@ static bool idempotency_name_may_be_applied(const struct node_task *task,
     if (task->idempotency.phase != IDEMPOTENCY_FREE)
         return task->idempotency.is_inherited;
     return task->op.kv.once.stamp > 0 &&
-           node_idempotency_outcome(&task->op, outcome) != OUTCOME_NOT_STORED;
+           (outcome->outcome != OUTCOME_NOT_STORED ||
+            (task->idempotency.is_inherited && !task->coord.is_decided));
 }
 
 /* Returns the reply of a task that is about to finish, or NULL if it must first write its record or

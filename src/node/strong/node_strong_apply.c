@@ -567,6 +567,7 @@ static void reply_to_task(struct node *node, struct node_task *task,
 {
     struct node_outcome outcome = *common;
 
+    task->coord.is_decided = task->coord.verdict != STATUS_STALE;
     outcome.status = task->coord.verdict;
     outcome.is_created = outcome.status == STATUS_MISSING; /* a delete that deleted nothing */
     if (task->op.kind == OP_GET)

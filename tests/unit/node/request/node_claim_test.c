@@ -69,3 +69,25 @@ TEST(test_a_claim_that_was_taken_over_cannot_be_withdrawn)
         net_delete(net);
     }
 }
+
+TEST(test_a_retry_succeeds_once_the_disks_have_space_again)
+{
+    struct net *net = strong_net(3);
+    struct op history = {.kind = OP_SPACE_PUT,
+                         .ns = slice_text(LOCKS),
+                         .space = {.is_patch = true, .has_history = true, .history_ms = 3600000}};
+    struct op delete = strong_op(OP_DELETE, NULL);
+
+    delete.idempotency = slice_text("once");
+    assert_int_equal(net_do(net, 0, &history)->status, STATUS_OK);
+    assert_int_equal(strong_do(net, 0, OP_PUT, "v")->status, STATUS_OK);
+    for (unsigned has_space = 0; has_space < 2; has_space++) {
+        for (unsigned i = 0; i < 3; i++)
+            net->peers[i].is_full = !has_space;
+        net_run(net, 15000);
+        for (unsigned i = 0; i < 3; i++)
+            assert_int_equal(net_do(net, i, &delete)->status,
+                             has_space ? STATUS_OK : STATUS_NO_SPACE);
+    }
+    net_delete(net);
+}
