@@ -101,6 +101,7 @@ struct working_copy {
     bool is_large;       /* it cannot be copied, so scripts send their commands to the owners */
     bool is_unconfirmed; /* `base` is from the local replica, and no quorum has confirmed it */
     instant read;
+    enum status load_status;     /* of the latest load, which can fail at once */
     struct blob *replayed_steps; /* the writes of a running script, */
     struct blob *replayed;       /* and `current` after these writes */
     struct script_part *parts;   /* set by node_script_chain */
@@ -297,8 +298,9 @@ void node_replica_prefetch(const struct chunk_store *chunks);
 struct working_copies *node_working_copies_new(struct node *node);
 struct working_copies *node_working_copies(struct node *node);
 void node_working_copies_close(struct node *node);
-/* Returns the working copy of a key, and starts to load it if necessary. NULL: overloaded. */
-struct working_copy *node_copy_open(struct node *node, const struct txn_part *part);
+/* Returns the working copy of a key, and starts to load it if necessary. NULL: see `error`. */
+struct working_copy *node_copy_open(struct node *node, const struct txn_part *part,
+                                    enum status *error);
 /* Returns the working copy of a key, or NULL if it has none. */
 struct working_copy *node_copy_find(struct node *node, struct slice ns, struct slice key);
 /* Returns the working copy of a transaction's key number `i`. */

@@ -101,18 +101,19 @@ static void script_query(struct node *node, struct node_task *task)
 {
     struct reader in = reader_over(task->op.kv.body);
     struct txn_part first, next;
+    enum status error;
     struct working_copy *copy = NULL;
     bool is_valid = txn_part_take(&in, &first) && script_is_part(node, &first);
 
     while (is_valid && txn_part_take(&in, &next)) {
         is_valid = script_is_part(node, &next);
         if (is_valid)
-            (void)node_copy_open(node, &next);
+            (void)node_copy_open(node, &next, &error);
     }
     if (is_valid)
-        copy = node_copy_open(node, &first);
+        copy = node_copy_open(node, &first, &error);
     if (!copy) {
-        node_script_fail(node, task, is_valid ? STATUS_OVERLOAD : STATUS_BAD, OUTCOME_NOT_STORED);
+        node_script_fail(node, task, is_valid ? error : STATUS_BAD, OUTCOME_NOT_STORED);
     } else if (copy->is_loading) {
         node_task_go(task, STEP_GROUP);
         task->txn = WAITS_FOR_COPY;
@@ -160,6 +161,7 @@ static void script_copy_loaded(struct node *node, struct node_txn *txn)
 
     ensure(copy && copy->is_loading);
     copy->is_loading = false;
+    copy->load_status = txn->status;
     if (txn->status == STATUS_OK)
         node_copy_load(node, copy, blob_slice(key->answer), key->observed - 1);
     list_take_all(&waiting, &copy->waiting);

@@ -352,7 +352,8 @@ static void copy_from_replica(struct node *node, struct working_copy *copy)
     copy->is_unconfirmed = true;
 }
 
-struct working_copy *node_copy_open(struct node *node, const struct txn_part *part)
+struct working_copy *node_copy_open(struct node *node, const struct txn_part *part,
+                                    enum status *error)
 {
     struct working_copies *copies = node_working_copies(node);
     struct working_copy *copy = copies ? copy_get(node, copies, part) : NULL;
@@ -360,8 +361,8 @@ struct working_copy *node_copy_open(struct node *node, const struct txn_part *pa
     struct txn_part load;
     struct buffer steps;
     struct writer out;
-    enum status error;
 
+    *error = STATUS_OVERLOAD;
     if (!copy || copy->is_loading)
         return copy;
     if (!copy_is_used(copy) && node->now - copy->read > COPY_AGE_US) {
@@ -385,10 +386,11 @@ struct working_copy *node_copy_open(struct node *node, const struct txn_part *pa
     txn_part_put(&out, &load);
     buffer_close(&steps);
     copy->is_loading = true;
-    txn = node_txn_new(node, writer_done(&out), &error);
+    txn = node_txn_new(node, writer_done(&out), error);
     if (txn) {
         txn->purpose = FOR_LOAD;
         node_txn_start_read(node, txn);
+        *error = copy->load_status != STATUS_OK ? copy->load_status : STATUS_OVERLOAD;
     } else {
         copy->is_loading = false;
     }

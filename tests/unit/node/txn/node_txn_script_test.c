@@ -229,3 +229,30 @@ TEST(test_a_read_only_script_can_ask_for_the_locks)
     }
     net_delete(net);
 }
+
+TEST(test_a_script_without_replicas_fails_as_unreachable_and_not_as_overloaded)
+{
+    struct net *net = strong_net(5);
+    struct op op = script_op(SCRIPT_QUERY);
+    struct buffer steps;
+    unsigned failed = 0;
+
+    for (unsigned i = 1; i < 5; i++)
+        net_kill(net, i);
+    net_run(net, 20000);
+    for (char key[] = "a"; key[0] < 'k'; key[0]++) {
+        struct writer out = writer_over(script_room, sizeof(script_room));
+
+        buffer_init(&steps, 1000);
+        script_put_add(&steps, key, "1");
+        script_put_step(&steps, EDIT_ROLLBACK, 0);
+        script_put_part(&out, key, &steps);
+        buffer_close(&steps);
+        op.kv.body = writer_done(&out);
+        if (net_do(net, 0, &op)->status != STATUS_OK) /* the local replica may answer */
+            assert_int_equal(net->reply.status, STATUS_UNREACHABLE);
+        failed += net->reply.status != STATUS_OK;
+    }
+    assert_true(failed > 0);
+    net_delete(net);
+}
