@@ -203,6 +203,7 @@ struct host_proxy {
     unsigned at_count;
     uint64_t streams_at; /* the change of the catalog that they show */
     ev_timer streams_look;
+    ev_prepare streams_update;
     unsigned listener_count;
     uint32_t count, count_max;   /* of clients */
     struct host_origins origins; /* their connections by address */

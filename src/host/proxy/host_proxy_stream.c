@@ -9,7 +9,7 @@
 #include "net/host_socket.h"
 #include "os/host_network.h"
 
-#define LOOK_S 1. /* between two looks at the table */
+#define LOOK_S 1. /* between two attempts to listen on a port that is in use */
 
 /* --- ports */
 
@@ -92,7 +92,7 @@ static void streams_follow(struct host_proxy *proxy)
     }
 }
 
-static void streams_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
+static void streams_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     struct host_proxy *proxy = watcher->data;
     uint64_t changed = catalog_changed(node_catalog(proxy->host->node), SLICE_NONE);
@@ -102,6 +102,14 @@ static void streams_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
     if (changed != proxy->streams_at)
         streams_follow(proxy);
     proxy->streams_at = changed;
+}
+
+static void streams_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
+{
+    struct host_proxy *proxy = watcher->data;
+
+    (void)loop;
+    (void)events;
     for (unsigned i = 0; i < HOST_STREAMS_MAX; i++)
         if (proxy->streams[i].port > 0 && proxy->streams[i].is_failing)
             stream_listen(proxy, &proxy->streams[i]);
@@ -118,13 +126,17 @@ void host_proxy_streams_open(struct host_proxy *proxy, const struct host_sockets
             proxy->at[proxy->at_count++] = sockets->proxy[i];
     }
     ev_timer_init(&proxy->streams_look, streams_on_look, 0., LOOK_S);
-    proxy->streams_look.data = proxy;
-    if (proxy->host->config->values[SETTING_PROXY_TCP_PORTS].count > 0)
-        ev_timer_start(proxy->host->loop, &proxy->streams_look);
+    ev_prepare_init(&proxy->streams_update, streams_on_prepare);
+    proxy->streams_look.data = proxy->streams_update.data = proxy;
+    if (proxy->host->config->values[SETTING_PROXY_TCP_PORTS].count == 0)
+        return;
+    ev_timer_start(proxy->host->loop, &proxy->streams_look);
+    ev_prepare_start(proxy->host->loop, &proxy->streams_update);
 }
 
 void host_proxy_streams_close(struct host_proxy *proxy)
 {
+    ev_prepare_stop(proxy->host->loop, &proxy->streams_update);
     ev_timer_stop(proxy->host->loop, &proxy->streams_look);
     for (unsigned i = 0; i < HOST_STREAMS_MAX; i++)
         stream_close(proxy, &proxy->streams[i]);
