@@ -91,8 +91,9 @@ static bool versioning_settings_read(struct flow *flow, const struct result *res
     file_op(base, versioning_store, OP_SPACE_PUT, base->bucket, SLICE_NONE);
     flow->op.space = (struct op_space){.is_patch = true,
                                        .has_history = true,
-                                       .history_ms = versioning->has_history ? space->history_ms
-                                                                             : HISTORY_FOREVER_MS};
+                                       .is_history_default = true,
+                                       .history_ms = HISTORY_FOREVER_MS};
+    flow->op.condition = CONDITION_EXISTS; /* the bucket may be deleted meanwhile */
     return true;
 }
 

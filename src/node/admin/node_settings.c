@@ -133,6 +133,9 @@ static enum status space_check(const struct node *node, const struct op *op)
 
     if (op->condition & CONDITION_ABSENT && space_is_there(place_spaces_find(node->spaces, op->ns)))
         return STATUS_PRECONDITION;
+    if (op->condition & CONDITION_EXISTS &&
+        !space_is_there(place_spaces_find(node->spaces, op->ns)))
+        return STATUS_MISSING;
     if (space_resets_placement(node, op))
         return STATUS_TYPE;
     if (is_strong && is_default)
@@ -170,7 +173,9 @@ static bool space_sets_history(const struct op *op)
 static enum status space_store_history(struct node *node, const struct op *op)
 {
     const struct history_policy *policy = node_policy(node, op->ns);
-    uint64_t keep_ms = op->space.has_history ? op->space.history_ms : policy ? policy->keep_ms : 0;
+    bool is_new = op->space.has_history &&
+                  !(op->space.is_history_default && node_history_is_set(node, op->ns));
+    uint64_t keep_ms = is_new ? op->space.history_ms : policy ? policy->keep_ms : 0;
     uint64_t bytes = op->space.has_history_bytes ? op->space.history_bytes
                      : policy                    ? policy->bytes_max
                                                  : 0;
