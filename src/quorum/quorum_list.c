@@ -451,6 +451,9 @@ static enum status list_failure(const struct quorum_listing *listing)
     for (unsigned i = 0; i < listing->peer_count; i++)
         if (listing->pages[i].status == STATUS_LAYOUT)
             return STATUS_LAYOUT;
+    for (unsigned i = 0; i < listing->peer_count; i++)
+        if (listing->pages[i].status == STATUS_NO_SPACE)
+            return STATUS_NO_SPACE;
     return STATUS_UNREACHABLE;
 }
 

@@ -48,5 +48,5 @@ enum status node_history_admits(struct node *node, struct slice ns, uint64_t tim
     node_history_raise(node, time);
     if (time <= node->history.floor_saved)
         return STATUS_OK;
-    return node->is_out_of_reserve ? STATUS_NO_SPACE : STATUS_LAYOUT;
+    return node->history.is_floor_refused ? STATUS_NO_SPACE : STATUS_LAYOUT;
 }

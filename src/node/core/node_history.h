@@ -63,6 +63,7 @@ struct node_history {
     uint32_t count, on_count;
     uint64_t floor, floor_saved;
     uint64_t floor_written, floor_ticket; /* of the write in flight */
+    bool is_floor_refused;                /* the disk had no space for the latest such write */
     uint32_t changes[HISTORY_SLOTS];      /* counts the changes of retained rows, by hash */
     /* A retained row is older than its head, or its time is at most `newest_since` or the entry of
      * `newest` for the hash of its head's name. Owned; NULL until a version is retained. */

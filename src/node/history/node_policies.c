@@ -126,6 +126,7 @@ void node_policies_stored(struct node *node, uint64_t write, enum status status)
     if (history->floor_ticket != write)
         return;
     history->floor_ticket = 0;
+    history->is_floor_refused = status == STATUS_NO_SPACE;
     if (status != STATUS_OK)
         return;
     history->floor_saved = history->floor_written;

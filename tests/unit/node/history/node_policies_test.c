@@ -99,3 +99,36 @@ TEST(test_the_past_is_read_without_a_replica_that_cannot_store_its_floor)
         net_delete(net);
     }
 }
+
+TEST(test_enabling_versioning_keeps_the_retention_and_creates_no_namespace)
+{
+    struct net *net = history_net();
+    struct op enable = {.kind = OP_SPACE_PUT,
+                        .condition = CONDITION_EXISTS,
+                        .ns = slice_text("strong"),
+                        .space = {.is_patch = true,
+                                  .has_history = true,
+                                  .is_history_default = true,
+                                  .history_ms = HISTORY_FOREVER_MS}};
+
+    assert_int_equal(net_do(net, 0, &enable)->status, STATUS_OK);
+    assert_int_equal(node_policy(net->peers[0].node, enable.ns)->keep_ms, 3600000);
+    enable.ns = slice_text("deleted");
+    assert_int_equal(net_do(net, 0, &enable)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+TEST(test_the_past_fails_for_lack_of_space_only_if_the_floor_is_refused)
+{
+    struct net *net = history_net();
+    uint64_t at = history_moment(net);
+
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].node->is_out_of_reserve = true;
+    assert_int_equal(history_do(net, OP_LIST, "strong", "", at)->status, STATUS_OK);
+    net->peers[1].commit = net->peers[2].commit = STATUS_NO_SPACE;
+    net_run(net, 15000);
+    at = history_moment(net);
+    assert_int_equal(history_do(net, OP_LIST, "strong", "", at)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}
