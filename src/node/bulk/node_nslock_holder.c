@@ -33,6 +33,13 @@ static struct slice holder_names(const struct op *op)
     return op->kind == OP_NSLOCK ? op->nslock.names : op->ns;
 }
 
+static struct slice holder_prefix(const struct op *op)
+{
+    if (!holder_changes_settings(op))
+        return op_key_prefix(op);
+    return op->kind == OP_SPACE_PUT && op->space.is_in_place ? NSLOCK_NO_KEYS : SLICE_NONE;
+}
+
 static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint64_t id8)
 {
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
@@ -275,9 +282,7 @@ static enum status holder_new(struct node *node, const struct op *op, ticket ask
     holder->asker = asker;
     if (holder->peers && node_op_keep(&holder->op, &holder->memory, op)) {
         holder->scope.names = holder_names(&holder->op);
-        holder->scope.prefix = op->kind == OP_SPACE_PUT && op->space.is_in_place
-                                   ? NSLOCK_NO_KEYS
-                                   : op_key_prefix(&holder->op);
+        holder->scope.prefix = holder_prefix(&holder->op);
         if (holder_start(node, holder))
             return STATUS_OK;
     }

@@ -496,7 +496,8 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
     if (poll->mode == NSLOCK_FLUSH)
         node_nslock_wake(node, node->now);
     /* The holder may have missed the latest settings, and would undo them. */
-    if (holder != node->self && slice_equal(poll->prefix, NSLOCK_NO_KEYS))
+    if (holder != node->self && poll->mode == NSLOCK_EXCLUSIVE &&
+        slice_has_prefix(NSLOCK_NO_KEYS, poll->prefix))
         node_space_send(node, holder, poll->names);
     map_close(&lease->requested);
     lease->holder = holder;

@@ -191,17 +191,22 @@ TEST(test_Q8_concurrent_patches_both_take_effect)
 
 TEST(test_Q8_a_patch_keeps_a_change_that_its_peer_has_missed)
 {
-    struct op first = space_patch("n", lww), second = space_patch("n", brief);
-    struct net *net = net_formed(3, 3);
+    for (unsigned moves = 0; moves < 2; moves++) {
+        struct op first = space_patch("n", brief), second = space_patch("n", moves ? strong : lww);
+        struct net *net = net_formed(3, 3);
 
-    net->cut[2][0] = net->cut[2][1] = net->cut[0][2] = net->cut[1][2] = true;
-    assert_int_equal(net_do(net, 0, &first)->status, STATUS_OK);
-    memset(net->cut, 0, sizeof(net->cut));
-    assert_int_equal(net_do(net, 2, &second)->status, STATUS_OK);
-    net_run(net, 200);
-    assert_int_equal(holds(net, 1, "n").conflict, CONFLICT_LWW);
-    assert_int_equal(holds(net, 1, "n").ttl_ms, brief.ttl_ms);
-    net_delete(net);
+        net->cut[2][0] = net->cut[2][1] = net->cut[0][2] = net->cut[1][2] = true;
+        assert_int_equal(net_do(net, 0, &first)->status, STATUS_OK);
+        memset(net->cut, 0, sizeof(net->cut));
+        for (unsigned ms = 0; net_do(net, 2, &second)->status != STATUS_OK; ms++) {
+            assert_true(ms < 5000); /* its links are being restored */
+            net_run(net, 1);
+        }
+        net_run(net, 200);
+        assert_int_equal(holds(net, 1, "n").conflict, second.space.settings.conflict);
+        assert_int_equal(holds(net, 1, "n").ttl_ms, brief.ttl_ms);
+        net_delete(net);
+    }
 }
 
 TEST(test_a_strong_namespace_neither_inherits_stale_reads_nor_is_reset)
@@ -522,5 +527,24 @@ TEST(test_elements_are_not_collapsed)
     assert_true(node_space_is_lww(node, slice_text("n"), slice_text("set")));
     assert_false(node_space_is_lww(node, slice_text("n"), slice_of("set\0a", 5)));
     assert_false(node_space_is_lww(node, slice_text("m"), slice_text("set")));
+    net_delete(net);
+}
+
+TEST(test_Q8_a_patch_survives_a_concurrent_switch_to_strong)
+{
+    struct net *net = net_formed(3, 3);
+
+    for (unsigned run = 0; run < 20; run++) {
+        char ns[] = {(char)('a' + run), 0};
+        struct op move = space_patch(ns, strong), change = space_patch(ns, brief);
+
+        move.key = slice_text("v3"); /* as in the requests of the etcd front end */
+        (void)net_ask(net, 0, &move);
+        net_run(net, run);
+        assert_int_equal(net_do(net, 1, &change)->status, STATUS_OK);
+        net_run(net, 200);
+        assert_int_equal(holds(net, 2, ns).conflict, CONFLICT_STRONG);
+        assert_int_equal(holds(net, 2, ns).ttl_ms, brief.ttl_ms);
+    }
     net_delete(net);
 }
