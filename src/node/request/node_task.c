@@ -236,7 +236,8 @@ void node_request_finish(struct node *node, struct node_task *task,
     /* An empty collection may be left. The element was not stored, so its claim was released. */
     if (task->coord.is_root_sent && kept.outcome == OUTCOME_NOT_STORED &&
         (kept.status == STATUS_DEADLINE || kept.status == STATUS_UNREACHABLE ||
-         kept.status == STATUS_NO_SPACE || kept.status == STATUS_QUOTA))
+         kept.status == STATUS_NO_SPACE || kept.status == STATUS_QUOTA ||
+         kept.status == STATUS_CONTEXT))
         kept.outcome = OUTCOME_UNKNOWN;
     reply_count(node, &kept);
     node_notify_finished(node, task, &kept);

@@ -180,18 +180,22 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
 
 /* --- the write */
 
-/* The client's token, made for this row or for the collection it is in. */
-static enum status update_context(struct node *node, const struct op *op,
+/* Decodes the client's context, which was issued for the row or for its collection. It is also
+ * checked before the root is written, so that an invalid one creates no empty collection. */
+static enum status update_context(struct node *node, const struct node_task *task,
                                   const struct crdt_object *object)
 {
-    struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
+    const struct op *op = &task->op;
+    struct crdt_scope scope = {node->founding.hash_seed, op->ns,
+                               slice_of(op->key.data, op->key.size + task->coord.path_size)};
 
     if (crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK) {
         scope.key = store_name_key(op->key);
         if (crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK)
             return STATUS_CONTEXT;
     }
-    return crdt_context_guard(&node->context, object, node->clock.last);
+    return task->coord.path_size > 0 ? STATUS_OK
+                                     : crdt_context_guard(&node->context, object, node->clock.last);
 }
 
 /* DELETE ?type=: all values of one type, where a partition left several. */
@@ -338,9 +342,9 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
         context = &node->context;
         update_of_type(object, op->kv.only_type, context);
         update.type = CRDT_TOMBSTONE;
-    } else if (op->kv.context.size && task->coord.path_size == 0) {
-        context = &node->context;
-        status = update_context(node, op, object);
+    } else if (op->kv.context.size) {
+        context = task->coord.path_size == 0 ? &node->context : NULL;
+        status = update_context(node, task, object);
     }
     if (task->coord.path_size || op->kind == OP_DELETE)
         update.arg = SLICE_NONE;

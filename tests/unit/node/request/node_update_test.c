@@ -353,3 +353,18 @@ TEST(test_an_update_that_has_created_its_collection_is_not_reported_as_not_store
         net_delete(net);
     }
 }
+
+TEST(test_an_invalid_context_creates_no_collection)
+{
+    static const uint8_t name[] = {'s', 0, TYPE_SET, 'a'};
+    struct net *net = net_formed(3, 3);
+    struct op add = net_op(OP_UPDATE, "s", NULL);
+
+    (void)net_put(net, 0, "other", "v");
+    add.key = slice_of(name, sizeof(name));
+    add.kv.update = UPDATE_ADD;
+    add.kv.context = slice_of(net->reply.context, net->reply.context_size);
+    assert_int_equal(net_do(net, 0, &add)->status, STATUS_CONTEXT);
+    assert_int_equal(net_value(net, 0, "s")->status, STATUS_MISSING);
+    net_delete(net);
+}
