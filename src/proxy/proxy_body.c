@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #include "field.h"
-#include "proxy.h"
+#include "proxy_private.h"
 
 #define CHUNK_DIGITS_MAX 13 /* 2^52 bytes */
 
@@ -112,6 +112,9 @@ static bool chunk_trailer(struct proxy_body *body, struct piece *piece, size_t s
     if (!body->is_done && (!colon || !field_is_token(slice_of(line, (size_t)(colon - line))) ||
                            !field_is_value(slice_of(line, size - 2))))
         return false;
+    if (body->trailers && !body->is_done && trailer_passes(line, size) &&
+        !proxy_describes_bytes(slice_of(line, (size_t)(colon - line))))
+        return buffer_append(body->trailers, line, size);
     if (!body->is_plain && trailer_passes(line, size))
         piece_keep(piece, piece->at, size);
     return true;

@@ -92,19 +92,27 @@ static bool coding_is_text(struct slice value)
     return false;
 }
 
+bool proxy_describes_bytes(struct slice name)
+{
+    static const char *const names[] = {"content-encoding", "content-range", "content-md5",
+                                        "content-digest",   "repr-digest",   "digest"};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (proxy_is_word(name, names[i]))
+            return true;
+    return false;
+}
+
 bool proxy_is_compressible(const struct proxy_head *response)
 {
-    /* Each of these describes the bytes of the body as they are, or announces trailers. */
-    static const char *const obstacles[] = {"content-encoding", "content-range", "content-md5",
-                                            "content-digest",   "repr-digest",   "digest",
-                                            "trailer"};
     unsigned status = response->status;
 
     if (status < 200 || (status >= 204 && status <= 206) || status == 304 ||
         (response->has_length && response->length < COMPRESS_MIN))
         return false;
-    for (size_t i = 0; i < sizeof(obstacles) / sizeof(obstacles[0]); i++)
-        if (proxy_value(response, obstacles[i]).data)
+    for (unsigned i = 0; i < response->count; i++)
+        if (proxy_describes_bytes(response->fields[i].name) ||
+            proxy_is_word(response->fields[i].name, "trailer"))
             return false;
     return coding_is_text(proxy_value(response, "content-type")) &&
            !proxy_list_has(response, "cache-control", "no-transform");

@@ -28,7 +28,7 @@ struct proxy_filter {
     struct proxy_body body;   /* the framing of the input */
     z_stream gzip;
     ZSTD_CCtx *zstd;
-    struct buffer output;
+    struct buffer trailers, output;
     size_t sent; /* bytes of `output` */
 };
 
@@ -45,6 +45,7 @@ struct proxy_filter *proxy_filter_new(const struct proxy_options *options, bool 
         return NULL;
     filter->options = options;
     filter->is_head = is_head;
+    buffer_init(&filter->trailers, PROXY_HEAD_MAX);
     buffer_init(&filter->output, OUTPUT_MAX);
     return filter;
 }
@@ -56,6 +57,7 @@ void proxy_filter_delete(struct proxy_filter *filter)
     if (filter->coding == PROXY_GZIP)
         (void)deflateEnd(&filter->gzip);
     (void)ZSTD_freeCCtx(filter->zstd);
+    buffer_close(&filter->trailers);
     buffer_close(&filter->output);
     free(filter);
 }
@@ -145,7 +147,11 @@ static bool filter_compress(struct proxy_filter *filter, uint8_t *bytes, size_t 
     length = output->size - start - strlen(CHUNK_HEADER);
     field_put_hex((uint8_t[]){(uint8_t)(length >> 16), (uint8_t)(length >> 8), (uint8_t)length}, 3,
                   (char *)output->data + start);
-    return buffer_append(output, "\r\n0\r\n\r\n", filter->body.is_done ? 7 : 2);
+    if (filter->body.is_done &&
+        !(buffer_append(output, "\r\n0\r\n", 5) &&
+          buffer_append(output, filter->trailers.data, filter->trailers.size)))
+        return false;
+    return buffer_append(output, "\r\n", 2);
 }
 
 /* --- headers */
@@ -220,6 +226,7 @@ static bool filter_write_head(struct proxy_filter *filter, struct proxy_head *he
     is_compressible = options->compresses && may_transform && proxy_is_compressible(head);
     filter->body = proxy_body_of_answer(head, filter->is_head);
     filter->body.is_plain = true;
+    filter->body.trailers = &filter->trailers;
     is_coded = is_compressible && options->coding != PROXY_IDENTITY &&
                filter->body.framing != PROXY_ENDLESS;
     filter_write_fields(filter, head, is_coded, out);

@@ -312,6 +312,8 @@ enum proxy_decision proxy_respond(struct proxy_admission *admission, unsigned st
 
 /* The best coding that a request accepts. */
 enum proxy_coding proxy_coding_accepted(const struct proxy_head *request);
+/* Whether compression would make a header or trailer of this name wrong. */
+bool proxy_describes_bytes(struct slice name);
 /* Whether a response is compressed for clients that accept a coding. */
 bool proxy_is_compressible(const struct proxy_head *response);
 /* Whether a header with a comma-separated list contains a word. */

@@ -160,3 +160,14 @@ TEST_ANEW(test_a_response_after_a_login_is_private)
                         OK "Cache-Control: max-age=9\r\nCache-Control: private\r\n\r\n");
     filter_close();
 }
+
+TEST_ANEW(test_trailers_other_than_digests_follow_the_compressed_body)
+{
+    static const char end[] = "\r\n0\r\nX-Result: failed\r\n\r\n";
+
+    route_compresses();
+    filter_open(GZIP, false);
+    (void)pass(OK TEXT CHUNKED "5\r\nhello\r\n0\r\nX-Result: failed\r\n");
+    assert_non_null(memmem(pass("Content-Digest: x\r\n\r\n"), sizeof output, end, sizeof end));
+    filter_close();
+}
