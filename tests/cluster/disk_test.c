@@ -104,10 +104,12 @@ static bool has_ended(void *context)
 
 TEST(test_S3_a_failed_sync_is_of_unknown_outcome)
 {
-    const char *shim = getenv("EIO_SHIM");
+    const char *shim = getenv("EIO_SHIM"), *marker = "w-fails-to-sync";
     char when[160];
-    struct client_request all = {
-        .method = "PUT", .path = "/v1/kv/n/k7?consistency=all", .body = "w", .body_size = 1};
+    struct client_request all = {.method = "PUT",
+                                 .path = "/v1/kv/n/k7?consistency=all",
+                                 .body = marker,
+                                 .body_size = strlen(marker)};
     struct client_reply reply;
     struct peer *victim;
 
