@@ -29,7 +29,7 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
         if (id.size > SERVICE_ID_MAX || id.data[i] <= ' ' || id.data[i] >= 0x7f)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                    "a route id must be 1 to 128 visible ASCII characters; for "
-                                   "a long host or path, choose one with --id");
+                                   "a long or non-ASCII path, choose one with --id");
     call->slot->key = call->op->service.id = edge_call_copy(call, id);
     call->op->service.step = SERVICE_ROUTE;
     call->op->service.is_enabled = is_on;
