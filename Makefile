@@ -276,6 +276,10 @@ unit_items = $(foreach t,$(filter $(2),$(basename $(notdir $(TOGETHER_$(1))))),'
 unit: $(UNIT) ## every unit test; unit-<room> for one room
 	@$(RUN) -j $(JOBS) $(foreach r,$(UNIT_ROOMS),$(call unit_items,$(r),%))
 
+.PHONY: unit-core
+unit-core: $(UNIT) ## the unit tests that read no clock: all but those of host and cli
+	@$(RUN) -j $(JOBS) $(foreach r,$(ROOMS),$(call unit_items,$(r),%))
+
 .PHONY: manual
 manual: $(UNIT) ## print the reference tables of docs/ from the tables in the code
 	@MANUAL=write $(RUN) $(foreach r,$(UNIT_ROOMS),$(call unit_items,$(r),%_manual_test))
@@ -293,14 +297,14 @@ tidy: ## format, limits, include direction, purity
 tidy-report: ## measured sizes of files and functions
 	@python3 tests/tidy/tidy.py --report
 
-CHECK_STEPS := tidy
-CHECK_ALONE := unit $(if $(LAWS),laws)
-CHECK_BESIDE :=
+CHECK_STEPS := tidy $(addprefix unit-,$(filter-out $(ROOMS),$(UNIT_ROOMS)))
+CHECK_ALONE :=
+CHECK_BESIDE := unit-core $(if $(LAWS),laws)
 CHECK_BUILDS := all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtest $(BUILD)/release/simtest)
 PROVIDES :=
 LIMIT_tidy := 120
-LIMIT_unit := 600
-LIMIT_laws := 400
+LIMIT_unit-core := 1500
+LIMIT_laws := 900
 LIMIT_build := 1200
 
 include $(wildcard src/client/rules.mk) $(wildcard tests/*/rules.mk configs/rules.mk)

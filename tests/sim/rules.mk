@@ -10,7 +10,7 @@ SOAK_HOURS ?= 8
 MUTANT_SECONDS ?= 200
 
 CHECK_STEPS += sim-meta
-CHECK_BESIDE += sim-mutants sim-check
+CHECK_BESIDE += sim-check sim-mutants
 LIMIT_sim-meta := 120
 # These steps get only the CPU time that the others leave. mutants.sh limits each seed separately.
 LIMIT_sim-check := 1500

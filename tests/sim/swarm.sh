@@ -5,7 +5,7 @@
 # tests/sim/swarm.sh year BUILD                    seeds of profile all up to 365 days
 # tests/sim/swarm.sh soak BUILD                     fresh seeds for SOAK_HOURS, from FROM on
 #
-# Two processes at a time: the machine that runs `make check` is promised no more.
+# Runs two processes at a time.
 set -uo pipefail
 cd "$(dirname "$0")" || exit 2
 here=$PWD
