@@ -132,7 +132,7 @@ static bool apply_is_new(struct node *node, struct node_task *task, const struct
 
     if (task->op.kv.once.stamp > forgot)
         return true;
-    if (apply_may_be_duplicated(task)) {
+    if (apply_may_be_duplicated(task) || node_idempotency_may_be_taken(node, task)) {
         task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
         return false;
     }
