@@ -184,8 +184,9 @@ static void edge_fault_count(struct edge_fault *fault, const struct result *resu
         snprintf(absent + size, sizeof absent - size, "; no majority confirms this peer's clock");
     if (result->took_ms)
         snprintf(within, sizeof within, " within %s ms", edge_text_number(took, result->took_ms));
-    if (result->required == 0) { /* who could have asked the owners is silent, too */
-        edge_fault_set(fault, fault->problem, cause, "no owner answered", within, absent, NULL);
+    if (result->required == 0) { /* the request needed several quorums, or reached no coordinator */
+        edge_fault_set(fault, fault->problem, cause, "too few owners answered", within, absent,
+                       NULL);
         return;
     }
     edge_fault_set(fault, fault->problem, cause, edge_text_number(acks, result->acks), " of ",

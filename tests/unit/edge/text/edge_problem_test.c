@@ -89,7 +89,7 @@ TEST(test_words_of_no_answer_at_all)
     struct edge_fault fault;
 
     edge_fault_of_result(&fault, &result);
-    assert_string_equal(fault.detail, "no owner answered within 9 ms");
+    assert_string_equal(fault.detail, "too few owners answered within 9 ms");
 }
 
 TEST(test_a_namespace_lock_is_named_as_the_cause)
