@@ -22,8 +22,8 @@ static bool expiry_is_due(struct node *node, uint32_t partition)
     uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
 
     return due > 0 && due + EXPIRY_GRACE_MS <= node->wall_ms &&
-           (node->gc->is_awaiting || !node_gc_may_start(node) ||
-            node_gc_owners(node, partition, owners, &absent) == 0);
+           (node->gc->is_awaiting || node->gc->again[partition] > node->now + GC_AGAIN_US ||
+            !node_gc_may_start(node) || node_gc_owners(node, partition, owners, &absent) == 0);
 }
 
 /* Reads a page of the current partition, from its start or after a row. */

@@ -275,8 +275,12 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
                              .id = node_gc_row_id(node, row->key)};
     if (!node_gc_decode(node, row))
         return true;
-    if (node_gc_is_kept_back(node, round->partition) ||
-        node_clock_may_misjudge(node, &node->object_a, CONSISTENCY_ONE)) {
+    if (node_clock_may_misjudge(node, &node->object_a, CONSISTENCY_ONE)) {
+        node_gc_note(node, round->partition, &node->object_a);
+        return true;
+    }
+    if (node_gc_is_kept_back(node, round->partition)) {
+        node_gc_note(node, round->partition, &node->object_a);
         round->is_kept_back = true;
         return true;
     }

@@ -72,7 +72,7 @@ struct gc_round {
     struct gc_key from, until; /* READ: next page, end of the range (exclusive) */
     uint32_t pages;
     uint64_t newest;         /* stamp in the rows that were read */
-    bool is_kept_back;       /* ours: a row stays for forgotten owners, or an unknown time */
+    bool is_kept_back;       /* ours: a row stays for forgotten owners */
     bool is_again;           /* PURGE: rows went, or were on their way: it is read once more */
     bool is_told;            /* ours: the others heard of the drop */
     bool is_void;            /* another's: it failed while our promise was being written */

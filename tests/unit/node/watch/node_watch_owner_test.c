@@ -161,3 +161,27 @@ TEST(test_expiry_is_reported_while_a_replica_is_down)
     assert_int_equal(watch_told(net, 0, awaiting, WATCH_DELETE, NULL), 0);
     net_delete(net);
 }
+
+/* After each jump, the owner does not know the time until other peers have confirmed it. */
+TEST(test_expiry_is_reported_although_gc_has_met_an_unconfirmed_clock)
+{
+    struct net *net = net_formed(3, 1);
+    ticket asker = watch_ready(net, 0, &watch_all);
+    char key[] = "a";
+    struct op op = net_op(OP_PUT, key, "1");
+
+    op.kv.ttl_ms = 5000;
+    for (key[0] = 'a'; key[0] <= 'z'; key[0]++)
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    for (unsigned ms = 0; ms < 2000; ms++) {
+        net->wall_ahead_ms[1] += 30000;
+        watch_run(net, 0, asker, 1);
+    }
+    watch_run(net, 0, asker, 40000);
+    for (key[0] = 'a'; key[0] <= 'z'; key[0]++)
+        assert_int_equal(watch_last(net, asker, key)->event, WATCH_DELETE);
+    assert_int_equal(net->peers[1].node->keys, 0);
+    net_delete(net);
+}
