@@ -36,6 +36,8 @@ function send(
   { method = "GET", headers = {}, body, signal, patience = PATIENCE_MS } = {},
 ) {
   const ends = [signal, patience ? AbortSignal.timeout(patience) : null].filter(Boolean);
+  // The browser adds "Cache-Control: no-cache" unless there is such a header, and a PUT would store it.
+  if (method === "PUT") headers = { "Cache-Control": "", ...headers };
   return fetch(base + path, {
     method,
     body,
@@ -189,7 +191,7 @@ export const transfer = (method, path, { headers = {}, body, signal, progress })
     request.responseType = "blob";
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     if (token) request.setRequestHeader("Authorization", `Bearer ${token}`);
-    if (!body) request.setRequestHeader("Cache-Control", "no-cache");
+    request.setRequestHeader("Cache-Control", body ? "" : "no-cache");
     (body ? request.upload : request).onprogress = ({ loaded, total }) => progress(loaded, total);
     request.onabort = () => fail(signal.reason);
     request.onerror = () =>

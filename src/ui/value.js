@@ -7,13 +7,15 @@ const SHOWN_MAX = 262144,
   BYTES_SHOWN = 1024,
   MARK = "draft ";
 
-/* What a new value keeps of the old one: type, notes, time to live. */
+/* Returns the headers and the query with which an edit keeps the metadata and TTL of a value. */
 export function kept(headers) {
   const fields = {},
     ends = headers.get("Gossamer-Expires");
   for (const [name, value] of headers) if (name.startsWith("gossamer-meta-")) fields[name] = value;
   for (const name of ["Content-Type", "Gossamer-Context"])
     if (headers.get(name)) fields[name] = headers.get(name);
+  const caching = headers.get("Cache-Control"); // "no-store" if the value has none
+  if (caching && caching !== "no-store") fields["Cache-Control"] = caching;
   return [
     fields,
     ends ? `?ttl=${Math.max(1, Math.round((new Date(ends) - Date.now()) / 1000))}s` : "?ttl=none",

@@ -232,6 +232,7 @@ def test_keys(browser: Browser, cluster: Cluster) -> None:
     ask(f"{url}/v1/kv/app/%3Cimg%20src=x%3E", "PUT", b"<b>x</b>", {"Content-Type": "text/html"})
     ask(f"{url}/v1/kv/app/chart", "PUT", CHART.read_bytes(), {"Content-Type": "image/svg+xml"})
     note = {"Content-Type": "application/json", "Gossamer-Meta-Who": "me"}
+    note["Cache-Control"] = "max-age=600"
     ask(f"{url}/v1/kv/app/note", "PUT", b'{"a":1}', note)
     browser.open(f"{url}/ui/#/keys/app")
     browser.see("<img src=x>")
@@ -248,6 +249,7 @@ def test_keys(browser: Browser, cluster: Cluster) -> None:
     browser.see('"a": 2')
     status, fields, body = ask(f"{cluster.peers[1].url}/v1/kv/app/note")
     assert (status, body, fields["gossamer-meta-who"]) == (200, b'{"a":2}', "me")
+    assert fields["cache-control"] == "max-age=600"
     browser.click("Delete …")
     browser.see("Delete note?")
     browser.click_on("dialog .danger")
@@ -346,6 +348,7 @@ def test_both(browser: Browser, cluster: Cluster) -> None:
     status, fields, body = ask(f"{url}?siblings=all")
     assert (status, body.split(b"\n")) == (200, [b"buy milk", b"call Ann"]), body
     assert (fields["gossamer-meta-who"], fields["content-type"]) == ("me", "text/x-memo")
+    assert fields["cache-control"] == "no-store"
     browser.quiet()
 
 
