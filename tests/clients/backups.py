@@ -289,6 +289,16 @@ def test_history_settings_are_restored(a, b):
     assert (shown["ttl"], shown["history"]) == ("1h", "30d")
 
 
+def test_replace_warns_of_settings_that_the_backup_lacks(a, _):
+    archive = a.folder / "unset"
+    a.api("PUT", "/v1/kv/unset/key", b"v")
+    a.tool("backup", archive, "--ns", "unset")
+    for name in "unset", "unrelated":
+        a.tool("namespaces", "set", name, "ttl=1h")
+    a.tool("restore", archive, "--replace")
+    assert "no settings for unset" in a.messages and "unrelated" not in a.messages, a.messages
+
+
 def test_changing_1_percent_of_the_keys_costs_at_most_3_percent(a, _):
     for conflict in ("lww", "strong"):
         folder, source = a.directory(conflict), a.folder / f"{conflict}.csv"

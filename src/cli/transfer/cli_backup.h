@@ -252,6 +252,10 @@ bool cli_settings_have_strong(const struct cli *cli, const json_t *list);
  * to a new archive; cli_settings_set sets those of a SETTINGS block, of `ns` only unless that is
  * NULL. Exit codes; told already. */
 int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *archive);
-int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, bool is_replacing);
+int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns,
+                     bool is_replacing);
+/* Warns of namespaces that have settings now, but none in the SETTINGS block `saved`, which may be
+ * NULL. They are not reset, because they may have been created since. Returns an exit code. */
+int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const char *ns);
 
 #endif

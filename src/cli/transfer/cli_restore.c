@@ -437,6 +437,12 @@ static int restore_manifests(struct restore *restore)
 
 static int restore_rows(struct restore *restore, struct chain_reader *chain)
 {
+    const char *ns = restore->ns[0]
+                         ? restore->ns
+                         : json_string_value(json_object_get(restore->source.header, "namespace"));
+    /* Replacing some keys does not replace the settings of their namespace. */
+    bool replaces_settings = restore->is_replacing && restore->name.size == 0;
+    json_t *settings = NULL;
     enum status status = STATUS_OK;
     double started = cli_now_s();
     struct cli_bar bar;
@@ -456,10 +462,11 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
         if (status == STATUS_BAD)
             code = cli_fail(CLI_FAILURE, NULL, "%s; the backup changed after it was verified",
                             chain->archive.trouble);
-        /* Replacing some keys does not replace the settings of their namespace. */
-        if (status == STATUS_OK && kind == ARCHIVE_SETTINGS)
-            code = cli_settings_set(restore->cli, rows, restore->ns[0] ? restore->ns : NULL,
-                                    restore->is_replacing && restore->name.size == 0);
+        if (status == STATUS_OK && kind == ARCHIVE_SETTINGS) {
+            json_decref(settings);
+            settings = json_loadb((const char *)rows.data, rows.size, 0, NULL);
+            code = cli_settings_set(restore->cli, settings, ns, replaces_settings);
+        }
         if (status == STATUS_OK && kind == ARCHIVE_ROWS && !restore->has_sent_markers) {
             code = restore_block(restore, slice_of(restore->markers.data, restore->markers.size));
             restore->has_sent_markers = true;
@@ -471,6 +478,9 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
         bar.note = cli_backup_note(&restore->done, started, note);
         cli_bar_show(&bar, chain->totals.rows, status == STATUS_END);
     }
+    if (code == CLI_DONE && replaces_settings)
+        code = cli_settings_warn_unsaved(restore->cli, settings, ns);
+    json_decref(settings);
     return code;
 }
 

@@ -251,9 +251,9 @@ static bool settings_stay(const json_t *list, const json_t *wanted, bool is_repl
     return stay || are_equal;
 }
 
-int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, bool is_replacing)
+int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns, bool is_replacing)
 {
-    json_t *wanted = json_loadb((const char *)text.data, text.size, 0, NULL), *list, *space;
+    json_t *list, *space;
     size_t at;
     int code;
 
@@ -266,7 +266,30 @@ int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, b
             !settings_stay(list, space, is_replacing))
             code = settings_set(cli, space);
     }
-    json_decref(wanted);
+    json_decref(list);
+    return code;
+}
+
+int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const char *ns)
+{
+    int code;
+    json_t *list = cli_settings_list(cli, &code), *space;
+    size_t at;
+
+    json_array_foreach(list, at, space)
+    {
+        const char *name = json_string_value(json_object_get(space, "namespace"));
+        bool is_unsaved =
+            settings_are_of(space, ns) && json_array_size(json_object_get(space, "set")) > 0;
+
+        for (size_t i = 0; i < json_array_size(saved); i++)
+            is_unsaved &= !settings_are_of(json_array_get(saved, i), name);
+        if (is_unsaved)
+            fprintf(stderr,
+                    "warning: the backup has no settings for %s, so its current ones stay; see "
+                    "`gossamer namespaces show %s`\n",
+                    name, name);
+    }
     json_decref(list);
     return code;
 }
