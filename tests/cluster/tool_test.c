@@ -154,6 +154,21 @@ static void split(const char *path)
     assert_true(client_put(other, path, "milk,bread", context).status < 300);
 }
 
+TEST_WITH(test_more_conflicts_than_a_peer_remembers_are_listed, find_tool, NULL)
+{
+    char path[64];
+
+    for (unsigned i = 0; i < 270; i++) {
+        snprintf(path, sizeof path, "/v1/kv/split/%u", i);
+        split(path);
+    }
+    expect("gossamer conflicts split | grep -c ^split/", 0, "270");
+    for (unsigned i = 0; i < 270; i++) {
+        snprintf(path, sizeof path, "/v1/kv/split/%u?consistency=all", i);
+        assert_int_equal(client_put(&cluster.peers[0].client, path, "one", NULL).status, 204);
+    }
+}
+
 TEST_WITH(test_conflicts_are_resolved, find_tool, NULL)
 {
     split("/v1/kv/shop/cart");

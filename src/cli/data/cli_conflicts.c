@@ -1,42 +1,121 @@
-/* cli_conflicts.c: which keys have several values. Owners of a key know it, so every peer is asked.
- */
+/* cli_conflicts.c: lists the keys that have several values. Each peer remembers a limited number of
+ * them. If that is not all, the namespaces are listed too. */
 #include "cli_room.h"
 
-/* Adds what one peer knows; a key has several owners that tell it. */
-static void conflicts_add(json_t *keys, json_t *known)
+static void conflicts_add(json_t *keys, json_t *one)
 {
-    json_t *one;
-    size_t at;
+    const char *ns = json_string_value(json_object_get(one, "ns"));
+    const char *key = json_string_value(json_object_get(one, "key"));
+    char name[1200];
 
-    json_array_foreach(json_object_get(known, "keys"), at, one)
+    if (!ns || !key)
+        return;
+    snprintf(name, sizeof(name), "%s/%s", ns, key);
+    (void)json_object_set_new(one, "name", json_string(name));
+    if (!json_object_get(keys, name))
+        (void)json_object_set(keys, name, one);
+}
+
+/* Adds the keys that the peers remember. Returns whether there can be no others. */
+static bool conflicts_add_remembered(const struct cli *cli, json_t *keys, json_t *peers)
+{
+    json_t *cluster = cli_ask_peer(cli, "", "/v1/cluster"), *peer;
+    bool is_all = json_integer_value(
+                      json_object_get(json_object_get(cluster, "partitions"), "unavailable")) == 0;
+    const char *name;
+
+    json_decref(cluster);
+    json_object_foreach(peers, name, peer)
     {
-        const char *ns = json_string_value(json_object_get(one, "ns"));
-        const char *key = json_string_value(json_object_get(one, "key"));
-        char name[1200];
+        const json_t *list = json_object_get(peer, "keys");
 
-        if (!ns || !key)
-            continue;
-        snprintf(name, sizeof(name), "%s/%s", ns, key);
-        (void)json_object_set_new(one, "name", json_string(name));
-        if (!json_object_get(keys, name))
-            (void)json_object_set(keys, name, one);
+        for (size_t i = 0; i < json_array_size(list); i++)
+            conflicts_add(keys, json_array_get(list, i));
+        is_all &=
+            json_integer_value(json_object_get(peer, "total")) <= (json_int_t)json_array_size(list);
     }
+    return is_all;
+}
+
+static void conflicts_add_page(json_t *keys, const char *ns, const json_t *items)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        json_t *item = json_array_get(items, i), *one;
+        char text[32];
+
+        if (json_integer_value(json_object_get(item, "siblings")) < 2 ||
+            strcmp(cli_text(item, "type", text), "value") != 0)
+            continue;
+        one = json_pack("{s:s, s:O, s:O}", "ns", ns, "key", json_object_get(item, "key"), "since",
+                        json_object_get(item, "modified"));
+        conflicts_add(keys, one);
+        json_decref(one);
+    }
+}
+
+/* Adds the conflicts of one namespace, and returns an exit code. */
+static int conflicts_list(const struct cli *cli, json_t *keys, const char *ns, const char *prefix)
+{
+    const char *next = NULL;
+    json_t *page = NULL;
+    int code;
+
+    do {
+        char path[CLI_URL_MAX] = "";
+        struct writer out = writer_over(path, sizeof(path) - 1);
+        struct cli_reply reply;
+
+        write_slice(&out, slice_text("/v1/kv/"));
+        cli_escape(&out, slice_text(ns), false);
+        write_slice(&out, slice_text("?limit=1000&prefix="));
+        cli_escape(&out, slice_text(prefix), false);
+        if (next) {
+            write_slice(&out, slice_text("&next="));
+            cli_escape(&out, slice_text(next), false);
+        }
+        json_decref(page);
+        page = NULL;
+        code = cli_get_json(cli, path, &page, &reply);
+        cli_reply_close(&reply);
+        conflicts_add_page(keys, ns, json_object_get(page, "items"));
+        next = json_string_value(json_object_get(page, "next"));
+    } while (code == CLI_DONE && next);
+    json_decref(page);
+    return code;
+}
+
+/* Lists the keys whose NS/KEY begins with `wanted`. Returns whether it has seen all of them. */
+static bool conflicts_search(const struct cli *cli, json_t *keys, const char *wanted)
+{
+    size_t size = strcspn(wanted, "/");
+    unsigned percent;
+    json_t *names = cli_census(cli, &percent), *unused;
+    bool is_all = percent == 100;
+    const char *ns;
+
+    json_object_foreach(names, ns, unused)
+    {
+        if (ns[0] != '_' && strncmp(ns, wanted, size) == 0 && !(wanted[size] && ns[size]))
+            is_all &=
+                conflicts_list(cli, keys, ns, wanted[size] ? wanted + size + 1 : "") == CLI_DONE;
+    }
+    json_decref(names);
+    return is_all;
 }
 
 int cli_conflicts(struct cli *cli)
 {
     static const struct cli_column columns[] = {{"KEY", "name", false}, {"SINCE", "since", false}};
     json_t *all = json_object(), *rows = json_array(), *peers, *one;
-    const char *name;
+    const char *name, *wanted = cli->argument_count ? cli->arguments[0] : "";
     unsigned silent;
     int code = cli_each_peer(cli, "/v1/debug/conflicts", &peers, &silent);
+    bool is_all = code == CLI_DONE &&
+                  (conflicts_add_remembered(cli, all, peers) || conflicts_search(cli, all, wanted));
 
-    json_object_foreach(peers, name, one) conflicts_add(all, one);
     json_object_foreach(all, name, one)
     {
-        const char *ns = cli->argument_count ? cli->arguments[0] : "";
-
-        if (strncmp(name, ns, strlen(ns)) == 0)
+        if (strncmp(name, wanted, strlen(wanted)) == 0)
             (void)json_array_append(rows, one);
         if (!cli->is_json)
             cli_past(one, "since");
@@ -45,12 +124,15 @@ int cli_conflicts(struct cli *cli)
         code = cli_put_json(json_pack("{s:O,s:i}", "keys", rows, "silent", (int)silent));
     else if (code == CLI_DONE && json_array_size(rows) > 0)
         code = cli_table(rows, columns, 2);
-    if (code == CLI_DONE && !cli->is_json && (silent == 0 || json_array_size(rows) > 0))
+    if (code == CLI_DONE && !cli->is_json && ((is_all && silent == 0) || json_array_size(rows) > 0))
         fputs(json_array_size(rows) > 0
                   ? "use `gossamer resolve NS/KEY` to see the values of a key\n"
                   : "no key has conflicting values\n",
               stderr);
     code = code == CLI_DONE ? cli_report_silent(silent) : code;
+    if (code == CLI_DONE && !is_all)
+        code = cli_fail(CLI_PARTIAL, "run `gossamer status`",
+                        "the list is incomplete, because some keys could not be listed");
     json_decref(peers);
     json_decref(rows);
     json_decref(all);
