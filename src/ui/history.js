@@ -25,11 +25,13 @@ const describe = (space) =>
       `${space.history_since ? `, reaches back to ${moment(space.history_since)},` : ""} and uses about ` +
       `${bytes(space.history_used_bytes)}${space.history_bytes ? ` of ${bytes(space.history_bytes)}` : ""}.`;
 
-async function saveSettings(ns, fields) {
-  const history = fields.get("history").trim();
+/* Sends only the edited fields, so that it undoes no change of another client. */
+async function saveSettings(ns, shown, fields) {
+  const history = fields.get("history").trim(),
+    limit = history === "off" ? 0 : Number(fields.get("bytes"));
   await change("PATCH", spacePath(ns), {
-    history,
-    history_bytes: history === "off" ? 0 : Number(fields.get("bytes")),
+    ...(history !== (shown.history ?? "off") && { history }),
+    ...(limit !== (shown.history_bytes ?? 0) && { history_bytes: limit }),
   });
 }
 
@@ -44,12 +46,13 @@ const editSettings = (ns, space, done) =>
       el("label", { for: "most" }, "Size limit in bytes (empty for none)"),
       el("input", { id: "most", name: "bytes", type: "number", min: 0, value: space.history_bytes }),
     ],
-    act: (fields) => saveSettings(ns, fields).then(() => void done()),
+    act: (fields) => saveSettings(ns, space, fields).then(() => void done()),
   });
 
 /* A line with the history settings of a namespace. It stays empty if the token may not read them. */
 export function historySettings(ns) {
   const line = el("p", { class: "row soft" });
+  const edit = async (shown) => editSettings(ns, await spaceOf(ns).catch(() => shown), load);
   const load = () =>
     spaceOf(ns).then(
       (space) =>
@@ -58,7 +61,7 @@ export function historySettings(ns) {
           el("span", {}, describe(space)),
           el(
             "button",
-            { type: "button", "data-id": "settings", click: () => editSettings(ns, space, load) },
+            { type: "button", "data-id": "settings", click: () => edit(space) },
             "History settings …",
           ),
         ),

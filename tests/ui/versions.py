@@ -23,6 +23,15 @@ def test_versions(browser: Browser, cluster: Cluster) -> None:
     browser.see("History is kept for 7d")
     assert peer.get("/v1/namespaces/ledger")["conflict"] == "lww"
 
+    # Another client changes the duration before the dialog opens, and again before it is saved.
+    ask(f"{peer.url}/v1/namespaces/ledger", "PATCH", b'{"history":"8d"}')
+    browser.click("History settings …")
+    browser.wait("document.querySelector('dialog[open] #kept')?.value === '8d'")
+    ask(f"{peer.url}/v1/namespaces/ledger", "PATCH", b'{"history":"9d"}')
+    browser.run("document.querySelector('dialog[open] #most').value = 90000000")
+    browser.click("Save")
+    browser.see("History is kept for 9d")
+
     for text in (b"same\n<b>right", b"same\nwrong"):
         ask(f"{peer.url}/v1/kv/ledger/note", "PUT", text)
     browser.open(f"{peer.url}/ui/#/key/ledger/note")
