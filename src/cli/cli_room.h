@@ -405,6 +405,16 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
 /* cli_census_counted returns all namespaces as the peers count them; NULL: this one is too old to
  * tell, or silent. */
 json_t *cli_census_counted(const struct cli *cli);
+/* A listing of keys. The caller sets `ns` and `prefix`, and may set `code` to end it early. */
+struct cli_pages {
+    const char *ns, *prefix;
+    json_t *page;
+    size_t at;
+    int code; /* an exit code */
+};
+/* Returns the next item, which is valid until the next call. Call it until it returns NULL. */
+json_t *cli_pages_next(const struct cli *cli, struct cli_pages *pages);
+
 /* cli_census returns an object whose members are the namespaces with keys, or none where nobody may
  * know; free with json_decref. It looks no longer than --timeout, at `percent` of all partitions.
  */

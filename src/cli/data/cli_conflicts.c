@@ -37,12 +37,14 @@ static bool conflicts_add_remembered(const struct cli *cli, json_t *keys, json_t
     return is_all;
 }
 
-static void conflicts_add_page(json_t *keys, const char *ns, const json_t *items)
+/* Adds the conflicts of one namespace, and returns an exit code. */
+static int conflicts_list(const struct cli *cli, json_t *keys, const char *ns, const char *prefix)
 {
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        json_t *item = json_array_get(items, i), *one;
-        char text[32];
+    struct cli_pages pages = {.ns = ns, .prefix = prefix};
+    json_t *item, *one;
+    char text[32];
 
+    while ((item = cli_pages_next(cli, &pages))) {
         if (json_integer_value(json_object_get(item, "siblings")) < 2 ||
             strcmp(cli_text(item, "type", text), "value") != 0)
             continue;
@@ -51,37 +53,7 @@ static void conflicts_add_page(json_t *keys, const char *ns, const json_t *items
         conflicts_add(keys, one);
         json_decref(one);
     }
-}
-
-/* Adds the conflicts of one namespace, and returns an exit code. */
-static int conflicts_list(const struct cli *cli, json_t *keys, const char *ns, const char *prefix)
-{
-    const char *next = NULL;
-    json_t *page = NULL;
-    int code;
-
-    do {
-        char path[CLI_URL_MAX] = "";
-        struct writer out = writer_over(path, sizeof(path) - 1);
-        struct cli_reply reply;
-
-        write_slice(&out, slice_text("/v1/kv/"));
-        cli_escape(&out, slice_text(ns), false);
-        write_slice(&out, slice_text("?limit=1000&prefix="));
-        cli_escape(&out, slice_text(prefix), false);
-        if (next) {
-            write_slice(&out, slice_text("&next="));
-            cli_escape(&out, slice_text(next), false);
-        }
-        json_decref(page);
-        page = NULL;
-        code = cli_get_json(cli, path, &page, &reply);
-        cli_reply_close(&reply);
-        conflicts_add_page(keys, ns, json_object_get(page, "items"));
-        next = json_string_value(json_object_get(page, "next"));
-    } while (code == CLI_DONE && next);
-    json_decref(page);
-    return code;
+    return pages.code;
 }
 
 /* Lists the keys whose NS/KEY begins with `wanted`. Returns whether it has seen all of them. */

@@ -198,33 +198,20 @@ int cli_locks(struct cli *cli)
                                                 {"TOKEN", "token", false},
                                                 {"WORDS", "words", false}};
     const char *what = cli->arguments[0], *slash = strchr(what, '/');
-    char ns[80], path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof(path) - 1);
-    json_t *json = NULL, *item, *rows = json_array();
-    struct cli_reply reply;
-    size_t i;
+    char ns[80], text[32];
+    struct cli_pages pages = {.ns = ns, .prefix = slash ? slash + 1 : ""};
+    json_t *item, *rows = json_array();
     int code;
 
     snprintf(ns, sizeof(ns), "%.*s", (int)(slash ? slash - what : (int)strlen(what)), what);
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, slice_text(ns), false);
-    write_slice(&out, slice_text("?limit=1000&prefix="));
-    cli_escape(&out, slice_text(slash ? slash + 1 : ""), false);
-    path[out.size] = 0;
-    code = cli_get_json(cli, path, &json, &reply);
-    json_array_foreach(json_object_get(json, "items"), i, item)
-    {
-        const char *type = json_string_value(json_object_get(item, "type"));
-
-        if (code == CLI_DONE && type && strcmp(type, "table") == 0)
-            code = locks_look(cli, ns, json_string_value(json_object_get(item, "key")), rows);
-    }
+    while ((item = cli_pages_next(cli, &pages)))
+        if (strcmp(cli_text(item, "type", text), "table") == 0)
+            pages.code = locks_look(cli, ns, json_string_value(json_object_get(item, "key")), rows);
+    code = pages.code;
     if (code == CLI_DONE && cli->is_json)
         code = json_dumpf(rows, stdout, JSON_INDENT(2)) == 0 ? CLI_DONE : cli_unwritten();
     else if (code == CLI_DONE)
         code = cli_list(rows, columns, 5, "no client holds or waits for a lock there");
-    cli_reply_close(&reply);
-    json_decref(json);
     json_decref(rows);
     return code;
 }

@@ -9,6 +9,8 @@
 static inline const char *locked_answer(const char *method, const char *path, const char **status)
 {
     *status = "200 OK";
+    if (strncmp(path, "/v1/kv/lk?", 10) == 0 && !strstr(path, "&next=second"))
+        return "{\"items\":[{\"key\":\"0\",\"type\":\"value\"}],\"next\":\"second\"}";
     if (strncmp(path, "/v1/kv/lk?", 10) == 0)
         return "{\"items\":[{\"key\":\"a\",\"type\":\"table\"},{\"key\":\"b\",\"type\":\"value\"}]"
                "}";

@@ -1,0 +1,41 @@
+/* cli_pages.c: iterates over the keys of a namespace, and fetches the pages of the listing. */
+#include "cli_room.h"
+
+static void pages_fetch(const struct cli *cli, struct cli_pages *pages, const char *next)
+{
+    char path[CLI_URL_MAX] = "";
+    struct writer out = writer_over(path, sizeof(path) - 1);
+    struct cli_reply reply = {0};
+
+    write_slice(&out, slice_text("/v1/kv/"));
+    cli_escape(&out, slice_text(pages->ns), false);
+    write_slice(&out, slice_text("?limit=1000&prefix="));
+    cli_escape(&out, slice_text(pages->prefix), false);
+    if (next) {
+        write_slice(&out, slice_text("&next="));
+        cli_escape(&out, slice_text(next), false);
+    }
+    json_decref(pages->page);
+    pages->page = NULL;
+    pages->at = 0;
+    pages->code = out.is_full ? cli_fail(CLI_USAGE, NULL, "the prefix is too long")
+                              : cli_get_json(cli, path, &pages->page, &reply);
+    cli_reply_close(&reply);
+}
+
+json_t *cli_pages_next(const struct cli *cli, struct cli_pages *pages)
+{
+    while (pages->code == CLI_DONE) {
+        json_t *item = json_array_get(json_object_get(pages->page, "items"), pages->at++);
+        const char *next = json_string_value(json_object_get(pages->page, "next"));
+
+        if (item)
+            return item;
+        if (pages->page && !next)
+            break;
+        pages_fetch(cli, pages, next);
+    }
+    json_decref(pages->page);
+    pages->page = NULL;
+    return NULL;
+}
