@@ -128,8 +128,7 @@ struct proxy_body {
                         */
     uint64_t left;     /* bytes of the body, or of the chunk */
     uint64_t allowed;
-    struct buffer
-        *trailers; /* borrowed; collects those of a body that is compressed; may be NULL */
+    struct buffer *trailers; /* borrowed, or NULL; collects them during compression */
 };
 
 /* proxy_body_of_request and proxy_body_of_answer tell how a body ends; `is_head`: the request of

@@ -79,6 +79,7 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
         node_handoff_tick(node);
         break;
     case TIMER_GC:
+        node_gc_expiry_tick(node);
         node_gc_tick(node);
         break;
     case TIMER_FORGET:

@@ -18,6 +18,8 @@ void node_gc_delete(struct node *node);
 void node_gc_message(struct node *node, uint64_t peer, const struct message *message);
 /* A page that a round wanted was read. */
 void node_gc_loaded(struct node *node, struct node_read *read, const struct event *event);
+/* Starts a search for expired keys if one is due, and continues it with a page of rows. */
+void node_gc_expiry_tick(struct node *node);
 void node_gc_expiry_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* A write of a round is durable, or not. */
 void node_gc_stored(struct node *node, const struct node_write *done, enum status status);

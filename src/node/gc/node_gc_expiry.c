@@ -9,14 +9,6 @@
 #define EXPIRY_PAGE_BYTES (1u << 20)
 #define EXPIRY_REST 4u /* the time between two passes, in durations of a pass */
 
-void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due)
-{
-    uint64_t *known = &node->gc->expiry.partitions[partition].due_ms;
-
-    if (due > 0 && (*known == 0 || due < *known))
-        *known = due;
-}
-
 static bool expiry_is_due(struct node *node, uint32_t partition)
 {
     uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
@@ -71,9 +63,9 @@ static void expiry_continue(struct node *node, uint32_t first)
 
 void node_gc_expiry_tick(struct node *node)
 {
-    struct gc_expiry *expiry = &node->gc->expiry;
+    struct gc_expiry *expiry = node->gc && node->config.gc_interval_ms ? &node->gc->expiry : NULL;
 
-    if (expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known ||
+    if (!expiry || expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known ||
         !node_watch_is_asked(node))
         return;
     expiry->starts = node->now;

@@ -34,11 +34,6 @@ void node_gc_dropped(struct node *node, struct gc_round *round, uint64_t write, 
 void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice row_key,
                           const struct gc_item *item);
 
-/* node_gc_expiry.c */
-/* Notes that a row of a partition may expire at wall time `due`; 0 means never. */
-void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due);
-void node_gc_expiry_tick(struct node *node);
-
 /* node_gc_history.c */
 /* Returns whether history needs the row in node->object_a, and notes that. */
 bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice row_key);
@@ -67,6 +62,8 @@ void node_gc_fail(struct node *node, struct gc_round *round, enum status status)
 void node_gc_idle(struct node *node, struct gc_round *round, bool is_young);
 
 /* node_gc_settle.c */
+/* Notes for node_gc_expiry.c that a row may expire at wall time `due`; 0 means never. */
+void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due);
 bool node_gc_is_due(const struct node *node, uint32_t partition);
 void node_gc_marks_own(struct node *node, struct gc_round *round, struct gc_item *item);
 void node_gc_marks_check(struct node *node, struct gc_round *round, uint32_t item);

@@ -40,12 +40,23 @@ static uint64_t settle_expiry(const struct crdt_object *object)
     return last;
 }
 
+static void settle_lower(uint64_t *known, uint64_t due)
+{
+    if (due > 0 && (*known == 0 || due < *known))
+        *known = due;
+}
+
+void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due)
+{
+    settle_lower(&node->gc->expiry.partitions[partition].due_ms, due);
+}
+
 void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
 {
-    if (node->gc && due > 0 && (node->gc->due[partition] == 0 || due < node->gc->due[partition]))
-        node->gc->due[partition] = due;
-    if (node->gc)
-        node_gc_expiry_by(node, partition, due);
+    if (!node->gc)
+        return;
+    settle_lower(&node->gc->due[partition], due);
+    node_gc_expiry_by(node, partition, due);
 }
 
 uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)

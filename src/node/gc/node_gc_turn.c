@@ -212,8 +212,6 @@ void node_gc_tick(struct node *node)
             node_gc_fail(node, round, STATUS_DEADLINE);
         }
     }
-    if (node->config.gc_interval_ms)
-        node_gc_expiry_tick(node);
     if (node->config.gc_interval_ms && node_gc_may_start(node))
         for (unsigned i = gc_is_pressed(node) ? GC_OWN_MAX : 1u; i > 0 && gc_next(node); i--)
             continue;
