@@ -238,6 +238,8 @@ bool crdt_value_is_live(const struct crdt_object *object, const struct crdt_valu
 bool crdt_object_is_dead(const struct crdt_object *object, uint64_t wall_ms);
 /* crdt_object_gone returns the wall clock reading from which on it is dead; UINT64_MAX: never. */
 uint64_t crdt_object_gone(const struct crdt_object *object);
+/* Returns the first time after `after_ms` at which a value expires, or UINT64_MAX. */
+uint64_t crdt_object_next_expiry(const struct crdt_object *object, uint64_t after_ms);
 /* crdt_object_expire makes the object what it is at `wall_ms`: expired values and every CRDT_END
  * become tombstones, in place, dots and indices stay; `expires` of the others is when they really
  * end. Returns how many values expired. Everything that is shown to a client, and every condition,

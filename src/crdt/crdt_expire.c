@@ -169,3 +169,17 @@ uint16_t crdt_object_expire(struct crdt_object *object, uint64_t wall_ms)
             expire_bury(&object->values[i]);
     return count;
 }
+
+uint64_t crdt_object_next_expiry(const struct crdt_object *object, uint64_t after_ms)
+{
+    uint64_t next = UINT64_MAX;
+
+    for (unsigned i = 0; i < object->value_count; i++) {
+        const struct crdt_value *value = &object->values[i];
+        uint64_t expires = expire_is_value(value) ? crdt_value_expires(object, value) : 0;
+
+        if (expires > after_ms && expires < next)
+            next = expires;
+    }
+    return next;
+}

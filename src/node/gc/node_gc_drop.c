@@ -192,6 +192,7 @@ static void drop_row_gone(struct node *node, const struct gc_round *round,
     node_quota_collected(node, round->partition, row_key, item->bytes, item->is_dead);
     node->keys -= node->keys > 0;
     node->bytes -= node->bytes > item->bytes ? item->bytes : node->bytes;
+    node->siblings -= item->is_split && node->siblings > 0;
 }
 
 static void drop_tell(struct node *node, struct gc_round *round)
@@ -259,4 +260,5 @@ void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice
     next->had_bytes = item->bytes;
     next->had_gone = item->gone;
     next->was_dead = item->is_dead;
+    next->was_split = item->is_split;
 }

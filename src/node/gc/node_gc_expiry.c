@@ -75,13 +75,16 @@ void node_gc_expiry_tick(struct node *node)
 static void expiry_check_row(struct node *node, const struct store_row *row)
 {
     const struct gc_expiry *expiry = &node->gc->expiry;
-    uint64_t gone = node_gc_decode(node, row) ? crdt_object_gone(&node->object_a) : UINT64_MAX;
+    const struct crdt_object *object = &node->object_a;
+    uint64_t next;
 
-    if (gone == UINT64_MAX || crdt_object_is_dead(&node->object_a, 0))
+    if (!node_gc_decode(node, row))
         return;
-    if (gone > expiry->until_ms)
-        node_gc_expiry_by(node, expiry->at, gone);
-    else if (gone > expiry->partitions[expiry->at].reported_ms)
+    next = crdt_object_next_expiry(object, expiry->until_ms);
+    if (next != UINT64_MAX)
+        node_gc_expiry_by(node, expiry->at, next);
+    if (crdt_object_next_expiry(object, expiry->partitions[expiry->at].reported_ms) <=
+        expiry->until_ms)
         node_watch_expired(node, expiry->at, row->key, true);
 }
 

@@ -125,6 +125,7 @@ static bool gc_item_fill(struct node *node, struct gc_round *round, struct gc_it
     item->fingerprint =
         crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
     item->is_dead = crdt_object_is_dead(&node->object_a, 0);
+    item->is_split = node_object_is_split(&node->object_a);
     item->gone = crdt_object_gone(&node->object_a);
     if (round->newest < latest)
         round->newest = latest;
@@ -263,6 +264,13 @@ static bool gc_has_expired(const struct node *node)
            crdt_object_is_dead(&node->object_a, node->wall_ms);
 }
 
+static bool gc_has_expired_sibling(const struct node *node)
+{
+    return node_object_is_split(&node->object_a) &&
+           !crdt_object_is_dead(&node->object_a, node->wall_ms) &&
+           crdt_object_next_expiry(&node->object_a, 0) <= node->wall_ms;
+}
+
 /* Takes a row into our own round. False: there is no room for more. */
 static bool gc_row_own(struct node *node, struct gc_round *round, const struct store_row *row)
 {
@@ -291,7 +299,7 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
             node_watch_expired(node, round->partition, row->key, false);
         return true;
     }
-    if (is_over && gc_has_expired(node))
+    if (is_over ? gc_has_expired(node) : gc_has_expired_sibling(node))
         node_watch_expired(node, round->partition, row->key, false);
     if (!is_over && !gc_is_queued(node, round, row))
         node_gc_marks_own(node, round, item);

@@ -39,6 +39,7 @@ struct gc_item {
     uint32_t key_at, bytes;      /* its key in `keys`, its size in the store */
     uint16_t key_size;           /* 0: there is no such row here */
     bool is_dead;                /* counted among the dead */
+    bool is_split;               /* counted among the keys with siblings */
     bool is_going;               /* its drop is being written */
     bool is_kept;                /* live, queued, or written since it was read: not dropped */
     uint16_t marks;              /* it is live, and asked about in parts: so many; 0: as a whole */

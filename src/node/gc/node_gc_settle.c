@@ -63,7 +63,11 @@ uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_o
 {
     uint64_t due =
         crdt_object_is_wide(object, place_replicas(node->place, 0)) ? 1 : settle_expiry(object);
+    uint64_t next =
+        node_object_is_split(object) ? crdt_object_next_expiry(object, node->wall_ms) : UINT64_MAX;
 
+    if (next != UINT64_MAX) /* the expiry of one sibling is reported to watches too */
+        settle_lower(&due, next);
     node_gc_due_by(node, partition, due);
     return due;
 }

@@ -19,7 +19,7 @@ void node_conflicts_note(struct node *node, struct slice row_key, bool is_split)
         blob_drop(&conflicts->items[at].row);
         conflicts->items[at] = conflicts->items[--conflicts->count];
     } else if (at < conflicts->count) {
-        conflicts->items[at].is_read = false;
+        conflicts->items[at].known_until_ms = 0;
     } else if (is_split && at < CONFLICTS_MAX) {
         struct blob *row = blob_copy(row_key);
 
@@ -29,19 +29,21 @@ void node_conflicts_note(struct node *node, struct slice row_key, bool is_split)
     }
 }
 
-/* Whether clients see one value. It is read once after each write; what is not at hand counts as a
- * conflict until it is. */
+/* Returns whether clients see at most one value. The row is read once after each write or expiry.
+ * It counts as a conflict while it is not in memory. */
 static bool conflicts_are_same(struct node *node, struct node_conflict *item)
 {
-    SCRATCH uint16_t order[OBJECT_VALUES_MAX];
     struct crdt_object *object = &node->object_a;
     struct slice bytes;
 
-    if (!item->is_read) {
-        item->is_read = node_row_get(node, blob_slice(item->row), false, &bytes) == STATUS_OK &&
-                        crdt_object_decode(bytes, object) == STATUS_OK;
-        item->is_same = item->is_read && crdt_object_siblings(object, order) < 2;
-    }
+    if (node->wall_ms < item->known_until_ms)
+        return item->is_same;
+    if (node_row_get(node, blob_slice(item->row), false, &bytes) != STATUS_OK ||
+        crdt_object_decode(bytes, object) != STATUS_OK)
+        return false;
+    item->known_until_ms = crdt_object_next_expiry(object, node->wall_ms);
+    (void)crdt_object_expire(object, node->wall_ms);
+    item->is_same = crdt_object_live_count(object) < 2;
     return item->is_same;
 }
 

@@ -7,10 +7,10 @@
 
 struct node_conflicts {
     struct node_conflict {
-        struct blob *row;  /* owned: the key of its row */
-        uint64_t since_ms; /* wall clock: when it was seen to have them */
-        bool is_read;      /* since its last write */
-        bool is_same;      /* then: the values are equal, clients see one */
+        struct blob *row;        /* owned: the key of its row */
+        uint64_t since_ms;       /* wall clock: when it was seen to have them */
+        uint64_t known_until_ms; /* `is_same` is valid until this wall time */
+        bool is_same;            /* clients see at most one value */
     } items[CONFLICTS_MAX];
     uint32_t count;
 };

@@ -126,6 +126,7 @@ static void watch_look(struct node *node, uint64_t prefix, struct watch_answer *
                        struct node_watch_told *now)
 {
     struct crdt_object *object = &node->object_c;
+    uint64_t next_ms; /* it changes when a sibling expires, unlike the fingerprint */
     bool has_order;
     uint16_t index;
 
@@ -137,12 +138,12 @@ static void watch_look(struct node *node, uint64_t prefix, struct watch_answer *
     now->stamp = crdt_object_stamp_max(object);
     node_space_resolve(node, &answer->op, object);
     has_order = node_space_is_strong(node, answer->op.ns, answer->op.key);
+    next_ms = crdt_object_next_expiry(object, node_wall_ms(node));
     (void)crdt_object_expire(object, node_wall_ms(node));
-    now->shown = has_order ? crdt_object_stamp_max(object) : now->fingerprint;
+    now->shown = has_order ? crdt_object_stamp_max(object) : now->fingerprint + next_ms;
     now->is_live =
         crdt_object_winner(object, &index) && object->values[index].kind != CRDT_TOMBSTONE;
-    answer->expires_soon =
-        now->is_live && crdt_object_is_dead(object, node_wall_ms(node) + SKEW_MS);
+    answer->expires_soon = now->is_live && next_ms <= node_wall_ms(node) + SKEW_MS;
 }
 
 /* The streams that may have shared a read. */

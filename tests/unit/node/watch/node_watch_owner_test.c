@@ -185,3 +185,32 @@ TEST(test_expiry_is_reported_although_gc_has_met_an_unconfirmed_clock)
     assert_int_equal(net->peers[1].node->keys, 0);
     net_delete(net);
 }
+
+TEST(test_each_expiry_of_a_sibling_is_reported_and_ends_the_conflict)
+{
+    for (unsigned alive = 2; alive <= 3; alive++) {
+        struct net *net = net_formed(3, 3);
+        ticket asker = watch_ready(net, 0, &watch_all);
+        struct net_reply first = *net_put(net, 0, "k", "first");
+
+        if (alive == 2)
+            net_kill(net, 2);
+        for (unsigned i = 0; i < alive; i++)
+            gc_on(net, i);
+        for (unsigned is_brief = 0; is_brief < 2; is_brief++) {
+            struct op op = net_op(OP_PUT, "k", is_brief ? "brief" : "long");
+
+            op.kv.context = slice_of(first.context, first.context_size);
+            op.kv.ttl_ms = is_brief ? 3000 : 12000;
+            assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        }
+        watch_run(net, 0, asker, 1000);
+        assert_int_equal(watch_last(net, asker, "k")->event, WATCH_CONFLICT);
+        watch_run(net, 0, asker, 8000);
+        assert_int_equal(watch_last(net, asker, "k")->event, WATCH_PUT);
+        watch_run(net, 0, asker, 12000);
+        assert_int_equal(watch_last(net, asker, "k")->event, WATCH_DELETE);
+        assert_int_equal(net->peers[0].node->siblings, alive == 2); /* until it is collected */
+        net_delete(net);
+    }
+}
