@@ -99,6 +99,11 @@ bool cli_size(const char *text, unsigned long *bytes)
 
 bool cli_duration_ms(const char *text, long *ms)
 {
+    return cli_long_duration_ms(text, ms) && *ms <= (long)DURATION_MAX_MS;
+}
+
+bool cli_long_duration_ms(const char *text, long *ms)
+{
     static const struct {
         const char *unit;
         unsigned long ms;
@@ -114,7 +119,7 @@ bool cli_duration_ms(const char *text, long *ms)
     for (unsigned i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
         if (strcmp(text + digits, units[i].unit) != 0)
             continue;
-        if (!cli_number(number, DURATION_MAX_MS / units[i].ms, &value))
+        if (!cli_number(number, (unsigned long)INT64_MAX / units[i].ms, &value))
             return false;
         *ms = (long)(value * units[i].ms);
         return true;

@@ -207,6 +207,8 @@ unsigned cli_distance(const char *a, const char *b);
 const char *cli_near(const char *word, const char *(*at)(unsigned index));
 /* cli_duration_ms reads "250ms", "30s", "5m"; false on anything else. */
 bool cli_duration_ms(const char *text, long *ms);
+/* cli_long_duration_ms also accepts more than seven days. */
+bool cli_long_duration_ms(const char *text, long *ms);
 /* cli_number reads a decimal number up to `max`. */
 bool cli_number(const char *text, unsigned long max, unsigned long *number);
 /* cli_size reads bytes as people write them: 64MB, 64MiB, 64m. */

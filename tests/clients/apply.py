@@ -18,7 +18,7 @@ namespaces:
   sessions:
     ttl: 24h
     quota_bytes: 10MB
-    history: 60m
+    history: 720h
   config: {conflict: strong}
 routes:
   - &shop

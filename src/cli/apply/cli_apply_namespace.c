@@ -55,8 +55,8 @@ static void namespace_match_duration(struct apply_entry *entry, const char *name
 {
     long before, after;
 
-    if (cli_duration_ms(cli_file_text(entry->before, name), &before) &&
-        cli_duration_ms(cli_file_text(entry->after, name), &after) && before == after)
+    if (cli_long_duration_ms(cli_file_text(entry->before, name), &before) &&
+        cli_long_duration_ms(cli_file_text(entry->after, name), &after) && before == after)
         (void)json_object_set(entry->after, name, json_object_get(entry->before, name));
 }
 
