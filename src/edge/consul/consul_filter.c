@@ -401,7 +401,9 @@ bool consul_filter_check(struct edge_fault *fault, struct slice text, const char
         return true;
     edge_fault_set(fault, PROBLEM_BAD_REQUEST, "the filter cannot be evaluated: ", filter.why,
                    filter.about, NULL);
-    edge_fault_hint(fault, "docs/reference/consul.md lists fields and operators", NULL);
+    edge_fault_hint(
+        fault, "use the JSON fields of the results, and the operators in docs/reference/consul.md",
+        NULL);
     return false;
 }
 

@@ -4,7 +4,7 @@
 #define CHECK_FIELDS(before)                                                                       \
     before "CheckID:s " before "Name:s " before "Node:s " before "Notes:s " before                 \
            "Output:s " before "ServiceID:s " before "ServiceName:s " before                        \
-           "ServiceTags:l " before "Status:s "
+           "ServiceTags:l " before "Status:s " before "Type:s "
 
 enum edge_verdict consul_health_one(struct edge_call *call)
 {

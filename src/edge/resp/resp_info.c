@@ -376,6 +376,8 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
                      ? space->ttl_total_s / count * 1000 + space->ttl_total_s % count * 1000 / count
                      : 0);
     }
+    if (result->spaces.is_partial)
+        EDGE_PUT(out, "# Incomplete because of too many namespaces; use DBSIZE\r\n");
 }
 
 RESP_RENDER(resp_info)

@@ -30,6 +30,7 @@ TEST(test_what_is_asked_for)
     consul_counts(&consul, "/v1/health/service/nobody", 0);
     consul_counts(&consul, "/v1/health/service/web?dc=dc1&filter=Service.Meta.env%20%3D%3D%20prod",
                   1);
+    consul_counts(&consul, "/v1/health/service/web?filter=Checks.Type+%3D%3D+grpc", 0);
     consul_counts(&consul, "/v1/health/service/web?filter=Checks.Status+%3D%3D+%22critical%22", 1);
     consul_counts(&consul, "/v1/health/checks/web", 2);
     consul_counts(&consul, "/v1/health/state/any", 4); /* two peers, two checks */
