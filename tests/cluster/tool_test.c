@@ -163,6 +163,7 @@ TEST_WITH(test_more_conflicts_than_a_peer_remembers_are_listed, find_tool, NULL)
         split(path);
     }
     expect("gossamer conflicts split | grep -c ^split/", 0, "270");
+    expect("gossamer doctor", 1, "keys have conflicting values");
     for (unsigned i = 0; i < 270; i++) {
         snprintf(path, sizeof path, "/v1/kv/split/%u?consistency=all", i);
         assert_int_equal(client_put(&cluster.peers[0].client, path, "one", NULL).status, 204);
