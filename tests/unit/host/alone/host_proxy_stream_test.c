@@ -22,8 +22,7 @@ static void stream_lead(uint8_t protocol)
                                 .proxy_protocol = protocol},
                 &out);
     proxy_tell(ROUTE_HOME, "port", &out, 0);
-    for (unsigned i = 0; i < TURNS_MAX && !host_proxy_streams_has(world.proxy, stream_at.port); i++)
-        ev_invoke(world.loop, &world.proxy->streams_look, 0);
+    ev_invoke(world.loop, &world.proxy->streams_update, 0);
     assert_true(host_proxy_streams_has(world.proxy, stream_at.port));
 }
 
