@@ -44,6 +44,20 @@ const tests = {
     assert.deepEqual(statuses, [408, 201]);
   },
 
+  async "a write whose connection broke does not undo a later write"() {
+    const ask = globalThis.fetch;
+    let deliver;
+    globalThis.fetch = async (url, how) => {
+      globalThis.fetch = ask;
+      deliver = () => ask(url, { ...how, signal: null });
+      throw new TypeError("fetch failed");
+    };
+    await store.put("broken", "old");
+    await store.put("broken", "new");
+    assert.equal((await deliver()).status, 408);
+    assert.equal(await store.get("broken"), "new");
+  },
+
   async "a counter is not rounded"() {
     assert.equal(await store.add("huge", 2 ** 53 - 1), 2 ** 53 - 1);
     await assert.rejects(store.add("huge", 2), RangeError);

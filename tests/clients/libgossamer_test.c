@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "gossamer.h"
@@ -382,6 +383,32 @@ static void test_a_deadline_is_in_the_time_of_the_peer(void)
     assert(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
+/* Breaks a reused connection, so that libcurl repeats the request by itself. */
+static void breaks(int listener)
+{
+    int fd = asked_for(listener, "DELETE");
+
+    says(fd, "HTTP/1.1 204 No Content\r\n\r\n");
+    assert(read(fd, &(char){0}, 1) == 1);
+    close(fd);
+    answers(listener, "DELETE", "HTTP/1.1 204 No Content");
+}
+
+static void test_a_write_returns_after_the_deadline_of_its_broken_attempt(void)
+{
+    int status;
+    pid_t pid;
+    struct gossamer *store = played(breaks, &pid);
+    time_t deadline;
+
+    assert(gossamer_delete(store, "k") == GOSSAMER_OK);
+    deadline = time(NULL) + 3;
+    assert(gossamer_delete(store, "k") == GOSSAMER_OK);
+    assert(time(NULL) > deadline);
+    gossamer_close(store);
+    assert(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
 int main(int count, char **peers)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -399,6 +426,7 @@ int main(int count, char **peers)
     test_what_may_be_stored_is_not_refused();
     test_add_returns_its_own_result();
     test_a_deadline_is_in_the_time_of_the_peer();
+    test_a_write_returns_after_the_deadline_of_its_broken_attempt();
     test_no_write_is_lost("c", "a+b");
     test_no_write_is_lost("strong", "ab");
     test_no_write_is_lost("strong", "ab");

@@ -243,6 +243,32 @@ class ClientTest(unittest.TestCase):
             self.assertEqual(abandoned.recv(12), b"HTTP/1.1 408")
         self.assertEqual(store.get("late"), b"new")
 
+    def test_a_write_whose_connection_broke_does_not_undo_a_later_write(self) -> None:
+        def hang_up(server: socket.socket) -> bytes:
+            with server.accept()[0] as connection:
+                request = b""
+                while not request.endswith(b"old"):
+                    request += connection.recv(4096)
+                return request
+
+        with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor() as pool:
+            delayed = pool.submit(hang_up, server)
+            with mock.patch("random.randrange", return_value=0):
+                store = Store("python", [server.getsockname()[1], PEERS[0]])
+            store.put("broken", "old")
+        store.put("broken", "new")
+        with socket.create_connection(("127.0.0.1", int(PEERS[0].rpartition(":")[2]))) as late:
+            late.sendall(delayed.result())
+            self.assertEqual(late.recv(12), b"HTTP/1.1 408")
+        self.assertEqual(store.get("broken"), b"new")
+
+    def test_an_idle_connection_that_the_peer_closed_is_not_used(self) -> None:
+        self.store.put("idle", "1")
+        assert self.store._connection
+        self.store._connection.sock.shutdown(socket.SHUT_RDWR)
+        with mock.patch("time.sleep", side_effect=AssertionError("the write was retried")):
+            self.store.put("idle", "2")
+
     def test_the_clock_of_a_failing_peer_is_ignored(self) -> None:
         class CutOff(http.server.BaseHTTPRequestHandler):
             def do_DELETE(self) -> None:

@@ -158,6 +158,22 @@ static size_t ask_on_body(char *data, size_t one, size_t size, void *context)
     return ask_grow(&answer->body, data, one * size) ? size : 0;
 }
 
+/* libcurl calls this before each copy of a request. It sends a second copy by itself if a reused
+ * connection breaks. */
+static int ask_on_send(void *context, char *peer_ip, char *own_ip, int peer_port, int own_port)
+{
+    struct answer *answer = context;
+
+    (void)peer_ip, (void)own_ip, (void)peer_port, (void)own_port;
+    answer->unanswered++;
+    return CURL_PREREQFUNC_OK;
+}
+
+static long ask_extra_ms(const struct ask *ask)
+{
+    return (long)(ask->body.size / BYTES_PER_MS);
+}
+
 /* Keeps what a field of the answer says, if it is the one that is asked for. */
 static void ask_keep(CURL *curl, const char *name, char into[ASK_FIELD_MAX])
 {
@@ -172,7 +188,7 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
                      struct answer *answer)
 {
     char url[ASK_URL_MAX], deadline[24];
-    long extra_ms = (long)(ask->body.size / BYTES_PER_MS);
+    long extra_ms = ask_extra_ms(ask);
     CURL *curl = store->curl;
     struct curl_slist *fields =
         ask_field(ask_fields(store, ask),
@@ -195,6 +211,8 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
         curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fields);
         curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, ask_on_body);
         curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
+        curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, ask_on_send);
+        curl_easy_setopt(curl, CURLOPT_PREREQDATA, answer);
         if (ask->body.data) {
             curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)ask->body.size);
             curl_easy_setopt(curl, CURLOPT_POSTFIELDS, ask->body.data);
@@ -208,10 +226,9 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
         snprintf(store->error, sizeof store->error, "%.400s: %s", store->peer[store->at],
                  curl_easy_strerror(code));
         answer->is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
-        answer->is_unsent = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
-                            answer->is_untrusted;
         return;
     }
+    answer->unanswered--;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer->status);
     if (answer->status < 500 && /* a peer that is cut off may have a wrong clock */
         curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &found) == CURLHE_OK &&
@@ -240,17 +257,36 @@ static bool ask_has_text(const struct answer *answer, const char *text)
     return answer->body.data && strstr(answer->body.data, text);
 }
 
+static bool ask_is_missing(const struct ask *ask, const struct answer *answer)
+{
+    /* Any other 404 comes from a wrong address. */
+    return (answer->status == 404 && ask_has_text(answer, "/problems/not-found") &&
+            !ask_has_text(answer, "\"there is no such route\"")) ||
+           (answer->status == 412 && ask->is_first);
+}
+
 static bool ask_is_again(long status)
 {
     return status == 0 || status == 408 || status == 429 ||
            (status >= 500 && status != 501 && status != 507);
 }
 
+/* A write whose connection broke may still be on its way. Unless an idempotency key covers it, this
+ * waits until that attempt has expired, because it could undo a later write. */
+static void ask_outwait(const struct ask *ask, const struct answer *answer, uint64_t expiry_ms)
+{
+    uint64_t now_ms;
+
+    while (ask->method && !ask->is_once && !answer->is_strong &&
+           (now_ms = ask_now_ms()) < expiry_ms)
+        ask_pause((unsigned)(expiry_ms - now_ms));
+}
+
 enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
                                 struct answer *answer)
 {
     struct patience patience = ask_patience(store);
-    uint64_t once[2] = {0, 0};
+    uint64_t once[2] = {0, 0}, abandoned_until_ms = 0;
     bool may_be_stored = false; /* by an earlier try, whatever is said of this one */
     unsigned untrusted = 0;     /* consecutive certificate errors; waiting does not fix those */
     char number[40] = "";
@@ -259,19 +295,22 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
         snprintf(number, sizeof number, "%016llx%016llx", (unsigned long long)once[0],
                  (unsigned long long)once[1]);
     for (unsigned tries = 1;; tries++) {
+        uint64_t expiry_ms = ask_now_ms() + (uint64_t)(ASK_MS + ask_extra_ms(ask));
+        bool is_ok;
+
         *answer = (struct answer){0};
         ask_peer(store, ask, number, answer);
-        if (answer->status / 100 == 2 || answer->status == 300)
-            return GOSSAMER_OK;
-        if (answer->status != 0)
+        abandoned_until_ms = answer->unanswered > 0 ? expiry_ms : abandoned_until_ms;
+        is_ok = answer->status / 100 == 2 || answer->status == 300;
+        if (!is_ok && answer->status != 0)
             ask_explain(store, answer);
-        /* Any other 404 comes from a wrong address. */
-        if ((answer->status == 404 && ask_has_text(answer, "/problems/not-found") &&
-             !ask_has_text(answer, "\"there is no such route\"")) ||
-            (answer->status == 412 && ask->is_first))
-            return GOSSAMER_MISSING;
-        may_be_stored |= ask->method && !answer->is_unsent && answer->status / 100 != 4 &&
-                         !ask_has_text(answer, "\"outcome\":\"not-stored\"");
+        if (is_ok || ask_is_missing(ask, answer)) {
+            ask_outwait(ask, answer, abandoned_until_ms);
+            return is_ok ? GOSSAMER_OK : GOSSAMER_MISSING;
+        }
+        may_be_stored |= ask->method && (answer->unanswered > 0 ||
+                                         (answer->status != 0 && answer->status / 100 != 4 &&
+                                          !ask_has_text(answer, "\"outcome\":\"not-stored\"")));
         gossamer_free(&answer->body);
         if (!ask_is_again(answer->status))
             return may_be_stored ? GOSSAMER_SILENT : GOSSAMER_REFUSED;

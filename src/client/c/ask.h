@@ -37,10 +37,10 @@ struct answer {
     long status; /* 0: nobody answered */
     struct gossamer_bytes body;
     char context[ASK_FIELD_MAX];
-    bool is_strong;    /* the key has a revision */
-    bool is_unmerged;  /* `body` is only the newest of several different values */
-    bool is_unsent;    /* no connection was made */
-    bool is_untrusted; /* the peer's certificate failed verification */
+    bool is_strong;      /* the key has a revision */
+    bool is_unmerged;    /* `body` is only the newest of several different values */
+    bool is_untrusted;   /* the peer's certificate failed verification */
+    unsigned unanswered; /* copies of the request that were sent and got no response */
 };
 
 /* How long something is tried. */

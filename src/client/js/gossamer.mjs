@@ -251,14 +251,18 @@ export class Store {
     return answer;
   }
 
-  /* Asks peers until one knows. Statuses in `also` are answers too. */
+  /* Tries the peers in turn. The statuses in `also` are returned instead of thrown.
+   * A write whose connection broke may still be on its way. Unless an idempotency key covers it, the call waits until
+   * that attempt has expired, because it could undo a later write. */
   async #askPeers(method, path, { body, fields = {}, also = [] }) {
     const end = Date.now() + this.patience;
     let pause = PAUSE_MS;
     const extra = Math.floor((body?.byteLength ?? body?.size ?? body?.length ?? 0) / BYTES_PER_MS);
     let before;
     let untrusted = 0; // consecutive certificate errors; waiting does not fix those
+    let abandonedUntil = 0;
     for (let tries = 1; ; tries++) {
+      const expiry = performance.now() + ASK_MS + extra;
       let status = 0;
       let problem = {};
       let code = "";
@@ -276,13 +280,18 @@ export class Store {
         if (status > 300) problem = problemOf(bytes);
         const isForeign = // the address is wrong
           status === 404 && (problem.type !== "/problems/not-found" || problem.detail === "there is no such route");
-        if (status < 300 || (also.includes(status) && !isForeign)) return { status, headers: answer.headers, bytes };
+        if (status < 300 || (also.includes(status) && !isForeign)) {
+          if (abandonedUntil && !answer.headers.has("Gossamer-Revision"))
+            await sleep(Math.max(0, abandonedUntil - performance.now()));
+          return { status, headers: answer.headers, bytes };
+        }
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
         code = error.cause?.code ?? "";
       }
       untrusted = UNTRUSTED.test(code) ? untrusted + 1 : 0;
       const isSent = code !== "ECONNREFUSED" && !untrusted;
+      if (isSent && !status && method !== "GET" && !fields["Idempotency-Key"]) abandonedUntil = expiry;
       const failure = new GossamerError(status, problem, before ?? (untrusted ? "not-stored" : undefined));
       if ((status && !AGAIN.has(status)) || untrusted === this.#peers.length || Date.now() + pause > end) throw failure;
       if (isSent && failure.outcome !== "not-stored") before = failure.outcome;

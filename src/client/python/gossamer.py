@@ -21,6 +21,8 @@ import http.client
 import json
 import os
 import random
+import selectors
+import socket
 import ssl
 import time
 import urllib.parse
@@ -433,11 +435,13 @@ class Store:
     def _send(self, method: str, path: str, body: bytes | None,
               fields: dict[str, str]) -> http.client.HTTPResponse:
         """Makes one attempt. A write gets a deadline, so that it cannot undo a later one."""
-        extra = len(body or b"") / BYTES_PER_S
+        extra = _extra_seconds(body)
         if method != "GET":
             deadline = time.time() + self._ahead + LATE_S + extra
             fields["Gossamer-Deadline"] = str(int(deadline * 1000))
         self._connection = self._connection or self._connect(ASK_S)
+        if self._connection.sock and _is_closed(self._connection.sock):
+            self._connection.close()  # the request opens it again
         self._connection.timeout = ASK_S + extra
         if self._connection.sock:
             self._connection.sock.settimeout(ASK_S + extra)
@@ -450,22 +454,32 @@ class Store:
 
     def _ask(self, method: str, path: str, body: bytes | None = None,
              fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
-        """Asks peers until one knows. Statuses in `none` are answers too."""
+        """Tries the peers in turn. The statuses in `none` are returned instead of raised.
+
+        A write whose connection broke may still be on its way. Unless an idempotency key covers it,
+        the call waits until that attempt has expired, because it could undo a later write.
+        """
         end, pause, tries, before = time.monotonic() + self.patience, PAUSE_S, 0, ""
         untrusted = 0  # consecutive certificate errors; waiting does not fix those
+        may_repeat = method != "GET" and "Idempotency-Key" not in (fields or {})
+        abandoned_until = 0.0
         while True:
             status, said, is_sent, is_untrusted = 0, b"", True, False
+            expiry = time.monotonic() + ASK_S + _extra_seconds(body)
             try:
                 answer = self._send(method, path, body, self._fields(fields or {}))
                 status, said = answer.status, answer.read()
                 self.seen = answer.headers.get("Gossamer-Session") or self.seen
                 if status < 300 or (status in none and (status != 404 or MISSING in said)):
+                    if abandoned_until and "Gossamer-Revision" not in answer.headers:
+                        time.sleep(max(0, abandoned_until - time.monotonic()))
                     return status, answer.headers, said
             except (http.client.HTTPException, OSError) as error:
                 peer = self._peers[self._at % len(self._peers)]
                 said = f"{peer.geturl()}: {error or type(error).__name__}".encode()
                 is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
                 is_sent = not is_untrusted and not isinstance(error, ConnectionRefusedError)
+                abandoned_until = expiry if is_sent and may_repeat else abandoned_until
             untrusted = untrusted + 1 if is_untrusted else 0
             failure = Error(status, said, before or ("not-stored" if untrusted else ""))
             is_final = (status and status not in AGAIN) or untrusted == len(self._peers)
@@ -477,6 +491,17 @@ class Store:
             tries += 1
             if tries % len(self._peers) == 0:
                 pause = _rest(pause)
+
+
+def _extra_seconds(body: bytes | None) -> float:
+    return len(body or b"") / BYTES_PER_S
+
+
+def _is_closed(idle: socket.socket) -> bool:
+    """An idle connection becomes readable only when the peer closes it."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(idle, selectors.EVENT_READ)
+        return bool(selector.select(0))
 
 
 def _rest(pause: float) -> float:
