@@ -191,14 +191,22 @@ struct task_round {
     uint8_t polls;      /* consecutive checks of the lock that only read the local row */
 };
 
+/* An attempt of an idempotent write that failed, but may have been stored (node_attempt.c). */
+struct node_attempt {
+    struct dot dot; /* stamp 0: there is none */
+    uint32_t gc;    /* the partition's GC epoch at that time */
+    bool is_exact;  /* otherwise its coordinator crashed, and `dot` is the lowest possible one */
+};
+
 /* An idempotent write and its record (node_idempotency.c). */
 struct task_idempotency {
     enum node_idempotency phase;
     bool has_default_ttl; /* op.kv.ttl_ms is that of the namespace, and no part of the request */
     bool is_inherited;    /* op.kv.once is from the claim of another attempt */
     struct dot claim;     /* stamp 0: none */
-    struct hash16 name;   /* op.idempotency points here at the edge */
-    struct blob *done;    /* the outcome to tell, while the record is written or read */
+    struct node_attempt earlier; /* the latest one in the record */
+    struct hash16 name;          /* op.idempotency points here at the edge */
+    struct blob *done;           /* the outcome to tell, while the record is written or read */
 };
 
 struct node;

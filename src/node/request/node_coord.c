@@ -7,7 +7,8 @@
 
 #define RIVAL_PAUSES_MAX 5u /* 15 ms in all */
 
-/* Of a sequenced write that is concurrent with another sequencer's. It may still spread. */
+/* Of a write that may still spread and must not run again, such as one that is concurrent with
+ * another sequencer's. */
 static const struct node_outcome OUTCOME_CONTESTED = {
     .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
 
@@ -230,6 +231,22 @@ static bool coord_would_revive(struct node *node, const struct node_task *task,
            node_lacks_prefix(node, task->hash_prefix) && crdt_object_is_dead(read, 0);
 }
 
+/* If an earlier attempt has stored the task's write, the task only replicates it. Returns false if
+ * the task has failed, because that cannot be determined. */
+static bool coord_resumes(struct node *node, struct node_task *task,
+                          const struct crdt_object *object)
+{
+    enum attempt_effect effect = node_attempt_effect(node, task, object);
+
+    if (effect == ATTEMPT_APPLIED) {
+        task->coord.dot = task->idempotency.earlier.dot;
+        task->coord.is_written = true;
+    } else if (effect == ATTEMPT_UNKNOWN) {
+        node_finish(node, task, &OUTCOME_CONTESTED);
+    }
+    return effect != ATTEMPT_UNKNOWN;
+}
+
 static void coord_write(struct node *node, struct node_task *task, enum status status,
                         struct slice row)
 {
@@ -263,6 +280,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     status = crdt_object_decode(blob_slice(task->object), more);
     if (status == STATUS_OK)
         status = crdt_object_merge(object, more);
+    if (status == STATUS_OK && !task->coord.is_written && !coord_resumes(node, task, object))
+        return;
     if (status == STATUS_OK && !task->coord.is_written) {
         if (node_update_rechecks_root(node, task) || node_idempotency_excludes(node, task, object))
             return;

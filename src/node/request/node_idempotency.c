@@ -14,8 +14,8 @@
  * one claimed first; the other's look then met that claim. So two never execute. A claim ends by
  * being withdrawn for ever or by the record of its result, and by nothing else while its
  * coordinator may still act: a retry meanwhile is told 503, outcome unknown, rather than counted
- * twice. A coordinator that restarted since acts no more; its claim on a PUT or DELETE is cleared,
- * unless that has a condition.
+ * twice. The claim of a failed or restarted coordinator is replaced by a note of its attempt
+ * (node_attempt.c), unless the write has a condition or increments a counter.
  *
  * A write to a strong key has a name, and Paxos applies each name once. The claim holds the name.
  * If its coordinator seems gone, a retry inherits the name: it replaces the claim with its own, and
@@ -58,11 +58,6 @@ struct idempotency_view {
 static bool idempotency_is_mutex(const struct node_task *task)
 {
     return task->op.condition & CONDITION_EXCLUSIVE;
-}
-
-static bool idempotency_frees_space(const struct op *op)
-{
-    return op->kind == OP_DELETE || (op->kind == OP_UPDATE && op->kv.update == UPDATE_REMOVE);
 }
 
 /* Returns whether a write that may have been stored can run again. With a condition, it would fail
@@ -120,8 +115,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     node_task_child(child, node_idempotency_heard, phase == IDEMPOTENCY_NONE ? 0 : task->id, phase);
     child->hash_prefix = task->hash_prefix;
     /* On a full disk, deletes must still work, and a claim must get its result. */
-    child->may_use_reserve = phase != IDEMPOTENCY_CLAIM || task->idempotency.is_inherited ||
-                             idempotency_frees_space(&task->op);
+    child->may_use_reserve =
+        phase != IDEMPOTENCY_CLAIM || task->idempotency.is_inherited || node_op_removes(&task->op);
     /* A claim is often released because the deadline has passed. */
     child->deadline =
         phase == IDEMPOTENCY_NONE ? node->now + IDEMPOTENCY_RELEASE_US : task->deadline;
@@ -163,6 +158,20 @@ static void idempotency_withdraw(struct node *node, struct node_task *task, stru
     idempotency_ask(node, task, &op, claim, IDEMPOTENCY_NONE);
 }
 
+/* Ends the claim of a repeatable write that may have been stored under the attempt's dot. */
+static void idempotency_leave(struct node *node, struct node_task *task, struct dot claim,
+                              const struct node_attempt *attempt)
+{
+    struct op op = {.kind = OP_PUT, .kv.ttl_ms = IDEMPOTENCY_TTL_MS};
+
+    if (idempotency_is_mutex(task) || attempt->dot.stamp == 0) {
+        idempotency_withdraw(node, task, claim);
+        return;
+    }
+    op.kv.body = node_attempt_encode(node, attempt);
+    idempotency_ask(node, task, &op, claim, IDEMPOTENCY_NONE);
+}
+
 /* --- what a look decides */
 
 static bool dot_is_equal(struct dot a, struct dot b)
@@ -175,14 +184,16 @@ static bool dot_is_before(struct dot a, struct dot b)
     return a.stamp != b.stamp ? a.stamp < b.stamp : a.actor < b.actor;
 }
 
-static void idempotency_view_add(struct idempotency_view *view, const struct node_task *task,
+static void idempotency_view_add(struct idempotency_view *view, struct node_task *task,
                                  const struct crdt_value *stored, const struct hash16 *body)
 {
     struct dot dot = {stored->actor, stored->stamp};
     struct node_record value;
 
-    if (!node_record_read(stored->body, &value))
+    if (!node_record_read(stored->body, &value)) {
+        node_attempt_note(task, stored->body);
         return;
+    }
     if (dot_is_equal(dot, task->idempotency.claim)) {
         view->has_own = true;
         return;
@@ -398,7 +409,10 @@ static void idempotency_contended(struct node *node, struct node_task *task,
         task->idempotency.claim = (struct dot){0};
     } else if (!is_left && idempotency_is_repeatable(task) &&
                idempotency_is_over(node, &view->other)) {
-        idempotency_withdraw(node, task, view->other_dot);
+        /* A coordinator writes under the actor of its claim. */
+        struct node_attempt attempt = {.dot = {view->other_dot.actor, view->other_dot.stamp + 1}};
+
+        idempotency_leave(node, task, view->other_dot, &attempt);
     }
     idempotency_wait(node, task, view->other.peer);
 }
@@ -428,6 +442,7 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
         idempotency_claim(node, task);
     } else {
         task->idempotency.phase = IDEMPOTENCY_FREE;
+        task->coord.is_behind_others |= task->idempotency.earlier.dot.stamp > 0;
         node_coord_begin(node, task);
     }
 }
@@ -511,6 +526,17 @@ static bool idempotency_name_may_be_applied(const struct node_task *task,
             (task->idempotency.is_inherited && !task->coord.is_decided));
 }
 
+/* Describes the write of a failed task. It has no dot unless the task has made a new one. */
+static struct node_attempt idempotency_attempt(struct node *node, const struct node_task *task)
+{
+    bool is_new = (task->coord.is_written || task->coord.is_second) && task->coord.path_size == 0 &&
+                  !dot_is_equal(task->coord.dot, task->idempotency.earlier.dot);
+
+    return (struct node_attempt){.dot = is_new ? task->coord.dot : (struct dot){0},
+                                 .gc = node_gc_number(node, task->hash_prefix),
+                                 .is_exact = true};
+}
+
 /* Returns the reply of a task that is about to finish, or NULL if it must first write its record or
  * a new claim. If the record fails, a retry may write the same value once more. */
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
@@ -541,9 +567,13 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};
 
         idempotency_put(node, task, &left, IDEMPOTENCY_NONE);
-    } else if (task->idempotency.phase != IDEMPOTENCY_FREE || idempotency_is_repeatable(task) ||
+    } else if (task->idempotency.phase != IDEMPOTENCY_FREE ||
                outcome->outcome == OUTCOME_NOT_STORED) {
         idempotency_withdraw(node, task, task->idempotency.claim);
+    } else if (idempotency_is_repeatable(task)) {
+        struct node_attempt attempt = idempotency_attempt(node, task);
+
+        idempotency_leave(node, task, task->idempotency.claim, &attempt);
     }
     task->idempotency.claim = (struct dot){0};
     return outcome;

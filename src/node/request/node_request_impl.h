@@ -4,6 +4,25 @@
 
 #include "node_request.h"
 
+/* node_attempt.c */
+enum attempt_effect {
+    ATTEMPT_REPEATABLE, /* the write can run, because that undoes no other write */
+    ATTEMPT_APPLIED,    /* the key has the write already */
+    ATTEMPT_UNKNOWN,
+};
+
+struct slice node_attempt_encode(struct node *node, const struct node_attempt *attempt);
+/* Sets idempotency.earlier if `bytes`, a value of the task's record, is a later attempt. */
+void node_attempt_note(struct node_task *task, struct slice bytes);
+/* Returns what became of that attempt. `object` must include a quorum read of the key. */
+enum attempt_effect node_attempt_effect(struct node *node, const struct node_task *task,
+                                        const struct crdt_object *object);
+
+static inline bool node_op_removes(const struct op *op)
+{
+    return op->kind == OP_DELETE || op_is_update(op, UPDATE_REMOVE);
+}
+
 /* node_away.c */
 /* node_away_send sends a task's operation to an owner, who has until `until`. */
 bool node_away_send(struct node *node, struct node_task *task, uint64_t to, instant until);

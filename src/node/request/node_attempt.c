@@ -1,0 +1,79 @@
+/* node_attempt.c: recognizes an earlier attempt of an idempotent write to an eventual key
+ * (docs/internals/requests.md#idempotency).
+ *
+ * A write that fails may still be stored. Running its retry again would replace whatever other
+ * clients have written since. So the failed attempt leaves its dot in the idempotency record, in
+ * place of its claim, and the retry looks for that dot in a quorum read of the key.
+ *
+ *   attempt   ATTEMPT_VERSION u8 | is_exact u8 | gc u32 | actor u64 | stamp u64
+ *
+ * Older peers ignore this value, because it does not have the version of a claim or a result. */
+#include "node_request_impl.h"
+
+#define ATTEMPT_VERSION 2u
+
+struct slice node_attempt_encode(struct node *node, const struct node_attempt *attempt)
+{
+    struct writer out = effects_writer(node->fx, 2 + sizeof(attempt->gc) + sizeof(attempt->dot));
+
+    write_u8(&out, ATTEMPT_VERSION);
+    write_u8(&out, attempt->is_exact);
+    write_u32(&out, attempt->gc);
+    write_u64(&out, attempt->dot.actor);
+    write_u64(&out, attempt->dot.stamp);
+    return writer_done(&out);
+}
+
+void node_attempt_note(struct node_task *task, struct slice bytes)
+{
+    struct reader in = reader_over(bytes);
+    struct node_attempt attempt;
+
+    if (read_u8(&in) != ATTEMPT_VERSION)
+        return;
+    attempt.is_exact = read_u8(&in);
+    attempt.gc = read_u32(&in);
+    attempt.dot.actor = read_u64(&in);
+    attempt.dot.stamp = read_u64(&in);
+    if (reader_is_done(&in) && attempt.dot.stamp > task->idempotency.earlier.dot.stamp)
+        task->idempotency.earlier = attempt;
+}
+
+/* Returns whether the key has a value since the attempt that the task would not write again. */
+static bool attempt_is_overtaken(const struct node_task *task, const struct crdt_object *object)
+{
+    const struct dot *since = &task->idempotency.earlier.dot;
+
+    for (uint16_t i = 0; i < object->value_count; i++) {
+        const struct crdt_value *value = &object->values[i];
+        bool is_same = node_op_removes(&task->op) ? value->kind == CRDT_TOMBSTONE
+                       : task->op.kind == OP_PUT
+                           ? value->kind == CRDT_VALUE && slice_equal(value->body, task->op.kv.body)
+                           : value->kind != CRDT_TOMBSTONE && value->actor == since->actor;
+
+        if (value->stamp >= since->stamp && !is_same)
+            return true;
+    }
+    return false;
+}
+
+enum attempt_effect node_attempt_effect(struct node *node, const struct node_task *task,
+                                        const struct crdt_object *object)
+{
+    const struct node_attempt *earlier = &task->idempotency.earlier;
+    bool is_covered;
+
+    if (earlier->dot.stamp == 0 || task->coord.path_size > 0)
+        return ATTEMPT_REPEATABLE;
+    is_covered = crdt_object_covers(object, &earlier->dot, 1);
+    /* The reply to a sequenced write depends on the state that it found. */
+    if (is_covered && earlier->is_exact && !node_is_sequenced(node, &task->op))
+        return ATTEMPT_APPLIED;
+    if (is_covered)
+        return attempt_is_overtaken(task, object) ? ATTEMPT_UNKNOWN : ATTEMPT_REPEATABLE;
+    if (!earlier->is_exact || earlier->gc == node_gc_number(node, task->hash_prefix))
+        return ATTEMPT_REPEATABLE;
+    /* Garbage collection may have dropped the dot, together with the deleted key. */
+    return node_op_removes(&task->op) && !attempt_is_overtaken(task, object) ? ATTEMPT_REPEATABLE
+                                                                             : ATTEMPT_UNKNOWN;
+}

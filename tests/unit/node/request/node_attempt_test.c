@@ -1,0 +1,114 @@
+/* node_attempt_test.c: the retry of an eventual write that has failed undoes no later write. */
+#include "gc_net.h"
+
+static struct op keyed(enum op_kind kind)
+{
+    struct op op = net_op(kind, "k", kind == OP_PUT ? "first" : NULL);
+
+    op.idempotency = slice_text("key-1");
+    op.timeout_ms = 1000;
+    return op;
+}
+
+/* Returns a cluster in which `op` has failed, although two replicas have stored it. */
+static struct net *stored_partly(struct op *op)
+{
+    struct net *net = net_formed(3, 3);
+
+    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+    op->consistency = CONSISTENCY_ALL;
+    /* Without a context, a DELETE would already fail in its read. */
+    op->kv.context = slice_of(net->reply.context, net->reply.context_size);
+    net->peers[2].sleeps_until = net->now + INSTANT_MS(1500);
+    assert_int_equal(net_do(net, 0, op)->outcome, OUTCOME_PARTIAL);
+    op->kv.context = SLICE_NONE;
+    return net;
+}
+
+static void collect(struct net *net)
+{
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 20000);
+}
+
+static void assert_holds(struct net *net, const char *value)
+{
+    assert_int_equal(net_value(net, 2, "k")->status, STATUS_OK);
+    assert_int_equal(net->reply.values, 1);
+    assert_string_equal(net->reply.bodies[0], value);
+}
+
+TEST(test_a_retry_keeps_a_later_write)
+{
+    for (unsigned run = 0; run < 2 * 3; run++) {
+        struct op op = keyed(run % 2 ? OP_PUT : OP_DELETE);
+        struct net *net = stored_partly(&op);
+
+        assert_int_equal(net_put(net, 1, "k", "later")->status, STATUS_OK);
+        net_run(net, 1000);
+        assert_int_equal(net_do(net, run / 2, &op)->status, STATUS_OK);
+        assert_holds(net, "later");
+        net_delete(net);
+    }
+}
+
+TEST(test_a_retry_succeeds_only_when_enough_replicas_have_the_write)
+{
+    struct op op = keyed(OP_PUT);
+    struct net *net = stored_partly(&op);
+
+    net->peers[2].sleeps_until = net->now + INSTANT_MS(1500);
+    assert_int_not_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_holds(net, "first");
+    net_delete(net);
+}
+
+TEST(test_a_retry_does_not_bring_back_a_collected_key)
+{
+    struct op op = keyed(OP_PUT), removal = net_op(OP_DELETE, "k", NULL);
+    struct net *net = stored_partly(&op);
+
+    assert_int_equal(net_do(net, 1, &removal)->status, STATUS_OK);
+    collect(net);
+    assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
+    assert_int_equal(net_value(net, 2, "k")->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+TEST(test_the_retry_of_a_collected_delete_keeps_a_new_value)
+{
+    struct op op = keyed(OP_DELETE);
+    struct net *net = stored_partly(&op);
+
+    collect(net);
+    assert_int_equal(net_put(net, 1, "k", "later")->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
+    assert_holds(net, "later");
+    net_delete(net);
+}
+
+/* The coordinator is killed at each step in turn. */
+TEST(test_a_retry_after_a_crash_keeps_a_later_write)
+{
+    for (unsigned run = 0; run < 2 * 16; run++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_PUT);
+        bool is_replaced;
+
+        (void)net_ask(net, 0, &op);
+        net_run(net, run / 2);
+        net_kill(net, 0);
+        net_boot(net, 0);
+        net_run(net, 20000);
+        is_replaced = run % 2 && net_value(net, 1, "k")->status == STATUS_OK;
+        if (is_replaced)
+            assert_int_equal(net_put(net, 1, "k", "later")->status, STATUS_OK);
+        if (net_do(net, 2, &op)->status != STATUS_OK)
+            assert_true(is_replaced && net->reply.outcome == OUTCOME_UNKNOWN);
+        assert_holds(net, is_replaced ? "later" : "first");
+        net_delete(net);
+    }
+}
