@@ -55,6 +55,7 @@ const struct node_above node_above = {.propose = node_strong_propose,
                                       .guest_came = node_invite_shown,
                                       .leases_mark = node_leases_mark,
                                       .rows_told = node_rows_told,
+                                      .conflict_count = node_conflicts_count,
                                       .is_owed_nothing = node_owed_is_settled,
                                       .are_classes_settled = node_classes_are_settled,
                                       .is_left_old = node_gc_left_is_old};

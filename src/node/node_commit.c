@@ -185,7 +185,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
             row_counts(node, done);
     }
     if (status == STATUS_OK && (done->is_split || done->was_split))
-        node_conflicts_note(node, row_key, done->is_split);
+        node_conflicts_note(node, row_key, done->is_split ? blob_slice(done->record) : SLICE_NONE);
     if (status == STATUS_OK && !done->is_delete && !done->is_quiet)
         node_watch_stored(node, done, row_key);
     if (status == STATUS_OK && !done->is_delete && node->nslocks)

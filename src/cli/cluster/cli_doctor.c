@@ -75,22 +75,6 @@ static const char *have(json_int_t keys)
     return keys == 1 ? "key has" : "keys have";
 }
 
-/* The cluster's count includes siblings that are equal or have expired. Those of the peers do not.
- */
-static bool doctor_may_have_conflicts(const struct doctor *doctor)
-{
-    json_t *peers, *peer;
-    const char *name;
-    unsigned silent;
-    bool may = cli_each_peer(doctor->cli, "/v1/debug/conflicts", &peers, &silent) != CLI_DONE ||
-               silent > 0;
-
-    json_object_foreach(peers, name, peer) may |=
-        json_integer_value(json_object_get(peer, "total")) > 0;
-    json_decref(peers);
-    return may;
-}
-
 /* Which keys lack copies; none at all is worse. */
 static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
 {
@@ -114,7 +98,7 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
     if (fewer > 0)
         doctor_find(doctor, "warning", next, "%lld %s a replica", (long long)fewer,
                     fewer == 1 ? "key lacks" : "keys lack");
-    if (split > 0 && doctor_may_have_conflicts(doctor))
+    if (split > 0)
         doctor_find(doctor, "warning", "run `gossamer conflicts`, then `gossamer resolve NS/KEY`",
                     "%lld %s conflicting values", (long long)split, have(split));
 }

@@ -70,14 +70,6 @@ void node_orphans_seen(struct node *node, struct slice row_key, const struct crd
         node_orphans_possible(node, chunk.prefix);
 }
 
-static bool orphan_open(struct slice row_key, struct slice record, struct crdt_object *object)
-{
-    struct slice body;
-
-    return store_record_open(STORE_OBJ, row_key, record, &body) == STATUS_OK &&
-           crdt_object_decode(body, object) == STATUS_OK;
-}
-
 /* The root of one collection, decoded when its first chunk is met. */
 struct orphan_root {
     const uint8_t *of; /* the record that `body` is from */
@@ -92,7 +84,7 @@ static struct slice orphan_root_body(const struct node *node, const struct orpha
     if (root->of == scan->root.data)
         return root->body;
     *root = (struct orphan_root){.of = scan->root.data};
-    if (orphan_open(scan->root_key, scan->root, &object))
+    if (node_row_decode(&(struct store_row){.key = scan->root_key, .value = scan->root}, &object))
         root->body = node_value_body(node, &object);
     return root->body;
 }
@@ -131,7 +123,7 @@ static void orphan_suspect(struct node *node, struct orphan_scan *scan, const st
     SCRATCH struct crdt_object object;
     uint64_t until;
 
-    if (!orphan_open(row->key, row->value, &object) || crdt_object_is_dead(&object, 0))
+    if (!node_row_decode(row, &object) || crdt_object_is_dead(&object, 0))
         return;
     until = orphan_young_until(node, &object);
     if (until > node->wall_ms) {

@@ -79,6 +79,7 @@ struct node_above {
     /* Sets a bit for each partition in which this peer tracks leases. */
     void (*leases_mark)(struct node *node, uint8_t *partitions);
     uint64_t (*rows_told)(struct node *node, uint64_t peer); /* for a PING: node_rounds.c */
+    uint64_t (*conflict_count)(const struct node *node);     /* for an ACK: node_conflicts.c */
     /* Before a GC round: no rows are still to arrive, and all peers use the latest classes. */
     bool (*is_owed_nothing)(struct node *node, uint32_t partition);
     bool (*are_classes_settled)(struct node *node);

@@ -508,6 +508,8 @@ void node_space_tell(struct node *node, uint64_t peer, struct slice brief);
  * OK, MISSING, COLD, CORRUPT, IO. */
 enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
                          struct slice *object);
+/* Verifies the checksum of a stored row and decodes its object. False: the row is damaged. */
+bool node_row_decode(const struct store_row *row, struct crdt_object *object);
 /* Begins to write rows; the caller fills in who waits. NULL: no room for one more. */
 struct node_write *node_write_start(struct node *node, const struct store_row *rows,
                                     uint32_t count);

@@ -54,7 +54,7 @@ static bool send_append(struct node *node, uint64_t to, const struct address *ad
     } else if (copy.kind == MESSAGE_ACK && copy.ack.target == node->self) {
         copy.ack.rows = is_proved ? node->above->rows_told(node, to) : 0;
         copy.ack.sent = is_proved ? copy.ack.sent : 0;
-        copy.ack.split = is_proved ? (uint32_t)node->siblings : 0;
+        copy.ack.split = is_proved ? (uint32_t)node->above->conflict_count(node) : 0;
         if (is_proved)
             node_clock_tell(node, &copy.ack);
     }

@@ -30,6 +30,14 @@ enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
     return node_cache_loaded(node, row_key, pin.value, object);
 }
 
+bool node_row_decode(const struct store_row *row, struct crdt_object *object)
+{
+    struct slice body;
+
+    return store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
+           crdt_object_decode(body, object) == STATUS_OK;
+}
+
 /* --- writes */
 
 struct node_write *node_write_start(struct node *node, const struct store_row *rows, uint32_t count)

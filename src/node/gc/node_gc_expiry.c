@@ -9,13 +9,13 @@
 #define EXPIRY_PAGE_BYTES (1u << 20)
 #define EXPIRY_REST 4u /* the time between two passes, in durations of a pass */
 
-static bool expiry_is_due(struct node *node, uint32_t partition)
+static bool expiry_is_due(struct node *node, uint32_t partition, bool may_collect)
 {
     uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
 
     return due > 0 && due + EXPIRY_GRACE_MS <= node->wall_ms &&
            (node->gc->is_awaiting || node->gc->again[partition] > node->now + GC_AGAIN_US ||
-            !node_gc_may_start(node) || node_gc_owners(node, partition, owners, &absent) == 0);
+            !may_collect || node_gc_owners(node, partition, owners, &absent) == 0);
 }
 
 /* Reads a page of the current partition, from its start or after a row. */
@@ -23,17 +23,14 @@ static void expiry_read(struct node *node, struct slice after)
 {
     struct gc_expiry *expiry = &node->gc->expiry;
     uint8_t bounds[16];
-    bool has_end = store_key_partition(node->founding.partition_bits, expiry->at, bounds);
+    struct store_range range = node_partition_rows(node, expiry->at, bounds);
     struct writer next = effects_writer(node->fx, after.size + 1);
-    struct store_range range = {.family = STORE_OBJ,
-                                .until = slice_of(bounds + 8, has_end ? 8 : 0),
-                                .rows_max = SCAN_ROWS_MAX,
-                                .bytes_max = EXPIRY_PAGE_BYTES,
-                                .is_passing = true};
 
     write_slice(&next, after);
     write_u8(&next, 0);
-    range.from = after.size > 0 ? writer_done(&next) : slice_of(bounds, 8);
+    range.from = after.size > 0 ? writer_done(&next) : range.from;
+    range.bytes_max = EXPIRY_PAGE_BYTES;
+    range.is_passing = true;
     expiry->is_reading = node->phase == NODE_OPEN && node_read_start(node, READ_EXPIRY, &range);
     if (!expiry->is_reading)
         node_gc_expiry_by(node, expiry->at, 1);
@@ -43,11 +40,12 @@ static void expiry_read(struct node *node, struct slice after)
 static void expiry_continue(struct node *node, uint32_t first)
 {
     struct gc_expiry *expiry = &node->gc->expiry;
+    bool may_collect = node_gc_may_start(node);
 
     for (expiry->at = first; expiry->at < place_partition_count(node->place); expiry->at++) {
         struct gc_expiry_times *times = &expiry->partitions[expiry->at];
 
-        if (!expiry_is_due(node, expiry->at))
+        if (!expiry_is_due(node, expiry->at, may_collect))
             continue;
         if (times->reported_ms > node->wall_ms) /* the clock was set back */
             times->reported_ms = 0;

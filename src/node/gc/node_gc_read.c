@@ -134,11 +134,7 @@ static bool gc_item_fill(struct node *node, struct gc_round *round, struct gc_it
 
 bool node_gc_decode(struct node *node, const struct store_row *row)
 {
-    struct slice body;
-
-    return !node_row_is_quarantined(node, row->key) &&
-           store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
-           crdt_object_decode(body, &node->object_a) == STATUS_OK;
+    return !node_row_is_quarantined(node, row->key) && node_row_decode(row, &node->object_a);
 }
 
 /* Something of the row is on its way to the disk, or was until now. */

@@ -42,7 +42,7 @@ static uint32_t lag_diverged(const struct node *node, uint32_t differing)
  * peers hold are that many times more. */
 static uint64_t lag_split(struct node *node)
 {
-    uint64_t rows = node->siblings;
+    uint64_t rows = node->above->conflict_count(node);
     struct place_owners owners;
 
     place_owners(node->place, 0, &owners);
@@ -96,5 +96,5 @@ void node_lag_gauges(struct node *node, const struct result_cluster *cluster)
     metric_set(metrics, METRIC_PARTITIONS_OK,
                bad < cluster->partitions ? cluster->partitions - bad : 0);
     metric_set(metrics, METRIC_UNCONFIRMED_AGE, cluster->unconfirmed_ms / 1000u);
-    metric_set(metrics, METRIC_SIBLINGS, node->siblings);
+    metric_set(metrics, METRIC_SIBLINGS, node->above->conflict_count(node));
 }

@@ -124,10 +124,8 @@ static uint32_t drop_rows(struct node *node, struct node_handoff *handoff,
     for (; count < event->loaded.count; count++) {
         const struct store_row *row = &event->loaded.rows[count];
         struct hash16 fingerprint;
-        struct slice body;
 
-        if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
-            crdt_object_decode(body, &node->object_a) != STATUS_OK) {
+        if (!node_row_decode(row, &node->object_a)) {
             node_handoff_stick(node, handoff);
             break;
         }

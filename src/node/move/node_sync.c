@@ -51,10 +51,8 @@ void node_leaf_loaded(struct node *node, struct node_read *read, const struct ev
 
     for (uint32_t i = 0; i < event->loaded.count; i++) {
         const struct store_row *row = &event->loaded.rows[i];
-        struct slice body;
 
-        if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
-            crdt_object_decode(body, &node->object_a) != STATUS_OK) {
+        if (!node_row_decode(row, &node->object_a)) {
             node_row_quarantine(node, row->key);
             continue; /* without a place in quarantine: the other side's copy replaces it */
         }

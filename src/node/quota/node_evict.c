@@ -196,7 +196,7 @@ void node_evict_loaded(struct node *node, uint64_t read_id, uint32_t at, const s
         return;
     }
     if (event->loaded.count == 0 || store_key_split(row->key, &prefix, &ns, &name) != STATUS_OK ||
-        !node_evict_decode(row, object)) {
+        !node_row_decode(row, object)) {
         evict_release(node, evictor, &evictor->victims[at], true);
         return;
     }

@@ -106,8 +106,6 @@ void node_evict_index_remove(struct evict_index *index, struct evict_entry *entr
 /* Returns the id of the key that a row belongs to: its row prefix, followed by more hash bits. */
 uint64_t node_evict_id(uint64_t prefix, struct slice row_name);
 uint32_t node_evict_partition(const struct node *node, uint64_t id);
-/* Decodes a stored row. False: it is damaged. */
-bool node_evict_decode(const struct store_row *row, struct crdt_object *object);
 /* Changes an entry. It is removed if it has neither a root nor bytes. */
 void node_evict_update(const struct node *node, struct evictor *evictor, struct evict_entry *entry,
                        enum evict_state state, uint64_t bytes);

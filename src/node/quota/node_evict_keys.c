@@ -23,14 +23,6 @@ uint32_t node_evict_partition(const struct node *node, uint64_t id)
     return place_partition(node->place, id & EVICT_PREFIX_MASK);
 }
 
-bool node_evict_decode(const struct store_row *row, struct crdt_object *object)
-{
-    struct slice body;
-
-    return store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
-           crdt_object_decode(body, object) == STATUS_OK;
-}
-
 void node_evict_update(const struct node *node, struct evictor *evictor, struct evict_entry *entry,
                        enum evict_state state, uint64_t bytes)
 {

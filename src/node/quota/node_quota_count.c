@@ -189,7 +189,7 @@ static size_t count_for_eviction(struct node *node, struct node_quota *quota,
 {
     struct crdt_object *object = &node->object_a;
     struct quota_row row = {.key = stored->key, .partition = node->quotas->partition};
-    bool is_valid = node_evict_decode(stored, object);
+    bool is_valid = node_row_decode(stored, object);
 
     row.after = count_bytes(quota, row.key, row.key.size + stored->value.size,
                             is_valid && crdt_object_is_dead(object, 0));

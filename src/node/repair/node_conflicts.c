@@ -3,11 +3,27 @@
  * commit makes a conflict and when the counter or the scrubber comes by one. After a start from
  * kept sums the scrubber has to find them again: until it was round there are more than have names.
  *
- * Counts go by heads, which do not tell equal values from different ones. Equal ones, written at
- * once, are one value to clients: a key with them is left out here, where its row is at hand. */
+ * That count includes siblings that clients never see: equal ones, expired ones, and those that
+ * lose under `conflict=lww`. The remembered keys are corrected for them. */
 #include "node_repair_impl.h"
 
-void node_conflicts_note(struct node *node, struct slice row_key, bool is_split)
+/* Returns the time from which the row has fewer than two different values that have not expired. */
+static uint64_t conflicts_until_ms(struct slice row_key, struct slice record)
+{
+    SCRATCH struct crdt_object object;
+    uint64_t ms = 1;
+
+    if (!node_row_decode(&(struct store_row){.key = row_key, .value = record}, &object))
+        return UINT64_MAX;
+    for (; ms != UINT64_MAX; ms = crdt_object_next_expiry(&object, ms)) {
+        (void)crdt_object_expire(&object, ms);
+        if (crdt_object_live_count(&object) < 2)
+            break;
+    }
+    return ms;
+}
+
+void node_conflicts_note(struct node *node, struct slice row_key, struct slice record)
 {
     struct node_conflicts *conflicts = node->conflicts;
     uint32_t at = 0;
@@ -15,36 +31,39 @@ void node_conflicts_note(struct node *node, struct slice row_key, bool is_split)
     ensure(conflicts->count <= CONFLICTS_MAX);
     while (at < conflicts->count && !slice_equal(blob_slice(conflicts->items[at].row), row_key))
         at++;
-    if (!is_split && at < conflicts->count) {
+    if (record.size > 0 && at == conflicts->count && at < CONFLICTS_MAX) {
+        conflicts->items[at] =
+            (struct node_conflict){.row = blob_copy(row_key), .since_ms = node->wall_ms};
+        conflicts->count += conflicts->items[at].row != NULL;
+    }
+    if (at == conflicts->count)
+        return;
+    if (record.size > 0) {
+        conflicts->items[at].until_ms = conflicts_until_ms(row_key, record);
+    } else {
         blob_drop(&conflicts->items[at].row);
         conflicts->items[at] = conflicts->items[--conflicts->count];
-    } else if (at < conflicts->count) {
-        conflicts->items[at].known_until_ms = 0;
-    } else if (is_split && at < CONFLICTS_MAX) {
-        struct blob *row = blob_copy(row_key);
-
-        if (row)
-            conflicts->items[conflicts->count++] =
-                (struct node_conflict){.row = row, .since_ms = node->wall_ms};
     }
 }
 
-/* Returns whether clients see at most one value. The row is read once after each write or expiry.
- * It counts as a conflict while it is not in memory. */
-static bool conflicts_are_same(struct node *node, struct node_conflict *item)
+/* Returns whether clients see several values, and if so, which key has them. */
+static bool conflicts_is_visible(const struct node *node, const struct node_conflict *item,
+                                 struct result_key *key, uint64_t *prefix)
 {
-    struct crdt_object *object = &node->object_a;
-    struct slice bytes;
+    *key = (struct result_key){.since_ms = item->since_ms};
+    return node->wall_ms < item->until_ms &&
+           store_key_split(blob_slice(item->row), prefix, &key->ns, &key->key) == STATUS_OK &&
+           !node_space_is_lww(node, key->ns, key->key);
+}
 
-    if (node->wall_ms < item->known_until_ms)
-        return item->is_same;
-    if (node_row_get(node, blob_slice(item->row), false, &bytes) != STATUS_OK ||
-        crdt_object_decode(bytes, object) != STATUS_OK)
-        return false;
-    item->known_until_ms = crdt_object_next_expiry(object, node->wall_ms);
-    (void)crdt_object_expire(object, node->wall_ms);
-    item->is_same = crdt_object_live_count(object) < 2;
-    return item->is_same;
+uint64_t node_conflicts_count(const struct node *node)
+{
+    uint64_t count = node->siblings, prefix;
+    struct result_key key;
+
+    for (uint32_t i = 0; i < node->conflicts->count && count > 0; i++)
+        count -= !conflicts_is_visible(node, &node->conflicts->items[i], &key, &prefix);
+    return count;
 }
 
 void node_conflicts_show(struct node *node, struct result *result)
@@ -55,21 +74,13 @@ void node_conflicts_show(struct node *node, struct result *result)
     uint64_t prefix;
 
     result->found.items = found;
-    result->found.total = node->siblings;
+    result->found.total = node_conflicts_count(node);
     for (uint32_t i = 0; node->place && i < conflicts->count; i++) {
-        struct result_key *key = &found[result->found.count];
-
-        *key = (struct result_key){.since_ms = conflicts->items[i].since_ms};
-        if (store_key_split(blob_slice(conflicts->items[i].row), &prefix, &key->ns, &key->key) !=
-            STATUS_OK)
+        if (!conflicts_is_visible(node, &conflicts->items[i], &found[result->found.count], &prefix))
             continue;
         place_owners(node->place, place_partition(node->place, prefix), &owners);
         if (place_owners_find(&owners, node->self) < 0)
             continue;
-        if (conflicts_are_same(node, &conflicts->items[i])) {
-            result->found.total -= result->found.total > 0;
-            continue;
-        }
         effects_hold_blob(node->fx, blob_take(conflicts->items[i].row));
         result->found.count++;
     }

@@ -7,10 +7,9 @@
 
 struct node_conflicts {
     struct node_conflict {
-        struct blob *row;        /* owned: the key of its row */
-        uint64_t since_ms;       /* wall clock: when it was seen to have them */
-        uint64_t known_until_ms; /* `is_same` is valid until this wall time */
-        bool is_same;            /* clients see at most one value */
+        struct blob *row;  /* owned: the key of its row */
+        uint64_t since_ms; /* wall clock: when it was seen to have them */
+        uint64_t until_ms; /* wall clock: from then on, clients see at most one value */
     } items[CONFLICTS_MAX];
     uint32_t count;
 };

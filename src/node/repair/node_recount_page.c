@@ -101,20 +101,18 @@ static void recount_row(struct node *node, const struct store_row *row)
 {
     struct crdt_object *object = &node->object_a;
     size_t bytes = row->key.size + row->value.size;
-    struct slice body;
     bool is_dead;
 
     node->recount->bytes += bytes;
     if (recount_noted(node->recount, row->key))
         return;
-    if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
-        crdt_object_decode(body, object) != STATUS_OK) {
+    if (!node_row_decode(row, object)) {
         node_row_quarantine(node, row->key);
         return;
     }
 
     if (node_object_is_split(object))
-        node_conflicts_note(node, row->key, true);
+        node_conflicts_note(node, row->key, row->value);
     is_dead = crdt_object_is_dead(object, 0);
     recount_add(node, row->key,
                 &(struct node_counted){.fingerprint = crdt_object_fingerprint(

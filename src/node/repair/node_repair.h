@@ -10,8 +10,11 @@
 
 /* --- node_conflicts.c */
 
-/* node_conflicts_note learns whether clients see several values of a row's key. */
-void node_conflicts_note(struct node *node, struct slice row_key, bool is_split);
+/* node_conflicts_note takes the stored record of a row that has several values, or SLICE_NONE if
+ * the row no longer has them. */
+void node_conflicts_note(struct node *node, struct slice row_key, struct slice record);
+/* node_conflicts_count returns how many keys of this peer show several values to clients. */
+uint64_t node_conflicts_count(const struct node *node);
 /* node_conflicts_show names those whose keys this peer owns. */
 void node_conflicts_show(struct node *node, struct result *result);
 

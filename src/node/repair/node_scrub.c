@@ -92,13 +92,10 @@ void node_scrub_tick(struct node *node)
 
 static void scrub_object(struct node *node, const struct store_row *row)
 {
-    struct slice body;
-
-    if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
-        crdt_object_decode(body, &node->object_a) != STATUS_OK)
+    if (!node_row_decode(row, &node->object_a))
         node_row_quarantine(node, row->key);
     else if (node_object_is_split(&node->object_a))
-        node_conflicts_note(node, row->key, true);
+        node_conflicts_note(node, row->key, row->value);
     else
         node->above->chunk_seen(node, row->key, &node->object_a);
 }

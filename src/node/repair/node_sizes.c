@@ -127,7 +127,7 @@ void node_sizes_collected(struct node *node, struct slice row_key, uint32_t part
     const struct node_row_size before = {bytes, gone}, none = {0};
 
     node_sizes_expired(node, row_key, before, none);
-    node_conflicts_note(node, row_key, false);
+    node_conflicts_note(node, row_key, SLICE_NONE);
     if (!node_sizes_lack(node, partition))
         node_sizes_row(node, row_key, before, none);
 }

@@ -2,8 +2,9 @@
 #include "net.h"
 #include "room.h"
 
-/* Two values of which neither knew of the other. */
-static void split_into(struct net *net, const char *key, const char *one, const char *other)
+/* Writes two concurrent values. Only the second has the TTL. */
+static void split_with_ttl(struct net *net, const char *key, const char *one, const char *other,
+                           uint64_t ttl_ms)
 {
     struct op write = net_op(OP_PUT, key, one);
     char context[CONTEXT_SIZE_MAX];
@@ -15,7 +16,13 @@ static void split_into(struct net *net, const char *key, const char *one, const 
     write.kv.context = slice_of(context, size);
     assert_int_equal(net_do(net, 0, &write)->status, STATUS_OK);
     write.kv.body = slice_text(other);
+    write.kv.ttl_ms = ttl_ms;
     assert_int_equal(net_do(net, 0, &write)->status, STATUS_OK);
+}
+
+static void split_into(struct net *net, const char *key, const char *one, const char *other)
+{
+    split_with_ttl(net, key, one, other, 0);
 }
 
 static void split(struct net *net, const char *key)
@@ -81,13 +88,36 @@ TEST(test_equal_values_are_no_conflict)
 
     split_into(net, "same", "b", "b");
     split(net, "two");
-    for (unsigned i = 0; i < 2; i++) { /* read, then known */
-        assert_int_equal(shown(net).found.total, 1);
-        assert_int_equal(shown(net).found.count, 1);
-        assert_true(slice_equal(shown(net).found.items[0].key, slice_text("two")));
-    }
+    assert_int_equal(shown(net).found.total, 1);
+    assert_int_equal(shown(net).found.count, 1);
+    assert_true(slice_equal(shown(net).found.items[0].key, slice_text("two")));
     split_into(net, "same", "b", "c");
     assert_int_equal(shown(net).found.count, 2);
+    finish(net);
+}
+
+static uint64_t cluster_count(struct net *net)
+{
+    net_run(net, 10000); /* the peers report their counts in ACKs */
+    return net_do(net, 1, &(struct op){.kind = OP_CLUSTER})->cluster.siblings;
+}
+
+TEST(test_the_cluster_counts_only_siblings_that_clients_see)
+{
+    struct net *net = net_formed(3, 3);
+    struct op lww = {.kind = OP_SPACE_PUT,
+                     .ns = slice_text("n"),
+                     .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW}};
+
+    split_into(net, "same", "b", "b");
+    split(net, "two");
+    split_with_ttl(net, "expires", "b", "c", 15000);
+    assert_int_equal(cluster_count(net), 2);
+    net_run(net, 5000);
+    assert_int_equal(cluster_count(net), 1);
+    assert_int_equal(net_do(net, 0, &lww)->status, STATUS_OK);
+    assert_int_equal(cluster_count(net), 0);
+    assert_int_equal(shown(net).found.count, 0);
     finish(net);
 }
 
