@@ -99,7 +99,12 @@ bool cli_size(const char *text, unsigned long *bytes)
 
 bool cli_duration_ms(const char *text, long *ms)
 {
-    return cli_long_duration_ms(text, ms) && *ms <= (long)DURATION_MAX_MS;
+    long parsed;
+
+    if (!cli_long_duration_ms(text, &parsed) || parsed > (long)DURATION_MAX_MS)
+        return false;
+    *ms = parsed;
+    return true;
 }
 
 bool cli_long_duration_ms(const char *text, long *ms)

@@ -20,8 +20,8 @@ static void conflicts_add(json_t *keys, json_t *one)
 static bool conflicts_add_remembered(const struct cli *cli, json_t *keys, json_t *peers)
 {
     json_t *cluster = cli_ask_peer(cli, "", "/v1/cluster"), *peer;
-    bool is_all = json_integer_value(
-                      json_object_get(json_object_get(cluster, "partitions"), "unavailable")) == 0;
+    bool is_all = cluster && json_integer_value(json_object_get(
+                                 json_object_get(cluster, "partitions"), "unavailable")) == 0;
     const char *name;
 
     json_decref(cluster);
