@@ -1,5 +1,6 @@
 """The Python client, with the peers that the arguments name."""
 import contextlib
+import copy
 import http.client
 import http.server
 import json
@@ -109,12 +110,15 @@ class ClientTest(unittest.TestCase):
     def test_a_retry_does_not_undo_another_write_to_a_strong_key(self) -> None:
         store, key = Store("strong", PEERS), "python/twice"
 
-        def meanwhile() -> None:
-            Store._next_peer(store)
-            Store("strong", PEERS).put(key, "theirs")
+        def send(*request: object) -> object:
+            try:
+                return Store._send(store, *request)
+            except ConnectionResetError:
+                Store("strong", PEERS).put(key, "theirs")
+                raise
 
         for call in (lambda: store.put(key, "mine"), lambda: store.delete(key)):
-            with spoiled("lost"), mock.patch.object(store, "_next_peer", meanwhile):
+            with spoiled("lost"), mock.patch.object(store, "_send", send):
                 call()
             self.assertEqual(store.get(key), b"theirs")
 
@@ -204,6 +208,28 @@ class ClientTest(unittest.TestCase):
         self.assertEqual((caught.exception.status, caught.exception.kind), (413, "too-large"))
         self.assertLess(time.monotonic() - begun, 5)
 
+    def test_threads_share_a_store(self) -> None:
+        def work(store: Store, key: str) -> None:
+            for number in range(20):
+                store.put(key, f"{key} {number}")
+                self.assertEqual(store.get(key), f"{key} {number}".encode())
+
+        for store in self.store, self.store.session():
+            with ThreadPoolExecutor(6) as pool:
+                list(pool.map(work, [store] * 6, [f"thread-{number}" for number in range(6)]))
+
+    def test_a_forked_process_opens_its_own_connection(self) -> None:
+        self.store.put("forked", "v")
+        port = self.store._pool.idle[-1][1].sock.getsockname()
+        if (child := os.fork()) == 0:
+            try:
+                self.store.get("forked")
+                os._exit(self.store._pool.idle[-1][1].sock.getsockname() == port)
+            finally:
+                os._exit(2)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        self.assertEqual(copy.deepcopy(self.store).get("forked"), b"v")
+
     def test_a_session_goes_on_elsewhere(self) -> None:
         first = Store("python", PEERS[:1]).session()
         first.put("mine", "1")
@@ -230,8 +256,7 @@ class ClientTest(unittest.TestCase):
         with mock.patch("random.randrange", return_value=1):
             store = Store("python", PEERS, patience=30)
         store.put("late", "first")
-        assert store._connection
-        abandoned = socket.socket(fileno=os.dup(store._connection.sock.fileno()))
+        abandoned = socket.socket(fileno=os.dup(store._pool.idle[0][1].sock.fileno()))
         os.kill(hung, signal.SIGSTOP)
         try:
             store.put("late", "old")
@@ -264,8 +289,7 @@ class ClientTest(unittest.TestCase):
 
     def test_an_idle_connection_that_the_peer_closed_is_not_used(self) -> None:
         self.store.put("idle", "1")
-        assert self.store._connection
-        self.store._connection.sock.shutdown(socket.SHUT_RDWR)
+        self.store._pool.idle[-1][1].sock.shutdown(socket.SHUT_RDWR)
         with mock.patch("time.sleep", side_effect=AssertionError("the write was retried")):
             self.store.put("idle", "2")
 

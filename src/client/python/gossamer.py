@@ -10,11 +10,12 @@
     shop.sql("SELECT count(*) FROM shop").rows              # [(3,)]
 
 A Store sends each request to one peer. If that peer is unreachable or overloaded, it retries at the
-next one for up to `patience` seconds. Use each Store from only one thread at a time.
+next one for up to `patience` seconds. Threads and forked processes can share a Store.
 """
 from __future__ import annotations
 
 import base64
+import contextlib
 import copy
 import email.utils
 import http.client
@@ -24,6 +25,7 @@ import random
 import selectors
 import socket
 import ssl
+import threading
 import time
 import urllib.parse
 import uuid
@@ -99,6 +101,28 @@ class Result(dict[str, list[Cell]]):
             self[unique] = [row[index] for row in rows]
 
 
+class _Pool:
+    """The idle connections of a Store. A connection serves one request at a time, and returns here
+    only with its response read, so a caller never receives the response of another."""
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        self.idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the number of the peer
+        self.session_lock = threading.Lock()
+
+    def __reduce__(self) -> tuple[type[_Pool], tuple[()]]:
+        return _Pool, ()
+
+    def take(self, at: int) -> http.client.HTTPConnection | None:
+        with contextlib.suppress(IndexError):
+            while True:
+                peer, connection = self.idle.pop()
+                if peer == at and connection.sock and not _is_closed(connection.sock):
+                    return connection
+                connection.close()
+        return None
+
+
 class Store:
     """A client for the keys of one namespace."""
 
@@ -127,14 +151,14 @@ class Store:
         self._token = (token or "").strip()
         if not self._token.isprintable():  # http.client would put the secret in its error message
             raise ValueError("the token must be a single line")
-        self._connection: http.client.HTTPConnection | None = None
         self._ahead = 0.0  # seconds by which the peers' clock is ahead of ours
+        self._pool = _Pool()
 
     def session(self, seen: str = "new") -> Store:
         """Returns a client with read-your-writes and monotonic reads across all peers. To continue
         the session in another program, pass that client's `seen` to session() there."""
         other = copy.copy(self)
-        other.seen, other._connection = seen, None
+        other.seen, other._pool = seen, _Pool()
         return other
 
     # --- keys
@@ -288,13 +312,6 @@ class Store:
                     warnings.warn(text, QueryWarning, stacklevel=3)
                 return Result(summary["columns"], rows, summary["warnings"])
 
-    def _next_peer(self) -> None:
-        """Closes the connection, so that the next request goes to another peer."""
-        if self._connection:
-            self._connection.close()
-        self._connection = None
-        self._at += 1
-
     def _query_retry(self) -> Callable[[Error], bool]:
         """Returns a function that decides whether to retry a query, and selects the next peer.
         `patience` counts from the first failure, because one attempt may take longer than that."""
@@ -308,7 +325,7 @@ class Store:
             is_final = (error.status and error.status not in AGAIN) or untrusted == len(self._peers)
             if is_final or time.monotonic() + pause > end:
                 return False
-            self._next_peer()
+            self._at += 1
             tries += 1
             if tries % len(self._peers) == 0:
                 pause = _rest(pause)
@@ -322,7 +339,7 @@ class Store:
         request = json.dumps(body, allow_nan=False, default=_parameter).encode()
         fields = {"Content-Type": "application/json", "Accept": "application/x-ndjson"}
         peer = self._peers[self._at % len(self._peers)].geturl()
-        connection = self._connect(ASK_S)  # a running query reports progress twice a second
+        connection = self._connect(self._at, ASK_S)  # a running query reports progress twice a second
         try:
             connection.request("POST", path, request, self._fields(fields))
             answer = connection.getresponse()
@@ -391,7 +408,7 @@ class Store:
         """Reads one stream until it ends or is quiet for too long."""
         path = self._path(room="watch", prefix=prefix, since=since, values="true")
         event = cursor = ""
-        connection = self._connect(QUIET_S)
+        connection = self._connect(self._at, QUIET_S)
         try:
             connection.request("GET", path, headers=self._fields({"Accept": "text/event-stream"}))
             answer = connection.getresponse()
@@ -413,8 +430,8 @@ class Store:
         self._at += 1
         time.sleep(PAUSE_S)
 
-    def _connect(self, seconds: float) -> http.client.HTTPConnection:
-        peer = self._peers[self._at % len(self._peers)]
+    def _connect(self, at: int, seconds: float) -> http.client.HTTPConnection:
+        peer = self._peers[at % len(self._peers)]
         place = (peer.hostname or "127.0.0.1", peer.port or 7480)
         if peer.scheme == "https":
             return http.client.HTTPSConnection(*place, timeout=seconds, context=self._tls)
@@ -432,28 +449,38 @@ class Store:
                fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
         return self._ask(method, path, _bytes(value), fields or {}, none)
 
-    def _send(self, method: str, path: str, body: bytes | None,
-              fields: dict[str, str]) -> http.client.HTTPResponse:
+    def _send(self, at: int, method: str, path: str, body: bytes | None,
+              fields: dict[str, str]) -> Answer:
         """Makes one attempt. A write gets a deadline, so that it cannot undo a later one."""
         extra = _extra_seconds(body)
         if method != "GET":
             deadline = time.time() + self._ahead + LATE_S + extra
             fields["Gossamer-Deadline"] = str(int(deadline * 1000))
-        self._connection = self._connection or self._connect(ASK_S)
-        if self._connection.sock and _is_closed(self._connection.sock):
-            self._connection.close()  # the request opens it again
-        self._connection.timeout = ASK_S + extra
-        if self._connection.sock:
-            self._connection.sock.settimeout(ASK_S + extra)
-        self._connection.request(method, path, body, fields)
-        answer = self._connection.getresponse()
-        date = email.utils.parsedate_tz(answer.headers.get("Date", ""))
-        if date and answer.status < 500:  # a peer that is cut off may have a wrong clock
-            self._ahead = email.utils.mktime_tz(date) - time.time()
-        return answer
+        connection = self._pool.take(at) or self._connect(at, ASK_S + extra)
+        try:
+            if connection.sock:
+                connection.sock.settimeout(ASK_S + extra)
+            connection.request(method, path, body, fields)
+            answer = connection.getresponse()
+            date = email.utils.parsedate_tz(answer.headers.get("Date", ""))
+            if date and answer.status < 500:  # a peer that is cut off may have a wrong clock
+                self._ahead = email.utils.mktime_tz(date) - time.time()
+            content = answer.read()
+        except BaseException:
+            connection.close()
+            raise
+        self._pool.idle.append((at, connection))
+        return answer.status, answer.headers, content
 
     def _ask(self, method: str, path: str, body: bytes | None = None,
              fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
+        if self._pool.pid != os.getpid():  # the parent process still uses those connections
+            self._pool = _Pool()
+        with self._pool.session_lock if self.seen else contextlib.nullcontext():
+            return self._ask_peers(method, path, body, fields or {}, none)
+
+    def _ask_peers(self, method: str, path: str, body: bytes | None, fields: dict[str, str],
+                   none: Sequence[int]) -> Answer:
         """Tries the peers in turn. The statuses in `none` are returned instead of raised.
 
         A write whose connection broke may still be on its way. Unless an idempotency key covers it,
@@ -461,21 +488,20 @@ class Store:
         """
         end, pause, tries, before = time.monotonic() + self.patience, PAUSE_S, 0, ""
         untrusted = 0  # consecutive certificate errors; waiting does not fix those
-        may_repeat = method != "GET" and "Idempotency-Key" not in (fields or {})
+        may_repeat = method != "GET" and "Idempotency-Key" not in fields
         abandoned_until = 0.0
         while True:
             status, said, is_sent, is_untrusted = 0, b"", True, False
-            expiry = time.monotonic() + ASK_S + _extra_seconds(body)
+            at, expiry = self._at, time.monotonic() + ASK_S + _extra_seconds(body)
             try:
-                answer = self._send(method, path, body, self._fields(fields or {}))
-                status, said = answer.status, answer.read()
-                self.seen = answer.headers.get("Gossamer-Session") or self.seen
+                status, headers, said = self._send(at, method, path, body, self._fields(fields))
+                self.seen = headers.get("Gossamer-Session") or self.seen
                 if status < 300 or (status in none and (status != 404 or MISSING in said)):
-                    if abandoned_until and "Gossamer-Revision" not in answer.headers:
+                    if abandoned_until and "Gossamer-Revision" not in headers:
                         time.sleep(max(0, abandoned_until - time.monotonic()))
-                    return status, answer.headers, said
+                    return status, headers, said
             except (http.client.HTTPException, OSError) as error:
-                peer = self._peers[self._at % len(self._peers)]
+                peer = self._peers[at % len(self._peers)]
                 said = f"{peer.geturl()}: {error or type(error).__name__}".encode()
                 is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
                 is_sent = not is_untrusted and not isinstance(error, ConnectionRefusedError)
@@ -487,7 +513,7 @@ class Store:
                 raise failure
             if is_sent and failure.outcome != "not-stored":
                 before = failure.outcome
-            self._next_peer()
+            self._at = at + 1
             tries += 1
             if tries % len(self._peers) == 0:
                 pause = _rest(pause)
