@@ -91,6 +91,11 @@ start_time() {
     [[ ${words[0]} != Z ]] || return 1 # a zombie runs no more
     printf '%s' "${words[19]}"
 }
+# has_exited PID: whether all threads have exited. Until then, a zombie still holds its file locks.
+has_exited() {
+    local threads=("/proc/$1/task"/*)
+    ((${#threads[@]} <= 1)) && ! start_time "$1" >/dev/null
+}
 # is_of PID DIR: whether the process keeps its data in DIR. A copy of a checkout has the pid files of
 # the original; a checkout that was moved has processes whose directory is gone by that name.
 is_of() {
@@ -279,7 +284,7 @@ stop_peer() {
     done
     if is_up "$1"; then
         kill -KILL "$pid" 2>/dev/null || true
-        while is_up "$1"; do sleep 0.05; done
+        until has_exited "$pid"; do sleep 0.05; done
     fi
     forget_process "$(peer_dir "$1")/pid"
 }
