@@ -40,6 +40,8 @@ static void write_finish(struct node *node, struct node_write *write, const stru
         node->promised_synced = done.promised;
     if (status == STATUS_OK && done.places > node->places_synced)
         node->places_synced = done.places;
+    if (status == STATUS_OK && done.spaces > node->spaces_synced)
+        node->spaces_synced = done.spaces;
     node_sequence_stored(node, done.ticket, status);
     if (!done.is_object)
         node_policies_stored(node, done.ticket, status);

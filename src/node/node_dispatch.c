@@ -27,8 +27,18 @@ static bool op_is_local_batch(const struct op *op)
     return op_is_update(op, UPDATE_TXN) && op->kv.txn.is_local;
 }
 
+static bool op_is_transaction(const struct op *op)
+{
+    return op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row && !op->kv.txn.is_local &&
+           op->kv.txn.script == SCRIPT_NONE;
+}
+
 static void op_begin(struct node *node, struct node_task *task)
 {
+    if (op_is_transaction(&task->op)) { /* it has waited for the time */
+        node_txn_begin(node, task);
+        return;
+    }
     if (!node_request_prepare(node, task))
         return;
     if (node_past_handles(&task->op))

@@ -322,21 +322,30 @@ bool node_space_asks_all(struct node *node, const struct op *op)
             space_needs_listing(node, op));
 }
 
+/* Returns INCOMPLETE until a quorum has synced the history policy, and the settings of a patch. */
+static enum status space_confirm(struct node *node, const struct op *op)
+{
+    if (!node_policy_confirm(node, op->ns))
+        return STATUS_INCOMPLETE;
+    return op->lock && op->space.is_patch ? node_nslock_save(node, op->lock) : STATUS_OK;
+}
+
 /* The end of a change that had to look first. */
 static void space_end(struct node *node, struct node_task *task, enum status stored)
 {
     enum status status = space_saved(node, &task->op, stored);
-    struct node_outcome outcome = {.status = status};
+    struct node_outcome outcome;
     bool is_stored =
         task->op.kind == OP_SPACE_PUT && status == STATUS_OK && !task->op.space.is_dry_run;
 
-    if (is_stored && !node_policy_confirm(node, task->op.ns)) {
+    if (is_stored && (status = space_confirm(node, &task->op)) == STATUS_INCOMPLETE) {
         task->list.awaits_history = true;
         node_task_pause_for(node, task, HISTORY_POLL_US);
         return;
     }
-    if (task->op.kind == OP_SPACE_PUT && (is_stored || status == STATUS_MISMATCH) &&
-        !task->is_cancelled) {
+    outcome = (struct node_outcome){.status = status};
+    if (task->op.kind == OP_SPACE_PUT &&
+        ((is_stored && status == STATUS_OK) || status == STATUS_MISMATCH) && !task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
         result->is_created = task->coord.is_created;

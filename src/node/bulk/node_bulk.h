@@ -80,6 +80,10 @@ bool node_nslock_is_held(struct node *node, uint64_t id);
 /* Sends new settings to the other members of a held lock. False: there are none. The frame's
  * `request` has the number of the member's lease. */
 bool node_nslock_propose(struct node *node, uint64_t id, const struct message *message);
+/* Makes the members of a held lock sync this peer's settings of the namespace. OK: a quorum has.
+ * INCOMPLETE: call again later. NO_SPACE: too many disks are full. UNREACHABLE: the lock is lost.
+ */
+enum status node_nslock_save(struct node *node, uint64_t id);
 /* Returns whether this peer has the lease with this number, and it is not about to expire. */
 bool node_nslock_has_lease(const struct node *node, uint64_t number);
 /* Handles an OP_NSLOCK, an OP_LIST that asks for a snapshot, or an OP_ERASE under a lock. For a

@@ -32,6 +32,9 @@ enum nslock_mode {
     NSLOCK_FLUSH,     /* The same, but start the requests whose keys are clean. */
 };
 
+/* Whether a peer has synced the settings that it knows. The numbers are on the wire. */
+enum nslock_saved { NSLOCK_UNSAVED, NSLOCK_SAVED, NSLOCK_NO_SPACE };
+
 /* The keys that a lock covers. */
 struct nslock_scope {
     struct slice names; /* of namespaces, separated by spaces */
@@ -47,6 +50,7 @@ struct nslock_peer {
     instant asked_at; /* of the oldest request without a reply; 0: none */
     bool is_member;
     bool is_drained; /* it has no earlier request in flight */
+    enum nslock_saved saved;
 };
 
 enum nslock_phase {
@@ -75,6 +79,7 @@ struct nslock_holder {
     struct nslock_snapshot *snapshot; /* owned; NULL: the lock is exclusive */
     struct nslock_flush *flush;       /* owned; NULL unless the mode is NSLOCK_FLUSH */
     bool is_flushed;
+    bool is_saving; /* polls carry the new settings, and request that they are synced */
 };
 
 struct node_nslocks {

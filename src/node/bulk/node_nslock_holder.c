@@ -116,7 +116,8 @@ static void holder_send(struct node *node, struct nslock_holder *holder)
                                          .poll = holder->poll,
                                          .mode = (uint8_t)holder->mode,
                                          .names = holder->scope.names,
-                                         .prefix = holder->scope.prefix}};
+                                         .prefix = holder->scope.prefix,
+                                         .saves = holder->is_saving}};
 
     holder_add_peer(holder, node->self);
     for (uint32_t i = 0; i < swim_count(node->swim); i++)
@@ -129,6 +130,8 @@ static void holder_send(struct node *node, struct nslock_holder *holder)
     holder->polled_at = node->now;
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
         peer->asked_at = peer->asked_at ? peer->asked_at : node->now;
+        if (holder->is_saving && peer->id8 != node->self)
+            node_space_send(node, peer->id8, holder->scope.names);
         if (peer->id8 == node->self)
             node_nslock_message(node, node->self, &message);
         else
@@ -187,7 +190,35 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
     peer->logged = reply->offset + reply->keys.size;
     peer->poll = reply->poll;
     peer->is_drained = reply->is_drained;
+    peer->saved = (enum nslock_saved)reply->saved;
     peer->asked_at = 0;
+}
+
+enum status node_nslock_save(struct node *node, uint64_t id)
+{
+    struct nslock_holder *holder = node_nslock_find(node, id);
+    bool is_pending = false;
+    unsigned count = 0;
+    uint64_t *saved;
+
+    if (!holder)
+        return STATUS_UNREACHABLE;
+    saved = effects_alloc(node->fx, sizeof(*saved) * holder->peer_count);
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
+        is_pending |= peer->is_member && peer->saved == NSLOCK_UNSAVED;
+        if (peer->saved == NSLOCK_SAVED)
+            saved[count++] = peer->id8;
+    }
+    if (node_list_covers(node, node_class(node, holder->scope.names), CONSISTENCY_QUORUM, saved,
+                         count))
+        return STATUS_OK;
+    if (!is_pending)
+        return STATUS_NO_SPACE;
+    if (!holder->is_saving || node->now >= holder->polled_at + DRAIN_POLL_US) {
+        holder->is_saving = true;
+        node_nslock_poll(node, holder);
+    }
+    return STATUS_INCOMPLETE;
 }
 
 /* Returns whether the members are a quorum of every partition of the scope. */

@@ -482,6 +482,17 @@ static struct nslock_lease *lease_of(struct node *node, const struct message_nsl
     return lease;
 }
 
+/* Starts to sync the settings of the namespaces, unless that is done or in progress. */
+static enum nslock_saved lease_save(struct node *node)
+{
+    if (node->spaces_synced == node->spaces_changed)
+        return NSLOCK_SAVED;
+    if (node->is_out_of_reserve)
+        return NSLOCK_NO_SPACE;
+    node_persist(node);
+    return NSLOCK_UNSAVED;
+}
+
 static void lease_polled(struct node *node, uint64_t holder, const struct message_nslock *poll)
 {
     struct message reply = {.kind = MESSAGE_NSLOCKED};
@@ -516,6 +527,7 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
                                                .lease = lease->number,
                                                .is_drained = lease->mode >= NSLOCK_EXCLUSIVE &&
                                                              lease_is_drained(node, lease),
+                                               .saved = poll->saves ? (uint8_t)lease_save(node) : 0,
                                                .offset = lease->logged,
                                                .keys = slice_of(lease->log.data, lease->log.size)};
     if (holder == node->self)

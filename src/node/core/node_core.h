@@ -501,6 +501,8 @@ enum status node_space_write(struct node *node, struct slice name,
                              const struct space_settings *settings, bool is_deleted);
 /* Sends the records of ours that the brief list lacks or has older. */
 void node_space_tell(struct node *node, uint64_t peer, struct slice brief);
+/* Requests the settings that this peer has missed. They arrive before any reply on the new link. */
+void node_space_linked(struct node *node, const struct node_link *link);
 
 /* --- node_store.c */
 

@@ -168,6 +168,7 @@ void node_persist(struct node *node)
     struct store_row *rows;
     struct node_write *write;
     uint64_t promised = 0, places_changed = node->is_dirty ? node->places_changed : 0;
+    uint64_t spaces_changed = node->is_dirty ? node->spaces_changed : 0;
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
@@ -201,6 +202,7 @@ void node_persist(struct node *node)
     if (write) {
         write->promised = promised;
         write->places = places_changed;
+        write->spaces = spaces_changed;
     } else {
         node->is_dirty = !node->is_read_only; /* again at the next tick */
     }

@@ -131,6 +131,7 @@ static void space_changed(struct node *node, const struct space_record *record)
 {
     ensure(node->spaces && node->place);
     node->has_certs |= slice_equal(space_name(record), slice_text(CERTS_NAMESPACE));
+    node->spaces_changed++;
     node_lists_digest(node);
     node_persist_soon(node);
     node_trace(node, TRACE_NAMESPACE_CHANGED,
@@ -311,6 +312,13 @@ void node_space_tell(struct node *node, uint64_t peer, struct slice brief)
             (void)node_send_plain(node, peer, &message);
         }
     }
+}
+
+void node_space_linked(struct node *node, const struct node_link *link)
+{
+    if (!link->is_bulk && !link->is_join && node->is_joined && node->spaces &&
+        place_spaces_count(node->spaces) > 0 && swim_find(node->swim, link->peer))
+        node_table_brief(node, link->peer, true);
 }
 
 /* What pings say of the ring; 0: it is as the founder made it. */

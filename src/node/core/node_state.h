@@ -88,6 +88,7 @@ struct node_write {
     struct hash16 before, after;
     uint64_t promised;       /* what it says of promises; 0: nothing */
     uint64_t places;         /* node->places_changed, if it stores the whole placement list */
+    uint64_t spaces;         /* node->spaces_changed, if it stores the settings of namespaces */
     uint64_t newest;         /* largest stamp in the object, if somebody watches */
     uint64_t gc_due;         /* wall ms at which the object will need a GC round; 0: never */
     uint64_t gone, had_gone; /* crdt_object_gone of the row, and of the one before */
@@ -164,7 +165,8 @@ struct node {
     struct effects *fx;
     struct node_unproved unproved;
     uint64_t boot_counter, actor, epoch;
-    instant woke; /* after it last stood still; 0: it never did */
+    instant majority_since; /* when a strict majority of the members last became alive */
+    instant woke;           /* after it last stood still; 0: it never did */
     bool is_recovering, is_read_only, is_reopening, is_trailing,
         is_cut;             /* last two: node_trail.c */
     bool is_full;           /* the disk refuses new values (node_full.c) */
@@ -184,6 +186,7 @@ struct node {
      * as the disk knows it (node_strong_absent.c). */
     uint64_t promised_before, promised_synced;
     uint64_t places_changed, places_synced;  /* changes of the placement list: applied, durable */
+    uint64_t spaces_changed, spaces_synced;  /* the same for the settings of namespaces */
     bool awaits_handoff;                     /* of some partition (node_owed.c) */
     struct chunk_deletions *chunk_deletions; /* owned; NULL until it is used */
     struct chunk_cache *chunk_cache;         /* owned; NULL until it is used */

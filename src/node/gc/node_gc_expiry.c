@@ -18,6 +18,15 @@ static bool expiry_is_due(struct node *node, uint32_t partition, bool may_collec
             !may_collect || node_gc_owners(node, partition, owners, &absent) == 0);
 }
 
+/* Returns whether a peer's disk is so full that it cannot even take part in a GC round. */
+static bool expiry_has_stuck_disk(const struct node *node)
+{
+    for (uint32_t i = 0; i < swim_count(node->swim); i++)
+        if (swim_at(node->swim, i)->record->flags & SELF_NO_RESERVE)
+            return true;
+    return false;
+}
+
 /* Reads a page of the current partition, from its start or after a row. */
 static void expiry_read(struct node *node, struct slice after)
 {
@@ -40,7 +49,7 @@ static void expiry_read(struct node *node, struct slice after)
 static void expiry_continue(struct node *node, uint32_t first)
 {
     struct gc_expiry *expiry = &node->gc->expiry;
-    bool may_collect = node_gc_may_start(node);
+    bool may_collect = node_gc_may_start(node) && !expiry_has_stuck_disk(node);
 
     for (expiry->at = first; expiry->at < place_partition_count(node->place); expiry->at++) {
         struct gc_expiry_times *times = &expiry->partitions[expiry->at];

@@ -21,6 +21,7 @@
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
+#define CATCH_UP_US INSTANT_S(5)  /* to reconnect, and receive the policies of other peers */
 #define HORIZON_STEPS 16u         /* in one period of retention; each starts a GC round */
 #define BACKUP_LEASE_MS 120000u
 #define BACKUP_AHEAD_MS 50000u        /* below what a peer's HLC takes from another's */
@@ -471,6 +472,15 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
 
 /* --- time */
 
+/* Returns whether this peer may not have received the latest policies yet, because it has just
+ * started, resumed or rejoined. It would move a horizon by an old period of retention. */
+static bool policy_may_be_stale(const struct node *node)
+{
+    instant since = node->woke > node->majority_since ? node->woke : node->majority_since;
+
+    return node->is_cut || node->now < since + CATCH_UP_US;
+}
+
 /* A minority leaves the policies alone, because its clocks may be wrong. */
 static void policy_tick(struct node *node, struct history_policy *policy)
 {
@@ -485,7 +495,8 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     } else if (!node_policy_is_complete(policy)) {
         if (node->now >= policy->changed_at + TAKE_OVER_US)
             (void)node_policy_confirm(node, policy_name(policy));
-    } else if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step) {
+    } else if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step &&
+               !policy_may_be_stale(node)) {
         policy_publish(
             node, policy,
             &(struct history_policy){.stopped = policy->stopped,

@@ -36,7 +36,7 @@ void node_forget_watch(struct node *node)
     bool is_majority = node->place && node_has_majority(node, forget_is_alive);
 
     if (is_majority && !forget->has_majority) {
-        forget->majority_since = node->now;
+        node->majority_since = node->now;
         node_trail_all(node);
     }
     forget->has_majority = is_majority;
@@ -48,7 +48,7 @@ void node_forget_watch(struct node *node)
 static uint64_t forget_dead_us(struct node *node, uint64_t id8)
 {
     const struct swim_view *view = swim_find(node->swim, id8);
-    instant since = node->forget->majority_since;
+    instant since = node->majority_since;
 
     if (!view || view->rank < RANK_DEAD || !node->forget->has_majority)
         return 0;

@@ -94,7 +94,6 @@ struct node_forget_ask {
 
 /* The forgetting of dead peers. Times are of our own clock. */
 struct node_forget {
-    instant majority_since; /* a strict majority of the list was alive since; has_majority */
     bool has_majority;
     instant acked_at; /* when we last agreed to forget somebody; acked 0: never */
     uint64_t acked, acked_layout;

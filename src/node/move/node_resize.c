@@ -81,8 +81,7 @@ void node_resize_tick(struct node *node)
     /* After a restart or a partition, we must first learn whether we were forgotten ourselves: a
      * new record would override that. */
     if (!own || own->resize.replicas == 0 || !node->forget->has_majority ||
-        node->now <
-            node->forget->majority_since + 2 * profile_numbers(node->config.profile)->differ_us)
+        node->now < node->majority_since + 2 * profile_numbers(node->config.profile)->differ_us)
         return;
     for (uint32_t i = 0; i < place_count(node->place); i++)
         has_gone |= place_at(node->place, i)->state == PLACE_GONE;

@@ -118,11 +118,31 @@ static uint64_t sum_part(const struct node_quota *quota)
     return (int64_t)quota->part > 0 ? quota->part : 0;
 }
 
+/* Returns what all parts of a sum must agree on. A peer that has missed a change of the limit or
+ * policy must get no sum, because it would evict by the old settings. */
+static uint64_t sum_basis(const struct node *node, const struct node_quota *quota)
+{
+    bool evicts = quota->evictor && quota->evictor->is_active;
+
+    return node->quotas->basis + (evicts ? 4 * quota->limit + quota->evictor->policy : 0);
+}
+
+/* Stops eviction until the next sum, at a peer that may have missed a change of the settings. */
+static void sum_discard(struct node_quota *quota)
+{
+    if (!quota->evictor)
+        return;
+    quota->evictor->has_sum = false;
+    free(quota->told);
+    quota->told = NULL;
+}
+
 /* Adopts a new sum, this peer's own or that of another. */
 static void sum_adopt(struct node *node, struct node_quota *quota, const struct message_used *sum)
 {
     quota->used = sum->bytes;
-    if (quota->evictor && sum->basis == node->quotas->basis && quota->is_counted)
+    if (quota->evictor && sum->basis == sum_basis(node, quota) && quota->is_counted &&
+        !node->is_cut)
         node_evict_summed(node, quota, sum);
 }
 
@@ -145,7 +165,7 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
         if (!quota->told || !peer)
             return false;
         told = &quota->told[pool_index(&node->peers, peer)];
-        if (told->basis != node->quotas->basis)
+        if (told->basis != own->basis)
             return false;
         sum.bytes += told->bytes;
         sum.pinned += told->pinned;
@@ -167,6 +187,9 @@ void node_quota_sum(struct node *node)
 
     if (basis != quotas->basis)
         sum_divide(node, basis);
+    if (node->is_cut || node->woke >= quotas->sum_at)
+        for (uint32_t i = 0; i < quotas->count; i++)
+            sum_discard(&quotas->items[i]);
     if (node->now < quotas->sum_at)
         return;
     quotas->sum_at = node->now + SUM_US;
@@ -177,7 +200,7 @@ void node_quota_sum(struct node *node)
                                .used = {.name = quota->name,
                                         .kind = sum_is_known(node, quota) ? USED_PART : USED_ASK,
                                         .bytes = sum_part(quota),
-                                        .basis = basis}};
+                                        .basis = sum_basis(node, quota)}};
 
         if (quota->evictor)
             node_evict_report(node, quota->evictor, &used.used);
@@ -230,7 +253,7 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
         sum.used.bytes = quota->evictor->summed;
         sum.used.pinned = quota->evictor->pinned_total;
         sum.used.idle = node_evict_longest_idle(node, quota->evictor);
-        sum.used.basis = node->quotas->basis;
+        sum.used.basis = sum_basis(node, quota);
     }
     (void)node_send_plain(node, peer, &sum);
 }

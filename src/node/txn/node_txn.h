@@ -25,7 +25,7 @@
 
 /* --- node_txn_coordinator.c */
 
-/* Starts the transaction that a client has requested. */
+/* Starts the transaction that a client has requested, or pauses it until the time is known. */
 void node_txn_begin(struct node *node, struct node_task *task);
 /* Handles the timeout of a task that belongs to a transaction or a script. */
 void node_txn_expired(struct node *node, struct node_task *task);

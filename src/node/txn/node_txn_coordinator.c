@@ -84,7 +84,11 @@ void node_txn_begin(struct node *node, struct node_task *task)
     enum status error = STATUS_OVERLOAD;
     struct node_txn *txn = NULL;
 
-    if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
+    if (node_clock_holds(node, task))
+        return;
+    if (node_clock_is_pending(node))
+        error = STATUS_UNREACHABLE; /* all replicas would judge expiry by this peer's time */
+    else if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
         error = STATUS_TOO_LARGE;
     else if (keys > TXN_PARTS_MAX && !task->op.is_brief) /* only Redis scripts may have more */
         error = STATUS_BAD;

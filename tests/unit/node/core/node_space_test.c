@@ -72,6 +72,26 @@ TEST(test_cut_sides_agree_on_the_newest)
     net_delete(net);
 }
 
+TEST(test_a_peer_has_the_missed_settings_when_its_first_request_succeeds)
+{
+    for (unsigned cut_s = 5; cut_s < 11; cut_s++) {
+        struct net *net = net_formed(3, 3);
+
+        assert_int_equal(space_set(net, 0, "n", brief)->status, STATUS_OK);
+        net_run(net, 100);
+        net->cut[2][0] = net->cut[2][1] = net->cut[0][2] = net->cut[1][2] = true;
+        net_run(net, 1000 * cut_s);
+        assert_int_equal(space_set(net, 0, "n", lww)->status, STATUS_OK);
+        memset(net->cut, 0, sizeof(net->cut));
+        for (unsigned ms = 0; net_value(net, 2, "k")->status != STATUS_MISSING; ms++) {
+            assert_true(ms < 30000);
+            net_run(net, 1);
+        }
+        assert_int_equal(holds(net, 2, "n").conflict, CONFLICT_LWW);
+        net_delete(net);
+    }
+}
+
 /* Of several peers that make a new namespace strong at the same moment, one succeeds. */
 TEST(test_settings_for_a_namespace_that_has_none)
 {
@@ -235,6 +255,39 @@ TEST(test_a_change_that_cannot_be_saved_is_reported)
     assert_int_equal(holds(net, 0, "n").ttl_ms, brief.ttl_ms);
     assert_int_equal(space_set(net, 0, "n", strong)->status, STATUS_NO_SPACE);
     net_delete(net);
+}
+
+TEST(test_Q8_a_patch_is_acknowledged_when_a_quorum_has_synced_it)
+{
+    for (unsigned moves = 0; moves < 2; moves++) {
+        struct op patch = space_patch("n", moves ? strong : lww);
+        struct net *net = net_formed(3, 3);
+
+        for (unsigned i = 1; i < 3; i++)
+            net->peers[i].sync_ms = 200;
+        assert_int_equal(net_do(net, 0, &patch)->status, STATUS_OK);
+        for (unsigned i = 0; i < 3; i++)
+            net_kill(net, i);
+        net_boot(net, 1);
+        net_boot(net, 2);
+        net_run(net, 10000);
+        assert_int_equal(holds(net, 1, "n").conflict, patch.space.settings.conflict);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_patch_needs_a_quorum_of_disks_with_space)
+{
+    for (unsigned full = 1; full <= 2; full++) {
+        struct op patch = space_patch("n", brief);
+        struct net *net = net_formed(3, 3);
+
+        for (unsigned i = 1; i <= full; i++)
+            net->peers[i].commit = STATUS_NO_SPACE;
+        net_run(net, 10000);
+        assert_int_equal(net_do(net, 0, &patch)->status, full == 1 ? STATUS_OK : STATUS_NO_SPACE);
+        net_delete(net);
+    }
 }
 
 TEST(test_settings_outlive_the_process)

@@ -132,3 +132,27 @@ TEST(test_the_past_fails_for_lack_of_space_only_if_the_floor_is_refused)
     assert_int_equal(history_do(net, OP_LIST, "strong", "", at)->status, STATUS_NO_SPACE);
     net_delete(net);
 }
+
+TEST(test_a_paused_peer_does_not_move_the_horizon_by_an_old_retention)
+{
+    struct net *net = history_net();
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("eventual"),
+                    .timeout_ms = 10000,
+                    .space = {.history_ms = 3000, .has_history = true}};
+    uint64_t moment;
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 5000);
+    net->peers[2].sleeps_until = net->now + INSTANT_S(20);
+    net_run(net, 10000);
+    op.space.history_ms = HISTORY_FOREVER_MS;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    history_put(net, "eventual", "k", "old");
+    moment = history_moment(net);
+    history_put(net, "eventual", "k", "new");
+    net_run(net, 20000);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "k", moment)->status, STATUS_OK);
+    assert_string_equal(net->reply.bodies[0], "old");
+    net_delete(net);
+}

@@ -261,6 +261,36 @@ TEST(test_eviction_continues_while_a_replica_is_down)
     net_delete(net);
 }
 
+/* Another peer is cut off in each run, so one of them is the peer that makes the sums. */
+TEST(test_a_peer_that_was_cut_off_does_not_evict_by_old_settings)
+{
+    static const uint8_t body[QUOTA / 10];
+
+    for (unsigned run = 0; run < 3 * 2; run++) {
+        struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
+        struct op op = settings_op(run % 2 ? EVICTION_ANY_KEY : EVICTION_NONE, CONFLICT_SIBLINGS);
+        unsigned stale = run / 2, other = (stale + 1) % 3;
+
+        cache_fill(net, 0, 20);
+        for (unsigned i = 0; i < 3; i++)
+            net->cut[stale][i] = net->cut[i][stale] = i != stale;
+        net_run(net, 10000);
+        op.space.settings.quota = 10 * QUOTA;
+        assert_int_equal(net_do(net, other, &op)->status, STATUS_OK);
+        net_run(net, 3000);
+        op = net_op(OP_PUT, "", NULL);
+        op.kv.body = slice_of(body, sizeof(body));
+        for (char key = 'a'; key <= 'z'; key++) {
+            op.key = slice_of(&key, 1);
+            assert_int_equal(net_do(net, other, &op)->status, STATUS_OK);
+        }
+        memset(net->cut, 0, sizeof(net->cut));
+        net_run(net, 15000);
+        assert_int_equal(cache_evicted(net), 0);
+        net_delete(net);
+    }
+}
+
 TEST(test_stored_keys_are_found_even_if_the_index_is_too_small)
 {
     struct net *net = net_formed(1, 3);

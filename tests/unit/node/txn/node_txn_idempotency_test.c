@@ -109,3 +109,30 @@ TEST(test_keys_written_before_an_upgrade_are_found)
     send_all(net, 1, 'a', true);
     net_delete(net);
 }
+
+/* By that clock, the record of the first attempt has expired. */
+TEST(test_a_peer_that_starts_with_a_wrong_clock_does_not_repeat_a_transaction)
+{
+    for (unsigned is_cut = 0; is_cut < 2; is_cut++) {
+        struct net *net = strong_net(3);
+        struct op op = set_once("k", "order-7"), later = net_op(OP_PUT, "k", "later");
+
+        later.ns = op.ns;
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 1, &later)->status, STATUS_OK);
+        net_kill(net, 0);
+        net->wall_ahead_ms[0] = 3600000;
+        net->cut[0][1] = net->cut[0][2] = net->cut[1][0] = net->cut[2][0] = is_cut;
+        net_boot(net, 0);
+        for (unsigned ms = 0; net_do(net, 0, &op)->status != STATUS_OK; ms++) {
+            assert_true(ms < 30000);
+            if (ms == 3)
+                memset(net->cut, 0, sizeof(net->cut));
+            net_run(net, 1);
+        }
+        later = net_op(OP_GET, "k", NULL);
+        later.ns = op.ns;
+        assert_string_equal(net_do(net, 1, &later)->bodies[0], "later");
+        net_delete(net);
+    }
+}

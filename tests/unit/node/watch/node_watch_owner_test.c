@@ -162,6 +162,29 @@ TEST(test_expiry_is_reported_while_a_replica_is_down)
     net_delete(net);
 }
 
+TEST(test_expiry_is_reported_while_a_replica_cannot_write)
+{
+    struct net *net = net_formed(3, 3);
+    ticket asker = watch_ready(net, 0, &watch_all);
+    char keys[24][8];
+
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    for (unsigned i = 0; i < 24; i++) {
+        struct op op;
+
+        (void)snprintf(keys[i], sizeof(keys[i]), "k%u", i);
+        op = net_op(OP_PUT, keys[i], "1");
+        op.kv.ttl_ms = 10000;
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    }
+    net->peers[2].commit = STATUS_NO_SPACE;
+    watch_run(net, 0, asker, 15000);
+    for (unsigned i = 0; i < 24; i++)
+        assert_true(watch_told(net, 0, asker, WATCH_DELETE, keys[i]) > 0);
+    net_delete(net);
+}
+
 /* After each jump, the owner does not know the time until other peers have confirmed it. */
 TEST(test_expiry_is_reported_although_gc_has_met_an_unconfirmed_clock)
 {
