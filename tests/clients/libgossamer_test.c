@@ -409,6 +409,28 @@ static void test_a_write_returns_after_the_deadline_of_its_broken_attempt(void)
     assert(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
+/* The second request must come on another connection, while the first is still open. */
+static void accepts_twice(int listener)
+{
+    says(asked_for(listener, "DELETE"), "HTTP/1.1 204 No Content\r\n\r\n");
+    answers(listener, "DELETE", "HTTP/1.1 204 No Content");
+}
+
+static void test_a_forked_process_opens_its_own_connection(void)
+{
+    int status;
+    pid_t pid, child;
+    struct gossamer *store = played(accepts_twice, &pid);
+
+    assert(gossamer_delete(store, "k") == GOSSAMER_OK);
+    child = fork();
+    if (child == 0)
+        _exit(gossamer_delete(store, "k") != GOSSAMER_OK || gossamer_error(store)[0]);
+    assert(waitpid(child, &status, 0) == child && status == 0);
+    gossamer_close(store);
+    assert(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
 int main(int count, char **peers)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -426,6 +448,7 @@ int main(int count, char **peers)
     test_what_may_be_stored_is_not_refused();
     test_add_returns_its_own_result();
     test_a_deadline_is_in_the_time_of_the_peer();
+    test_a_forked_process_opens_its_own_connection();
     test_a_write_returns_after_the_deadline_of_its_broken_attempt();
     test_no_write_is_lost("c", "a+b");
     test_no_write_is_lost("strong", "ab");

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
@@ -282,6 +283,21 @@ static void ask_outwait(const struct ask *ask, const struct answer *answer, uint
         ask_pause((unsigned)(expiry_ms - now_ms));
 }
 
+/* Gives a forked process connections of its own. The inherited handle is not cleaned up, because
+ * that would end the parent's TLS sessions. False: out of memory. */
+static bool ask_own_connections(struct gossamer *store)
+{
+    CURL *curl = store->pid == getpid() ? store->curl : curl_easy_init();
+
+    if (!curl) {
+        snprintf(store->error, sizeof store->error, "out of memory");
+        return false;
+    }
+    store->curl = curl;
+    store->pid = getpid();
+    return true;
+}
+
 enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
                                 struct answer *answer)
 {
@@ -291,6 +307,9 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
     unsigned untrusted = 0;     /* consecutive certificate errors; waiting does not fix those */
     char number[40] = "";
 
+    *answer = (struct answer){0};
+    if (!ask_own_connections(store))
+        return GOSSAMER_REFUSED;
     if (ask->method && getrandom(once, sizeof once, 0) == sizeof once)
         snprintf(number, sizeof number, "%016llx%016llx", (unsigned long long)once[0],
                  (unsigned long long)once[1]);

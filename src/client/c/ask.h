@@ -2,6 +2,8 @@
 #ifndef GOSSAMER_CLIENT_ASK_H
 #define GOSSAMER_CLIENT_ASK_H
 
+#include <sys/types.h>
+
 #include <curl/curl.h>
 
 #include "gossamer.h"
@@ -16,6 +18,7 @@ struct gossamer {
     const char *peer[ASK_PEERS_MAX]; /* in `peers` */
     unsigned peer_count, at;         /* the one that is asked */
     CURL *curl;                      /* keeps its connections */
+    pid_t pid;                       /* the process to which those connections belong */
     int64_t ahead_ms;                /* by which the peers' clock is ahead of ours */
     char session[ASK_FIELD_MAX], error[512];
 };

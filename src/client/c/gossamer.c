@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
@@ -55,6 +56,7 @@ struct gossamer *gossamer_open(const char *space, const struct gossamer_options 
     snprintf(token, sizeof token, "Bearer %s", options->token ? options->token : "");
     token[strcspn(token, "\r\n")] = 0; /* a token that was read from a file ends with a newline */
     store->curl = curl_easy_init();
+    store->pid = getpid();
     store->space = strdup(space);
     store->peers = strdup(options->peers ? options->peers : "127.0.0.1:7480");
     store->token = strdup(options->token ? token : "");
@@ -72,7 +74,7 @@ void gossamer_close(struct gossamer *store)
 {
     if (!store)
         return;
-    if (store->curl)
+    if (store->curl && store->pid == getpid())
         curl_easy_cleanup(store->curl);
     free(store->space);
     free(store->peers);

@@ -11,7 +11,8 @@
  *   gossamer_close(shop);
  *
  * A store sends each request to one peer. If that peer is unreachable or overloaded, it retries at
- * the next one for up to `patience_ms`. Use each store from only one thread at a time.
+ * the next one for up to `patience_ms`. Use each store from only one thread at a time. A forked
+ * process may continue to use it.
  *
  *   cc program.c $(pkg-config --cflags --libs libgossamer) */
 #ifndef GOSSAMER_CLIENT_H
