@@ -223,6 +223,8 @@ bool node_op_is_eventual_write(const struct op *op);
 /* Tells whether it is steps that change a string (edit.h) or a request to a table (table.h): only
  * keys with one order take them, and the answer is one of its own. */
 bool node_op_is_edit(const struct op *op);
+/* Returns whether a request is a delete whose only condition is that of edge_protect_locks. */
+bool node_op_only_spares_locks(const struct op *op);
 /* Checks a request's conditions against what is there. */
 bool node_condition_holds(const struct op *op, const struct crdt_object *object);
 /* When the value of a PUT will expire, 0 for never. Asked once, by the coordinator: had every owner

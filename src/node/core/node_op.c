@@ -122,6 +122,11 @@ bool node_op_is_eventual_write(const struct op *op)
     return node_op_is_write(op) && op->kv.once.stamp == 0;
 }
 
+bool node_op_only_spares_locks(const struct op *op)
+{
+    return op->kind == OP_DELETE && op->condition == CONDITION_NONE_MATCH && op->etag_count == 0;
+}
+
 bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 {
     uint16_t index;
@@ -135,7 +140,7 @@ bool node_condition_holds(const struct op *op, const struct crdt_object *object)
         etag = crdt_etag(object->values[index].actor, object->values[index].stamp);
     for (uint8_t i = 0; i < op->etag_count; i++)
         is_named |= is_there && op->etags[i] == etag;
-    if (op->kind == OP_DELETE && op->condition == CONDITION_NONE_MATCH && op->etag_count == 0)
+    if (node_op_only_spares_locks(op))
         return !is_there || object->values[index].kind != CRDT_TABLE ||
                !table_is_lock(object->values[index].body);
     if ((op->condition & CONDITION_EXISTS) && !is_there)

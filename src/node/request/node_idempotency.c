@@ -65,7 +65,8 @@ static bool idempotency_is_mutex(const struct node_task *task)
 static bool idempotency_is_repeatable(const struct node_task *task)
 {
     return node_update_is_repeatable(&task->op) &&
-           (task->op.condition == 0 || idempotency_is_mutex(task));
+           (task->op.condition == 0 || node_op_only_spares_locks(&task->op) ||
+            idempotency_is_mutex(task));
 }
 
 /* Returns whether the reply to a write contains the new value of a CRDT. */

@@ -7,6 +7,7 @@ static struct op keyed(enum op_kind kind)
 
     op.idempotency = slice_text("key-1");
     op.timeout_ms = 1000;
+    op.condition = kind == OP_DELETE ? CONDITION_NONE_MATCH : 0; /* as edge_protect_locks sets it */
     return op;
 }
 
@@ -109,6 +110,24 @@ TEST(test_a_retry_after_a_crash_keeps_a_later_write)
         if (net_do(net, 2, &op)->status != STATUS_OK)
             assert_true(is_replaced && net->reply.outcome == OUTCOME_UNKNOWN);
         assert_holds(net, is_replaced ? "later" : "first");
+        net_delete(net);
+    }
+}
+
+TEST(test_a_delete_is_retried_after_a_crash)
+{
+    for (unsigned ms = 0; ms < 16; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_DELETE);
+
+        assert_int_equal(net_put(net, 1, "k", "old")->status, STATUS_OK);
+        (void)net_ask(net, 0, &op);
+        net_run(net, ms);
+        net_kill(net, 0);
+        net_boot(net, 0);
+        net_run(net, 20000);
+        assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+        assert_int_equal(net_value(net, 1, "k")->status, STATUS_MISSING);
         net_delete(net);
     }
 }
