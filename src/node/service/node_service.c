@@ -315,6 +315,14 @@ static void services_learn(struct node *node, uint64_t id8)
     services_brief(node, id8, false);
 }
 
+/* After a restart, a peer only suspects the members that it knew, even those that were removed. */
+static bool services_is_removed(const struct node *node, uint64_t id8)
+{
+    const struct place_record *record = node->place ? place_find(node->place, id8) : NULL;
+
+    return record && (record->state == PLACE_OUT || record->state == PLACE_GONE);
+}
+
 void node_services_member(struct node *node, uint64_t id8)
 {
     const struct swim_view *view = swim_find(node->swim, id8);
@@ -323,7 +331,8 @@ void node_services_member(struct node *node, uint64_t id8)
     if (view) {
         peer.address = view->address;
         peer.incarnation = view->incarnation;
-        peer.is_alive = view->rank <= RANK_SUSPECT;
+        peer.is_alive = view->rank == RANK_ALIVE ||
+                        (view->rank == RANK_SUSPECT && !services_is_removed(node, id8));
         peer.is_scaler = view->record->features & FEATURE_SCALES;
     }
     if (peer.is_alive && id8 != node->self && view->record->features & FEATURE_SERVICES)

@@ -202,3 +202,31 @@ TEST(test_a_change_on_a_full_disk_is_saved_later)
     all_say(net, -1);
     net_delete(net);
 }
+
+TEST(test_the_instances_of_a_forgotten_peer_stay_critical_after_a_restart)
+{
+    struct net *net = net_formed(3, 3);
+    struct op forget = {.kind = OP_FORGET,
+                        .forget.id = slice_of(net->peers[2].identity.id.bytes, NODE_ID_SIZE)};
+    struct op beat = {
+        .kind = OP_SERVICE,
+        .service = {.step = SERVICE_BEAT, .id = slice_text("a"), .health = HEALTH_PASSING}};
+
+    service_put_every(net, 2, "a", CHECK_TTL, 600000);
+    assert_int_equal(net_do(net, 2, &beat)->status, STATUS_OK);
+    net_run(net, 2000);
+    assert_int_equal(service_health(net, 0, "a"), HEALTH_PASSING);
+    net_kill(net, 2);
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &forget)->status, STATUS_OK);
+    net_run(net, 5000);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net_boot(net, 0);
+    for (unsigned ms = 0; ms < 3000; ms += 10) {
+        net_run(net, 10);
+        assert_int_not_equal(service_health(net, 0, "a"), HEALTH_PASSING);
+    }
+    assert_int_equal(service_health(net, 0, "a"), HEALTH_CRITICAL);
+    net_delete(net);
+}
