@@ -15,6 +15,7 @@ import unittest
 import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 from unittest import mock
 
 from gossamer import Error, Store
@@ -110,7 +111,7 @@ class ClientTest(unittest.TestCase):
     def test_a_retry_does_not_undo_another_write_to_a_strong_key(self) -> None:
         store, key = Store("strong", PEERS), "python/twice"
 
-        def send(*request: object) -> object:
+        def send(*request: Any) -> object:
             try:
                 return Store._send(store, *request)
             except ConnectionResetError:

@@ -339,7 +339,7 @@ class Store:
         request = json.dumps(body, allow_nan=False, default=_parameter).encode()
         fields = {"Content-Type": "application/json", "Accept": "application/x-ndjson"}
         peer = self._peers[self._at % len(self._peers)].geturl()
-        connection = self._connect(self._at, ASK_S)  # a running query reports progress twice a second
+        connection = self._connect(self._at, ASK_S)  # a query reports progress twice a second
         try:
             connection.request("POST", path, request, self._fields(fields))
             answer = connection.getresponse()
@@ -476,7 +476,9 @@ class Store:
              fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
         if self._pool.pid != os.getpid():  # the parent process still uses those connections
             self._pool = _Pool()
-        with self._pool.session_lock if self.seen else contextlib.nullcontext():
+        if not self.seen:
+            return self._ask_peers(method, path, body, fields or {}, none)
+        with self._pool.session_lock:
             return self._ask_peers(method, path, body, fields or {}, none)
 
     def _ask_peers(self, method: str, path: str, body: bytes | None, fields: dict[str, str],

@@ -262,11 +262,9 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
                           store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room),
                           status == STATUS_OK ? &row : NULL, &before))
         status = STATUS_CORRUPT;
-    if (status == STATUS_CORRUPT && node_update_commits_first(task)) {
-        node_task_fail(node, task, status); /* our own totals are in it */
-        return;
-    }
-    if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) {
+    /* A damaged row can be replaced, unless it holds this peer's totals of a counter. */
+    if (status == STATUS_CORRUPT ? node_update_commits_first(task)
+                                 : status != STATUS_OK && status != STATUS_MISSING) {
         node_task_fail(node, task, status);
         return;
     }
