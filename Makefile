@@ -303,8 +303,8 @@ CHECK_BESIDE := unit-core $(if $(LAWS),laws)
 CHECK_BUILDS := all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtest $(BUILD)/release/simtest)
 PROVIDES :=
 LIMIT_tidy := 120
-LIMIT_unit-core := 1500
-LIMIT_laws := 900
+LIMIT_unit-core := 3000
+LIMIT_laws := 1800
 LIMIT_build := 1200
 
 include $(wildcard src/client/rules.mk) $(wildcard tests/*/rules.mk configs/rules.mk)

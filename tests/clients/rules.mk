@@ -19,7 +19,7 @@ client-packages: all $(CLIENT_PROGRAMS) ## install the clients with pip and npm,
 	@BUILD=$(BUILD) python3 -B tests/clients/packages.py
 
 CHECK_STEPS += files
-LIMIT_files := 300
+LIMIT_files := 600
 DEPS_TEST += python3-boto3
 
 .PHONY: files

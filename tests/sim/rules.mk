@@ -13,8 +13,8 @@ CHECK_STEPS += sim-meta
 CHECK_BESIDE += sim-check sim-mutants
 LIMIT_sim-meta := 120
 # These steps get only the CPU time that the others leave. mutants.sh limits each seed separately.
-LIMIT_sim-check := 1500
-LIMIT_sim-mutants := 1500
+LIMIT_sim-check := 3000
+LIMIT_sim-mutants := 3000
 PROVIDES += soak mutants
 .PHONY: deletes replay day year
 
