@@ -15,14 +15,16 @@ static struct op keyed(enum op_kind kind)
 static struct net *stored_partly(struct op *op)
 {
     struct net *net = net_formed(3, 3);
+    struct op first;
 
     assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
     op->consistency = CONSISTENCY_ALL;
-    /* Without a context, a DELETE would already fail in its read. */
-    op->kv.context = slice_of(net->reply.context, net->reply.context_size);
+    /* Without a context, or with a condition, a DELETE would already fail in its read. */
+    first = *op;
+    first.condition = 0;
+    first.kv.context = slice_of(net->reply.context, net->reply.context_size);
     net->peers[2].sleeps_until = net->now + INSTANT_MS(1500);
-    assert_int_equal(net_do(net, 0, op)->outcome, OUTCOME_PARTIAL);
-    op->kv.context = SLICE_NONE;
+    assert_int_equal(net_do(net, 0, &first)->outcome, OUTCOME_PARTIAL);
     return net;
 }
 
