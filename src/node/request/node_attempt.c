@@ -5,18 +5,22 @@
  * clients have written since. So the failed attempt leaves its dot in the idempotency record, in
  * place of its claim, and the retry looks for that dot in a quorum read of the key.
  *
- *   attempt   ATTEMPT_VERSION u8 | is_exact u8 | gc u32 | actor u64 | stamp u64
+ *   attempt   ATTEMPT_VERSION u8 | hash of the request | is_exact u8 | gc u32 | actor u64 | stamp
+ * u64
  *
  * Older peers ignore this value, because it does not have the version of a claim or a result. */
 #include "node_request_impl.h"
 
 #define ATTEMPT_VERSION 2u
 
-struct slice node_attempt_encode(struct node *node, const struct node_attempt *attempt)
+struct slice node_attempt_encode(struct node *node, const struct node_task *task,
+                                 const struct node_attempt *attempt)
 {
-    struct writer out = effects_writer(node->fx, 2 + sizeof(attempt->gc) + sizeof(attempt->dot));
+    struct hash16 request = node_record_body(node, task);
+    struct writer out = effects_writer(node->fx, 2 + sizeof(request) + sizeof(*attempt));
 
     write_u8(&out, ATTEMPT_VERSION);
+    write_bytes(&out, &request, sizeof(request));
     write_u8(&out, attempt->is_exact);
     write_u32(&out, attempt->gc);
     write_u64(&out, attempt->dot.actor);
@@ -24,19 +28,29 @@ struct slice node_attempt_encode(struct node *node, const struct node_attempt *a
     return writer_done(&out);
 }
 
-void node_attempt_note(struct node_task *task, struct slice bytes)
+bool node_attempt_note(struct node_task *task, struct slice bytes, const struct hash16 *request)
 {
     struct reader in = reader_over(bytes);
     struct node_attempt attempt;
 
     if (read_u8(&in) != ATTEMPT_VERSION)
-        return;
+        return true;
+    if (!slice_equal(read_slice(&in, sizeof(*request)), slice_of(request, sizeof(*request))))
+        return false;
     attempt.is_exact = read_u8(&in);
     attempt.gc = read_u32(&in);
     attempt.dot.actor = read_u64(&in);
     attempt.dot.stamp = read_u64(&in);
     if (reader_is_done(&in) && attempt.dot.stamp > task->idempotency.earlier.dot.stamp)
         task->idempotency.earlier = attempt;
+    return true;
+}
+
+/* Returns whether a PUT without a context is stored beside values that it still has to replace. */
+static bool attempt_has_siblings(const struct node_task *task, const struct crdt_object *object)
+{
+    return task->op.kind == OP_PUT && task->op.kv.context.size == 0 && object->value_count > 1 &&
+           crdt_copy_find(object, task->idempotency.earlier.dot);
 }
 
 /* Returns whether the key has a value since the attempt that the task would not write again. */
@@ -68,7 +82,7 @@ enum attempt_effect node_attempt_effect(struct node *node, const struct node_tas
     is_covered = crdt_object_covers(object, &earlier->dot, 1);
     /* The reply to a sequenced write depends on the state that it found. */
     if (is_covered && earlier->is_exact && !node_is_sequenced(node, &task->op))
-        return ATTEMPT_APPLIED;
+        return attempt_has_siblings(task, object) ? ATTEMPT_REPEATABLE : ATTEMPT_APPLIED;
     if (is_covered)
         return attempt_is_overtaken(task, object) ? ATTEMPT_UNKNOWN : ATTEMPT_REPEATABLE;
     if (!earlier->is_exact || earlier->gc == node_gc_number(node, task->hash_prefix))

@@ -169,7 +169,7 @@ static void idempotency_leave(struct node *node, struct node_task *task, struct 
         idempotency_withdraw(node, task, claim);
         return;
     }
-    op.kv.body = node_attempt_encode(node, attempt);
+    op.kv.body = node_attempt_encode(node, task, attempt);
     idempotency_ask(node, task, &op, claim, IDEMPOTENCY_NONE);
 }
 
@@ -192,7 +192,7 @@ static void idempotency_view_add(struct idempotency_view *view, struct node_task
     struct node_record value;
 
     if (!node_record_read(stored->body, &value)) {
-        node_attempt_note(task, stored->body);
+        view->has_mismatch |= !node_attempt_note(task, stored->body, body);
         return;
     }
     if (dot_is_equal(dot, task->idempotency.claim)) {

@@ -11,9 +11,11 @@ enum attempt_effect {
     ATTEMPT_UNKNOWN,
 };
 
-struct slice node_attempt_encode(struct node *node, const struct node_attempt *attempt);
-/* Sets idempotency.earlier if `bytes`, a value of the task's record, is a later attempt. */
-void node_attempt_note(struct node_task *task, struct slice bytes);
+struct slice node_attempt_encode(struct node *node, const struct node_task *task,
+                                 const struct node_attempt *attempt);
+/* Sets idempotency.earlier if `bytes`, a value of the task's record, is a later attempt. Returns
+ * false if it is an attempt of another request. */
+bool node_attempt_note(struct node_task *task, struct slice bytes, const struct hash16 *request);
 /* Returns what became of that attempt. `object` must include a quorum read of the key. */
 enum attempt_effect node_attempt_effect(struct node *node, const struct node_task *task,
                                         const struct crdt_object *object);

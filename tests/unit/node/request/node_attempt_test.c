@@ -133,3 +133,37 @@ TEST(test_a_delete_is_retried_after_a_crash)
         net_delete(net);
     }
 }
+
+TEST(test_another_request_is_not_taken_for_the_retry)
+{
+    struct op op = keyed(OP_PUT), other = op;
+    struct net *net = stored_partly(&op);
+
+    net_run(net, 1000);
+    other.kv.body = slice_text("other");
+    assert_int_equal(net_do(net, 1, &other)->status, STATUS_MISMATCH);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_holds(net, "first");
+    net_delete(net);
+}
+
+/* An old context leaves the same siblings as a coordinator that has missed a value. */
+TEST(test_a_retry_replaces_what_its_first_attempt_has_missed)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = keyed(OP_PUT), first = op;
+    uint8_t context[CONTEXT_SIZE_MAX];
+
+    assert_int_equal(net_put(net, 0, "k", "older")->status, STATUS_OK);
+    memcpy(context, net->reply.context, net->reply.context_size);
+    first.kv.context = slice_of(context, net->reply.context_size);
+    first.consistency = CONSISTENCY_ALL;
+    assert_int_equal(net_put(net, 1, "k", "missed")->status, STATUS_OK);
+    net->peers[2].sleeps_until = net->now + INSTANT_MS(1500);
+    assert_int_equal(net_do(net, 0, &first)->outcome, OUTCOME_PARTIAL);
+    net_run(net, 1000);
+    assert_int_equal(net_value(net, 2, "k")->values, 2);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_holds(net, "first");
+    net_delete(net);
+}
