@@ -233,8 +233,9 @@ class Store:
                 return
 
     def watch(self, prefix: str = "") -> Iterator[tuple[str, bytes | None]]:
-        """Yields (key, value) for each existing key with `prefix` and then for each change, without
-        end. The value is None for a deleted key. Apply the pairs to a dict to keep a local copy."""
+        """Yields (key, value) for each existing key with `prefix` and then for each change. The
+        value is None for a deleted key. Apply the pairs to a dict to keep a local copy. Raises
+        Error if a listing fails for longer than `patience`."""
         known: set[str] = set()
         since = ""
         while True:
