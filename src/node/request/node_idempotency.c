@@ -527,15 +527,16 @@ static bool idempotency_name_may_be_applied(const struct node_task *task,
             (task->idempotency.is_inherited && !task->coord.is_decided));
 }
 
-/* Describes the write of a failed task. It has no dot unless the task has made a new one. */
-static struct node_attempt idempotency_attempt(struct node *node, const struct node_task *task)
+/* Replaces the task's claim by its attempt, or withdraws it if the task has made no new dot. */
+static void idempotency_leave_own(struct node *node, struct node_task *task)
 {
     bool is_new = (task->coord.is_written || task->coord.is_second) && task->coord.path_size == 0 &&
                   !dot_is_equal(task->coord.dot, task->idempotency.earlier.dot);
+    struct node_attempt attempt = {.dot = is_new ? task->coord.dot : (struct dot){0},
+                                   .gc = node_gc_number(node, task->hash_prefix),
+                                   .is_exact = true};
 
-    return (struct node_attempt){.dot = is_new ? task->coord.dot : (struct dot){0},
-                                 .gc = node_gc_number(node, task->hash_prefix),
-                                 .is_exact = true};
+    idempotency_leave(node, task, task->idempotency.claim, &attempt);
 }
 
 /* Returns the reply of a task that is about to finish, or NULL if it must first write its record or
@@ -543,6 +544,9 @@ static struct node_attempt idempotency_attempt(struct node *node, const struct n
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome)
 {
+    if (task->idempotency.phase == IDEMPOTENCY_RECORD && outcome->status != STATUS_OK &&
+        task->coord.is_written && task->op.kv.once.stamp == 0 && idempotency_is_repeatable(task))
+        idempotency_leave_own(node, task); /* the claim may still be there, and block retries */
     if (task->idempotency.phase == IDEMPOTENCY_RECORD)
         return node_record_kept(node, task);
     if (task->idempotency.phase == IDEMPOTENCY_SHOW)
@@ -572,9 +576,7 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
                outcome->outcome == OUTCOME_NOT_STORED) {
         idempotency_withdraw(node, task, task->idempotency.claim);
     } else if (idempotency_is_repeatable(task)) {
-        struct node_attempt attempt = idempotency_attempt(node, task);
-
-        idempotency_leave(node, task, task->idempotency.claim, &attempt);
+        idempotency_leave_own(node, task);
     }
     task->idempotency.claim = (struct dot){0};
     return outcome;

@@ -167,3 +167,21 @@ TEST(test_a_retry_replaces_what_its_first_attempt_has_missed)
     assert_holds(net, "first");
     net_delete(net);
 }
+
+/* The coordinator is paused past its timeout at each step in turn. */
+TEST(test_a_write_is_retried_after_a_pause_of_its_coordinator)
+{
+    for (unsigned ms = 0; ms < 16; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_PUT);
+
+        net_fill(net, 3, 3);
+        (void)net_ask(net, 0, &op);
+        net_run(net, ms);
+        net->peers[0].sleeps_until = net->now + INSTANT_S(3);
+        net_run(net, 20000);
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        assert_holds(net, "first");
+        net_delete(net);
+    }
+}
