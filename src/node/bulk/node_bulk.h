@@ -81,8 +81,7 @@ bool node_nslock_is_held(struct node *node, uint64_t id);
  * `request` has the number of the member's lease. */
 bool node_nslock_propose(struct node *node, uint64_t id, const struct message *message);
 /* Makes the members of a held lock sync this peer's settings of the namespace. OK: a quorum has.
- * INCOMPLETE: call again later. NO_SPACE: too many disks are full. UNREACHABLE: the lock is lost.
- */
+ * INCOMPLETE: call again later. NO_SPACE: too many full disks. UNREACHABLE: the lock is lost. */
 enum status node_nslock_save(struct node *node, uint64_t id);
 /* Returns whether this peer has the lease with this number, and it is not about to expire. */
 bool node_nslock_has_lease(const struct node *node, uint64_t number);
