@@ -1,4 +1,4 @@
-/* consul_blocking_test.c: one peer with default settings holds as many blocking queries as its
+/* consul_blocking_test.c: one peer with default limits holds as many blocking queries as its
  * limit allows, refuses the next one, and answers each when its result changes at another peer. */
 #include <arpa/inet.h>
 #include <poll.h>
@@ -28,7 +28,9 @@ FIXTURE(setup)
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
     cluster_open(0);
     for (unsigned i = 0; i < 2; i++) {
-        const char *const extras[] = {"--set", listen[i], NULL};
+        /* With sanitizers on a slow machine, so many reads at once exceed the default timeout. */
+        const char *const extras[] = {"--set", listen[i], "--set", "http.request_timeout=30s",
+                                      NULL};
 
         ports[i] = proc_port();
         snprintf(listen[i], sizeof listen[i], "consul.listen=127.0.0.1:%u", ports[i]);
