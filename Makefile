@@ -60,9 +60,9 @@ UNIT_release := -O2 -Wno-format-truncation
 # Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
 LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1)
 LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
-# tests/lib/sanitizer.c replaces this function of ASan.
-ASAN_FLUSH := _ZN6__asan29FlushUnneededASanShadowMemoryEmm
-ASAN_LINK := $(LLD) -Wl,--wrap=$(ASAN_FLUSH),-u,__wrap_$(ASAN_FLUSH)
+# tests/lib/sanitizer.c replaces these functions of ASan.
+ASAN_WRAPPED := _ZN6__asan29FlushUnneededASanShadowMemoryEmm _ZN11__sanitizer16internal_memmoveEPvPKvm
+ASAN_LINK := $(LLD) $(foreach f,$(ASAN_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f))
 is_sanitized = $(findstring -fsanitize=,$(FLAGS_$(1)))
 # The functions of base are small and everywhere, so gcc optimises the programs across files. `make LTO=`
 # makes them of the ordinary objects, for quick links.
@@ -79,7 +79,7 @@ HARDENED := -D_FORTIFY_SOURCE=3 -fstack-protector-strong -fstack-clash-protectio
 	$(CPU_$(ARCHITECTURE)) -ftrivial-auto-var-init=zero -fPIE $(STRUCTS_$(ARCHITECTURE))
 # -g1 gives the lines of a backtrace. Describing variables takes gcc much longer.
 FLAGS_release := -g1 -O2 $(HARDENED)
-FLAGS_lto := -g1 -O3 $(HARDENED) $(LTO)
+FLAGS_lto := -g1 -O2 $(HARDENED) $(LTO)
 LINK_hardened := -pie -Wl,--as-needed,-z,relro,-z,now,-z,noexecstack
 LINK_release := $(LLD) $(LINK_hardened)
 LINK_lto := $(LINK_hardened) $(if $(LTO),-flto=auto $(FLAGS_lto))

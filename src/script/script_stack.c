@@ -43,6 +43,8 @@ bool script_stack_init(struct script *script)
     stack->inside.uc_stack = (stack_t){.ss_sp = stack->memory, .ss_size = STACK_SIZE};
     makecontext(&stack->inside, (void (*)(void))stack_begin, 2, (unsigned)((uintptr_t)script >> 32),
                 (unsigned)(uintptr_t)script);
+    /* Only ASan reads this from now on, to clear the stack's shadow memory at every switch. */
+    stack->inside.uc_stack.ss_size = 0;
     return true;
 }
 

@@ -1,10 +1,16 @@
-/* sanitizer.c: makes AddressSanitizer keep its shadow memory mapped. It is linked into every
- * program that is built with sanitizers.
+/* sanitizer.c: makes AddressSanitizer faster, without changing what it detects. It is linked into
+ * every program that is built with sanitizers.
  *
  * By default, ASan returns the shadow pages of each large allocation to the kernel, and faults them
  * in again for the next one. Peers, connections and scripts reserve large buffers, so those faults
  * took half of the time of many tests. The content of the shadow memory is the same either way. */
+#include <stddef.h>
 #include <stdint.h>
+
+/* The memmove of the C library, which ASan has intercepted. NULL while ASan starts. */
+extern void *(*_ZN14__interception12real_memmoveE)(void *to, const void *from, size_t size);
+void *__real__ZN11__sanitizer16internal_memmoveEPvPKvm(void *to, const void *from, size_t size);
+void *__wrap__ZN11__sanitizer16internal_memmoveEPvPKvm(void *to, const void *from, size_t size);
 
 const char *__asan_default_options(void);
 void __wrap__ZN6__asan29FlushUnneededASanShadowMemoryEmm(uintptr_t address, uintptr_t size);
@@ -20,4 +26,13 @@ void __wrap__ZN6__asan29FlushUnneededASanShadowMemoryEmm(uintptr_t address, uint
 {
     (void)address;
     (void)size;
+}
+
+/* Replaces the loop over single bytes with which ASan moves memory after it has checked it. */
+__attribute__((no_sanitize("address", "undefined"))) void *
+__wrap__ZN11__sanitizer16internal_memmoveEPvPKvm(void *to, const void *from, size_t size)
+{
+    return _ZN14__interception12real_memmoveE
+               ? _ZN14__interception12real_memmoveE(to, from, size)
+               : __real__ZN11__sanitizer16internal_memmoveEPvPKvm(to, from, size);
 }
