@@ -72,7 +72,7 @@ RESP_RENDER(resp_select)
         resp_args(call);
     if (result && result->status != STATUS_OK && result->status != STATUS_PRECONDITION &&
         result->status != STATUS_CONFLICT)
-        return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be created yet: ",
+        return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be opened yet: ",
                           status_text(result->status));
     ns = select_name(call, text);
     if (!edge_ns_check(call->fault, ns))

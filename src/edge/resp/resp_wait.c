@@ -185,13 +185,16 @@ bool resp_wait_ignores(const struct resp_call *call, const struct resp_run *run,
            slice_has_prefix(reply, slice_text("-WRONGTYPE"));
 }
 
+static enum resp_verdict wait_refuse_keys(struct resp_call *call)
+{
+    return resp_fault(call, PROBLEM_TOO_LARGE, "a command may wait for at most 10,000 keys");
+}
+
 enum resp_verdict resp_wait_add_key(struct resp_call *call, struct resp_run *run)
 {
     if (resp_run_key(run, call->op->key) == RUN_ALL)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    return run->key_count > TXN_PARTS_MAX
-               ? resp_fault(call, PROBLEM_TOO_LARGE, "a command may wait for at most 10,000 keys")
-               : RESP_OP;
+    return run->key_count > TXN_PARTS_MAX ? wait_refuse_keys(call) : RESP_OP;
 }
 
 enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run)
@@ -281,6 +284,8 @@ RESP_BUILD(resp_take)
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
                           "' needs a namespace with conflict=strong");
+    if (call->count - 2 > TXN_PARTS_MAX)
+        return wait_refuse_keys(call);
     if (!run) {
         run = resp_run_new(call);
         if (run && !resp_wait_read(call, run))

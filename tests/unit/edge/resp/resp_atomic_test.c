@@ -197,8 +197,7 @@ TEST(test_a_blocking_pop_of_too_many_keys_names_the_limit)
         assert_false(client_send(&owner->client, text));
         snprintf(text, sizeof text, "$5\r\n%05u\r\n", i);
     }
-    for (bool is_open = client_send(&owner->client, text); is_open;)
-        is_open = owner_answer(owner);
+    assert_false(client_send(&owner->client, text));
     assert_has(client_take(&owner->client), "at most 10,000 keys");
     owner_close(owner);
 }
