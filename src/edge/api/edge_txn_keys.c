@@ -11,6 +11,7 @@
 
 #include "edge_txn.h"
 #include "edit.h"
+#include "redis.h"
 #include "txn.h"
 
 #define PART_ROOM 256u               /* bytes that a key or an act takes beside those of its text */
@@ -162,6 +163,23 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
     return keys_data(call, item, bytes, &step->text);
 }
 
+static bool keys_is_permanent(const json_t *item)
+{
+    return slice_equal(edge_txn_text(item, "ttl"), slice_text("none"));
+}
+
+/* Appends a step that removes the default TTL of the namespace. */
+static void keys_persist(struct writer *out)
+{
+    struct slice name = slice_text("persist");
+    uint8_t buffer[16];
+    struct writer command = writer_over(buffer, sizeof buffer);
+
+    redis_call_put(&command, &name, 1);
+    edit_put(out, &(struct edit_step){
+                      .kind = EDIT_CALL, .flags = EDIT_QUIET, .text = writer_done(&command)});
+}
+
 static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *bytes,
                      struct edit_step *step)
 {
@@ -169,12 +187,12 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
 
     if (json_object_get(item, "put")) {
         step->kind = EDIT_SET;
-        if (json_object_get(item, "ttl")) {
+        if (json_object_get(item, "ttl") && !keys_is_permanent(item)) {
             step->flags = EDIT_TTL;
             if (!edge_duration_ms(edge_txn_text(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
                 ttl > TTL_MAX_MS)
                 return keys_fault(
-                    call, "`ttl` must be a duration such as 10s or 2h, and at least 1s", NULL);
+                    call, "`ttl` must be none, or a duration such as 2h of at least 1s", NULL);
             step->number = (int64_t)ttl;
         }
         if (keys_is(item, "put data data_b64 ttl"))
@@ -202,6 +220,8 @@ static bool keys_steps(struct edge_call *call, const json_t *items, bool is_test
         is_good = is_good && (is_test ? keys_test : keys_act)(call, item, &bytes, &step);
         if (is_good)
             edit_put(out, &step);
+        if (is_good && keys_is_permanent(item))
+            keys_persist(out);
     }
     buffer_close(&bytes);
     return is_good;
