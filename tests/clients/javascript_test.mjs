@@ -220,6 +220,21 @@ const tests = {
     }
     assert.deepEqual([...copy], [["flag/old", null], ["flag/new", "2"]]);
   },
+  async "a watch outlasts a listing that fails"() {
+    const ask = globalThis.fetch;
+    await store.put("outage/a", "1");
+    const changes = new Store("javascript", { peers, patience: 0 }).watch("outage/");
+    assert.deepEqual((await changes.next()).value, ["outage/a", "1"]);
+    await store.delete("outage/a");
+    const answers = [new Response("event: reset\ndata: {}\n\n"), new Response("{}", { status: 503 })];
+    globalThis.fetch = async (url, how) => answers.shift() ?? ask(url, how);
+    assert.deepEqual((await changes.next()).value, ["outage/a", null]);
+    globalThis.fetch = ask;
+    await changes.return();
+  },
+  async "a missing key does not mean the namespace"() {
+    await assert.rejects(store.delete(undefined), /the key is empty/);
+  },
   async "a watch of nothing tells what is written while it begins"() {
     const stop = new AbortController();
     const ask = globalThis.fetch;

@@ -15,10 +15,12 @@
 
 static char all[512], away[64];
 
+#define PATIENCE_MS 8000
+
 static struct gossamer *opened(const char *peers, gossamer_merge *merge, const char *session)
 {
     struct gossamer_options options = {
-        .peers = peers, .merge = merge, .session = session, .patience_ms = 8000};
+        .peers = peers, .merge = merge, .session = session, .patience_ms = PATIENCE_MS};
 
     return gossamer_open("c", &options);
 }
@@ -276,7 +278,7 @@ static bool note(void *context, const char *key, const struct gossamer_bytes *va
 }
 
 /* Starts a peer that says what `serve` does, and opens a store there. */
-static struct gossamer *played(void (*serve)(int listener), pid_t *pid)
+static struct gossamer *played(void (*serve)(int listener), unsigned patience_ms, pid_t *pid)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof name;
@@ -293,7 +295,8 @@ static struct gossamer *played(void (*serve)(int listener), pid_t *pid)
     }
     close(listener);
     snprintf(peer, sizeof peer, "http://127.0.0.1:%u", ntohs(name.sin_port));
-    return opened(peer, NULL, NULL);
+    return gossamer_open("c",
+                         &(struct gossamer_options){.peers = peer, .patience_ms = patience_ms});
 }
 
 /* While a peer is dead each new stream begins with a reset: the same one has to go on. */
@@ -302,10 +305,36 @@ static void test_reset(void)
     char heard[100] = "";
     int status;
     pid_t pid;
-    struct gossamer *store = played(resets, &pid);
+    struct gossamer *store = played(resets, PATIENCE_MS, &pid);
 
     assert(gossamer_watch(store, "", note, heard) == GOSSAMER_OK);
     assert(strcmp(heard, "gone=1 \xfe=2 gone= \xfe=3 \xff=4 ") == 0);
+    gossamer_close(store);
+    assert(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
+/* The listing after a reset fails, and the next one succeeds. */
+static void fails_a_listing(int listener)
+{
+    int stream;
+
+    lists(listener, "{\"key\":\"a\",\"type\":\"value\",\"data\":\"1\"}");
+    stream = asked_for(listener, "GET /v1/watch/c?");
+    says(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nevent: reset\ndata: {}\n\n");
+    close(asked_for(listener, "GET /v1/kv/c?"));
+    (void)read(stream, &(char){0}, 1); /* until it is closed */
+    lists(listener, "{\"key\":\"%FF\",\"key_b64\":\"/w==\",\"type\":\"value\",\"data\":\"2\"}");
+}
+
+static void test_a_watch_outlasts_a_listing_that_fails(void)
+{
+    char heard[100] = "";
+    int status;
+    pid_t pid;
+    struct gossamer *store = played(fails_a_listing, 1, &pid);
+
+    assert(gossamer_watch(store, "", note, heard) == GOSSAMER_OK);
+    assert(strcmp(heard, "a=1 \xff=2 ") == 0);
     gossamer_close(store);
     assert(waitpid(pid, &status, 0) == pid && status == 0);
 }
@@ -335,7 +364,7 @@ static void test_what_may_be_stored_is_not_refused(void)
     char v[] = "v";
     int status;
     pid_t pid;
-    struct gossamer *store = played(loses, &pid);
+    struct gossamer *store = played(loses, PATIENCE_MS, &pid);
 
     assert(gossamer_change(store, "k", becomes, v) == GOSSAMER_OK);
     assert(gossamer_put(store, "k", gossamer_text(v), NULL) == GOSSAMER_SILENT);
@@ -357,7 +386,7 @@ static void test_add_returns_its_own_result(void)
     int64_t sum = 0;
     int status;
     pid_t pid;
-    struct gossamer *store = played(counts, &pid);
+    struct gossamer *store = played(counts, PATIENCE_MS, &pid);
 
     assert(gossamer_add(store, "k", 1, &sum) == GOSSAMER_OK && sum == 7);
     gossamer_close(store);
@@ -376,7 +405,7 @@ static void test_a_deadline_is_in_the_time_of_the_peer(void)
 {
     int status;
     pid_t pid;
-    struct gossamer *store = played(has_another_time, &pid);
+    struct gossamer *store = played(has_another_time, PATIENCE_MS, &pid);
 
     assert(gossamer_delete(store, "k") == GOSSAMER_OK);
     gossamer_close(store);
@@ -398,7 +427,7 @@ static void test_a_write_returns_after_the_deadline_of_its_broken_attempt(void)
 {
     int status;
     pid_t pid;
-    struct gossamer *store = played(breaks, &pid);
+    struct gossamer *store = played(breaks, PATIENCE_MS, &pid);
     time_t deadline;
 
     assert(gossamer_delete(store, "k") == GOSSAMER_OK);
@@ -420,7 +449,7 @@ static void test_a_forked_process_opens_its_own_connection(void)
 {
     int status;
     pid_t pid, child;
-    struct gossamer *store = played(accepts_twice, &pid);
+    struct gossamer *store = played(accepts_twice, PATIENCE_MS, &pid);
 
     assert(gossamer_delete(store, "k") == GOSSAMER_OK);
     child = fork();
@@ -444,6 +473,7 @@ int main(int count, char **peers)
     snprintf(away, sizeof away, "http://127.0.0.1:%u", ntohs(name.sin_port));
     snprintf(all, sizeof all, "%s,%s,%s", peers[1], peers[2], peers[3]);
     test_reset();
+    test_a_watch_outlasts_a_listing_that_fails();
     test_a_token_may_end_with_a_newline();
     test_what_may_be_stored_is_not_refused();
     test_add_returns_its_own_result();

@@ -192,6 +192,7 @@ class ClientTest(unittest.TestCase):
         for refused in (self.store.get, self.store.delete):
             with self.assertRaisesRegex(Error, "the key is empty"):
                 refused("")
+            self.assertRaisesRegex(TypeError, "a key must be str", refused, None)
 
     def test_a_token_may_end_with_a_newline(self) -> None:
         real = http.client.HTTPConnection.request
@@ -321,6 +322,15 @@ class ClientTest(unittest.TestCase):
                 Store("python", PEERS).put("late/a", "1")
 
         self.assertEqual(next(Late("python", PEERS).watch("late/")), ("late/a", b"1"))
+
+    def test_a_watch_outlasts_a_listing_that_fails(self) -> None:
+        store = Store("python", PEERS, patience=0)
+        self.store.put("outage/a", "1")
+        changes = store.watch("outage/")
+        self.assertEqual(next(changes), ("outage/a", b"1"))
+        self.store.delete("outage/a")
+        with mock.patch.object(store, "_events", return_value=[("reset", "", {})]), spoiled("503"):
+            self.assertEqual(next(changes), ("outage/a", None))
 
     def test_a_404_of_another_server_is_not_a_missing_key(self) -> None:
         self.store.put("present", "1")

@@ -96,7 +96,8 @@ enum gossamer_outcome gossamer_delete(struct gossamer *store, const char *key);
 enum gossamer_outcome gossamer_add(struct gossamer *store, const char *key, int64_t amount,
                                    int64_t *sum);
 /* gossamer_watch calls `hear` for each existing key with `prefix` and then for each change, until
- * `hear` returns false. Keys that contain a zero byte are skipped. */
+ * `hear` returns false. After its first listing, it outlasts any outage. Keys that contain a zero
+ * byte are skipped. */
 enum gossamer_outcome gossamer_watch(struct gossamer *store, const char *prefix,
                                      gossamer_hear *hear, void *context);
 

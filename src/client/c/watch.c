@@ -7,7 +7,8 @@
 
 #include <jansson.h>
 
-#define QUIET_S 25L /* a live watch sends a heartbeat every 10 seconds */
+#define QUIET_S 25L    /* a live watch sends a heartbeat every 10 seconds */
+#define RELIST_MS 1000 /* before a listing that has failed is repeated */
 
 struct watch {
     struct gossamer *store;
@@ -60,8 +61,8 @@ static void watch_tell(struct watch *watch, const char *key, const json_t *item,
     }
     if (is_single)
         value = ask_value(json_string_value(data), json_string_length(data), base64);
-    if (!value.data)
-        (void)gossamer_get(watch->store, key, &value);
+    if (!value.data && gossamer_get(watch->store, key, &value) == GOSSAMER_SILENT)
+        watch->outcome = GOSSAMER_SILENT;
     if (value.data) {
         json_object_set_new_nocheck(watch->known, key, json_true());
         watch->is_over = !watch->hear(watch->context, key, &value);
@@ -92,7 +93,7 @@ static char *watch_page(struct watch *watch, const char *next, json_t *listed)
     {
         struct gossamer_bytes key = watch_key(item);
 
-        if (key.data && !watch->is_over) {
+        if (key.data && !watch->is_over && watch->outcome == GOSSAMER_OK) {
             json_object_set_new_nocheck(listed, key.data, json_true());
             watch_tell(watch, key.data, item,
                        json_integer_value(json_object_get(item, "siblings")) <= 1);
@@ -227,11 +228,17 @@ enum gossamer_outcome gossamer_watch(struct gossamer *store, const char *prefix,
     char *escaped = curl_easy_escape(store->curl, prefix, 0);
 
     watch.prefix = escaped ? escaped : "";
+    watch_list(&watch);
     while (!watch.is_over && watch.outcome == GOSSAMER_OK) {
         if (!watch.since[0])
             watch_list(&watch);
         else
             watch_stream(&watch);
+        if (watch.outcome == GOSSAMER_SILENT) { /* a listing or a read has failed, so list again */
+            watch.outcome = GOSSAMER_OK;
+            watch.since[0] = 0;
+            ask_pause(RELIST_MS);
+        }
     }
     json_decref(watch.known);
     curl_free(escaped);

@@ -18,6 +18,7 @@ const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
 const LATE_MS = 3000; // a peer refuses a write that arrives later, so it cannot outlive ASK_MS
 const BYTES_PER_MS = 256; // both grow with the size of the value
 const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
+const NAMESPACE = Symbol(); // in place of a key
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
 const UNMERGED = { type: "conflict", detail: "the key has concurrent values, but no `merge` is set" };
@@ -137,38 +138,47 @@ export class Store {
 
   async *watch(prefix = "", { signal } = {}) {
     const known = new Set();
-    for (let since = ""; !signal?.aborted; ) {
-      if (!since) {
-        since = (await this.#page(prefix, { limit: 1 })).cursor; // first: what is written now comes again
-        yield* this.#all(prefix, known);
-      }
-      for await (const { event, id, change } of this.#events(prefix, since, signal)) {
-        since = id || since;
-        if (event === "reset") {
-          yield* this.#all(prefix, known); // changes may be missing; from here on the stream has all
-          continue;
+    for (let since = "", isListed = false; !signal?.aborted; ) {
+      try {
+        if (!since) {
+          since = (await this.#page(prefix, { limit: 1 })).cursor; // first: what is written now comes again
+          yield* this.#all(prefix, known);
+          isListed = true;
         }
-        const key = keyOf(change);
-        if (!isPlain(change)) {
-          if (known.delete(key)) yield [key, null];
-          continue;
+        for await (const { event, id, change } of this.#events(prefix, since, signal)) {
+          since = id || since;
+          // After a reset, changes may be missing; from here on the stream has all.
+          yield* event === "reset" ? this.#all(prefix, known) : this.#changed(event, change, known);
         }
-        const value = (event === "put" ? this.#data(key, change) : null) ?? (await this.get(key));
-        if (value === null) continue;
-        known.add(key);
-        yield [key, value];
+      } catch (error) {
+        if (!isListed || !(error instanceof GossamerError) || (error.status && !AGAIN.has(error.status))) throw error;
+        since = ""; // a listing or a read has failed, so list again
+        await sleep(PAUSE_MAX_MS);
       }
     }
+  }
+
+  /* Yields what an event of a watch changes, if anything. */
+  async *#changed(event, change, known) {
+    const key = keyOf(change);
+    if (!isPlain(change)) {
+      if (known.delete(key)) yield [key, null];
+      return;
+    }
+    const value = (event === "put" ? this.#data(key, change) : null) ?? (await this.get(key));
+    if (value === null) return;
+    known.add(key);
+    yield [key, value];
   }
 
   /* --- requests */
 
   #path(key, query = {}, room = "kv") {
-    const parts = (key ?? "").split("/");
+    const parts = key === NAMESPACE ? [] : (key ?? "").split("/");
     if (parts.includes(".") || parts.includes(".."))
       throw new RangeError(`the key "${key}" has a "." or ".." segment, which fetch would remove`);
     const asked = new URLSearchParams(Object.entries(query).filter(([, value]) => value)).toString();
-    const place = key === undefined ? "" : `/${parts.map(escaped).join("/")}`;
+    const place = key === NAMESPACE ? "" : `/${parts.map(escaped).join("/")}`;
     return `/v1/${room}/${encodeURIComponent(this.namespace)}${place}${asked ? `?${asked}` : ""}`;
   }
 
@@ -184,7 +194,7 @@ export class Store {
   }
 
   async #page(prefix, query) {
-    return JSON.parse(text((await this.#ask("GET", this.#path(undefined, { prefix, ...query }))).bytes));
+    return JSON.parse(text((await this.#ask("GET", this.#path(NAMESPACE, { prefix, ...query }))).bytes));
   }
 
   /* Reads one stream until it ends or is quiet for too long. */
@@ -194,7 +204,7 @@ export class Store {
     let clock = setTimeout(end, QUIET_MS);
     signal?.addEventListener("abort", end);
     try {
-      const path = this.#path(undefined, { prefix, since, values: true }, "watch");
+      const path = this.#path(NAMESPACE, { prefix, since, values: true }, "watch");
       const headers = this.#fields({ Accept: "text/event-stream" });
       const answer = await this.#fetch(path, { headers, signal: stop.signal });
       if (answer.status >= 400 && answer.status < 500)

@@ -209,7 +209,7 @@ class Store:
     def add(self, key: str, amount: int = 1) -> int:
         """Adds to a counter exactly once, and returns the value that this addition produced."""
         body = json.dumps({"counter": {"add": amount}})
-        path = self._path(key, "crdt") + "?return=body"
+        path = self._path(key, room="crdt") + "?return=body"
         reply = self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})[2]
         return int(json.loads(reply)["value"])
 
@@ -235,28 +235,27 @@ class Store:
     def watch(self, prefix: str = "") -> Iterator[tuple[str, bytes | None]]:
         """Yields (key, value) for each existing key with `prefix` and then for each change. The
         value is None for a deleted key. Apply the pairs to a dict to keep a local copy. Raises
-        Error if a listing fails for longer than `patience`."""
+        Error if the first listing fails for longer than `patience`, or if a peer refuses the watch.
+        After that listing, it outlasts any outage."""
         known: set[str] = set()
-        since = ""
+        since = self._cursor(prefix)  # first: what is written now comes again
+        yield from self._all(prefix, known)
         while True:
-            if not since:
-                since = self._cursor(prefix)  # first: what is written now comes again
-                yield from self._all(prefix, known)
-            for event, cursor, change in self._events(prefix, since):
-                since = cursor or since
-                if event == "reset":  # changes may be missing; from here on the stream has all
+            try:
+                if not since:
+                    since = self._cursor(prefix)
                     yield from self._all(prefix, known)
-                    continue
-                key = _key(change)
-                if not _is_plain(change) and key in known:
-                    known.discard(key)
-                    yield key, None
-                elif _is_plain(change):
-                    found = self.get(key) if event == "conflict" else _data(change)
-                    found = self.get(key) if found is None else found
-                    if found is not None:
-                        known.add(key)
-                        yield key, found
+                for event, cursor, change in self._events(prefix, since):
+                    since = cursor or since
+                    if event == "reset":  # changes may be missing; from here on the stream has all
+                        yield from self._all(prefix, known)
+                    else:
+                        yield from self._changed(event, change, known)
+            except Error as error:
+                if error.status and error.status not in AGAIN:
+                    raise
+                since = ""  # a listing or a read has failed, so list again
+                time.sleep(PAUSE_MAX_S)
 
     # --- queries
 
@@ -371,9 +370,10 @@ class Store:
 
     # --- requests
 
-    def _path(self, key: str | None = None, room: str = "kv", **query: str) -> str:
-        path = f"/v1/{room}/{urllib.parse.quote(self.namespace, safe='')}"
-        path += "" if key is None else "/" + _quoted(key)
+    def _path(self, *key: str, room: str = "kv", **query: str) -> str:
+        """Returns the path of a key, or without one that of the namespace."""
+        path = "/".join([f"/v1/{room}/{urllib.parse.quote(self.namespace, safe='')}",
+                         *map(_quoted, key)])
         asked = urllib.parse.urlencode({name: text for name, text in query.items() if text})
         return path + ("?" + asked if asked else "")
 
@@ -401,6 +401,20 @@ class Store:
         for key in sorted(gone):
             known.discard(key)
             yield key, None
+
+    def _changed(self, event: str, change: dict[str, str],
+                 known: set[str]) -> Iterator[tuple[str, bytes | None]]:
+        """Yields what an event of a watch changes, if anything."""
+        key = _key(change)
+        if not _is_plain(change) and key in known:
+            known.discard(key)
+            yield key, None
+        elif _is_plain(change):
+            found = self.get(key) if event == "conflict" else _data(change)
+            found = self.get(key) if found is None else found
+            if found is not None:
+                known.add(key)
+                yield key, found
 
     def _cursor(self, prefix: str) -> str:
         return str(json.loads(self._ask("GET", self._path(prefix=prefix, limit="1"))[2])["cursor"])
@@ -579,6 +593,8 @@ def _bytes(value: str | bytes) -> bytes:
 
 
 def _quoted(key: str) -> str:
+    if not isinstance(key, str):
+        raise TypeError(f"a key must be str, not {type(key).__name__}")
     return urllib.parse.quote(key, safe="/-._~", errors="surrogateescape")
 
 
