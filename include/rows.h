@@ -34,8 +34,9 @@ struct row_retry {
     struct slice text;     /* the Idempotency-Key */
     struct slice scope;    /* a transaction's namespace, or the row in a request for several */
 };
-#define ROW_RETRY_TAG 18u  /* it is encoded as a field of metadata (op.h) */
-#define ROW_RETRY_SIZE 20u /* bytes without `text` and `scope` */
+#define ROW_RETRY_TTL_MS 600000u /* how long such a record is kept */
+#define ROW_RETRY_TAG 18u        /* it is encoded as a field of metadata (op.h) */
+#define ROW_RETRY_SIZE 20u       /* bytes without `text` and `scope` */
 #define ROW_RETRY_SEED ((const uint8_t[HASH_SEED_SIZE]){0})
 #define ROW_RETRY_TXN_AT 17u /* the record of a transaction has it in its body, at this offset */
 

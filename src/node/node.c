@@ -258,6 +258,8 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     node->script_clock.wall_us = node->wall_ms * 1000 + event->wall_us;
     node->unproved.address.family = 0;
     node_handle(node, event);
+    if (node->is_recovering)
+        node_available_recovers(node);
     node_settle(node);
     while (node->rollbacks && node_rollback_drive(node, node_request))
         node_settle(node);

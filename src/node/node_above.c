@@ -24,6 +24,7 @@ static void above_linked(struct node *node, struct node_link *link)
     node_sql_linked(node, link->peer);
     node_policies_linked(node, link->peer);
     node_space_linked(node, link);
+    node_available_linked(node, link);
 }
 
 const struct node_above node_above = {.propose = node_strong_propose,

@@ -3,6 +3,7 @@
 #include "edit.h"
 #include "channel/node_channel.h"
 #include "node_gc_impl.h"
+#include "rows.h"
 #include "watch/node_watch.h"
 
 #define GC_PAGE_BYTES (1u << 20)   /* bytes of rows in one page */
@@ -185,19 +186,38 @@ static bool gc_is_watched(const struct node *node)
            value->expires - node->wall_ms <= 2 * EDIT_HOLD_MS;
 }
 
-/* Returns whether the row has a fencing token that may still have to stop a former holder's write,
- * and schedules a later round if so. Such a write has passed the check of its lock, and can be
- * delayed until its request times out. */
+/* Returns whether a timestamp is within `keep_ms` of now, and schedules a later round if so. */
+static bool gc_keeps_for(struct node *node, const struct gc_round *round, uint64_t stamp,
+                         uint64_t keep_ms)
+{
+    uint64_t ms = crdt_stamp_ms(stamp);
+
+    if (node->wall_ms >= ms + keep_ms || ms >= node->wall_ms + keep_ms)
+        return false;
+    node_gc_due_by(node, round->partition, ms + keep_ms);
+    return true;
+}
+
+/* Returns whether the row has a fencing token that may still have to stop a former holder's write.
+ * Such a write has passed the check of its lock, and can be delayed until its request times out. */
 static bool gc_keeps_fence(struct node *node, const struct gc_round *round)
 {
-    uint64_t ms = crdt_stamp_ms(crdt_order_version(&node->object_a));
     struct dot fence = crdt_order_fence(&node->object_a);
 
-    if (!op_is_token(&fence) || node->wall_ms >= ms + CRDT_ONCE_KEEP_MS ||
-        ms >= node->wall_ms + CRDT_ONCE_KEEP_MS)
-        return false;
-    node_gc_due_by(node, round->partition, ms + CRDT_ONCE_KEEP_MS);
-    return true;
+    return op_is_token(&fence) &&
+           gc_keeps_for(node, round, crdt_order_version(&node->object_a), CRDT_ONCE_KEEP_MS);
+}
+
+/* Returns whether the row is a purged idempotency record that may still have to stop a retry. */
+static bool gc_keeps_retry(struct node *node, const struct gc_round *round, struct slice row_key)
+{
+    struct row row;
+    uint64_t prefix;
+
+    return crdt_object_is_purged(&node->object_a) &&
+           store_key_split(row_key, &prefix, &row.ns, &row.name) == STATUS_OK &&
+           row_is_retry(&row) &&
+           gc_keeps_for(node, round, crdt_object_stamp_max(&node->object_a), ROW_RETRY_TTL_MS);
 }
 
 static uint8_t *gc_written(const struct node *node, struct slice row_key)
@@ -308,7 +328,8 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
             gc_row_read(node, round, row);
         return true;
     }
-    if (is_over && (gc_is_watched(node) || gc_keeps_fence(node, round)))
+    if (is_over && (gc_is_watched(node) || gc_keeps_fence(node, round) ||
+                    gc_keeps_retry(node, round, row->key)))
         return true;
     if (is_over && gc_is_young(node, row)) {
         node_gc_note(node, round->partition, &node->object_a);

@@ -70,23 +70,46 @@ static bool attempt_is_overtaken(const struct node_task *task, const struct crdt
     return false;
 }
 
+/* Returns whether garbage collection may have dropped the attempt's dot, with its deleted key. */
+static bool attempt_may_be_collected(struct node *node, const struct node_task *task)
+{
+    const struct node_attempt *earlier = &task->idempotency.earlier;
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
+
+    return earlier->is_exact ? earlier->gc != node_gc_number(node, task->hash_prefix)
+                             : earlier->dot.stamp <= sync_ballot(node->sync, partition)->stamp;
+}
+
+/* Returns whether the collection of an element may have been deleted since the attempt. A root is
+ * stored before its element, so an exact attempt had one. */
+static bool attempt_has_lost_root(struct node *node, const struct node_task *task,
+                                  const struct crdt_object *root)
+{
+    const struct node_attempt *earlier = &task->idempotency.earlier;
+
+    return crdt_object_is_dead(root, 0) &&
+           (earlier->is_exact || crdt_object_stamp_max(root) >= earlier->dot.stamp ||
+            attempt_may_be_collected(node, task));
+}
+
 enum attempt_effect node_attempt_effect(struct node *node, const struct node_task *task,
                                         const struct crdt_object *object)
 {
     const struct node_attempt *earlier = &task->idempotency.earlier;
     bool is_covered;
 
-    if (earlier->dot.stamp == 0 || task->coord.path_size > 0)
+    if (earlier->dot.stamp == 0)
         return ATTEMPT_REPEATABLE;
+    if (task->coord.path_size > 0)
+        return attempt_has_lost_root(node, task, object) ? ATTEMPT_UNKNOWN : ATTEMPT_REPEATABLE;
     is_covered = crdt_object_covers(object, &earlier->dot, 1);
     /* The reply to a sequenced write depends on the state that it found. */
     if (is_covered && earlier->is_exact && !node_is_sequenced(node, &task->op))
         return attempt_has_siblings(task, object) ? ATTEMPT_REPEATABLE : ATTEMPT_APPLIED;
     if (is_covered)
         return attempt_is_overtaken(task, object) ? ATTEMPT_UNKNOWN : ATTEMPT_REPEATABLE;
-    if (!earlier->is_exact || earlier->gc == node_gc_number(node, task->hash_prefix))
+    if (!attempt_may_be_collected(node, task))
         return ATTEMPT_REPEATABLE;
-    /* Garbage collection may have dropped the dot, together with the deleted key. */
     return node_op_removes(&task->op) && !attempt_is_overtaken(task, object) ? ATTEMPT_REPEATABLE
                                                                              : ATTEMPT_UNKNOWN;
 }

@@ -109,33 +109,49 @@ static void available_note_loss(struct node *node)
     }
 }
 
+static void available_report(struct node *node, uint64_t id8)
+{
+    const struct swim_view *view = swim_find(node->swim, id8);
+    struct message report = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_LACKING}};
+    uint8_t partitions[PARTITION_MAP_SIZE];
+
+    if (id8 == node->self || !node_peer_is_reachable(node, id8) ||
+        !(view->record->features & FEATURE_MESH))
+        return;
+    report.mesh.count = node_available_misses(node, node->self);
+    if (available_own_digest(node) != 0)
+        report.mesh.facts = slice_of(partitions, available_map_size(node));
+    for (size_t i = 0; i < report.mesh.facts.size; i++)
+        partitions[i] = node->availability->lagging[i] | (node->is_lacking ? node->lacks[i] : 0);
+    (void)node_send_plain(node, id8, &report);
+}
+
+void node_available_linked(struct node *node, const struct node_link *link)
+{
+    if (node->is_recovering && node->place && !link->is_bulk && !link->is_join)
+        available_report(node, link->peer);
+}
+
 void node_available_tick(struct node *node)
 {
     struct node_availability *state = node->availability;
-    struct message report = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_LACKING}};
-    uint8_t partitions[PARTITION_MAP_SIZE];
     uint64_t digest;
 
     available_find_lagging(node, state);
     available_note_loss(node);
-    report.mesh.count = node_available_misses(node, node->self);
-    digest = available_own_digest(node) + report.mesh.count;
+    digest = available_own_digest(node) + node_available_misses(node, node->self);
     if (digest == state->reported && (digest == 0 || node->now - state->reported_at < REPORT_US))
         return;
     state->reported = digest;
     state->reported_at = node->now;
-    for (size_t i = 0; i < sizeof(partitions); i++)
-        partitions[i] = state->lagging[i] | (node->is_lacking ? node->lacks[i] : 0);
-    if (available_own_digest(node) != 0)
-        report.mesh.facts = slice_of(partitions, available_map_size(node));
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
+    for (uint32_t i = 0; i < swim_count(node->swim); i++)
+        available_report(node, id_prefix(&swim_at(node->swim, i)->id));
+}
 
-        if (id8 != node->self && view->record->features & FEATURE_MESH &&
-            node_peer_is_reachable(node, id8))
-            (void)node_send_plain(node, id8, &report);
-    }
+void node_available_recovers(struct node *node)
+{
+    if (node->availability->reported == 0 && node->place && node->phase == NODE_OPEN)
+        node_available_tick(node);
 }
 
 void node_available_reported(struct node *node, uint64_t peer, const struct message_mesh *report)

@@ -30,9 +30,9 @@
 #include "node_request_impl.h"
 #include "edit.h"
 #include "gc/node_gc.h"
+#include "rows.h"
 #include "table.h"
 
-#define IDEMPOTENCY_TTL_MS 600000u
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
 #define IDEMPOTENCY_RELEASE_US INSTANT_S(2) /* for the write that releases a claim */
 #define IDEMPOTENCY_STALL_MS 2000u     /* past the request timeout; a retry may then take over */
@@ -137,7 +137,7 @@ static void idempotency_put(struct node *node, struct node_task *task,
 {
     uint8_t room[NODE_RECORD_SIZE_MAX];
     struct writer out = writer_over(room, sizeof(room));
-    struct op op = {.kind = OP_PUT, .kv.ttl_ms = IDEMPOTENCY_TTL_MS};
+    struct op op = {.kind = OP_PUT, .kv.ttl_ms = ROW_RETRY_TTL_MS};
     struct slice returned = SLICE_NONE;
 
     if (value->is_done && idempotency_returns_value(&task->op))
@@ -163,7 +163,7 @@ static void idempotency_withdraw(struct node *node, struct node_task *task, stru
 static void idempotency_leave(struct node *node, struct node_task *task, struct dot claim,
                               const struct node_attempt *attempt)
 {
-    struct op op = {.kind = OP_PUT, .kv.ttl_ms = IDEMPOTENCY_TTL_MS};
+    struct op op = {.kind = OP_PUT, .kv.ttl_ms = ROW_RETRY_TTL_MS};
 
     if (idempotency_is_mutex(task) || attempt->dot.stamp == 0) {
         idempotency_withdraw(node, task, claim);
@@ -433,6 +433,8 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
             idempotency_view_add(&view, task, &node->object_a.values[i], &body);
     if (view.has_mismatch && !idempotency_is_mutex(task)) {
         node_finish(node, task, &mismatch);
+    } else if (crdt_object_is_purged(&node->object_a) && !idempotency_is_mutex(task)) {
+        node_finish(node, task, &IDEMPOTENCY_UNKNOWN);
     } else if (view.has_done) {
         idempotency_replay(node, task, &view.done, view.value);
     } else if (view.has_other) {

@@ -211,6 +211,7 @@ static void replica_note_siblings(const struct node *node, struct node_task *tas
 {
     unsigned types = crdt_object_types(merged);
     bool is_split = node_object_is_split(merged) || (types & (types - 1)) != 0;
+    bool has_more = merged->value_count > written->value_count; /* such as a tombstone */
     uint16_t at;
 
     if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self ||
@@ -218,7 +219,7 @@ static void replica_note_siblings(const struct node *node, struct node_task *tas
         return;
     if (crdt_object_covers(written,
                            &(struct dot){merged->values[at].actor, merged->values[at].stamp}, 1))
-        task->siblings = is_split ? SIBLINGS_OLDER : SIBLINGS_NONE;
+        task->siblings = is_split || has_more ? SIBLINGS_OLDER : SIBLINGS_NONE;
     else if (is_split || node_space_is_lww(node, task->op.ns, task->op.key))
         task->siblings = SIBLINGS_NEWER;
 }

@@ -30,6 +30,10 @@ static inline uint64_t node_transfer_us(size_t bytes)
 
 /* Called once a second: reports to the other peers which partitions this one is recovering. */
 void node_available_tick(struct node *node);
+/* Sends the first report of a recovery without waiting for the next tick. */
+void node_available_recovers(struct node *node);
+/* Reports at once to a newly linked peer that this one is recovering. */
+void node_available_linked(struct node *node, const struct node_link *link);
 /* Returns in how many partitions of a namespace reads or writes with its default consistency fail.
  * An empty name stands for the namespaces without settings. */
 uint32_t node_available_failing(struct node *node, struct slice ns);

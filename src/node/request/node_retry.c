@@ -22,6 +22,8 @@ static bool retry_is_safe(const struct node *node, const struct node_task *task)
  * serves the client better. */
 static bool retry_may_help(struct node *node, const struct node_task *task)
 {
+    enum consistency needed =
+        task->op.consistency == CONSISTENCY_ALL ? CONSISTENCY_ALL : CONSISTENCY_QUORUM;
     struct place_owners owners;
     uint8_t reachable = 0;
 
@@ -31,7 +33,7 @@ static bool retry_may_help(struct node *node, const struct node_task *task)
     for (uint8_t i = 0; i < owners.base_count; i++)
         if (owners.peers[i].id8 == node->self || node_peer_is_reachable(node, owners.peers[i].id8))
             reachable++;
-    return 2 * reachable > owners.base_count;
+    return reachable >= quorum_required(needed, owners.base_count) && reachable > 0;
 }
 
 /* A request for a lock that timed out here may be queued at an owner until its deadline. If it

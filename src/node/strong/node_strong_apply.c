@@ -461,8 +461,8 @@ static bool apply_task(struct node *node, struct node_task *round, struct node_t
     is_written = apply_one(node, task, object, order, round->round.version + 1);
     task->op.kv.body = body;
     node_queue_applied(node, round, object, order->revision != revision);
-    if (!is_written)
-        return false;
+    if (!is_written) /* an earlier attempt may have reached only a majority */
+        return node_round_needs_all(node, task);
     round->round.version++;
     *shown = NULL;
     node_strong_unpark(round);

@@ -19,6 +19,8 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
 void node_round_start(struct node *node, struct node_task *round);
 /* Returns the deadline of a phase that begins now, and transfers `round->object`. */
 instant node_round_deadline(const struct node *node, const struct node_task *round);
+/* Returns whether a task is a write with consistency=all, which every replica must accept. */
+bool node_round_needs_all(struct node *node, const struct node_task *task);
 /* Backs off after a failed attempt. */
 void node_round_retry(struct node *node, struct node_task *round, enum status status);
 /* No task is ready. Ends the round, or pauses it if tasks wait for a lock or a change. Starts

@@ -215,13 +215,24 @@ static bool round_is_unsent(struct node *node, const struct node_task *task)
     return !node_task_runs(task) || !task->coord.is_sent;
 }
 
+bool node_round_needs_all(struct node *node, const struct node_task *task)
+{
+    const struct op *op = &task->op;
+
+    (void)node;
+    return node_task_runs(task) && op->consistency == CONSISTENCY_ALL && node_op_is_write(op) &&
+           !node_op_is_edit(op) && !op_is_update(op, UPDATE_TXN) && !node_op_is_purge(op);
+}
+
 /* An attempt has failed, and some acceptors may have its version. After TRIES_MAX retries, changes
- * that were never sent fail. The others are retried until they time out; their names keep them from
- * being applied twice. */
+ * that were never sent fail. So do writes that need all replicas, at once, because they would block
+ * the others. The rest are retried until they time out; their names keep them from being applied
+ * twice. */
 void node_round_retry(struct node *node, struct node_task *round, enum status status)
 {
     uint64_t pause = INSTANT_MS(1)
                      << (round->round.tries < PAUSE_MAX ? round->round.tries : PAUSE_MAX);
+    bool is_transient = status == STATUS_CONFLICT || status == STATUS_LAYOUT;
     struct list *link, failed;
 
     list_init(&failed);
@@ -238,7 +249,9 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
     if (status == STATUS_CONFLICT)
         pause += instant_min(node_strong_contended(node, round),
                              node_round_deadline(node, round) - node->now);
-    if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT && status != STATUS_LAYOUT)
+    if (!is_transient && round->round.phase == ROUND_ACCEPT)
+        (void)node_round_take(node, round, node_round_needs_all, &failed);
+    if (!is_transient && round->round.tries > TRIES_MAX)
         (void)node_round_take(node, round, round_is_unsent, &failed);
     if (list_is_empty(&round->round.waiting))
         round->round.tries = 0; /* tasks that come later get attempts of their own */

@@ -5,7 +5,6 @@
 #include "node_txn_impl.h"
 #include "rows.h"
 
-#define IDEMPOTENCY_TTL_MS 600000 /* as in node_idempotency.c */
 /* The value is: then u8 | hash of the request | struct row_retry, which older peers would reject */
 #define IDEMPOTENCY_VALUE_MAX                                                                      \
     (ROW_RETRY_TXN_AT + ROW_RETRY_SIZE + IDEMPOTENCY_SIZE_MAX + NS_SIZE_MAX)
@@ -36,7 +35,7 @@ static struct slice idempotency_value(const struct node *node, const struct op *
  * expired yet. A peer that has just restarted may have been the last one to be upgraded. */
 static bool idempotency_may_be_older(const struct node *node)
 {
-    uint64_t ttl = INSTANT_MS(IDEMPOTENCY_TTL_MS);
+    uint64_t ttl = INSTANT_MS(ROW_RETRY_TTL_MS);
 
     return (node->older_at != 0 && node->now - node->older_at < ttl) ||
            (node->boot_counter > 1 && node->now - node->started < ttl);
@@ -57,7 +56,7 @@ struct slice node_txn_with_idempotency(struct node *node, struct node_task *task
     const struct edit_step fresh = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
     struct slice request = task->op.kv.body;
     struct edit_step set = {
-        .kind = EDIT_SET, .flags = EDIT_TTL | EDIT_QUIET, .number = IDEMPOTENCY_TTL_MS};
+        .kind = EDIT_SET, .flags = EDIT_TTL | EDIT_QUIET, .number = ROW_RETRY_TTL_MS};
     SCRATCH uint8_t value[IDEMPOTENCY_VALUE_MAX],
         steps[2][3 * EDIT_STEP_SIZE + IDEMPOTENCY_VALUE_MAX];
     char name[5 + 2 * sizeof(struct hash16)] = "once-"; /* longer than the name of a record */

@@ -105,3 +105,23 @@ TEST(test_ending_a_history_frees_its_bytes)
     assert_int_equal(bytes_of_all(net), 0);
     net_delete(net);
 }
+
+TEST(test_a_retry_does_not_bring_back_a_purged_key)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct net *net = history_net();
+        struct op op = net_op(OP_PUT, "k", "secret");
+
+        op.ns = slice_text(HISTORY_SPACES[i]);
+        op.idempotency = slice_text("0123456789abcdef");
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        assert_int_equal(history_do(net, OP_PURGE, HISTORY_SPACES[i], "k", 0)->status, STATUS_OK);
+        for (unsigned peer = 0; peer < 3; peer++)
+            gc_on(net, peer);
+        net_run(net, 20000);
+        assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
+        assert_int_equal(history_do(net, OP_GET, HISTORY_SPACES[i], "k", 0)->status,
+                         STATUS_MISSING);
+        net_delete(net);
+    }
+}

@@ -86,6 +86,17 @@ static void lose_store(struct net *net, unsigned index)
     net_boot(net, index);
 }
 
+TEST(test_other_peers_know_at_once_that_a_peer_is_recovering)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_fill(net, 3, 10);
+    lose_store(net, 2);
+    net_run(net, 50);
+    assert_true(node_available_lacks(net->peers[0].node, net->peers[2].node->self, 0));
+    net_delete(net);
+}
+
 static const struct label *lost_rows(struct net *net)
 {
     net_run(net, 8000);

@@ -116,6 +116,61 @@ TEST(test_a_retry_after_a_crash_keeps_a_later_write)
     }
 }
 
+TEST(test_a_retry_after_a_crash_does_not_bring_back_a_collected_key)
+{
+    unsigned deleted = 0;
+
+    for (unsigned ms = 0; ms < 16; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_PUT), removal = net_op(OP_DELETE, "k", NULL);
+
+        (void)net_ask(net, 0, &op);
+        net_run(net, ms);
+        net_kill(net, 0);
+        net_boot(net, 0);
+        net_run(net, 5000);
+        if (net_value(net, 1, "k")->status == STATUS_OK) {
+            assert_int_equal(net_do(net, 1, &removal)->status, STATUS_OK);
+            collect(net);
+            (void)net_do(net, 2, &op);
+            assert_int_equal(net_value(net, 1, "k")->status, STATUS_MISSING);
+            deleted++;
+        }
+        net_delete(net);
+    }
+    assert_true(deleted > 0);
+}
+
+/* The third replica stalls at each step in turn. */
+TEST(test_a_retry_does_not_bring_back_a_deleted_set)
+{
+    unsigned partial = 0;
+
+    for (unsigned ms = 0; ms < 20; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_UPDATE), removal = net_op(OP_DELETE, "k", NULL);
+
+        op.key = slice_of("k\0\3m", 4);
+        op.kv.update = UPDATE_ADD;
+        op.consistency = CONSISTENCY_ALL;
+        net->kept.ticket = net_ask(net, 0, &op);
+        net_run(net, ms);
+        net->peers[2].sleeps_until = net->now + INSTANT_MS(1500);
+        net_run(net, 3000);
+        if (net->kept.outcome == OUTCOME_PARTIAL &&
+            net_do(net, 1, &(struct op){.kind = OP_GET, .ns = op.ns, .key = op.key})->status ==
+                STATUS_OK) {
+            removal.kv.is_emptied = true;
+            assert_int_equal(net_do(net, 1, &removal)->status, STATUS_OK);
+            assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
+            assert_int_equal(net_value(net, 1, "k")->status, STATUS_MISSING);
+            partial++;
+        }
+        net_delete(net);
+    }
+    assert_true(partial > 0);
+}
+
 TEST(test_a_delete_is_retried_after_a_crash)
 {
     for (unsigned ms = 0; ms < 16; ms++) {

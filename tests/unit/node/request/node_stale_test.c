@@ -46,6 +46,22 @@ TEST(test_a_put_replaces_a_value_that_it_has_missed)
     net_delete(net);
 }
 
+TEST(test_a_put_replaces_a_tombstone_that_it_has_missed)
+{
+    struct net *net = with_a_stale_peer();
+    struct op removal = net_op(OP_DELETE, "k", NULL), read = net_op(OP_GET, "k", NULL);
+
+    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+    net_run(net, 100);
+    cut(net);
+    assert_int_equal(net_do(net, 0, &removal)->status, STATUS_OK);
+    assert_int_equal(net_put(net, STALE, "k", "new")->status, STATUS_OK);
+    read.kv.has_siblings = true;
+    assert_int_equal(net_do(net, 1, &read)->values, 1);
+    assert_string_equal(net->reply.bodies[0], "new");
+    net_delete(net);
+}
+
 /* Until the second write, the other peers take "old" for the current value. */
 TEST(test_a_new_expiry_does_not_undo_such_a_put)
 {

@@ -84,3 +84,24 @@ TEST(test_proposers_of_a_large_row_take_turns)
     buffer_close(&steps);
     net_delete(net);
 }
+
+TEST(test_a_write_at_all_needs_every_replica)
+{
+    for (unsigned peer = 0; peer < 2; peer++) {
+        struct net *net = strong_net(3);
+        struct op op = strong_op(OP_PUT, "all");
+
+        op.consistency = CONSISTENCY_ALL;
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+        assert_int_equal(net->reply.acks, 3);
+        net->peers[2].is_held = true;
+        assert_int_equal(net_do(net, peer, &op)->outcome, OUTCOME_UNKNOWN);
+        assert_int_equal(strong_do(net, peer, OP_PUT, "quorum")->status, STATUS_OK);
+        net_kill(net, 2);
+        net_run(net, 20000);
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_UNREACHABLE);
+        assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
+        assert_string_equal(strong_do(net, peer, OP_GET, NULL)->bodies[0], "quorum");
+        net_delete(net);
+    }
+}
