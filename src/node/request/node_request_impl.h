@@ -118,6 +118,15 @@ bool node_record_keep(struct node_task *task, const struct node_outcome *outcome
 struct node_outcome *node_record_kept(struct node *node, const struct node_task *task);
 bool node_idempotency_may_repeat(const struct op *op);
 
+/* node_record_reply.c */
+/* Sets `failure` to the part of an outcome's object that a retry must receive too. Returns false
+ * unless the request is for a table or consists of Redis commands. */
+bool node_record_failure(struct node *node, const struct op *op, struct slice object,
+                         struct slice *failure);
+bool node_record_is_unverified(struct node *node, const struct op *op,
+                               const struct node_outcome *outcome);
+struct slice node_record_reply(struct node *node, const struct node_record *done, bool is_table);
+
 /* node_retry.c */
 /* node_retry.c: schedules another attempt of a task that is about to fail; false: it must fail. */
 bool node_retry(struct node *node, struct node_task *task, const struct node_outcome *outcome);
