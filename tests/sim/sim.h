@@ -36,7 +36,7 @@
 #define SIM_PEERS_MAX 2112 /* profile scale; all others have at most SIM_PEERS_USUAL */
 #define SIM_PEERS_USUAL 64
 #define SIM_CLIENTS_MAX 16
-#define SIM_PARTS_MAX 11  /* sim_all.c */
+#define SIM_PARTS_MAX 12  /* sim_all.c */
 #define SIM_KEYS_MAX 4096 /* keys written once */
 #define SIM_REGISTERS_MAX 64
 #define SIM_WRITE_US INSTANT_S(1)      /* clients of registers wait so long */

@@ -127,7 +127,9 @@ static const struct sim_profile *all_part(const struct sim *sim, uint32_t index)
                                                             &SIM_QUERY,
                                                             files[sim->seed % FRONT_COUNT(files)],
                                                             &ALL_OPERATIONS,
-                                                            &SIM_HISTORY};
+                                                            &SIM_HISTORY,
+                                                            sim->plan.keeps_disks ? &ALL_RESTORES
+                                                                                  : NULL};
 
     return parts[index];
 }

@@ -3,6 +3,7 @@
  *
  *   sim_all           the plan, the faults and the phases
  *   sim_all_operator  administrative and diagnostic requests
+ *   sim_all_restore   backups and restores of single keys
  *   sim_all_twins     random Redis commands of every data type */
 #ifndef GOSSAMER_SIM_ALL_H
 #define GOSSAMER_SIM_ALL_H
@@ -13,5 +14,6 @@
 #define ALL_OPERATOR_COUNT 4u
 
 extern const struct front_workload ALL_OPERATORS[ALL_OPERATOR_COUNT], ALL_TWINS;
+extern const struct sim_profile ALL_RESTORES;
 
 #endif
