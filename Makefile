@@ -58,7 +58,7 @@ UNIT_asan := -O0
 UNOPTIMISED_asan := src/cli/% src/host/% tests/cluster/%
 UNIT_release := -O2 -Wno-format-truncation
 # Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
-LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1)
+LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1 -Xlinker -O0)
 LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
 # tests/lib/sanitizer.c replaces these functions of ASan.
 ASAN_WRAPPED := _ZN6__asan29FlushUnneededASanShadowMemoryEmm _ZN11__sanitizer16internal_memmoveEPvPKvm

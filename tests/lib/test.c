@@ -40,6 +40,7 @@ int test_run(const char *name)
 {
     static struct CMUnitTest chosen[TESTS_MAX];
     struct CMUnitTest fixtures = {0};
+    const char *only = getenv("TEST_ONLY");
     size_t count = 0;
 
     qsort(entries, entry_count, sizeof(*entries), by_position);
@@ -50,10 +51,10 @@ int test_run(const char *name)
             fprintf(stderr, "this program has several test files: name one, without its .c\n");
             return 2;
         }
-        if (entry->test.test_func)
-            chosen[count++] = entry->test;
-        else
+        if (!entry->test.test_func)
             fixtures = entry->test;
+        else if (!only || strstr(entry->test.name, only))
+            chosen[count++] = entry->test;
     }
     if (count == 0) {
         fprintf(stderr, "no tests in %s\n", name ? name : "this program");

@@ -61,7 +61,8 @@
 /* Called by the macros above. An entry without a function holds the fixtures of the file. */
 void test_register(const char *path, unsigned position, const struct CMUnitTest *test);
 /* Runs the tests of the file called `name`, without folder and ".c", or of the only file if that is
- * NULL. Returns the exit status. Only a program with its own main() calls this. */
+ * NULL. If TEST_ONLY is set, it runs those whose name contains it. Returns the exit status. Only a
+ * program with its own main() calls this. */
 int test_run(const char *name);
 
 #endif

@@ -8,7 +8,8 @@
 #
 # A bug that the product guards against twice names two files, separated by a comma.
 #
-# A killer `sim:PROFILE` runs its seeds under that profile.
+# A killer `sim:PROFILE` runs its seeds under that profile. For a unit test file, the seed is `-` or
+# the name of the only test to run.
 #
 # From the environment: BUILD; CC and FLAGS as the release build has them; LIBS, TEST_LIBS;
 # JOBS mutants at a time; for `search` SEARCH_SECONDS per mutant and SEARCH_FROM, the first seed.
@@ -76,7 +77,7 @@ run_kills() { # name killer seed
         within "$dir/program" --seed "$3" $(profile_of "$2") >"$dir/run.log" 2>&1
     else
         # The first failed test ends the program.
-        CMOCKA_TEST_ABORT=1 within "$dir/program" >"$dir/run.log" 2>&1
+        TEST_ONLY=${3#-} CMOCKA_TEST_ABORT=1 within "$dir/program" >"$dir/run.log" 2>&1
     fi
     code=$?
     [ "$code" -ne 0 ] && [ "$code" -ne 2 ] # 2: the program ran no test
@@ -96,7 +97,6 @@ check_one() { # name file killer seeds
         echo "FAIL $name: $why"
         return 1
     fi
-    [ "${killer%%:*}" = sim ] || seeds=1
     for seed in $seeds; do
         tried=$((tried + 1))
         if run_kills "$name" "$killer" "$seed"; then
