@@ -209,6 +209,23 @@ TEST(test_J1_nothing_is_lost_on_the_way)
     cluster_await_full(3);
 }
 
+TEST(test_a_transaction_can_override_the_default_ttl)
+{
+    static const char settings[] = "{\"ttl\":\"1h\"}";
+    static const char puts[] = "{\"then\":[{\"put\":\"kept\",\"data\":\"1\",\"ttl\":\"none\"},"
+                               "{\"put\":\"brief\",\"data\":\"2\"},{\"get\":\"kept\"}]}";
+    struct client_request patch = {"PATCH", "/v1/namespaces/strong", "", settings,
+                                   strlen(settings)};
+    struct client_request txn = {"POST", "/v1/txn/strong", "", puts, strlen(puts)};
+    struct client *client = &cluster.peers[0].client;
+
+    assert_int_equal(client_ask(client, &patch).status, 200);
+    assert_non_null(strstr(client_ask(client, &txn).body, "\"data\":\"1\""));
+    assert_non_null(
+        strstr(client_get(client, "/v1/redis/strong/kept?do=[[%22TTL%22]]").body, "-1"));
+    assert_null(strstr(client_get(client, "/v1/redis/strong/brief?do=[[%22TTL%22]]").body, "-1"));
+}
+
 TEST(test_a_namespace_with_keys_gets_no_order)
 {
     assert_int_equal(client_put(&cluster.peers[2].client, "/v1/kv/full/k", "v", NULL).status, 201);

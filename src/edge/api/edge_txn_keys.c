@@ -171,11 +171,11 @@ static bool keys_is_permanent(const json_t *item)
 /* Appends a step that removes the default TTL of the namespace. */
 static void keys_persist(struct writer *out)
 {
-    struct slice name = slice_text("persist");
+    const struct slice args[] = {slice_text("persist"), SLICE_NONE}; /* the part names the key */
     uint8_t buffer[16];
     struct writer command = writer_over(buffer, sizeof buffer);
 
-    redis_call_put(&command, &name, 1);
+    redis_call_put(&command, args, 2);
     edit_put(out, &(struct edit_step){
                       .kind = EDIT_CALL, .flags = EDIT_QUIET, .text = writer_done(&command)});
 }

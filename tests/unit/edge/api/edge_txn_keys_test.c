@@ -46,19 +46,6 @@ static const char *steps(struct slice side)
     return text;
 }
 
-TEST_ANEW(test_a_put_can_override_the_default_ttl)
-{
-    struct reader in;
-    struct txn_part part;
-
-    assert_true(ask("{\"then\":[{\"put\":\"a\",\"data\":\"x\",\"ttl\":\"none\"}]}"));
-    in = reader_over(client.op.kv.body);
-    assert_true(txn_part_take(&in, &part));
-    in = reader_over(part.then);
-    assert_int_equal(edit_take(&in).flags, 0);
-    assert_true(slice_equal(edit_take(&in).text, slice_of("\0\0\0\7persist", 11)));
-}
-
 TEST_ANEW(test_each_key_and_table_is_asked_once)
 {
     struct reader in;
