@@ -61,9 +61,9 @@ struct copy_key {
     enum copy_stage stage, next; /* next: when all of this round is well */
     bool is_begun;               /* `to` is ours: something has been sent there */
     bool is_in_place;            /* RENAME was refused */
-    long long ttl_ms;
-    double began_s;          /* when its first page was sent */
-    char from[COPY_ID_SIZE]; /* where the next page begins; empty: at the first */
+    double expires_s;            /* by cli_now_s; 0: the key has no TTL, or it has been sent */
+    double began_s;              /* when its first page was sent */
+    char from[COPY_ID_SIZE];     /* where the next page begins; empty: at the first */
     size_t rank;
     unsigned items, sent, tries;
     char why[COPY_WHY_SIZE];    /* the error of this round */
@@ -192,6 +192,14 @@ static void key_write_entries(const struct copy *copy, struct copy_key *key,
     }
 }
 
+/* The servers' clocks may differ, so the TTL is sent as a duration. */
+static long long key_ttl_ms(const struct copy_key *key)
+{
+    long long left = (long long)((key->expires_s - cli_now_s()) * 1000);
+
+    return left > 0 ? left : 1;
+}
+
 /* Sends a string, a large one in pieces: a peer takes 1 MiB at a time. A small one is one command,
  * which is made whole or not at all. */
 static void key_write_value(const struct copy *copy, struct copy_key *key, const redisReply *value)
@@ -201,11 +209,11 @@ static void key_write_value(const struct copy *copy, struct copy_key *key, const
     if (value->len > PIECE_SIZE) {
         key_set_aside(key);
         key->is_begun = true;
-    } else if (key->ttl_ms > 0) {
+    } else if (key->expires_s > 0) {
         cli_redis_queue(copy->new, "SET %b %b PX %lld", key->to.data, key->to.size, value->str,
-                        value->len, key->ttl_ms);
+                        value->len, key_ttl_ms(key));
         key->sent++;
-        key->ttl_ms = 0;
+        key->expires_s = 0;
         return;
     }
     do {
@@ -309,7 +317,7 @@ static void key_take_page(const struct copy *copy, struct copy_key *key)
     } else if (page && page->len > VALUE_SIZE_MAX) {
         snprintf(key->why, sizeof key->why, "the value is larger than 8 MiB");
     } else if (page && ttl) {
-        key->ttl_ms = ttl->integer == 0 ? 1 : ttl->integer;
+        key->expires_s = ttl->integer < 0 ? 0 : cli_now_s() + (double)ttl->integer / 1000;
         key->next = key_write_page(copy, key, page) ? STAGE_PAGES : STAGE_END;
     }
     freeReplyObject(page);
@@ -327,8 +335,9 @@ static void key_tell(const struct copy *copy, struct copy_key *key)
         key_take_page(copy, key);
         break;
     case STAGE_END:
-        if (key->ttl_ms > 0) {
-            cli_redis_queue(copy->new, "PEXPIRE %b %lld", key->to.data, key->to.size, key->ttl_ms);
+        if (key->expires_s > 0) {
+            cli_redis_queue(copy->new, "PEXPIRE %b %lld", key->to.data, key->to.size,
+                            key_ttl_ms(key));
             key->sent++;
         }
         key->next = key->to.data == key->name.data ? STAGE_OVER : STAGE_RENAME;
