@@ -315,6 +315,8 @@ static void restore_propose(struct node *node, struct node_task *child)
     if (!crdt_object_is_dead(saved, node_wall_ms(node)))
         value = saved->values[0];
     op = (struct op){.kind = OP_UPDATE,
+                     .consistency = child->op.consistency == CONSISTENCY_ALL ? CONSISTENCY_ALL
+                                                                             : CONSISTENCY_QUORUM,
                      .kv.update = UPDATE_RESTORE,
                      .ns = child->op.ns,
                      .key = child->op.key,

@@ -273,7 +273,8 @@ static struct node_failing available_judge(const struct available_tally *tally, 
         failing.unreadable |= set->reading < required;
         failing.unrepairable |= policy % 3 == WRITE_STRONG && set->repairing < required;
         if (policy % 3 == WRITE_STRONG)
-            failing.unwritable |= set->voting < quorum_required(CONSISTENCY_QUORUM, set->size);
+            failing.unwritable |= set->voting < required ||
+                                  set->voting < quorum_required(CONSISTENCY_QUORUM, set->size);
         else if (policy % 3 == WRITE_STRICT || set->writing == 0)
             failing.unwritable |= set->writing < required;
         else

@@ -210,18 +210,20 @@ void node_request_finish(struct node *node, struct node_task *task,
     /* An owner has not replied to an earlier attempt of this eventual write. */
     bool was_forwarded =
         task->away.tries > task->away.declines && node_op_is_eventual_write(&task->op);
+    bool has_tried = task->coord.was_sent || was_forwarded;
 
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
     if (finish_may_misjudge(node, task, &kept))
         kept = (struct node_outcome){.status = STATUS_UNREACHABLE};
     kept.is_repeat |= was_forwarded && task->op.idempotency.size == 0;
-    /* After a failover, the request's own first attempt may have made its condition fail. */
-    if (kept.status == STATUS_PRECONDITION && kept.is_repeat)
+    /* An earlier attempt, here or at another owner, may have been stored, and may have made the
+     * condition fail. A Paxos round would have recognized that attempt by its name. */
+    if (kept.status == STATUS_PRECONDITION &&
+        (kept.is_repeat || (has_tried && node_op_is_eventual_write(&task->op))))
         kept = (struct node_outcome){
             .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
-    /* An earlier attempt, here or at another owner, may have been stored. */
-    if ((task->coord.was_sent || was_forwarded) && kept.status != STATUS_OK &&
+    if (has_tried && kept.status != STATUS_OK && kept.status != STATUS_PRECONDITION &&
         kept.outcome == OUTCOME_NOT_STORED)
         kept.outcome = OUTCOME_UNKNOWN;
     if (task->kind == TASK_RECORD) {

@@ -243,7 +243,6 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
     round->round.tries++;
     if (status == STATUS_UNREACHABLE && round->round.is_unpromised)
         status = STATUS_NO_SPACE;
-    round->round.is_full = status == STATUS_NO_SPACE;
     node_chunks_finish(node, round,
                        round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     if (status == STATUS_CONFLICT)
@@ -251,6 +250,7 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
                              node_round_deadline(node, round) - node->now);
     if (!is_transient && round->round.phase == ROUND_ACCEPT)
         (void)node_round_take(node, round, node_round_needs_all, &failed);
+    round->round.is_full = status == STATUS_NO_SPACE && list_is_empty(&failed);
     if (!is_transient && round->round.tries > TRIES_MAX)
         (void)node_round_take(node, round, round_is_unsent, &failed);
     if (list_is_empty(&round->round.waiting))

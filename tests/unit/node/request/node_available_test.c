@@ -88,6 +88,18 @@ TEST(test_a_recovering_replica_does_not_count)
     net_delete(net);
 }
 
+TEST(test_a_strong_namespace_at_all_needs_every_replica)
+{
+    struct net *net = strong_net(3);
+
+    configure(net, LOCKS,
+              (struct space_settings){.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ALL});
+    net_kill(net, 2);
+    net_run(net, 20000);
+    expect(net, LOCKS, false, false);
+    net_delete(net);
+}
+
 TEST(test_each_namespace_has_its_own_consistency_and_replicas)
 {
     struct net *net = net_formed(5, 3);

@@ -85,6 +85,24 @@ TEST(test_proposers_of_a_large_row_take_turns)
     net_delete(net);
 }
 
+TEST(test_a_write_at_all_does_not_make_a_full_disk_fail_others)
+{
+    for (unsigned full = 0; full < 3; full++) {
+        struct net *net = strong_net(3);
+        struct op all = strong_op(OP_PUT, "all");
+
+        all.consistency = CONSISTENCY_ALL;
+        assert_int_equal(net_do(net, 0, &all)->status, STATUS_OK);
+        net->peers[full].is_full = true;
+        for (unsigned ms = 0; ms < 6; ms++) {
+            (void)net_ask(net, 0, &all);
+            net_run(net, ms);
+            assert_int_equal(strong_do(net, 0, OP_PUT, "quorum")->status, STATUS_OK);
+        }
+        net_delete(net);
+    }
+}
+
 TEST(test_a_write_at_all_needs_every_replica)
 {
     for (unsigned peer = 0; peer < 2; peer++) {
