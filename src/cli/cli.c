@@ -93,8 +93,9 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_PORT] = {"port", 0, "N", "port of the instance"},
     [OPTION_ADDRESS] = {"address", 0, "HOST",
                         "address of the instance (default: the peer's address)"},
-    [OPTION_ID] = {"id", 0, "ID",
-                   "id of the new instance or route (default: generated from the arguments)"},
+    [OPTION_ID] =
+        {"id", 0, "ID",
+         "id of the instance or route to add or replace (for an instance, NAME-PORT by default)"},
     [OPTION_TAGS] = {"tags", 0, "TAG,...", "tags by which the instance can be selected"},
     [OPTION_WEIGHT] = {"weight", 0, "N",
                        "share of requests relative to other instances (default 1)"},

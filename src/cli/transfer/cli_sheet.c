@@ -63,16 +63,21 @@ static struct slice sheet_cell(struct sheet *sheet, unsigned column)
     return text;
 }
 
-/* The cell of this row that says `name`, in whatever case. */
+/* Returns the column of this row whose cell is `name`, or else differs from it only in case. */
 static unsigned sheet_find(struct sheet *sheet, const char *name)
 {
+    unsigned found = COLUMN_NONE;
+
     for (unsigned i = 0; i < sheet->csv.count; i++) {
         struct slice cell = sheet_trim(sheet_cell(sheet, i));
 
-        if (cell.size == strlen(name) && strncasecmp((const char *)cell.data, name, cell.size) == 0)
+        if (slice_equal(cell, slice_text(name)))
             return i;
+        if (found == COLUMN_NONE && cell.size == strlen(name) &&
+            strncasecmp((const char *)cell.data, name, cell.size) == 0)
+            found = i;
     }
-    return COLUMN_NONE;
+    return found;
 }
 
 /* The cells of this row, for a message. */
@@ -236,6 +241,16 @@ static void sheet_note_joined_rows(struct sheet *sheet)
     }
 }
 
+/* Files that were concatenated repeat their header. */
+static void sheet_note_header(struct sheet *sheet)
+{
+    for (unsigned i = 0; i < sheet->columns; i++)
+        if (!slice_equal(sheet_trim(sheet_cell(sheet, i)), sheet->names[i]))
+            return;
+    fprintf(stderr, "warning: line %u repeats the header, and is imported as a record\n",
+            sheet->csv.line);
+}
+
 /* Returns whether text looks like 1,5 or $3 or 7%. Dates and codes such as 007 do not. */
 static bool sheet_is_amount(struct slice text)
 {
@@ -369,6 +384,8 @@ static int sheet_record(struct sheet *sheet)
                                "found %u column%s, expected %u: %s", count, count == 1 ? "" : "s",
                                sheet->columns, sheet_row(sheet, room));
     sheet_note_joined_rows(sheet);
+    if (sheet->has_header)
+        sheet_note_header(sheet);
     record.key = cli_records_keep(records, sheet_cell(sheet, sheet->key));
     if (sheet->value == COLUMN_NONE)
         code = sheet_object(sheet, &record);

@@ -61,6 +61,9 @@ TEST(test_tables_that_are_easily_misread)
                    "--key=sku");
     PREVIEW(&told, "sku\tname\tn\n2\t\"x\t3\n3\ty\"\t4\n", "--key=sku");
     assert_has(told.err, "lines 2 to 3 are read as one record");
+    PREVIEW(&told, "key,n\n1,a\nkey,n\n2,b\n", NULL);
+    assert_has(told.err, "line 3 repeats the header");
+    ASSERT_READ("{\"key\":\"2\",\"value\":\"1\"}\n", "ID,id\n1,2\n", "--key=id");
     PREVIEW(&told, "key,n\n1,a\n2 ,b\n", NULL);
     assert_has(told.err, "are kept, as in \"2 \"\n");
 }
