@@ -283,8 +283,8 @@ static void check_extent(void *context, const uint8_t *id, uint64_t chunks)
     for (uint32_t i = 0; i < chunks && !check->is_short && check->code == CLI_DONE; i++) {
         struct cli_reply reply;
 
-        (void)snprintf(path, sizeof path, "/v1/kv/%.*s/%%00files/%s/%08x", (int)check->ns.size,
-                       (const char *)check->ns.data, hex, i);
+        (void)snprintf(path, sizeof path, "/v1/kv/%.*s/%%00files/%s/%08x?consistency=quorum",
+                       (int)check->ns.size, (const char *)check->ns.data, hex, i);
         check->code = cli_ask_patiently(
             check->files->cli,
             &(struct cli_request){.method = "HEAD", .path = path, .expected = 404}, &reply);
@@ -348,7 +348,7 @@ static int bucket_has_chunks(struct cli_restored_files *files, struct slice ns, 
         return CLI_DONE;
     write_slice(&out, slice_text("/v1/kv/"));
     cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("?prefix=%00files%2F&limit=1"));
+    write_slice(&out, slice_text("?prefix=%00files%2F&limit=1&consistency=quorum"));
     path[out.size] = 0;
     code =
         cli_ask_patiently(files->cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
