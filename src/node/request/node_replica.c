@@ -224,9 +224,23 @@ static void replica_note_siblings(const struct node *node, struct node_task *tas
         task->siblings = SIBLINGS_NEWER;
 }
 
-/* Writes what comes of the two objects. */
+/* Returns whether later writes have replaced `written`, which `ours` had received by another path.
+ * Under last-writer-wins it may instead have lost to an earlier write, if that has a future time.
+ */
+static bool replica_has_replaced(const struct node *node, const struct node_task *task,
+                                 const struct crdt_object *ours, const struct crdt_object *written)
+{
+    for (uint16_t i = 0; i < ours->value_count; i++)
+        if (crdt_object_covers(written, &(struct dot){ours->values[i].actor, ours->values[i].stamp},
+                               1))
+            return false;
+    return !node_space_is_lww(node, task->op.ns, task->op.key) ||
+           crdt_stamp_ms(crdt_object_stamp_max(ours)) <= node->wall_ms;
+}
+
+/* Writes the merge of the two objects. `is_known`: ours already includes theirs. */
 static enum status replica_write(struct node *node, struct node_task *task,
-                                 const struct hash16 *before)
+                                 const struct hash16 *before, bool is_known)
 {
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
     struct writer out;
@@ -240,7 +254,8 @@ static enum status replica_write(struct node *node, struct node_task *task,
     if (status != STATUS_OK)
         return status;
     node_space_resolve(node, &task->op, ours);
-    replica_note_siblings(node, task, ours, theirs);
+    if (!is_known)
+        replica_note_siblings(node, task, ours, theirs);
     size = crdt_object_size(ours);
     out = effects_writer(node->fx, size);
     if (crdt_object_encode(ours, &out) != STATUS_OK)
@@ -259,6 +274,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     struct hash16 before;
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    bool is_known;
 
     if (task->kind == TASK_QUARANTINE && task->object->size == 0) {
         node_quarantine_gone(node, task, status);
@@ -276,9 +292,10 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_BAD;
     if (status == STATUS_OK && !node_sequencer_admits(node, task, ours, theirs))
         status = STATUS_CONFLICT;
-    if (status == STATUS_OK && crdt_object_dominates(ours, theirs) &&
-        !store_pending_get(node->pending, row_key)) {
+    is_known = status == STATUS_OK && crdt_object_dominates(ours, theirs);
+    if (is_known && !replica_has_replaced(node, task, ours, theirs))
         replica_note_siblings(node, task, ours, theirs);
+    if (is_known && !store_pending_get(node->pending, row_key)) {
         if (node->history.on_count > 0 && !slice_equal(row, replica_object(task)))
             node_retain_copy(node, task, replica_object(task), ours);
         replica_knew(node, task);
@@ -289,7 +306,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     if (status == STATUS_OK && node_gc_is_stale(node, task->origin, task->hash_prefix, task->gc))
         status = STATUS_STALE;
     if (status == STATUS_OK)
-        status = replica_write(node, task, &before);
+        status = replica_write(node, task, &before, is_known);
     if (!task->memory) /* what it points at ends with this step */
         task->op.ns = task->op.key = task->op.kv.body = SLICE_NONE;
     if (status != STATUS_OK)

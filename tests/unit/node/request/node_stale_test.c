@@ -62,6 +62,46 @@ TEST(test_a_put_replaces_a_tombstone_that_it_has_missed)
     net_delete(net);
 }
 
+static void delay_messages(struct net *net, unsigned from, unsigned to)
+{
+    net->bytes_per_ms = 1000000;
+    for (unsigned i = 0; i < NET_LINKS; i++)
+        for (unsigned side = 0; side < 2; side++)
+            if (net->links[i].peer[side] == to && net->links[i].peer[!side] == from)
+                net->links[i].wires[side].busy_until = net->now + INSTANT_MS(200);
+}
+
+/* Peer 2 receives the later writes before the PUT. */
+TEST(test_a_put_does_not_undo_writes_that_have_replaced_it)
+{
+    for (unsigned is_lww = 0; is_lww < 2; is_lww++) {
+        struct net *net = with_a_stale_peer();
+        struct op lww = {.kind = OP_SPACE_PUT,
+                         .ns = slice_text("n"),
+                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW}};
+        struct op first = net_op(OP_PUT, "k", "A"), later = net_op(OP_PUT, "k", "B");
+        uint8_t context[CONTEXT_SIZE_MAX];
+
+        if (is_lww)
+            assert_int_equal(net_do(net, 0, &lww)->status, STATUS_OK);
+        net_fill(net, 3, 9);
+        first.consistency = CONSISTENCY_ALL;
+        delay_messages(net, 0, 2);
+        net->kept.ticket = net_ask(net, 0, &first);
+        net_run(net, 20);
+        assert_string_equal(net_value(net, 1, "k")->bodies[0], "A");
+        memcpy(context, net->reply.context, net->reply.context_size);
+        later.kv.context = slice_of(context, net->reply.context_size);
+        assert_int_equal(net_do(net, 1, &later)->status, STATUS_OK);
+        later.kv.body = slice_text("C");
+        assert_int_equal(net_do(net, 1, &later)->status, STATUS_OK);
+        net_run(net, 1000);
+        assert_true(net->answered[net->kept.ticket % NET_ANSWERS] != 0);
+        assert_string_equal(net_value(net, 1, "k")->bodies[0], "C");
+        net_delete(net);
+    }
+}
+
 /* Until the second write, the other peers take "old" for the current value. */
 TEST(test_a_new_expiry_does_not_undo_such_a_put)
 {
