@@ -226,7 +226,7 @@ const tests = {
     const changes = new Store("javascript", { peers, patience: 0 }).watch("outage/");
     assert.deepEqual((await changes.next()).value, ["outage/a", "1"]);
     await store.delete("outage/a");
-    const answers = [new Response("event: reset\ndata: {}\n\n"), new Response("{}", { status: 503 })];
+    const answers = [new Response("event: reset\ndata: {}\n\n"), new Response("{}", { status: 507 })];
     globalThis.fetch = async (url, how) => answers.shift() ?? ask(url, how);
     assert.deepEqual((await changes.next()).value, ["outage/a", null]);
     globalThis.fetch = ask;

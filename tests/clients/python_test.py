@@ -329,7 +329,7 @@ class ClientTest(unittest.TestCase):
         changes = store.watch("outage/")
         self.assertEqual(next(changes), ("outage/a", b"1"))
         self.store.delete("outage/a")
-        with mock.patch.object(store, "_events", return_value=[("reset", "", {})]), spoiled("503"):
+        with mock.patch.object(store, "_events", return_value=[("reset", "", {})]), spoiled("507"):
             self.assertEqual(next(changes), ("outage/a", None))
 
     def test_a_404_of_another_server_is_not_a_missing_key(self) -> None:

@@ -151,7 +151,8 @@ export class Store {
           yield* event === "reset" ? this.#all(prefix, known) : this.#changed(event, change, known);
         }
       } catch (error) {
-        if (!isListed || !(error instanceof GossamerError) || (error.status && !AGAIN.has(error.status))) throw error;
+        const isRefused = error.status > 0 && error.status < 500 && !AGAIN.has(error.status);
+        if (!isListed || !(error instanceof GossamerError) || isRefused) throw error;
         since = ""; // a listing or a read has failed, so list again
         await sleep(PAUSE_MAX_MS);
       }

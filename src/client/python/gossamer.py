@@ -252,7 +252,7 @@ class Store:
                     else:
                         yield from self._changed(event, change, known)
             except Error as error:
-                if error.status and error.status not in AGAIN:
+                if 0 < error.status < 500 and error.status not in AGAIN:
                     raise
                 since = ""  # a listing or a read has failed, so list again
                 time.sleep(PAUSE_MAX_S)
