@@ -465,7 +465,7 @@ static void cursor_refuse(const struct table *table, sqlite3_context *context, s
     (void)sql_fail(table->engine->error, STATUS_TOO_LARGE,
                    "the file or Redis collection \"%.*s\" exceeds %u MiB or was uploaded in parts, "
                    "so a query cannot read its "
-                   "contents or size; exclude that key with WHERE",
+                   "contents or size; exclude that key with WHERE, in its first condition",
                    (int)key.size, key.data, VALUE_INLINED_MAX >> 20);
     sqlite3_result_error_toobig(context);
 }

@@ -25,7 +25,7 @@ static const struct {
 } CHANGES[] = {{"restored", "restore"},
                {"overwritten", "overwrite"},
                {"deleted", "delete"},
-               {"skipped", "skip (held locks)"},
+               {"skipped", "skip"},
                {"failed", "unreadable"}};
 #define CHANGE_COUNT (sizeof CHANGES / sizeof *CHANGES)
 
