@@ -55,6 +55,7 @@ struct quorum_request {
     uint64_t hedge_us; /* GET, SCAN: an answer that takes longer is slow; 0: as for a failure */
     bool is_ordered;   /* GET: of a key with one order: who is behind is not sent what was read */
     uint64_t ballot;   /* GET: not 0: who answers promises it */
+    bool is_awaited;   /* PUT: QUORUM_SPREAD always follows, and waits until the deadline */
 };
 
 /* A listing of one namespace. Slices are copied. */
@@ -83,6 +84,7 @@ struct quorum_list_request {
     uint64_t wall_ms; /* what has expired by now is not listed */
     /* It ends with CONFLICT where a transaction has a key whose name is between these stamps. */
     uint64_t taken_from, taken_to;
+    bool is_probe;  /* only the layout matters, so a recovering peer counts, with an empty page */
     bool is_lww;    /* of concurrent values only the newest counts */
     bool is_packed; /* DONE gives the rows as `object` as well */
 };
@@ -166,6 +168,7 @@ struct quorum_output {
     const uint8_t *apart; /* SCAN: a bit per row: the owners that answered hold different states */
     bool is_truncated;    /* LIST: more keys may follow the last. SCAN: more rows behind `reach` */
     struct slice reach;   /* SCAN, truncated: the page is complete up to this row key */
+    bool is_awaited;      /* SPREAD: as in the request; `acks` and `total` then count the owners */
 };
 
 typedef void quorum_emit(void *context, const struct quorum_output *output);

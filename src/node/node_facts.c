@@ -10,6 +10,7 @@
 #include "bulk/node_bulk.h"
 #include "admin/node_admin.h"
 #include "service/node_service.h"
+#include "strong/node_strong.h"
 
 enum fact_room { FACT_SWIM, FACT_KAD, FACT_QUORUM, FACT_SYNC };
 
@@ -197,7 +198,8 @@ void node_quorum_emit(void *context, const struct quorum_output *output)
         node_quorum_send(node, output);
         return;
     }
-    if (output->kind == QUORUM_SPREAD) { /* of every write, and mostly empty */
+    if (output->kind == QUORUM_SPREAD &&
+        !output->is_awaited) { /* of every write, and mostly empty */
         if (!node_space_is_strong(node, output->ns, output->key)) /* comparing finds those */
             node_hint_spread(node, output);
         return;
@@ -251,9 +253,11 @@ static void fact_quorum(struct node *node, const struct quorum_output *fact)
     case QUORUM_REPAIR_LOCAL:
         node_repair_local(node, fact);
         break;
+    case QUORUM_SPREAD:
+        node_strong_spread(node, fact);
+        break;
     case QUORUM_SEND_PUT:
     case QUORUM_SEND_GET:
-    case QUORUM_SPREAD:
         break;
     }
 }

@@ -129,6 +129,7 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->wall_ms = request->wall_ms;
     listing->taken_from = request->taken_from;
     listing->taken_to = request->taken_to;
+    listing->is_probe = request->is_probe;
     listing->is_lww = request->is_lww;
     listing->is_packed = request->is_packed;
     if (request->may_miss >= request->peer_count) /* somebody must answer */
@@ -555,10 +556,13 @@ void quorum_rows(struct quorum *quorum, instant now, uint64_t id,
 {
     struct quorum_op *op = quorum_op_find(quorum, QUORUM_LIST, id);
     struct quorum_page *page = op ? list_page_find(op, answer->from) : NULL;
+    const struct quorum_answer empty = {.from = answer->from, .is_last = true};
     struct slice after, last;
 
     if (!page)
         return;
+    if (op->listing->is_probe && answer->status == STATUS_RECOVERING)
+        answer = &empty;
     after = slice_of(op->listing->after, op->listing->after_size);
     page->status = answer->status;
     if (op->listing->is_checking && !page->bytes) {

@@ -68,6 +68,7 @@ enum status quorum_put(struct quorum *quorum, instant now, const struct quorum_r
         return STATUS_OVERLOAD;
     quorum_op_fill(op, request);
     op->gc = request->gc;
+    op->is_awaited = request->is_awaited;
     op->sent = now;
     for (unsigned i = 0; i < op->part_count; i++) {
         op->parts[i].asked = now;
@@ -122,6 +123,8 @@ static void put_spread(struct quorum *quorum, const struct quorum_op *op)
     for (unsigned i = 0; i < op->part_count; i++) {
         const struct quorum_part *part = &op->parts[i];
 
+        output.total++;
+        output.acks = (uint8_t)(output.acks + (part->state == PART_ANSWERED));
         if (part->owner.is_self)
             is_here = part->state == PART_ANSWERED;
         else if (part->state != PART_ANSWERED && !part->owner.is_fallback)
@@ -131,7 +134,8 @@ static void put_spread(struct quorum *quorum, const struct quorum_op *op)
     output.ns = slice_of(op->ns, op->ns_size);
     output.key = slice_of(op->key, op->key_size);
     output.roles = lacking;
-    if (is_here)
+    output.is_awaited = op->is_awaited;
+    if (is_here || op->is_awaited)
         quorum->config.emit(quorum->config.context, &output);
 }
 
@@ -154,7 +158,7 @@ static void put_finish(struct quorum *quorum, instant now, struct quorum_op *op,
         list_remove(&op->in_active);
         list_push_back(&quorum->lingering, &op->in_active);
         quorum->lingering_count++;
-        op->deadline = op->sent + LINGER_US;
+        op->deadline = op->is_awaited ? op->deadline : op->sent + LINGER_US;
         quorum_timer_set(quorum, op);
         quorum_op_tell(quorum, op, status, outcome);
         return;

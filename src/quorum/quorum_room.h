@@ -73,6 +73,7 @@ struct quorum_listing {
     uint8_t final_min;
     struct quorum_page *outdated;     /* the merge has stopped at a row of this page */
     uint64_t wall_ms;                 /* values expired by now are not listed */
+    bool is_probe;                    /* as in the request */
     bool is_lww;                      /* of concurrent values only the newest counts */
     bool is_packed;                   /* rows are wanted as they would be told to a peer */
     uint16_t prefix_size, after_size; /* bytes */
@@ -103,7 +104,7 @@ struct quorum_op {
     instant deadline;
     instant sent; /* PUT */
     instant told; /* PUT that lingers: when DONE was emitted */
-    bool is_told;
+    bool is_told, is_awaited;
     instant hedge;     /* when the next owner, or of a PUT fallback, is asked too */
     uint64_t hedge_us; /* same: the first time; 0: it has been */
     bool is_begun;     /* same: owners were asked */

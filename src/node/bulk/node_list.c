@@ -73,6 +73,7 @@ static void list_ask_all(struct node *node, struct node_task *task,
     if (task->op.lock && task->list.is_set) { /* every member must know the new settings */
         request->may_miss = (uint16_t)(request->peer_count - up_count);
         request->covers = NULL;
+        request->is_probe = true;
     }
     task->list.asks_all = task->op.at && !task->list.asks_quorum && up_count == request->peer_count;
     if (!task->list.asks_all)

@@ -110,6 +110,7 @@ struct task_coord {
     bool is_quiet;        /* the change keeps the revision, as a lock or a lease renewal does */
     bool is_dry_run;      /* a transaction only tries the change */
     bool adds_data;       /* the change needs free disk space (node_strong_space.c) */
+    uint64_t accept_id;   /* of the accept phase for which it awaits all replicas */
     instant parked_until; /* it waits for a change of the key until then; 0: it does not */
     struct task_wait {
         uint64_t ticket;   /* as in struct txn_ticket */

@@ -406,8 +406,10 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     if (reply->given)
         node->above->take_over(node, task, reply->given, reply->given_in);
     forward_outcome(node, reply, &outcome);
-    /* An owner that stayed silent may have stored it, or a round of ours that came to nothing. */
-    if (outcome.outcome == OUTCOME_NOT_STORED && (task->away.tries > 1 || task->coord.is_sent))
+    /* A silent owner or a failed round of this peer may have stored the write, unless a later round
+     * has found its condition false. */
+    if (outcome.outcome == OUTCOME_NOT_STORED && (task->away.tries > 1 || task->coord.is_sent) &&
+        !(outcome.status == STATUS_PRECONDITION && task->op.kv.once.stamp != 0))
         outcome.outcome = OUTCOME_UNKNOWN;
     task->away.tries--; /* this one answered, those before it did not */
     node_hot_answered(node, task, &outcome);

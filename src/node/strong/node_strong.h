@@ -41,6 +41,12 @@ void node_proposer_stored(struct node *node, struct node_task *round, enum statu
 void node_strong_quorum_done(struct node *node, struct node_task *round,
                              const struct quorum_output *done);
 
+/* --- node_strong_all.c */
+
+/* Finishes the writes with consistency=all of an accept phase, which all replicas have answered or
+ * which has timed out. */
+void node_strong_spread(struct node *node, const struct quorum_output *spread);
+
 /* --- node_strong_local.c */
 
 /* Runs a Redis command and replies within this step, if this peer is the key's only replica and its

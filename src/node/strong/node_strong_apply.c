@@ -462,7 +462,7 @@ static bool apply_task(struct node *node, struct node_task *round, struct node_t
     task->op.kv.body = body;
     node_queue_applied(node, round, object, order->revision != revision);
     if (!is_written) /* an earlier attempt may have reached only a majority */
-        return node_round_needs_all(node, task);
+        return node_strong_succeeds_at_all(task);
     round->round.version++;
     *shown = NULL;
     node_strong_unpark(round);
@@ -562,7 +562,7 @@ static void reply_to_write(struct node *node, struct node_task *task, struct nod
         outcome->context = writer_done(&out);
 }
 
-static void reply_to_task(struct node *node, struct node_task *task,
+void node_strong_reply_to(struct node *node, struct node_task *task,
                           const struct node_outcome *common)
 {
     struct node_outcome outcome = *common;
@@ -605,9 +605,9 @@ void node_strong_reply(struct node *node, struct node_task *round, const struct 
             blob_drop(&task->object);
             task->object = blob_take(round->object);
         }
-        if (node_task_runs(task))
-            reply_to_task(node, task, &outcome);
-        else
+        if (!node_task_runs(task))
             node_replica_stored(node, task, STATUS_OK);
+        else if (!node_strong_awaits_all(node, task, done))
+            node_strong_reply_to(node, task, &outcome);
     }
 }

@@ -19,8 +19,6 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
 void node_round_start(struct node *node, struct node_task *round);
 /* Returns the deadline of a phase that begins now, and transfers `round->object`. */
 instant node_round_deadline(const struct node *node, const struct node_task *round);
-/* Returns whether a task is a write with consistency=all, which every replica must accept. */
-bool node_round_needs_all(struct node *node, const struct node_task *task);
 /* Backs off after a failed attempt. */
 void node_round_retry(struct node *node, struct node_task *round, enum status status);
 /* No task is ready. Ends the round, or pauses it if tasks wait for a lock or a change. Starts
@@ -54,6 +52,16 @@ uint64_t node_strong_absent_promised(const struct node *node, const struct node_
 /* Promises a higher ballot for such a row. False: the promise must be written into the row. */
 bool node_strong_absent_promise(struct node *node, const struct node_task *task, uint64_t ballot);
 
+/* --- node_strong_all.c */
+
+/* Returns whether a task is a write with consistency=all, and a replica is known to be down. */
+bool node_strong_lacks_replica(struct node *node, struct node_task *task);
+/* Returns whether a task is such a write, which the round has applied without refusing it. */
+bool node_strong_succeeds_at_all(const struct node_task *task);
+/* Returns true if a task that a majority has accepted now waits for the other replicas. */
+bool node_strong_awaits_all(struct node *node, struct node_task *task,
+                            const struct quorum_output *done);
+
 /* --- node_strong_apply.c */
 
 /* Moves waiting tasks into the round's batch and applies them. Returns whether there is a new
@@ -62,6 +70,9 @@ bool node_strong_apply(struct node *node, struct node_task *round);
 /* Replies to the tasks of the batch, after a quorum has accepted or confirmed their version. */
 void node_strong_reply(struct node *node, struct node_task *round,
                        const struct quorum_output *done);
+/* Replies to one such task. `common` has the counts of the replicas. */
+void node_strong_reply_to(struct node *node, struct node_task *task,
+                          const struct node_outcome *common);
 /* Puts the tasks that a lock has blocked at the front of the waiting tasks. */
 void node_strong_unblock(struct node_task *round);
 /* Wakes the tasks that wait for a change, except for those in the queue of consumers. */
@@ -232,7 +243,8 @@ struct strong_chosen {
     uint64_t row, version, layout;
 };
 struct node_strong {
-    struct map rounds; /* row key -> TASK_ROUND */
+    struct map rounds;        /* row key -> TASK_ROUND */
+    struct list awaiting_all; /* tasks: node_strong_all.c */
     struct strong_chosen chosen[CHOSEN_SLOTS];
     struct strong_proposers proposers;
     struct strong_contended contended[CONTENDED_SLOTS];

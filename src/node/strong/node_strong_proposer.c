@@ -312,8 +312,8 @@ static void round_accept(struct node *node, struct node_task *round, const struc
 
     round_request(node, round, &request, owners);
     list_for_each (&round->round.batch, link)
-        if (node_round_needs_all(node, list_entry(link, struct node_task, in_load)))
-            request.consistency = CONSISTENCY_ALL;
+        request.is_awaited |=
+            node_strong_succeeds_at_all(list_entry(link, struct node_task, in_load));
     round->round.phase = ROUND_ACCEPT;
     node_task_go(round, STEP_WRITE);
     status = request.layout != round->round.layout ? STATUS_LAYOUT

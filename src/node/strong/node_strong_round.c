@@ -63,7 +63,10 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
 
 void node_strong_propose(struct node *node, struct node_task *task)
 {
-    node_strong_enqueue(node, task, 0);
+    if (node_strong_lacks_replica(node, task))
+        node_task_fail(node, task, STATUS_UNREACHABLE);
+    else
+        node_strong_enqueue(node, task, 0);
 }
 
 void node_strong_prepare_record(struct node *node, struct slice ns, struct slice key)
@@ -215,24 +218,13 @@ static bool round_is_unsent(struct node *node, const struct node_task *task)
     return !node_task_runs(task) || !task->coord.is_sent;
 }
 
-bool node_round_needs_all(struct node *node, const struct node_task *task)
-{
-    const struct op *op = &task->op;
-
-    (void)node;
-    return node_task_runs(task) && op->consistency == CONSISTENCY_ALL && node_op_is_write(op) &&
-           !node_op_is_edit(op) && !op_is_update(op, UPDATE_TXN) && !node_op_is_purge(op);
-}
-
 /* An attempt has failed, and some acceptors may have its version. After TRIES_MAX retries, changes
- * that were never sent fail. So do writes that need all replicas, at once, because they would block
- * the others. The rest are retried until they time out; their names keep them from being applied
- * twice. */
+ * that were never sent fail. The others are retried until they time out; their names keep them from
+ * being applied twice. */
 void node_round_retry(struct node *node, struct node_task *round, enum status status)
 {
     uint64_t pause = INSTANT_MS(1)
                      << (round->round.tries < PAUSE_MAX ? round->round.tries : PAUSE_MAX);
-    bool is_transient = status == STATUS_CONFLICT || status == STATUS_LAYOUT;
     struct list *link, failed;
 
     list_init(&failed);
@@ -243,15 +235,13 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
     round->round.tries++;
     if (status == STATUS_UNREACHABLE && round->round.is_unpromised)
         status = STATUS_NO_SPACE;
+    round->round.is_full = status == STATUS_NO_SPACE;
     node_chunks_finish(node, round,
                        round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     if (status == STATUS_CONFLICT)
         pause += instant_min(node_strong_contended(node, round),
                              node_round_deadline(node, round) - node->now);
-    if (!is_transient && round->round.phase == ROUND_ACCEPT)
-        (void)node_round_take(node, round, node_round_needs_all, &failed);
-    round->round.is_full = status == STATUS_NO_SPACE && list_is_empty(&failed);
-    if (!is_transient && round->round.tries > TRIES_MAX)
+    if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT && status != STATUS_LAYOUT)
         (void)node_round_take(node, round, round_is_unsent, &failed);
     if (list_is_empty(&round->round.waiting))
         round->round.tries = 0; /* tasks that come later get attempts of their own */

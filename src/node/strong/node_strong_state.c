@@ -8,8 +8,10 @@
 
 struct node_strong *node_strong_state(struct node *node)
 {
-    if (!node->strong && (node->strong = calloc(1, sizeof(*node->strong))))
+    if (!node->strong && (node->strong = calloc(1, sizeof(*node->strong)))) {
         map_init(&node->strong->rounds, node->tasks.capacity, node->founding.hash_seed);
+        list_init(&node->strong->awaiting_all);
+    }
     return node->strong;
 }
 

@@ -97,6 +97,26 @@ TEST(test_other_peers_know_at_once_that_a_peer_is_recovering)
     net_delete(net);
 }
 
+TEST(test_settings_can_change_while_a_peer_recovers)
+{
+    struct net *net = net_formed(3, 3);
+    struct node *node = net->peers[2].node;
+    struct op op = {.kind = OP_SPACE_PUT, .space.is_patch = true};
+
+    net_fill(net, 3, 10);
+    for (unsigned run = 0; run < 2 * 3; run++) {
+        char name[] = {(char)('a' + run), 0};
+
+        node_lack_all(node);
+        op.ns = slice_text(name);
+        op.space.settings = (struct space_settings){
+            .set = SPACE_CONFLICT, .conflict = run % 2 ? CONFLICT_STRONG : CONFLICT_LWW};
+        op.space.changes = SPACE_CONFLICT;
+        assert_int_equal(net_do(net, run / 2, &op)->status, STATUS_OK);
+    }
+    net_delete(net);
+}
+
 static const struct label *lost_rows(struct net *net)
 {
     net_run(net, 8000);

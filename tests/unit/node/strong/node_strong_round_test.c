@@ -85,41 +85,46 @@ TEST(test_proposers_of_a_large_row_take_turns)
     net_delete(net);
 }
 
-TEST(test_a_write_at_all_does_not_make_a_full_disk_fail_others)
+/* Returns the peer that has a rank among the replicas of the key. The first is its proposer. */
+static unsigned replica_at(struct net *net, unsigned rank)
 {
-    for (unsigned full = 0; full < 3; full++) {
-        struct net *net = strong_net(3);
-        struct op all = strong_op(OP_PUT, "all");
+    struct node *node = net->peers[0].node;
+    struct node_id owners[REPLICAS_MAX];
+    unsigned peer = 0;
 
-        all.consistency = CONSISTENCY_ALL;
-        assert_int_equal(net_do(net, 0, &all)->status, STATUS_OK);
-        net->peers[full].is_full = true;
-        for (unsigned ms = 0; ms < 6; ms++) {
-            (void)net_ask(net, 0, &all);
-            net_run(net, ms);
-            assert_int_equal(strong_do(net, 0, OP_PUT, "quorum")->status, STATUS_OK);
-        }
-        net_delete(net);
-    }
+    node_owners(node, node_partition_of(node, slice_text(LOCKS), slice_text("k")), owners);
+    while (!id_equal(&owners[rank], node_self(net->peers[peer].node)))
+        peer++;
+    return peer;
 }
 
 TEST(test_a_write_at_all_needs_every_replica)
 {
-    for (unsigned peer = 0; peer < 2; peer++) {
+    for (unsigned run = 0; run < 2 * 2; run++) {
         struct net *net = strong_net(3);
         struct op op = strong_op(OP_PUT, "all");
+        unsigned entry = replica_at(net, run % 2), last = replica_at(net, 2);
+        ticket quorum;
 
         op.consistency = CONSISTENCY_ALL;
-        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+        op.timeout_ms = 5000;
+        assert_int_equal(net_do(net, entry, &op)->status, STATUS_OK);
         assert_int_equal(net->reply.acks, 3);
-        net->peers[2].is_held = true;
-        assert_int_equal(net_do(net, peer, &op)->outcome, OUTCOME_UNKNOWN);
-        assert_int_equal(strong_do(net, peer, OP_PUT, "quorum")->status, STATUS_OK);
-        net_kill(net, 2);
+        net->peers[last].is_held = run < 2;
+        net->peers[last].is_full = run >= 2;
+        op.kv.body = slice_text("all, and longer");
+        net->kept.ticket = net_ask(net, entry, &op);
+        op = strong_op(OP_PUT, "quorum, and longer");
+        quorum = net_ask(net, entry, &op);
+        net_run(net, 50);
+        assert_int_not_equal(net->answered[quorum % NET_ANSWERS], 0);
+        net_run(net, 5000);
+        assert_int_equal(net->kept.outcome, OUTCOME_PARTIAL);
+        net_kill(net, last);
         net_run(net, 20000);
-        assert_int_equal(net_do(net, peer, &op)->status, STATUS_UNREACHABLE);
+        op.consistency = CONSISTENCY_ALL;
+        assert_int_equal(net_do(net, entry, &op)->status, STATUS_UNREACHABLE);
         assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
-        assert_string_equal(strong_do(net, peer, OP_GET, NULL)->bodies[0], "quorum");
         net_delete(net);
     }
 }
