@@ -1,5 +1,5 @@
 /* sim_all_restore.c: an operator restores keys while the faults and the other commands of the
- * profile `all` go on (sim_all.h). Each cycle takes a new key through the steps below, in an
+ * profile `all` continue (sim_all.h). Each cycle takes a new key through the steps below, in an
  * eventual or a strong namespace. A write that fails may take effect later, so it ends the cycle.
  *
  *   U5  a restore brings back an archived key that is absent, and keeps a newer value */
