@@ -223,6 +223,9 @@ bool node_op_is_eventual_write(const struct op *op);
 /* Tells whether it is steps that change a string (edit.h) or a request to a table (table.h): only
  * keys with one order take them, and the answer is one of its own. */
 bool node_op_is_edit(const struct op *op);
+/* Returns whether an operation on a strong key needs every replica. Edits and purges need only a
+ * majority, even at consistency=all. */
+bool node_op_needs_all(const struct op *op);
 /* Returns whether a request is a delete whose only condition is that of edge_protect_locks. */
 bool node_op_only_spares_locks(const struct op *op);
 /* Checks a request's conditions against what is there. */

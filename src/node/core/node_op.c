@@ -159,6 +159,11 @@ bool node_op_is_edit(const struct op *op)
             op->kv.update == UPDATE_TXN || op->kv.update == UPDATE_RESTORE);
 }
 
+bool node_op_needs_all(const struct op *op)
+{
+    return op->consistency == CONSISTENCY_ALL && !node_op_is_edit(op) && !node_op_is_purge(op);
+}
+
 uint8_t node_op_type_byte(const struct op *op)
 {
     if (op->kind != OP_DELETE)

@@ -22,8 +22,7 @@ static bool retry_is_safe(const struct node *node, const struct node_task *task)
  * serves the client better. */
 static bool retry_may_help(struct node *node, const struct node_task *task)
 {
-    enum consistency needed =
-        task->op.consistency == CONSISTENCY_ALL ? CONSISTENCY_ALL : CONSISTENCY_QUORUM;
+    enum consistency needed = node_op_needs_all(&task->op) ? CONSISTENCY_ALL : CONSISTENCY_QUORUM;
     struct place_owners owners;
     uint8_t reachable = 0;
 

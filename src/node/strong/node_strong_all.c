@@ -5,10 +5,7 @@
 
 static bool all_is_needed(const struct node_task *task)
 {
-    const struct op *op = &task->op;
-
-    return node_task_runs(task) && op->consistency == CONSISTENCY_ALL && node_op_is_write(op) &&
-           !node_op_is_edit(op) && !op_is_update(op, UPDATE_TXN) && !node_op_is_purge(op);
+    return node_task_runs(task) && node_op_is_write(&task->op) && node_op_needs_all(&task->op);
 }
 
 bool node_strong_lacks_replica(struct node *node, struct node_task *task)

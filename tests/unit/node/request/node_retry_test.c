@@ -1,4 +1,5 @@
 /* node_retry_test.c: a short loss of the quorum does not reach the clients of strong keys. */
+#include "redis.h"
 #include "strong/script_net.h"
 
 /* Peer 0 loses its quorum, but not for long enough to declare anybody dead. */
@@ -29,6 +30,33 @@ TEST(test_requests_outlast_a_restart_of_the_others)
     restart_others(net);
     net_run(net, 1700);
     assert_true(is_answered(net, asked[0]) && is_answered(net, asked[1]));
+    net_delete(net);
+}
+
+/* A Redis command needs only a majority, even if its namespace has consistency=all. */
+TEST(test_a_command_at_all_outlasts_a_restart_while_an_owner_is_dead)
+{
+    struct net *net = strong_net(3);
+    struct slice args[] = {slice_text("INCR"), slice_text("k")};
+    struct op edit = strong_op(OP_UPDATE, NULL);
+    struct buffer steps;
+
+    buffer_init(&steps, 100);
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, args, 2));
+    edit.kv.update = UPDATE_EDIT;
+    edit.kv.body = slice_of(steps.data, steps.size);
+    edit.consistency = CONSISTENCY_ALL;
+    edit.timeout_ms = 10000;
+    net_kill(net, 2);
+    net_run(net, 30000);
+    net_kill(net, 1);
+    net->kept.ticket = net_ask(net, 0, &edit);
+    net_run(net, 300);
+    net_boot(net, 1);
+    net_run(net, 10000);
+    assert_true(is_answered(net, net->kept.ticket));
+    assert_int_equal(net->kept.status, STATUS_OK);
+    buffer_close(&steps);
     net_delete(net);
 }
 
