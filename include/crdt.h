@@ -259,9 +259,10 @@ bool crdt_object_is_plain(const struct crdt_object *object);
  * of this key; `dot->stamp` is set. False: no such tombstone can be made, and nothing changes. */
 bool crdt_object_evict(struct crdt_object *object, struct dot *dot) MUST_USE;
 /* crdt_copy_mark writes the start of the metadata for a copy that `actor` makes of `source`, a
- * value of `object`. crdt_copy_meta returns a value's metadata without such a mark. */
+ * value of `object`. The copy replaces all values, or only `source`. crdt_copy_meta returns a
+ * value's metadata without such a mark. */
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
-                    uint64_t actor, struct writer *meta);
+                    bool replaces_all, uint64_t actor, struct writer *meta);
 struct slice crdt_copy_meta(const struct crdt_value *value);
 /* crdt_copy_original returns the dot of a copy's original, and the own dot of any other value. */
 struct dot crdt_copy_original(const struct crdt_value *value);

@@ -7,6 +7,8 @@
  *
  * Siblings are ordered by date. That of an original is its stamp, and that of a copy is the latest
  * date of the values that it replaces. So every value is newer than those that it has replaced.
+ * If two dates are equal, a copy that has taken its date from a sibling is newer than that sibling
+ * and its copies.
  * A restore gives a value a new actor. That invalidates the mark, so the value is an original. */
 #include "crdt_room.h"
 
@@ -56,13 +58,13 @@ uint64_t crdt_copy_date(const struct crdt_value *value)
 }
 
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
-                    uint64_t actor, struct writer *meta)
+                    bool replaces_all, uint64_t actor, struct writer *meta)
 {
     struct mark mark = copy_mark_of(source);
 
     if (!crdt_object_covers(object, &mark.original, 1)) /* its actor was pruned */
         mark.original = (struct dot){source->actor, source->stamp};
-    for (unsigned i = 0; i < object->value_count; i++)
+    for (unsigned i = 0; replaces_all && i < object->value_count; i++)
         if (copy_mark_of(&object->values[i]).date > mark.date)
             mark.date = copy_mark_of(&object->values[i]).date;
     write_slice(meta, slice_of((const uint8_t *)MARK_HEAD, MARK_HEAD_SIZE));
@@ -74,10 +76,12 @@ void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *s
 
 bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b)
 {
-    uint64_t first = copy_mark_of(a).date, second = copy_mark_of(b).date;
+    struct mark first = copy_mark_of(a), second = copy_mark_of(b);
 
-    if (first != second)
-        return first < second;
+    if (first.date != second.date)
+        return first.date < second.date;
+    if ((first.date > first.original.stamp) != (second.date > second.original.stamp))
+        return second.date > second.original.stamp;
     return a->stamp != b->stamp ? a->stamp < b->stamp : a->actor < b->actor;
 }
 

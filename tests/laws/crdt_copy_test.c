@@ -73,7 +73,7 @@ static void copy_at(struct replica *replica, uint64_t actor, uint64_t index)
     if (index >= load(replica, &object)->value_count || object.values[index].kind != CRDT_VALUE)
         return;
     value = object.values[index];
-    crdt_copy_mark(&object, &value, actor, &meta);
+    crdt_copy_mark(&object, &value, true, actor, &meta);
     value.meta = writer_done(&meta);
     value.expires = replica->clock + 1;
     put(replica, actor, &value);

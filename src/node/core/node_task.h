@@ -77,30 +77,23 @@ struct sequenced {
     uint8_t kind; /* enum crdt_kind; 0: the write is not checked */
 };
 
-/* The live values that a replica has beside a write. These numbers are sent to other peers. */
-enum siblings {
-    SIBLINGS_NONE,
-    SIBLINGS_OLDER,
-    SIBLINGS_NEWER /* a read returns one of them, and not the write */
-};
-
 /* How far this peer is with an operation that it coordinates (node_coord.c). */
 struct task_coord {
-    bool is_behind_others;  /* a write reads first: node_trail.c, or a sequenced update */
-    bool is_read_done;      /* the quorum read before a conditional write is over */
-    bool is_settled;        /* and quorums held exactly `object` */
-    bool is_written;        /* `object` holds our own new dot: a retry sends the same */
-    bool is_sent;           /* and it has left: it may be stored somewhere */
-    bool was_sent;          /* in a try before this one */
-    bool is_root_sent;      /* the root of the element's collection may have been created */
-    bool is_decided;        /* a Paxos round has committed `verdict` */
-    enum siblings siblings; /* what the replicas have reported with their acknowledgements */
-    bool is_second;         /* the value under `dot` is written again, to replace its siblings */
-    bool is_retracted;      /* or deleted again, because the key has another type */
-    bool is_alone;          /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
-    uint64_t alone;         /* the layout in which only this peer owns the row; 0: others do */
-    struct dot dot;         /* of the write; stamp 0: it makes none, what is there spreads */
-    uint64_t expires;       /* of the value written: wall ms, 0 never */
+    bool is_behind_others; /* a write reads first: node_trail.c, or a sequenced update */
+    bool is_read_done;     /* the quorum read before a conditional write is over */
+    bool is_settled;       /* and quorums held exactly `object` */
+    bool is_written;       /* `object` holds our own new dot: a retry sends the same */
+    bool is_sent;          /* and it has left: it may be stored somewhere */
+    bool was_sent;         /* in a try before this one */
+    bool is_root_sent;     /* the root of the element's collection may have been created */
+    bool is_decided;       /* a Paxos round has committed `verdict` */
+    bool has_siblings;     /* a replica has reported siblings with its acknowledgement */
+    bool is_second;        /* the value under `dot` is written again, to replace its siblings */
+    bool is_retracted;     /* or deleted again, because the key has another type */
+    bool is_alone;         /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
+    uint64_t alone;        /* the layout in which only this peer owns the row; 0: others do */
+    struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */
+    uint64_t expires;      /* of the value written: wall ms, 0 never */
     bool is_created, is_unchanged; /* as in struct node_outcome */
     struct sequenced sequenced;
     /* The following fields are for strong keys. */
@@ -332,10 +325,10 @@ struct node_task {
             uint64_t first_stamp;  /* TASK_ROW: the first of these, once it checks its write */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;
-        struct hash16 digest; /* TASK_GET: the asker's copy */
-        struct {              /* TASK_PUT */
-            bool is_fallback; /* this peer stores the write for an unreachable owner */
-            enum siblings siblings;
+        struct hash16 digest;  /* TASK_GET: the asker's copy */
+        struct {               /* TASK_PUT */
+            bool is_fallback;  /* this peer stores the write for an unreachable owner */
+            bool has_siblings; /* the merged row has values beside the write */
             struct sequenced sequenced;
         };
         struct task_round round;

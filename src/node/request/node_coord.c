@@ -26,9 +26,13 @@ static bool coord_may_misdate(struct node *node, const struct node_task *task)
            (is_dated || node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 
-/* Returns whether an update replaces the values that it finds. This replica may lack the latest. */
-static bool coord_update_replaces(const struct op *op)
+/* Returns whether a write must first read the values that it replaces, because this replica may
+ * lack the latest. Other PUTs replace them afterwards (coord_writes_again). Under last-writer-wins
+ * that is too late: a value that has lost looks the same as one that a client has deleted. */
+static bool coord_reads_replaced(const struct node *node, const struct op *op)
 {
+    if (op->kind == OP_PUT)
+        return op->kv.context.size == 0 && node_space_is_lww(node, op->ns, op->key);
     return op_is_update(op, UPDATE_FLAG) || op_is_update(op, UPDATE_REGISTER) ||
            op_is_update(op, UPDATE_MVREGISTER);
 }
@@ -54,7 +58,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
     node_update_begin(node, task);
     task->coord.is_behind_others |=
         node_trail_is_behind(node, task) || node_is_sequenced(node, &task->op) ||
-        (coord_update_replaces(&task->op) && node_space_needs_quorum(node, &task->op));
+        (coord_reads_replaced(node, &task->op) && node_space_needs_quorum(node, &task->op));
     node_task_load(node, task);
 }
 
@@ -115,9 +119,9 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
         node_coord_refused(node, task, STATUS_TYPE);
         return true;
     }
-    if (task->coord.siblings == SIBLINGS_NONE || task->coord.is_read_done ||
-        task->kind == TASK_RECORD || op->kind != OP_PUT || op->kv.context.size > 0 ||
-        !node_space_needs_quorum(node, op) || !node_all_have(node, FEATURE_COPIES))
+    if (!task->coord.has_siblings || task->coord.is_read_done || task->kind == TASK_RECORD ||
+        op->kind != OP_PUT || op->kv.context.size > 0 || !node_space_needs_quorum(node, op) ||
+        !node_all_have(node, FEATURE_COPIES))
         return false;
     task->coord.is_second = task->coord.is_behind_others = task->coord.was_sent = true;
     task->coord.is_written = task->coord.is_sent = false;

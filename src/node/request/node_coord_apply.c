@@ -5,23 +5,59 @@
 #include "gc/node_gc.h"
 #include "quota/node_quota.h"
 
-/* Replaces all values by a copy of `old` with the task's expiry. Older peers would order a marked
- * copy and its siblings differently, and last-writer-wins could then discard all of them. */
+/* Replaces the values in `context`, or all if it is NULL, by a copy of `old` with the task's
+ * expiry. Older peers would order a marked copy and its siblings differently, and last-writer-wins
+ * could then discard all of them. */
 static enum status coord_copy(struct node *node, struct node_task *task, struct crdt_object *object,
-                              const struct crdt_value *old, uint64_t above)
+                              const struct crdt_value *old, const struct crdt_context *context,
+                              uint64_t above)
 {
     struct crdt_value value = {.kind = CRDT_VALUE, .body = old->body, .body_size = old->body_size};
     struct writer meta = effects_writer(node->fx, CRDT_COPY_MARK_SIZE + old->meta.size);
     struct dot dot = task->coord.dot = node_actor_dot(node, task, above);
 
     if (node_all_have(node, FEATURE_COPIES))
-        crdt_copy_mark(object, old, dot.actor, &meta);
+        crdt_copy_mark(object, old, !context, dot.actor, &meta);
     write_slice(&meta, crdt_copy_meta(old));
     value.meta = writer_done(&meta);
     value.expires = task->coord.expires =
         task->coord.is_second ? old->expires : node_expiry(node, &task->op);
     node_created_keep(node, old, &value, 0);
-    return crdt_object_write(object, NULL, dot.actor, dot.stamp, &value);
+    return crdt_object_write(object, context, dot.actor, dot.stamp, &value);
+}
+
+/* Returns a causal context that covers only `dot`. */
+static const struct crdt_context *coord_context_of(struct node *node, struct dot dot)
+{
+    node->context.vector_count = 0;
+    node->context.dot_count = 1;
+    node->context.dots[0] = dot;
+    return &node->context;
+}
+
+/* Changes the expiry of a value and of its siblings. They are not discarded, because one may be a
+ * write in progress that is about to replace the others. `at` is the winner's index in `seen`. */
+static enum status coord_retime(struct node *node, struct node_task *task,
+                                struct crdt_object *object, const struct crdt_object *seen,
+                                uint16_t at, uint64_t above)
+{
+    unsigned count = seen->value_count;
+    enum status status = STATUS_OK;
+    struct crdt_value *values;
+
+    if (!node_object_is_split(seen) || !node_all_have(node, FEATURE_COPIES))
+        return coord_copy(node, task, object, &seen->values[at], NULL, above);
+    values = memcpy(effects_alloc(node->fx, count * sizeof(*values)), seen->values,
+                    count * sizeof(*values));
+    for (unsigned i = 1; i <= count && status == STATUS_OK; i++) { /* the winner is the last */
+        const struct crdt_value *old = &values[(at + i) % count];
+
+        if (old->kind == CRDT_VALUE)
+            status =
+                coord_copy(node, task, object, old,
+                           coord_context_of(node, (struct dot){old->actor, old->stamp}), above);
+    }
+    return status;
 }
 
 /* Takes back the first write of a task, because the key has another type. That is possible only if
@@ -29,12 +65,11 @@ static enum status coord_copy(struct node *node, struct node_task *task, struct 
 static enum status coord_retract(struct node *node, struct node_task *task,
                                  struct crdt_object *object, uint64_t above)
 {
-    node->context.vector_count = 0;
-    node->context.dot_count = 1;
-    node->context.dots[0] = task->coord.dot;
+    const struct crdt_context *first = coord_context_of(node, task->coord.dot);
+
     task->coord.is_retracted = true;
     task->coord.dot = node_actor_dot(node, task, above);
-    return crdt_object_write(object, &node->context, task->coord.dot.actor, task->coord.dot.stamp,
+    return crdt_object_write(object, first, task->coord.dot.actor, task->coord.dot.stamp,
                              &(struct crdt_value){.kind = CRDT_TOMBSTONE});
 }
 
@@ -127,17 +162,16 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_SESSION;
     if (task->coord.is_second && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)))
         return task->coord.is_created ? coord_retract(node, task, object, above) : STATUS_OK;
-    /* Clients may have read and replaced the first write, unless a newer sibling hid it. */
-    if (task->coord.is_second && task->coord.siblings == SIBLINGS_OLDER) {
+    if (task->coord.is_second) { /* clients may have read and replaced the first write */
         const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
 
-        return own ? coord_copy(node, task, object, own, above) : STATUS_OK;
+        return own ? coord_copy(node, task, object, own, NULL, above) : STATUS_OK;
     }
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
         (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
-        return coord_copy(node, task, object, &seen->values[at], above);
+        return coord_retime(node, task, object, seen, at, above);
     if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))

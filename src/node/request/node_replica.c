@@ -186,9 +186,9 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
     ensure(!node_task_runs(task));
     if (task->kind == TASK_PUT && task->is_fallback && status == STATUS_OK)
         node_sloppy_took(node, task);
-    if (task->kind == TASK_PUT && status == STATUS_OK && task->siblings)
+    if (task->kind == TASK_PUT && status == STATUS_OK && task->has_siblings)
         replica_ack_alone(node, task->origin, task->request,
-                          (struct message_put_ack){.siblings = (uint8_t)task->siblings});
+                          (struct message_put_ack){.siblings = 1});
     else if (task->kind == TASK_PUT)
         replica_ack(node, task->origin, task->request, status);
     if (task->kind == TASK_MERGE)
@@ -204,38 +204,18 @@ static struct slice replica_object(const struct node_task *task)
     return task->kind == TASK_PUT ? task->op.kv.body : blob_slice(task->object);
 }
 
-/* Notes for the acknowledgement whether a write has siblings, or has lost to a newer value. */
+/* Notes for the acknowledgement whether a write has siblings. A tombstone counts as one. */
 static void replica_note_siblings(const struct node *node, struct node_task *task,
                                   const struct crdt_object *merged,
                                   const struct crdt_object *written)
 {
-    unsigned types = crdt_object_types(merged);
-    bool is_split = node_object_is_split(merged) || (types & (types - 1)) != 0;
-    bool has_more = merged->value_count > written->value_count; /* such as a tombstone */
-    uint16_t at;
+    unsigned types;
 
-    if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self ||
-        !crdt_object_winner(merged, &at))
+    if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self)
         return;
-    if (crdt_object_covers(written,
-                           &(struct dot){merged->values[at].actor, merged->values[at].stamp}, 1))
-        task->siblings = is_split || has_more ? SIBLINGS_OLDER : SIBLINGS_NONE;
-    else if (is_split || node_space_is_lww(node, task->op.ns, task->op.key))
-        task->siblings = SIBLINGS_NEWER;
-}
-
-/* Returns whether later writes have replaced `written`, which `ours` had received by another path.
- * Under last-writer-wins it may instead have lost to an earlier write, if that has a future time.
- */
-static bool replica_has_replaced(const struct node *node, const struct node_task *task,
-                                 const struct crdt_object *ours, const struct crdt_object *written)
-{
-    for (uint16_t i = 0; i < ours->value_count; i++)
-        if (crdt_object_covers(written, &(struct dot){ours->values[i].actor, ours->values[i].stamp},
-                               1))
-            return false;
-    return !node_space_is_lww(node, task->op.ns, task->op.key) ||
-           crdt_stamp_ms(crdt_object_stamp_max(ours)) <= node->wall_ms;
+    types = crdt_object_types(merged);
+    task->has_siblings = node_object_is_split(merged) || (types & (types - 1)) != 0 ||
+                         merged->value_count > written->value_count;
 }
 
 /* Writes the merge of the two objects. `is_known`: ours already includes theirs. */
@@ -293,7 +273,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     if (status == STATUS_OK && !node_sequencer_admits(node, task, ours, theirs))
         status = STATUS_CONFLICT;
     is_known = status == STATUS_OK && crdt_object_dominates(ours, theirs);
-    if (is_known && !replica_has_replaced(node, task, ours, theirs))
+    if (is_known)
         replica_note_siblings(node, task, ours, theirs);
     if (is_known && !store_pending_get(node->pending, row_key)) {
         if (node->history.on_count > 0 && !slice_equal(row, replica_object(task)))

@@ -71,33 +71,66 @@ static void delay_messages(struct net *net, unsigned from, unsigned to)
                 net->links[i].wires[side].busy_until = net->now + INSTANT_MS(200);
 }
 
+/* Starts a PUT of "A" at all replicas, and delays its message to peer 2. Peer 1 then reads it, and
+ * leaves the causal context in `context`. */
+static struct net *with_a_late_put(bool is_lww, uint8_t *context, size_t *size)
+{
+    struct net *net = with_a_stale_peer();
+    struct op lww = {.kind = OP_SPACE_PUT,
+                     .ns = slice_text("n"),
+                     .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW}};
+    struct op put = net_op(OP_PUT, "k", "A");
+
+    if (is_lww)
+        assert_int_equal(net_do(net, 0, &lww)->status, STATUS_OK);
+    net_fill(net, 3, 9);
+    put.consistency = CONSISTENCY_ALL;
+    if (!is_lww)
+        delay_messages(net, 0, 2);
+    net->kept.ticket = net_ask(net, 0, &put);
+    delay_messages(net, 0, 2); /* under last-writer-wins, after it has sent its read */
+    net_run(net, 20);
+    assert_string_equal(net_value(net, 1, "k")->bodies[0], "A");
+    memcpy(context, net->reply.context, *size = net->reply.context_size);
+    return net;
+}
+
 /* Peer 2 receives the later writes before the PUT. */
 TEST(test_a_put_does_not_undo_writes_that_have_replaced_it)
 {
     for (unsigned is_lww = 0; is_lww < 2; is_lww++) {
-        struct net *net = with_a_stale_peer();
-        struct op lww = {.kind = OP_SPACE_PUT,
-                         .ns = slice_text("n"),
-                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW}};
-        struct op first = net_op(OP_PUT, "k", "A"), later = net_op(OP_PUT, "k", "B");
         uint8_t context[CONTEXT_SIZE_MAX];
+        struct op later = net_op(OP_PUT, "k", "B");
+        struct net *net = with_a_late_put(is_lww, context, &later.kv.context.size);
 
-        if (is_lww)
-            assert_int_equal(net_do(net, 0, &lww)->status, STATUS_OK);
-        net_fill(net, 3, 9);
-        first.consistency = CONSISTENCY_ALL;
-        delay_messages(net, 0, 2);
-        net->kept.ticket = net_ask(net, 0, &first);
-        net_run(net, 20);
-        assert_string_equal(net_value(net, 1, "k")->bodies[0], "A");
-        memcpy(context, net->reply.context, net->reply.context_size);
-        later.kv.context = slice_of(context, net->reply.context_size);
+        later.kv.context.data = context;
         assert_int_equal(net_do(net, 1, &later)->status, STATUS_OK);
         later.kv.body = slice_text("C");
         assert_int_equal(net_do(net, 1, &later)->status, STATUS_OK);
         net_run(net, 1000);
         assert_true(net->answered[net->kept.ticket % NET_ANSWERS] != 0);
         assert_string_equal(net_value(net, 1, "k")->bodies[0], "C");
+        net_delete(net);
+    }
+}
+
+/* Peer 2 has a newer, concurrent value when the PUT arrives, and has not yet seen the delete. */
+TEST(test_a_put_that_meets_a_concurrent_write_stays_deleted)
+{
+    for (unsigned is_lww = 0; is_lww < 2; is_lww++) {
+        uint8_t context[CONTEXT_SIZE_MAX];
+        struct op removal = net_op(OP_DELETE, "k", NULL), other = net_op(OP_PUT, "k", "B");
+        struct net *net = with_a_late_put(is_lww, context, &removal.kv.context.size);
+
+        removal.kv.context.data = context;
+        other.consistency = CONSISTENCY_ONE;
+        delay_messages(net, 1, 2);
+        assert_int_equal(net_do(net, 1, &removal)->status, STATUS_OK);
+        net_run(net, 10);
+        assert_int_equal(net_do(net, 2, &other)->status, STATUS_OK);
+        net_run(net, 1000);
+        assert_true(net->answered[net->kept.ticket % NET_ANSWERS] != 0);
+        assert_string_equal(net_value(net, 1, "k")->bodies[0], "B");
         net_delete(net);
     }
 }
