@@ -5,27 +5,6 @@
 #include "gc/node_gc.h"
 #include "quota/node_quota.h"
 
-/* Replaces the values in `context`, or all if it is NULL, by a copy of `old` with the task's
- * expiry. Older peers would order a marked copy and its siblings differently, and last-writer-wins
- * could then discard all of them. */
-static enum status coord_copy(struct node *node, struct node_task *task, struct crdt_object *object,
-                              const struct crdt_value *old, const struct crdt_context *context,
-                              uint64_t above)
-{
-    struct crdt_value value = {.kind = CRDT_VALUE, .body = old->body, .body_size = old->body_size};
-    struct writer meta = effects_writer(node->fx, CRDT_COPY_MARK_SIZE + old->meta.size);
-    struct dot dot = task->coord.dot = node_actor_dot(node, task, above);
-
-    if (node_all_have(node, FEATURE_COPIES))
-        crdt_copy_mark(object, old, !context, dot.actor, &meta);
-    write_slice(&meta, crdt_copy_meta(old));
-    value.meta = writer_done(&meta);
-    value.expires = task->coord.expires =
-        task->coord.is_second ? old->expires : node_expiry(node, &task->op);
-    node_created_keep(node, old, &value, 0);
-    return crdt_object_write(object, context, dot.actor, dot.stamp, &value);
-}
-
 /* Returns a causal context that covers only `dot`. */
 static const struct crdt_context *coord_context_of(struct node *node, struct dot dot)
 {
@@ -35,28 +14,48 @@ static const struct crdt_context *coord_context_of(struct node *node, struct dot
     return &node->context;
 }
 
+/* Replaces all values, or only `old`, by a copy of `old` with the task's expiry. Older peers would
+ * order a marked copy and its siblings differently, and last-writer-wins could then discard all. */
+static enum status coord_copy(struct node *node, struct node_task *task, struct crdt_object *object,
+                              const struct crdt_value *old, bool replaces_all)
+{
+    struct crdt_value value = {.kind = CRDT_VALUE, .body = old->body, .body_size = old->body_size};
+    struct writer meta = effects_writer(node->fx, CRDT_COPY_MARK_SIZE + old->meta.size);
+    const struct crdt_context *context =
+        replaces_all ? NULL : coord_context_of(node, (struct dot){old->actor, old->stamp});
+    uint64_t above = crdt_object_stamp_max(object);
+    struct dot dot;
+
+    if (node_session_above(node, &task->op, &above) != STATUS_OK)
+        return STATUS_SESSION;
+    dot = task->coord.dot = node_actor_dot(node, task, above);
+    if (node_all_have(node, FEATURE_COPIES))
+        crdt_copy_mark(object, old, replaces_all, dot.actor, &meta);
+    write_slice(&meta, crdt_copy_meta(old));
+    value.meta = writer_done(&meta);
+    value.expires = task->coord.expires =
+        task->coord.is_second ? old->expires : node_expiry(node, &task->op);
+    node_created_keep(node, old, &value, 0);
+    return crdt_object_write(object, context, dot.actor, dot.stamp, &value);
+}
+
 /* Changes the expiry of a value and of its siblings. They are not discarded, because one may be a
  * write in progress that is about to replace the others. `at` is the winner's index in `seen`. */
 static enum status coord_retime(struct node *node, struct node_task *task,
                                 struct crdt_object *object, const struct crdt_object *seen,
-                                uint16_t at, uint64_t above)
+                                uint16_t at)
 {
     unsigned count = seen->value_count;
     enum status status = STATUS_OK;
     struct crdt_value *values;
 
     if (!node_object_is_split(seen) || !node_all_have(node, FEATURE_COPIES))
-        return coord_copy(node, task, object, &seen->values[at], NULL, above);
-    values = memcpy(effects_alloc(node->fx, count * sizeof(*values)), seen->values,
-                    count * sizeof(*values));
-    for (unsigned i = 1; i <= count && status == STATUS_OK; i++) { /* the winner is the last */
-        const struct crdt_value *old = &values[(at + i) % count];
-
-        if (old->kind == CRDT_VALUE)
-            status =
-                coord_copy(node, task, object, old,
-                           coord_context_of(node, (struct dot){old->actor, old->stamp}), above);
-    }
+        return coord_copy(node, task, object, &seen->values[at], true);
+    values = effects_alloc(node->fx, count * sizeof(*values)); /* `seen` may be `object` */
+    memcpy(values, seen->values, count * sizeof(*values));
+    for (unsigned i = 1; i <= count && status == STATUS_OK; i++) /* the winner is the last */
+        if (values[(at + i) % count].kind == CRDT_VALUE)
+            status = coord_copy(node, task, object, &values[(at + i) % count], false);
     return status;
 }
 
@@ -165,13 +164,13 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
     if (task->coord.is_second) { /* clients may have read and replaced the first write */
         const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
 
-        return own ? coord_copy(node, task, object, own, NULL, above) : STATUS_OK;
+        return own ? coord_copy(node, task, object, own, true) : STATUS_OK;
     }
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
         (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
-        return coord_retime(node, task, object, seen, at, above);
+        return coord_retime(node, task, object, seen, at);
     if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))

@@ -155,6 +155,34 @@ TEST(test_a_new_expiry_does_not_undo_such_a_put)
     }
 }
 
+/* The acknowledgement of the first write is delayed. Meanwhile the expiry is changed at peer 1,
+ * which has both values, or at peer 0, which has only the old one and tells peer 1 late. */
+TEST(test_a_new_expiry_between_the_two_writes_of_a_put_does_not_undo_it)
+{
+    for (unsigned at = 0; at < 2; at++) {
+        struct net *net = with_a_stale_peer();
+        struct op put = net_op(OP_PUT, "k", "new"), expire = net_op(OP_PUT, "k", "old");
+        uint64_t before = net->peers[STALE].node->clock.last;
+
+        cut(net);
+        net->peers[0].node->clock.last = crdt_stamp_of(net->peers[0].node->wall_ms + 2000);
+        assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+        net->peers[STALE].node->clock.last = before; /* "old" must have the later timestamp */
+        expire.kv.ttl_ms = 600000;
+        expire.kv.retime = RETIME_CURRENT;
+        expire.consistency = CONSISTENCY_ONE;
+        delay_messages(net, 1, STALE);
+        (void)net_ask(net, STALE, &put);
+        net_run(net, 150);
+        delay_messages(net, 0, 1);
+        net->peers[0].node->clock.last += crdt_stamp_of(1000);
+        assert_int_equal(net_do(net, at, &expire)->status, STATUS_OK);
+        net_run(net, 3000);
+        assert_string_equal(net_value(net, 1, "k")->bodies[0], "new");
+        net_delete(net);
+    }
+}
+
 TEST(test_a_put_is_refused_for_a_type_that_it_has_missed)
 {
     struct net *net = with_a_stale_peer();
