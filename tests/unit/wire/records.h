@@ -15,7 +15,8 @@ static inline void record_fill(uint8_t *bytes, size_t size, uint8_t first)
 
 static inline struct self_record record_self(void)
 {
-    struct self_record self = {
+    /* It is static so that its padding is zero, as in a decoded record. */
+    static const struct self_record numbers = {
         .incarnation = 0x0102030405060708,
         .boot_counter = 3,
         .actor = 0x1112131415161718,
@@ -27,11 +28,13 @@ static inline struct self_record record_self(void)
         .addresses = {{.family = 4, .ip = {127, 0, 0, 1}, .port = 18001},
                       {.family = 6, .ip = {[15] = 1}, .port = 18001}},
         .http_port = 17001,
-        .name = label_make(slice_text("peer-1")),
-        .host = label_make(slice_text("rack7.example")),
-        .zone = label_make(slice_text("par1")),
         .features = 0x80000001,
     };
+    struct self_record self = numbers;
+
+    self.name = label_make(slice_text("peer-1"));
+    self.host = label_make(slice_text("rack7.example"));
+    self.zone = label_make(slice_text("par1"));
     record_fill(self.public_key, sizeof self.public_key, 0x40);
     return self;
 }
