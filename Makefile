@@ -4,6 +4,7 @@
 #   CC=gcc       compiler of the release build               ASAN_CC=clang          of the other one
 #   CC=aarch64-linux-gnu-gcc  cross-compiles (docs/how-to/install.md#cross-compile-for-arm64)
 #   SAN=1|0      tests with sanitizers, or on the release build
+#   BRIEF=1      the shorter form of a test step, as in `make check` (docs/internals/testing.md)
 #   DEBUG=-g     describes variables to a debugger in the build with sanitizers
 #
 # $(BUILD)/lto/ is the programs that are shipped, optimised across files and compiled by the folder;
@@ -39,6 +40,8 @@ ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow files certs redis dns proxy h2 script sql node
 ROOMS ?= $(CORE_ROOMS)
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
+# The directory with the programs for tests that put real peers under load.
+LOAD_BUILD := $(if $(BRIEF),$(BUILD),$(BUILD)/$(FLAVOR))
 
 # ---------------------------------------------------------------- flags
 # `make check` and `make quick` set WERROR=-Werror. Every compilation saves its diagnostics beside its
@@ -122,6 +125,7 @@ DEPS_TEST := clang lld llvm libclang-rt-14-dev clang-format libcmocka-dev python
 unless_installed = $(if $(shell command -v $(1)),,$(2))
 DEPS_PROGRAMS = $(call unless_installed,npm,npm) $(call unless_installed,kubectl,kubernetes-client)
 TOOLS := $(BUILD)/tools
+TEST_TOOLS := $(TOOLS)/installed $(TOOLS)/bin/promtool
 
 # ---------------------------------------------------------------- files
 core_sources = $(foreach r,$(ROOMS),$(wildcard src/$(r)/*.c src/$(r)/*/*.c))
@@ -149,7 +153,7 @@ HUGE_PAGES := GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 .SUFFIXES:
 .SECONDARY:
 .DELETE_ON_ERROR:
-.PHONY: all lib release-lib unit laws sim deps deps-build up down check tidy tidy-report bench \
+.PHONY: all lib release-lib unit laws sim deps deps-test deps-build up down check check-all tidy tidy-report bench \
 	fuzz chaos soak mutants install clean help asan-bins FORCE
 
 all: $(BUILD)/gossamerd $(BUILD)/gossamer ## the daemon and the command line tool (release build)
@@ -246,8 +250,11 @@ endef
 FOLDERS := $(call folders,$(CORE_SOURCES) $(HOST_SOURCES) $(CLI_SOURCES))
 $(foreach f,$(FOLDERS),$(eval $(call folder_rule,$(f))))
 
-$(BUILD)/gossamerd $(BUILD)/gossamer: $(BUILD)/%: $(BUILD)/$(if $(LTO),lto,release)/%
+$(BUILD)/gossamerd $(BUILD)/gossamer: $(BUILD)/%: $(BUILD)/$(if $(LTO),lto,release)/% $(BUILD)/programs.list
 	@install -m 755 $< $@
+$(BUILD)/programs.list: $(call force_unless_saved,LTO=$(LTO),$(BUILD)/programs.list)
+	@mkdir -p $(@D)
+	@echo 'LTO=$(LTO)' >$@
 
 # ---------------------------------------------------------------- tests
 # The unit tests of a room are one program, for a hundred links take longer than their tests. Those in a
@@ -300,7 +307,7 @@ tidy-report: ## measured sizes of files and functions
 CHECK_STEPS := tidy $(addprefix unit-,$(filter-out $(ROOMS),$(UNIT_ROOMS)))
 CHECK_ALONE :=
 CHECK_BESIDE := unit-core $(if $(LAWS),laws)
-CHECK_BUILDS := all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtest $(BUILD)/release/simtest)
+CHECK_BUILDS := $(TEST_TOOLS) all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtest $(BUILD)/release/simtest)
 PROVIDES :=
 LIMIT_tidy := 120
 LIMIT_unit-core := 3000
@@ -313,8 +320,10 @@ include $(wildcard src/client/rules.mk) $(wildcard tests/*/rules.mk configs/rule
 check-builds: $(CHECK_BUILDS)
 
 check_item = '$(1):$(or $(LIMIT_$(1)),600)=$(SELF) $(1)'
-check quick: export WERROR := -Werror
-check: deps ## everything; the last line is `N passed, N failed`
+check-all quick: export WERROR := -Werror
+check: ## every test, in its shorter form; the last line is `N passed, N failed`
+	@$(SELF) BRIEF=1 LTO= check-all
+check-all: deps-test ## the same with more simulator seeds, more sanitizers and link-time optimization
 	@$(RUN) -v -j 2 -a 'build:$(LIMIT_build)=$(HUGE_PAGES) $(SELF) -j$(JOBS) check-builds' \
 		$(foreach s,$(CHECK_ALONE),-a $(call check_item,$(s))) \
 		$(foreach s,$(CHECK_BESIDE),-b $(call check_item,$(s))) \
@@ -337,9 +346,10 @@ $(MISSING_TARGETS):
 	@echo "make $@: not part of this tree yet (it would come from tests/*/rules.mk)"; false
 
 # ---------------------------------------------------------------- running and installing
-deps: ## install the missing packages, for building and testing
+deps: deps-test ## install the missing packages, for building and testing
+	@$(SELF) -s $(TEST_TOOLS)
+deps-test:
 	@.ci/deps $(DEPS_BUILD) $(DEPS_TEST) $(DEPS_PROGRAMS)
-	@$(SELF) -s $(TOOLS)/installed $(TOOLS)/bin/promtool
 deps-build:
 	@.ci/deps $(DEPS_BUILD)
 

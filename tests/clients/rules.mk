@@ -23,8 +23,8 @@ LIMIT_files := 600
 DEPS_TEST += python3-boto3
 
 .PHONY: files
-files: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
-	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/files.py
+files: $(LOAD_BUILD)/gossamerd $(LOAD_BUILD)/gossamer $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
+	@BUILD=$(LOAD_BUILD) /usr/bin/python3 -B tests/clients/files.py
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_options.py
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_versions.py
 
@@ -32,8 +32,8 @@ CHECK_STEPS += rollbacks
 LIMIT_rollbacks := 300
 
 .PHONY: rollbacks
-rollbacks: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
-	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/rollbacks.py
+rollbacks: $(LOAD_BUILD)/gossamerd $(LOAD_BUILD)/gossamer ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
+	@BUILD=$(LOAD_BUILD) python3 -B tests/clients/rollbacks.py
 
 CHECK_STEPS += sites
 LIMIT_sites := 300

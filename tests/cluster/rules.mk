@@ -18,9 +18,16 @@ $(CLUSTER_SHIM): tests/cluster/eio_shim.c
 	@echo "  CC    $@"
 	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
 
+# With BRIEF, the peers of these long tests run without sanitizers.
+CLUSTER_LONG := backup cells cron damage demo elastic flips grow history invite kill lock partition peers recover \
+	resize resp restart scale tool watch
+CLUSTER_PLAIN := $(if $(BRIEF),$(CLUSTER_LONG:%=$(BUILD)/$(FLAVOR)/test/cluster/%_test))
+CLUSTER_ITEMS := $(foreach t,$(CLUSTER_PLAIN),'cluster/$(notdir $(t))=GOSSAMERD=$(abspath $(BUILD))/gossamerd $(t)') \
+	$(patsubst %/manual_test,manual:300=%/manual_test,$(filter-out $(CLUSTER_PLAIN),$(CLUSTER_TESTS)))
+
 .PHONY: cluster
 cluster: $(CLUSTER_TESTS) $(CLUSTER_SHIM) $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer all ## real daemons: kill, restart, partition, grow, faults
-	@BUILD=$(BUILD) EIO_SHIM=$(abspath $(CLUSTER_SHIM)) $(RUN) -j 2 $(patsubst %/manual_test,manual:300=%/manual_test,$(CLUSTER_TESTS))
+	@BUILD=$(BUILD) EIO_SHIM=$(abspath $(CLUSTER_SHIM)) $(RUN) -j 2 $(CLUSTER_ITEMS)
 
 # Sixty-four processes: the release daemon, for it takes a tenth of the memory.
 .PHONY: cells

@@ -1,11 +1,12 @@
 # The simulator in `make check`, its tests of itself, and the planted bugs (docs/internals/simulator.md).
 #
 #   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-335   what sim-check runs
-#   SIM_SCALE=1       multiplies its seeds of single profiles with sanitizers, and of upkeep and frontend
+#   SIM_SCALE=5       multiplies its seeds of single profiles; with BRIEF, all three are a fifth
 #   SOAK_HOURS=8      MUTANT_SECONDS=200       lengths of `make soak` and, per mutant, `make mutants`
 #   FROM=12345        first seed of both, else a random one
-SIM_SEEDS ?= 1-300
-SIM_ASAN_SEEDS ?= 301-335
+SIM_SEEDS ?= $(if $(BRIEF),1-60,1-300)
+SIM_ASAN_SEEDS ?= $(if $(BRIEF),301-307,301-335)
+SIM_SCALE ?= $(if $(BRIEF),1,5)
 SOAK_HOURS ?= 8
 MUTANT_SECONDS ?= 200
 
@@ -26,6 +27,8 @@ SIM_KILLERS := $(shell awk -F'|' '/^[a-z]/ && $$3 !~ / sim[ :]/ {gsub(/ /, "", $
 SIM_KILLER_OBJECTS := $(SIM_KILLERS:%=$(BUILD)/release/obj/tests/unit/%.o)
 SIM_MUTANT_NEEDS := $(SIM_RELEASE) $(BUILD)/release/libtest.a $(SIM_KILLER_OBJECTS)
 CHECK_BUILDS += $(SIM_KILLER_OBJECTS)
+# Optimising them takes longer than they run. The sanitizer build reports their warnings.
+$(SIM_KILLER_OBJECTS): private UNIT_release := -O0 -g0 -w
 
 # A mutant runs only briefly, so it is built for a short compilation and link.
 MUTANT_LINK := $(LLD) -s -no-pie -Wl,--build-id=none
@@ -35,7 +38,7 @@ SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
 
 .PHONY: sim-check sim-meta sim-mutants
 sim-check: $(SIM_RELEASE) $(SIM_ASAN) ## the simulator over its fixed seeds, both builds
-	@$(HUGE_PAGES) tests/sim/swarm.sh check $(BUILD) $(SIM_SEEDS) $(SIM_ASAN_SEEDS)
+	@$(HUGE_PAGES) SIM_SCALE=$(SIM_SCALE) tests/sim/swarm.sh check $(BUILD) $(SIM_SEEDS) $(SIM_ASAN_SEEDS)
 
 sim-meta: $(SIM_RELEASE) $(SIM_ASAN) ## tests of the simulator: canary, equal runs, rare paths
 	@tests/sim/swarm.sh meta $(BUILD)

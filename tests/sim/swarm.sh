@@ -19,7 +19,10 @@ log=$build/log/sim
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1} UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 mkdir -p "$log"
 passed=0 failed=0
-profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota evict day replace guests services strong early born upkeep full resize regain regions bulk frontend tracking scripts locks query files sites rollback audit history versions certs" # that seeds do not draw by themselves
+profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota evict day replace guests services strong early born upkeep full resize regain regions bulk" # that seeds do not draw by themselves
+frontends="frontend tracking scripts locks query files sites rollback audit history versions certs"
+profiles+=" $frontends"
+sanitized=$([ -n "${BRIEF:-}" ] && echo "$frontends" || echo "$profiles")
 
 # Adds the last line of a log to the sum and repeats what failed. No last line: the program died.
 count() { # name log
@@ -81,12 +84,12 @@ recorded() {
 }
 
 check() {
-    local seed profile seconds=$SECONDS options scale=${SIM_SCALE:-1}
+    local seed profile seconds=$SECONDS options scale=${SIM_SCALE:-5}
     rm -f "$log"/*.log
     halves "$release" release "$3"
     echo "release: seeds $3 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
-    # Profiles and unit tests look for uses of frames that are over; here that is a quarter of the time.
+    # Detecting uses of returned stack frames is left to the profiles and unit tests.
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
     echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
@@ -95,14 +98,16 @@ check() {
     turn
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
     turn
-    "$release" --reached --profile upkeep --seeds "11-$((10 + 55 * scale))" >"$log/release-upkeep-more.log" 2>&1 &
+    "$release" --reached --profile upkeep --seeds "$((2 * scale + 1))-$((13 * scale))" >"$log/release-upkeep-more.log" 2>&1 &
     turn
-    "$release" --reached --profile frontend --seeds "11-$((10 + 70 * scale))" >"$log/release-frontend-more.log" 2>&1 &
+    "$release" --reached --profile frontend --seeds "$((2 * scale + 1))-$((16 * scale))" >"$log/release-frontend-more.log" 2>&1 &
     for profile in $profiles; do
         turn
-        "$release" --reached --profile "$profile" --seeds 1-10 >"$log/release-$profile.log" 2>&1 &
+        "$release" --reached --profile "$profile" --seeds "1-$((2 * scale))" >"$log/release-$profile.log" 2>&1 &
+    done
+    for profile in $sanitized; do
         turn
-        "$asan" --profile "$profile" --seeds "41-$((40 + scale))" >"$log/asan-$profile.log" 2>&1 &
+        "$asan" --profile "$profile" --seeds "41-$((41 + (scale - 1) / 5))" >"$log/asan-$profile.log" 2>&1 &
     done
     while read -r seed profile _; do
         options=(--seed "$seed")
@@ -118,7 +123,9 @@ check() {
     count "profile frontend, more seeds" "$log/release-frontend-more.log"
     for profile in $profiles deletes; do
         count "profile $profile" "$log/release-$profile.log"
-        [ "$profile" = deletes ] || count "profile $profile, sanitizers" "$log/asan-$profile.log"
+    done
+    for profile in $sanitized; do
+        count "profile $profile, sanitizers" "$log/asan-$profile.log"
     done
     while read -r seed _; do
         count "seed $seed of seeds.txt" "$log/seed-$seed.log"
