@@ -8,7 +8,7 @@
 #include "scripts.h"
 
 #define STEP 1000  /* between the ports of two listeners of a peer */
-#define KINDS 7    /* of listeners */
+#define KINDS 8    /* of listeners */
 #define LENT 32768 /* from here on the kernel lends ports to whoever connects */
 #define USUAL 17000
 #define BASE_MIN 22000 /* below it, the scripts move ports that the usual cluster might need */

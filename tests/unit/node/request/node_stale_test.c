@@ -156,7 +156,7 @@ TEST(test_a_new_expiry_does_not_undo_such_a_put)
 }
 
 /* The acknowledgement of the first write is delayed. Meanwhile the expiry is changed at peer 1,
- * which has both values, or at peer 0, which has only the old one and tells peer 1 late. */
+ * which has both values, or at peer 0, which has only the old one and sends it late. */
 TEST(test_a_new_expiry_between_the_two_writes_of_a_put_does_not_undo_it)
 {
     for (unsigned at = 0; at < 2; at++) {
