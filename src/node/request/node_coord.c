@@ -28,11 +28,13 @@ static bool coord_may_misdate(struct node *node, const struct node_task *task)
 
 /* Returns whether a write must first read the values that it replaces, because this replica may
  * lack the latest. Other PUTs replace them afterwards (coord_writes_again). Under last-writer-wins
- * that is too late: a value that has lost looks the same as one that a client has deleted. */
+ * that is too late: a value that has lost looks the same as one that a client has deleted. Older
+ * peers do not support that second write. */
 static bool coord_reads_replaced(const struct node *node, const struct op *op)
 {
     if (op->kind == OP_PUT)
-        return op->kv.context.size == 0 && node_space_is_lww(node, op->ns, op->key);
+        return op->kv.context.size == 0 &&
+               (node_space_is_lww(node, op->ns, op->key) || !node_all_have(node, FEATURE_COPIES));
     return op_is_update(op, UPDATE_FLAG) || op_is_update(op, UPDATE_REGISTER) ||
            op_is_update(op, UPDATE_MVREGISTER);
 }
