@@ -334,6 +334,11 @@ bool node_history_is_set(const struct node *node, struct slice ns);
  * backups. */
 uint64_t node_history_since(const struct node *node, struct slice ns);
 bool node_history_covers(const struct node *node, struct slice ns, uint64_t time);
+/* Notes that keys of some replica classes (bits) may have been lost, together with their history.
+ */
+void node_history_note_loss(struct node *node, unsigned classes);
+/* Returns whether a key of the namespace that existed at `time` may have been lost since. */
+bool node_history_may_lack(const struct node *node, struct slice ns, uint64_t time);
 /* Returns the wall clock time at which a read evaluates expiry. */
 uint64_t node_op_time_ms(const struct node *node, const struct op *op);
 /* Raises the floor, and writes it to the disk. node_history_save_floor repeats a failed write. */

@@ -15,6 +15,7 @@
 #include "bounds.h"
 #include "bytes.h"
 #include "hash.h"
+#include "prefix.h"
 #include "types.h"
 
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
@@ -42,11 +43,12 @@ struct history_policy {
     uint64_t stamp;
     uint64_t keep_ms; /* 0: the policy is off. For a backup, the length of its lease. */
     uint64_t bytes_max;
-    /* These only grow, except that the horizon and the marks start anew when `stopped` grows. The
+    /* These only grow, except that the last three start anew when `stopped` grows. The
      * policy is complete if `confirmed` is above `stopped`. */
     uint64_t stopped;   /* when some peer may last have failed to retain a version */
     uint64_t confirmed; /* every quorum knows the policy, and of a `stopped` just below this */
     uint64_t horizon;
+    uint64_t lost; /* keys may have been lost at this time, together with their history; 0: never */
     struct history_mark marks[HISTORY_MARKS_MAX]; /* ascending, and all after the horizon */
     uint32_t mark_count;
     /* The rest is not sent to other peers. */
@@ -61,6 +63,7 @@ struct history_policy {
 struct node_history {
     struct history_policy *policies[HISTORY_POLICIES_MAX]; /* owned */
     uint32_t count, on_count;
+    uint64_t lost[PREFIX_CLASSES]; /* when this peer saw a loss of keys, by replica class */
     uint64_t floor, floor_saved;
     uint64_t floor_written, floor_ticket; /* of the write in flight */
     bool is_floor_refused;                /* the disk had no space for the latest such write */

@@ -71,6 +71,20 @@ bool node_history_covers(const struct node *node, struct slice ns, uint64_t time
     return time == HISTORY_ANY_TIME || time >= node_history_since(node, ns);
 }
 
+void node_history_note_loss(struct node *node, unsigned classes)
+{
+    for (unsigned i = 0; i < PREFIX_CLASSES; i++)
+        if (classes >> i & 1)
+            node->history.lost[i] = node_history_latest(node);
+}
+
+bool node_history_may_lack(const struct node *node, struct slice ns, uint64_t time)
+{
+    const struct history_policy *own = node_policy(node, ns);
+
+    return own && time < own->lost;
+}
+
 uint64_t node_op_time_ms(const struct node *node, const struct op *op)
 {
     if (op->kind == OP_GET && op->kv.past == PAST_VERSION)

@@ -1,7 +1,7 @@
 /* node_policies.c: changes, replicates and stores the history policies (core/node_history.h).
  *
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
- *            | n x (time | bytes)                                                   (u64 each)
+ *            | lost | n x (time | bytes)                                            (u64 each)
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
  * it is turned on. So a peer that receives a write from a peer that retains versions does so too.
@@ -17,7 +17,7 @@
 #include "gc/node_gc.h"
 #include "txn.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 48u + 16u * HISTORY_MARKS_MAX)
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 56u + 16u * HISTORY_MARKS_MAX)
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
@@ -46,6 +46,7 @@ static struct slice policy_encode(struct node *node, const struct history_policy
     write_u64(&out, policy->stopped);
     write_u64(&out, policy->confirmed);
     write_u64(&out, policy->horizon);
+    write_u64(&out, policy->lost);
     for (uint32_t i = 0; i < policy->mark_count; i++) {
         write_u64(&out, policy->marks[i].time);
         write_u64(&out, policy->marks[i].bytes);
@@ -67,6 +68,7 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
     policy->stopped = read_u64(&in);
     policy->confirmed = read_u64(&in);
     policy->horizon = read_u64(&in);
+    policy->lost = read_u64(&in);
     while (reader_left(&in) >= 16 && policy->mark_count < HISTORY_MARKS_MAX) {
         policy->marks[policy->mark_count].time = read_u64(&in);
         policy->marks[policy->mark_count++].bytes = read_u64(&in);
@@ -208,8 +210,8 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         policy->keep_ms = other->keep_ms;
         policy->bytes_max = other->bytes_max;
     }
-    if (other->stopped > policy->stopped)
-        horizon = policy->horizon = policy->mark_count = 0; /* wrong clocks may have set them */
+    if (other->stopped > policy->stopped) /* wrong clocks may have set these */
+        horizon = policy->horizon = policy->lost = policy->mark_count = 0;
     if (policy_raise(&policy->stopped, other->stopped) || was_on != (policy->keep_ms > 0)) {
         policy->changed_at = node->now;
         policy->ack_count = 0;
@@ -221,8 +223,10 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         policy->ack_count = 0;
         is_changed = true;
     }
-    if (other->stopped == policy->stopped)
+    if (other->stopped == policy->stopped) {
         (void)policy_raise(&policy->horizon, other->horizon);
+        is_changed |= policy_raise(&policy->lost, other->lost);
+    }
     for (uint32_t i = 0; other->stopped == policy->stopped && i < other->mark_count; i++)
         is_changed |= node_policy_mark(policy, other->marks[i]);
     policy_trim(policy);
@@ -506,6 +510,15 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     }
 }
 
+static void policy_share_loss(struct node *node, struct history_policy *policy)
+{
+    uint64_t lost = node->history.lost[node_class(node, policy_name(policy))];
+
+    if (lost > policy->lost && policy->keep_ms > 0 && !node_history_is_far(node, lost))
+        policy_publish(node, policy,
+                       &(struct history_policy){.stopped = policy->stopped, .lost = lost});
+}
+
 void node_policies_tick(struct node *node)
 {
     node_history_save_floor(node);
@@ -514,6 +527,7 @@ void node_policies_tick(struct node *node)
 
         if (policy->saved_by == UINT64_MAX)
             policy->saved_by = policy_write(node, policy, false);
+        policy_share_loss(node, policy);
         policy_tick(node, policy);
         if (policy_is_forgotten(node, policy))
             policy_remove(node, i);

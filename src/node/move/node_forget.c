@@ -230,6 +230,25 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
 
 /* --- forgetting */
 
+/* Returns the replica classes (bits) in which most replicas of a partition are forgotten or dead.
+ * The dead ones count, because the partition may have fewer replicas when they are forgotten. */
+static unsigned forget_lost_classes(struct node *node)
+{
+    unsigned classes = 0;
+
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        struct place_owners owners;
+        unsigned dead = 0;
+
+        place_owners(node->place, p, &owners);
+        for (uint8_t i = 0; owners.gone_count > 0 && i < owners.base_count; i++)
+            dead += node_rank(node, owners.peers[i].id8) >= RANK_DEAD;
+        if (owners.is_lost || owners.gone_count + dead > owners.base_count - dead)
+            classes |= 1u << place_partition_class(node->place, p);
+    }
+    return classes;
+}
+
 void node_forget_put(struct node *node, uint64_t subject, bool is_told)
 {
     bool is_joining = place_find(node->place, subject)->state == PLACE_JOINING;
@@ -237,6 +256,7 @@ void node_forget_put(struct node *node, uint64_t subject, bool is_told)
     ensure(subject != node->self);
     node_trace(node, TRACE_FORGOTTEN, subject, is_told, 0);
     node_place_other(node, subject, is_joining ? PLACE_OUT : PLACE_GONE);
+    node_history_note_loss(node, forget_lost_classes(node));
 }
 
 bool node_forget_is_blind(struct node *node)

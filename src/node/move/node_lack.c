@@ -75,6 +75,7 @@ static void lack_report_loss(struct node *node)
     if (!(used & node->lost_classes))
         return;
     node->has_lost_rows = true;
+    node_history_note_loss(node, node->lost_classes);
     node_trace(node, TRACE_ROWS_LOST, 0, 0, 0);
     swim_renew(node->swim, node->now);
 }

@@ -316,6 +316,10 @@ static bool key_compare(struct rollback_key *key, struct slice present_bytes)
         key->change = ROLLBACK_SKIPPED;
         return rollback_key_finish(key, STATUS_OK);
     }
+    /* The key may have existed, and been restored from a backup after its loss. */
+    if (!key->past.is_live && key->request->at != 0 &&
+        node_history_may_lack(node, key->request->ns, key->at))
+        return rollback_key_finish(key, STATUS_MISSING);
     if (key_is_strong(key))
         return key_replace_strong(key);
     key_note_change(key);

@@ -9,7 +9,7 @@ static enum status roll_back(struct net *net, const char *ns, uint64_t at, bool 
                     .awaits_job = true,
                     .rollback = {.prefix = slice_text("a/"), .is_dry_run = is_dry_run}};
 
-    return net_do(net, 1, &op)->status;
+    return net_do(net, net->peers[1].node ? 1 : 0, &op)->status;
 }
 
 TEST(test_only_a_real_run_changes_keys_and_only_under_its_prefix)
@@ -47,6 +47,66 @@ TEST(test_a_time_outside_the_history_is_refused)
     assert_int_equal(roll_back(net, "strong", now - minute, false), STATUS_NO_HISTORY);
     assert_int_equal(roll_back(net, "strong", now + minute, false), STATUS_FUTURE);
     assert_int_equal(roll_back(net, "other", now, false), STATUS_NO_HISTORY);
+    net_delete(net);
+}
+
+static void forget(struct net *net, unsigned index)
+{
+    struct op op = {.kind = OP_FORGET,
+                    .forget = {.id = slice_of(net->peers[index].identity.id.bytes, NODE_ID_SIZE),
+                               .is_forced = true}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 10000);
+}
+
+TEST(test_a_key_that_was_lost_with_its_history_and_restored_is_not_deleted)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct net *net = history_net();
+        struct op put = net_op(OP_PUT, "a/lost", "old");
+        const char *ns = HISTORY_SPACES[i];
+        uint64_t before, after;
+
+        history_put(net, ns, "a/kept", "old");
+        net_run(net, 100);
+        net_kill(net, 0);
+        net_run(net, 10000);
+        put.ns = slice_text(ns);
+        assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
+        before = op_time_of(net->peers[1].node->wall_ms + 100);
+        net_kill(net, 1);
+        net_kill(net, 2);
+        net_boot(net, 0);
+        net_run(net, 30000);
+        forget(net, 1);
+        forget(net, 2);
+        after = history_moment(net);
+        history_put(net, ns, "a/lost", "restored");
+        history_put(net, ns, "a/kept", "new");
+        net_kill(net, 0);
+        net_boot(net, 0);
+        net_run(net, 30000);
+        assert_int_equal(roll_back(net, ns, before, false), STATUS_MISSING);
+        assert_string_equal(history_do(net, OP_GET, ns, "a/lost", 0)->bodies[0], "restored");
+        assert_string_equal(history_do(net, OP_GET, ns, "a/kept", 0)->bodies[0], "old");
+        assert_int_equal(roll_back(net, ns, after, false), STATUS_OK);
+        assert_int_equal(history_do(net, OP_GET, ns, "a/lost", 0)->status, STATUS_MISSING);
+        net_delete(net);
+    }
+}
+
+TEST(test_forgetting_a_minority_loses_no_history)
+{
+    struct net *net = history_net();
+    uint64_t then = history_moment(net);
+
+    net_kill(net, 2);
+    net_run(net, 30000);
+    forget(net, 2);
+    history_put(net, "strong", "a/created", "new");
+    assert_int_equal(roll_back(net, "strong", then, false), STATUS_OK);
+    assert_int_equal(history_do(net, OP_GET, "strong", "a/created", 0)->status, STATUS_MISSING);
     net_delete(net);
 }
 
