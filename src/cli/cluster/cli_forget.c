@@ -168,7 +168,7 @@ static int forget_report(const struct cli *cli, const struct forget_risk *risk, 
                 "warning: the %zu keys on standard output may be stale%s. Keep this list: it "
                 "cannot be generated again.\n"
                 "hint: `gossamer restore FILE` restores keys from a backup, but not their history: "
-                "a rollback to an earlier time would delete them again\n",
+                "earlier times can no longer be read or rolled back to\n",
                 json_array_size(risk->keys),
                 risk->ownerless > 0 ? ", and the keys of the lost partitions are gone" : "");
     return CLI_DONE;

@@ -133,8 +133,7 @@ static const char *rollback_error(const struct result_rollback *rollback)
     if (rollback->status == STATUS_NO_HISTORY)
         return "the history no longer reaches back to that time";
     if (rollback->status == STATUS_MISSING)
-        return "the history does not have this version or some of its chunks, or a lost peer had "
-               "them";
+        return "the history does not have this version, or some of its chunks";
     if (rollback->status == STATUS_PRECONDITION)
         return "clients kept changing the key";
     if (rollback->status == STATUS_TYPE)

@@ -57,7 +57,8 @@ static void space_show(struct node *node, const struct space_record *record,
     shown->history_bytes = policy->bytes_max;
     shown->history_used =
         node_policy_bytes(policy) + policy->unmarked * swim_alive_count(node->swim);
-    shown->since_ms = node_policy_is_complete(policy) ? crdt_stamp_ms(policy->horizon) + 1 : 0;
+    shown->since_ms =
+        node_policy_is_complete(policy) ? crdt_stamp_ms(node_policy_since(policy)) + 1 : 0;
 }
 
 static bool space_is_there(const struct space_record *record)

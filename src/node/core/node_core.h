@@ -326,6 +326,8 @@ void node_persist(struct node *node);
 struct history_policy *node_policy(const struct node *node, struct slice name);
 bool node_policy_is_backup(const struct history_policy *policy);
 bool node_policy_is_complete(const struct history_policy *policy);
+/* Returns the earliest time that a policy allows to be read, or UINT64_MAX. */
+uint64_t node_policy_since(const struct history_policy *policy);
 /* Returns whether the versions of a namespace are retained, also if only for a backup. */
 bool node_history_is_on(const struct node *node, struct slice ns);
 /* Returns whether a namespace has the setting `history`. */
@@ -337,8 +339,6 @@ bool node_history_covers(const struct node *node, struct slice ns, uint64_t time
 /* Notes that keys of some replica classes (bits) may have been lost, together with their history.
  */
 void node_history_note_loss(struct node *node, unsigned classes);
-/* Returns whether a key of the namespace that existed at `time` may have been lost since. */
-bool node_history_may_lack(const struct node *node, struct slice ns, uint64_t time);
 /* Returns the wall clock time at which a read evaluates expiry. */
 uint64_t node_op_time_ms(const struct node *node, const struct op *op);
 /* Raises the floor, and writes it to the disk. node_history_save_floor repeats a failed write. */

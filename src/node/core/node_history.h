@@ -6,7 +6,7 @@
  *   retained   A replaced version, in an immutable row next to its head.
  *   policy     Makes replicas retain versions: of one namespace, or for one backup, of all strong
  *              namespaces.
- *   horizon    The earliest time that a policy allows to be read.
+ *   horizon    The earliest time of which a policy retains the versions.
  *   floor      The latest time that this peer has served a read for. It takes part in no change
  *              with an earlier time. */
 #ifndef GOSSAMER_NODE_HISTORY_H
@@ -48,7 +48,7 @@ struct history_policy {
     uint64_t stopped;   /* when some peer may last have failed to retain a version */
     uint64_t confirmed; /* every quorum knows the policy, and of a `stopped` just below this */
     uint64_t horizon;
-    uint64_t lost; /* keys may have been lost at this time, together with their history; 0: never */
+    uint64_t lost; /* versions were lost at this time, so no earlier time can be read; 0: never */
     struct history_mark marks[HISTORY_MARKS_MAX]; /* ascending, and all after the horizon */
     uint32_t mark_count;
     /* The rest is not sent to other peers. */

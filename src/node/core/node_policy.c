@@ -25,21 +25,28 @@ struct history_policy *node_policy(const struct node *node, struct slice name)
     return NULL;
 }
 
-/* Returns the earliest horizon of the policies for a namespace, or UINT64_MAX. A backup also
- * covers the idempotency keys of transactions. */
-static uint64_t policy_horizon(const struct node *node, struct slice ns, bool only_complete)
+uint64_t node_policy_since(const struct history_policy *policy)
+{
+    if (!node_policy_is_complete(policy))
+        return UINT64_MAX;
+    return policy->lost > policy->horizon ? policy->lost : policy->horizon;
+}
+
+/* Returns the earliest time that the policies for a namespace retain, or allow to be read, or else
+ * UINT64_MAX. A backup also covers the idempotency keys of transactions. */
+static uint64_t policy_horizon(const struct node *node, struct slice ns, bool for_reads)
 {
     uint64_t horizon = UINT64_MAX;
 
     for (uint32_t i = 0; node->history.on_count > 0 && i < node->history.count; i++) {
         const struct history_policy *policy = node->history.policies[i];
+        uint64_t own = for_reads ? node_policy_since(policy) : policy->horizon;
 
-        if (policy->keep_ms > 0 && policy->horizon < horizon &&
-            (!only_complete || node_policy_is_complete(policy)) &&
+        if (policy->keep_ms > 0 && own < horizon &&
             (node_policy_is_backup(policy)
                  ? ns.size == 0 || place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)
                  : slice_equal(slice_of(policy->name, policy->name_size), ns)))
-            horizon = policy->horizon;
+            horizon = own;
     }
     return horizon;
 }
@@ -75,14 +82,7 @@ void node_history_note_loss(struct node *node, unsigned classes)
 {
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         if (classes >> i & 1)
-            node->history.lost[i] = node_history_latest(node);
-}
-
-bool node_history_may_lack(const struct node *node, struct slice ns, uint64_t time)
-{
-    const struct history_policy *own = node_policy(node, ns);
-
-    return own && time < own->lost;
+            node->history.lost[i] = node_stamp(node);
 }
 
 uint64_t node_op_time_ms(const struct node *node, const struct op *op)

@@ -25,7 +25,8 @@ static bool past_exceeds_setting(const struct node *node, const struct node_task
     const struct op *op = &task->op;
 
     return !task->done && !node_past_is_backup(op) && op->at != HISTORY_ANY_TIME &&
-           (!node_history_is_set(node, op->ns) || op->at < node_policy(node, op->ns)->horizon);
+           (!node_history_is_set(node, op->ns) ||
+            op->at < node_policy_since(node_policy(node, op->ns)));
 }
 
 /* Checks that the time of a request can be read. False: the task waits, or has failed. */

@@ -230,8 +230,9 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
 
 /* --- forgetting */
 
-/* Returns the replica classes (bits) in which most replicas of a partition are forgotten or dead.
- * The dead ones count, because the partition may have fewer replicas when they are forgotten. */
+/* Returns the replica classes (bits) in which most replicas of a partition are forgotten, dead
+ * or recovering. The dead ones count, because the partition may have fewer replicas when they are
+ * forgotten. */
 static unsigned forget_lost_classes(struct node *node)
 {
     unsigned classes = 0;
@@ -242,7 +243,8 @@ static unsigned forget_lost_classes(struct node *node)
 
         place_owners(node->place, p, &owners);
         for (uint8_t i = 0; owners.gone_count > 0 && i < owners.base_count; i++)
-            dead += node_rank(node, owners.peers[i].id8) >= RANK_DEAD;
+            dead += node_rank(node, owners.peers[i].id8) >= RANK_DEAD ||
+                    node->above->lacks(node, owners.peers[i].id8, p);
         if (owners.is_lost || owners.gone_count + dead > owners.base_count - dead)
             classes |= 1u << place_partition_class(node->place, p);
     }

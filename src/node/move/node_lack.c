@@ -65,6 +65,10 @@ static void lack_report_loss(struct node *node)
 {
     unsigned used = 1; /* the default class */
 
+    /* A crash can also start a recovery, but loses no acknowledged version. */
+    if (node->was_emptied)
+        node_history_note_loss(node, node->lost_classes & ~node->noted_classes);
+    node->noted_classes = node->lost_classes;
     if (node->has_lost_rows || node->lost_classes == 0 || node->ports.store.is_immediate)
         return;
     for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
@@ -75,7 +79,6 @@ static void lack_report_loss(struct node *node)
     if (!(used & node->lost_classes))
         return;
     node->has_lost_rows = true;
-    node_history_note_loss(node, node->lost_classes);
     node_trace(node, TRACE_ROWS_LOST, 0, 0, 0);
     swim_renew(node->swim, node->now);
 }

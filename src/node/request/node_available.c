@@ -94,7 +94,7 @@ static void available_note_loss(struct node *node)
 {
     struct place_owners owners;
 
-    if (!node->is_recovering || !node->place || node->has_lost_rows ||
+    if (!node->is_recovering || !node->place ||
         node_available_recovery(node) == available_own_digest(node))
         return;
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {

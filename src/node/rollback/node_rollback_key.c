@@ -316,10 +316,6 @@ static bool key_compare(struct rollback_key *key, struct slice present_bytes)
         key->change = ROLLBACK_SKIPPED;
         return rollback_key_finish(key, STATUS_OK);
     }
-    /* The key may have existed, and been restored from a backup after its loss. */
-    if (!key->past.is_live && key->request->at != 0 &&
-        node_history_may_lack(node, key->request->ns, key->at))
-        return rollback_key_finish(key, STATUS_MISSING);
     if (key_is_strong(key))
         return key_replace_strong(key);
     key_note_change(key);
@@ -389,7 +385,7 @@ static bool key_version_read(struct flow *flow, const struct result *result)
 {
     struct rollback_key *key = (struct rollback_key *)flow;
     const struct result_value *shown = result->values;
-    uint64_t since = node_history_since(flow->context, key->request->ns);
+    uint64_t horizon = node_history_horizon(flow->context, key->request->ns);
     struct crdt_value value = {.kind = CRDT_TOMBSTONE};
 
     if (result->value_count == 0)
@@ -398,9 +394,10 @@ static bool key_version_read(struct flow *flow, const struct result *result)
         return rollback_key_finish(key, STATUS_TYPE);
     if (!key_is_strong(key)) {
         key->at = key->request->rollback.version.stamp;
-        key->at = key->at > since ? key->at : since;
-        return since == UINT64_MAX ? rollback_key_finish(key, STATUS_NO_HISTORY)
-                                   : key_read_past(key);
+        key->at = key->at > horizon ? key->at : horizon;
+        if (horizon == UINT64_MAX || !node_history_covers(flow->context, key->request->ns, key->at))
+            return rollback_key_finish(key, STATUS_NO_HISTORY);
+        return key_read_past(key);
     }
     if (!shown->is_tombstone)
         value = (struct crdt_value){.kind = (enum crdt_kind)shown->type,

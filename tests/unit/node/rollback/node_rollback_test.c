@@ -87,11 +87,39 @@ TEST(test_a_key_that_was_lost_with_its_history_and_restored_is_not_deleted)
         net_kill(net, 0);
         net_boot(net, 0);
         net_run(net, 30000);
-        assert_int_equal(roll_back(net, ns, before, false), STATUS_MISSING);
+        assert_int_equal(roll_back(net, ns, before, false), STATUS_NO_HISTORY);
+        assert_int_equal(history_do(net, OP_GET, ns, "a/lost", before)->status, STATUS_NO_HISTORY);
         assert_string_equal(history_do(net, OP_GET, ns, "a/lost", 0)->bodies[0], "restored");
-        assert_string_equal(history_do(net, OP_GET, ns, "a/kept", 0)->bodies[0], "old");
         assert_int_equal(roll_back(net, ns, after, false), STATUS_OK);
+        assert_string_equal(history_do(net, OP_GET, ns, "a/kept", 0)->bodies[0], "old");
         assert_int_equal(history_do(net, OP_GET, ns, "a/lost", 0)->status, STATUS_MISSING);
+        net_delete(net);
+    }
+}
+
+/* Two peers recover at once. After a crash, they still have every acknowledged version. */
+TEST(test_history_is_lost_with_empty_stores_but_not_in_a_crash)
+{
+    for (unsigned is_emptied = 0; is_emptied < 2; is_emptied++) {
+        struct net *net = history_net();
+        uint64_t then = history_moment(net);
+
+        for (unsigned i = 1; i < 3; i++) {
+            struct event opened = {.kind = EVENT_OPENED, .opened.is_recovering = true};
+
+            net_kill(net, i);
+            if (is_emptied) {
+                store_memory_delete(net->peers[i].memory);
+                net->peers[i].memory = store_memory_new(64u << 20);
+            }
+            net_make(net, i);
+            opened.opened.boot_counter = ++net->peers[i].boots;
+            opened.opened.actor = 100 + i;
+            net_step(net, &net->peers[i], &opened);
+        }
+        net_run(net, 30000);
+        assert_int_equal(roll_back(net, "strong", then, false),
+                         is_emptied ? STATUS_NO_HISTORY : STATUS_OK);
         net_delete(net);
     }
 }
