@@ -467,6 +467,22 @@ static int parse_check_output(const struct cli *cli)
     return cli_fail(CLI_USAGE, hint, "unknown output format \"%s\"", output);
 }
 
+/* The last value of an option counts, so that a script can override its defaults. That is not so
+ * for these options, because a user who repeats them expects every value to count. */
+static int parse_check_repeats(const struct cli *cli)
+{
+    static const enum cli_option once[] = {
+        OPTION_NS,   OPTION_KEY,        OPTION_VALUE,     OPTION_BUCKET, OPTION_TAGS,
+        OPTION_PATH, OPTION_HTTP_CHECK, OPTION_TTL_CHECK, OPTION_TCP,    OPTION_FENCE};
+
+    for (const struct cli_given *given = cli->given; given < cli->given + cli->given_count; given++)
+        for (size_t i = 0; i < sizeof(once) / sizeof(*once); i++)
+            if (given->option == once[i] && strcmp(given->value, cli->options[once[i]]) != 0)
+                return cli_fail(CLI_USAGE, NULL, "--%s can be given only once",
+                                cli_options[once[i]].name);
+    return CLI_DONE;
+}
+
 static int parse_check_options(struct cli *cli)
 {
     const char *output = cli->options[OPTION_OUTPUT], *addr = cli->options[OPTION_ADDR];
@@ -475,7 +491,8 @@ static int parse_check_options(struct cli *cli)
         if (cli->options[i] && !((cli->command->options | OPTIONS_COMMON) >> i & 1))
             return cli_fail(CLI_USAGE, NULL, "\"gossamer %s\" does not accept --%s",
                             cli->command->words, cli_options[i].name);
-    if (parse_check_output(cli) != CLI_DONE || parse_check_times(cli) != CLI_DONE)
+    if (parse_check_output(cli) != CLI_DONE || parse_check_times(cli) != CLI_DONE ||
+        parse_check_repeats(cli) != CLI_DONE)
         return CLI_USAGE;
     cli->is_json = output && strcmp(output, "json") == 0;
     cli->is_wide = output && strcmp(output, "wide") == 0;
@@ -556,6 +573,9 @@ int cli_parse(struct cli *cli, int argc, char **argv)
         cli->command = NULL;
         return CLI_DONE;
     }
+    if (cli->argument_count > cli->command->arguments_max && strstr(cli->command->arguments, "..."))
+        return cli_fail(CLI_USAGE, NULL, "too many arguments (at most %u)",
+                        cli->command->arguments_max);
     if (cli->argument_count < cli->command->arguments_min ||
         cli->argument_count > cli->command->arguments_max)
         return cli_fail(CLI_USAGE, cli->command->example, "%s; usage: gossamer %s %s",

@@ -74,6 +74,9 @@ TEST(test_mistakes_are_named)
     assert_has(told.err, "did you mean \"--addr\"?");
     tool(&told, "members", "--limit", "3", NULL);
     assert_has(told.err, "does not accept --limit");
+    tool(&told, "backup", "file", "--ns", "a", "--ns", "b", NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    assert_has(told.err, "--ns can be given only once");
     tool(&told, "members", "-o", "xml", NULL);
     assert_int_equal(told.code, CLI_USAGE);
     tool(&told, "members", "-o", NULL);
