@@ -66,7 +66,6 @@ static void boot_finish(struct node *node)
         node_persist(node); /* the failed commit may have held an incarnation that is in use */
         return;
     }
-    node->was_emptied = !node->is_founded;
     boot_swim(node);
     node_gone_boot(node);
     node_trail_all(node);

@@ -174,7 +174,6 @@ struct node {
     bool has_lost_rows;     /* SELF_LOST_ROWS; until this process ends */
     uint8_t lost_classes;   /* bits: replica classes of partitions that nobody could restore */
     uint8_t noted_classes;  /* those of them that history knows of */
-    bool was_emptied;       /* this process began with an empty store */
     bool is_lacking;        /* of some partitions, or all: node_lack.c */
     uint8_t lacks[(1u << PARTITION_BITS_MAX) / 8];
     bool is_life_due;    /* it lost promises, and its place on the list does not say so yet */

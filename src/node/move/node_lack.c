@@ -66,7 +66,7 @@ static void lack_report_loss(struct node *node)
     unsigned used = 1; /* the default class */
 
     /* A crash can also start a recovery, but loses no acknowledged version. */
-    if (node->was_emptied)
+    if (node->sequence->is_rolled_back)
         node_history_note_loss(node, node->lost_classes & ~node->noted_classes);
     node->noted_classes = node->lost_classes;
     if (node->has_lost_rows || node->lost_classes == 0 || node->ports.store.is_immediate)

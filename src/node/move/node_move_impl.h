@@ -68,6 +68,8 @@ bool node_resize_is_confirmed(struct node *node);
 
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);
+/* Starts a recovery, because the disk certainly lacks writes that it has acknowledged. */
+void node_sequence_lost(struct node *node);
 
 /* node_place.c */
 void node_place_begin(struct node *node);

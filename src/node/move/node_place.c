@@ -56,7 +56,7 @@ void node_place_received(struct node *node, struct slice bytes)
      * says (that begins again at 1, as it did in the life that is gone). */
     if (id_prefix(&record.id) == node->self && node->phase == NODE_OPEN && before == 0 &&
         place_is_in_base(record.state))
-        node_outdated(node, 0);
+        node_sequence_lost(node);
     else if (id_prefix(&record.id) == node->self && node->phase == NODE_OPEN && before == 0)
         node->is_life_due = true; /* who joins has its word in the target set */
     else if (id_prefix(&record.id) == node->self && record.life < life)

@@ -127,6 +127,12 @@ void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status 
     }
 }
 
+void node_sequence_lost(struct node *node)
+{
+    node->sequence->is_rolled_back = true;
+    node_outdated(node, 0);
+}
+
 /* Starts a recovery if another peer remembers a sequence that this disk has not written. */
 static void sequence_check(struct node *node, uint64_t seen)
 {
@@ -141,8 +147,8 @@ static void sequence_check(struct node *node, uint64_t seen)
         own->last = seen;
     if (node_place_state(node) == 0)
         return; /* an empty disk: its recovery starts when the placement list arrives */
-    own->is_rolled_back = own->is_dirty = true;
-    node_outdated(node, 0);
+    own->is_dirty = true;
+    node_sequence_lost(node);
     node_move_wake(node);
     node_sequence_save(node);
 }
@@ -151,11 +157,11 @@ void node_sequence_recovered(struct node *node)
 {
     struct node_sequence *own = node->sequence;
 
+    own->is_rolled_back = false;
     if (own->last == 0)
         return; /* no sequence of this peer is known */
     sequence_advance(node);
     own->gap_count = 0; /* the other owners have supplied whatever was lost in them */
-    own->is_rolled_back = false;
     node_sequence_save(node);
 }
 
