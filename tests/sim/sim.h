@@ -36,7 +36,7 @@
 #define SIM_PEERS_MAX 2112 /* profile scale; all others have at most SIM_PEERS_USUAL */
 #define SIM_PEERS_USUAL 64
 #define SIM_CLIENTS_MAX 16
-#define SIM_PARTS_MAX 12  /* sim_all.c */
+#define SIM_PARTS_MAX 13  /* sim_all.c */
 #define SIM_KEYS_MAX 4096 /* keys written once */
 #define SIM_REGISTERS_MAX 64
 #define SIM_WRITE_US INSTANT_S(1)      /* clients of registers wait so long */
@@ -344,6 +344,7 @@ struct sim {
     struct sim_early *early;       /* profile early, owned */
     struct sim_sessions *sessions; /* owned; NULL: none */
     ticket tickets;
+    char token[80]; /* the API token of the clients in sim_edge.h; empty: the cluster has none */
     bool are_clients_on, is_verbose;
     uint64_t trace_hash; /* and below: what came of it */
     uint64_t steps, acked, reads, unknown, refused, crashes;

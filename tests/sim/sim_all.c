@@ -15,7 +15,7 @@
 #define SUSPEND_HOURS_MAX 120u
 
 extern const struct sim_profile SIM_ROLLBACK, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS, SIM_QUERY,
-    SIM_FILES, SIM_SITES, SIM_VERSIONS, SIM_HISTORY, SIM_TRACKING;
+    SIM_FILES, SIM_SITES, SIM_VERSIONS, SIM_HISTORY, SIM_TRACKING, SIM_DIALOGS;
 
 /* --- parts that exist only here */
 
@@ -117,6 +117,7 @@ static const struct sim_profile *all_part(const struct sim *sim, uint32_t index)
     static const struct sim_profile *const files[] = {&SIM_FILES, &SIM_VERSIONS, &SIM_FILES,
                                                       &SIM_SITES, &SIM_FILES};
     bool is_plain = all_hazard(sim->seed) == HAZARD_NONE;
+    bool has_dialogs = sim->plan.keeps_disks && !sim->plan.skew;
     const struct sim_profile *const parts[SIM_PARTS_MAX] = {NULL,
                                                             is_plain ? &SIM_ROLLBACK : NULL,
                                                             is_plain ? &SIM_EVICT : NULL,
@@ -126,6 +127,7 @@ static const struct sim_profile *all_part(const struct sim *sim, uint32_t index)
                                                             &SIM_TRACKING,
                                                             &SIM_QUERY,
                                                             files[sim->seed % FRONT_COUNT(files)],
+                                                            has_dialogs ? &SIM_DIALOGS : NULL,
                                                             &ALL_OPERATIONS,
                                                             &SIM_HISTORY,
                                                             sim->plan.keeps_disks ? &ALL_RESTORES

@@ -37,6 +37,12 @@ static const char *const COMMANDS[] = {
     "PUT /v1/s3/keys/key$d {}",
     "DELETE /v1/s3/keys/key$d",
     "POST /v1/cluster/invite {}",
+    "DELETE /v1/jobs/delete-$p",
+    "DELETE /v1/jobs/rollback-$p",
+    "PUT /v1/members/$p/weight {\"weight\":1}",
+    "DELETE /v1/members/$p",
+    "POST /v1/backup?ns=$n",
+    "POST /v1/backup?ns=$n&degraded=true",
     "POST /v1/sql {\"sql\":\"SELECT count(*), max(key) FROM $n\"}",
     "POST /v1/sql {\"sql\":\"SELECT key FROM " FRONT_NS " ORDER BY key LIMIT $d\"}",
     "POST /v1/crdt/scratch/sum?add=1\r\nIdempotency-Key:\t$d$d",
@@ -61,6 +67,10 @@ static const char *const REPORTS[] = {
     "/v1/members/$p",
     "/v1/rtt",
     "/v1/mesh",
+    "/v1/mesh?since=$d",
+    "/v1/audit?limit=1$d",
+    "/v1/ring?ns=$n\r\nAccept:\tapplication/msgpack",
+    "/v1/members\r\nAccept-Encoding:\tgzip",
     "/v1/jobs",
     "/v1/events",
     "/v1/ring?ns=$n",
@@ -141,6 +151,9 @@ static const char *const REDIS[] = {
     "PFADD p $d$d",
     "SCAN 0 COUNT 1$d",
     "DBSIZE",
+    "KEYS s*",
+    "FLUSHDB",
+    "CONFIG SET maxmemory 1$dgb",
 };
 
 static void operator_expand(struct front_client *client, const char *pattern, char *text)

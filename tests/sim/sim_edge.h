@@ -7,6 +7,7 @@
  *   sim_edge_client   when clients connect, send and hang up
  *   sim_edge_codec    requests and replies in RESP and HTTP
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
+ *   sim_dialog        the profile `dialogs` (sim_dialog.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
  *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole, _notify, _order
  *   sim_edge_counter, _pubsub, _expiry, _query, _tracking
@@ -49,7 +50,8 @@ struct front_reply {
     /* RESP: a string, integer, null or array, and {"error": text} for an error. HTTP: the body if
      * it is JSON. Otherwise NULL. */
     json_t *value;
-    const char *body;  /* HTTP */
+    const char *body; /* HTTP */
+    size_t body_size;
     char etag[48];     /* HTTP, with its quotes */
     struct slice head; /* HTTP: the header section; not valid in a kept reply */
 };
@@ -92,6 +94,7 @@ struct front_client {
     front_handler *on_push; /* of a subscriber: receives what arrives without a request */
     front_handler *on_resp3_push; /* receives the pushes between the replies of RESP3 */
     bool must_close;              /* the state of the connection is in doubt */
+    bool is_streaming;            /* the next HTTP reply is complete at the first "}" of its body */
     uint32_t successes;           /* counted by the workload, for the progress check */
 };
 
@@ -107,7 +110,8 @@ struct front {
     bool is_clustered;             /* clients prefer peer-1, and every fourth one peer-0 */
     bool is_cluster_mode;          /* the peers have resp.cluster set */
     bool expects_rejections;       /* its clients also send requests that are invalid */
-    bool is_ending;                /* the run only waits for one success of each workload */
+    bool has_dialogs; /* whose clients judge errors, and need names and addresses (sim_dialog.h) */
+    bool is_ending;   /* the run only waits for one success of each workload */
     uint32_t loop_us; /* one iteration of a peer's event loop: replies within it come together */
     uint64_t habit;   /* of all clients; 0: each has its own */
     uint32_t replies, errors;  /* that clients have received */
@@ -167,6 +171,8 @@ void front_net_lost(struct front *front, const struct sim_node *peer);
 /* What a SIM_PROFILE event is for: its `direction`. Its `conn` is the index. */
 enum front_event { FRONT_CONN_DUE, FRONT_CLIENT_DUE, FRONT_HANG_UP, FRONT_EVENTS };
 void front_schedule(struct front *front, uint64_t delay_us, enum front_event what, uint32_t index);
+/* Connects the client to a random peer, unless it is connected. Returns whether it is then. */
+bool front_client_connect(struct front_client *client);
 void front_client_act(struct front_client *client);
 void front_client_receive(struct front_client *client, struct slice bytes);
 /* Closes the connection, if there is one. Unanswered requests end as FRONT_UNKNOWN. */

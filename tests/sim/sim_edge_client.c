@@ -43,13 +43,32 @@ uint32_t front_pick(struct front_client *client, uint32_t count)
            count;
 }
 
+/* Sends the first line of an HTTP request and the cluster's token, if the request needs that.
+ * Returns the rest of the request. */
+static struct slice client_authorize(struct front_client *client, struct slice bytes)
+{
+    const char *token = client->front->sim->token;
+    enum front_protocol protocol = client->workload->protocol;
+    char field[FRONT_TEXT_SIZE] = "";
+    size_t line;
+
+    if (!token[0] || protocol == FRONT_RESP || protocol == FRONT_SITE ||
+        memmem(bytes.data, bytes.size, "\nAuthorization: ", strlen("\nAuthorization: ")))
+        return bytes;
+    line = (size_t)((const uint8_t *)memchr(bytes.data, '\n', bytes.size) + 1 - bytes.data);
+    front_add(field, "Authorization: Bearer %s\r\n", token);
+    front_conn_send(client->conn, slice_of(bytes.data, line));
+    front_conn_send(client->conn, slice_text(field));
+    return slice_of(bytes.data + line, bytes.size - line);
+}
+
 void front_send(struct front_client *client, struct front_request request, struct slice bytes)
 {
     ensure(client->tail - client->head < FRONT_PENDING_MAX);
     client->pending[client->tail++ % FRONT_PENDING_MAX] = request;
     client->sent_at = client->front->sim->now;
     client_log(client, "->", bytes);
-    front_conn_send(client->conn, bytes);
+    front_conn_send(client->conn, client_authorize(client, bytes));
 }
 
 /* Schedules the next pipeline. An exchange that has begun continues at once. */
@@ -67,7 +86,7 @@ static void client_rest(struct front_client *client)
     front_schedule(front, when - now, FRONT_CLIENT_DUE, client->index);
 }
 
-static bool client_connect(struct front_client *client)
+bool front_client_connect(struct front_client *client)
 {
     struct front *front = client->front;
     struct sim *sim = front->sim;
@@ -79,6 +98,8 @@ static bool client_connect(struct front_client *client)
         client->conn = front_conn_open(client, peer);
         client->peer = peer->index;
         client->session = ++front->sessions;
+        if (client->conn && sim->token[0] && client->workload->protocol == FRONT_RESP)
+            front_resp(client, FRONT_IGNORE, "AUTH %s", sim->token);
     }
     return client->conn != NULL;
 }
@@ -90,7 +111,7 @@ void front_client_act(struct front_client *client)
 
     if (!sim->are_clients_on || client->head != client->tail || sim->now < client->rest_until)
         return;
-    if (client_connect(client))
+    if (front_client_connect(client))
         client->workload->next(client);
     else
         client->rest_until = sim->now + RECONNECT_US;
@@ -203,7 +224,7 @@ const struct front_reply *front_await(struct front_client *client,
     if (client->step)
         front_client_disconnect(client); /* it may be watching keys */
     while (!sim->failure[0] && sim->now < end) {
-        if (client_connect(client)) {
+        if (front_client_connect(client)) {
             ask(client, tag);
             while (client->head != client->tail && !sim->failure[0] && sim->now < end)
                 sim_run(sim, sim->now + INSTANT_MS(2));

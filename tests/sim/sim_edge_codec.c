@@ -156,7 +156,7 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
                                            "-ERR the peer takes no writes now"};
     const char *error = json_string_value(json_object_get(value, "error"));
 
-    for (size_t i = 0; i < json_array_size(value); i++)
+    for (size_t i = 0; !client->front->has_dialogs && i < json_array_size(value); i++)
         if (json_is_object(json_array_get(value, i)) &&
             !codec_is_rejection(client, json_array_get(value, i)))
             sim_fail(client->front->sim, "F8: client-%u got an error inside a reply: %s",
@@ -171,9 +171,12 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
         return FRONT_REFUSED; /* a replica is reopening its store */
     if (client->front->sim->plan.has_full_disks && strstr(error, "not enough free disk space"))
         return FRONT_UNKNOWN;
-    if (!slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")) &&
-        strcmp(error, "-ERR the write may or may not take effect") != 0) /* a failed sync */
-        sim_fail(client->front->sim, "F8: client-%u got %s", client->index, error);
+    if (slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")) ||
+        strcmp(error, "-ERR the write may or may not take effect") == 0) /* a failed sync */
+        return FRONT_UNKNOWN;
+    if (client->front->has_dialogs)
+        return FRONT_DONE;
+    sim_fail(client->front->sim, "F8: client-%u got %s", client->index, error);
     return FRONT_UNKNOWN;
 }
 
@@ -219,6 +222,9 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->workload->protocol == FRONT_SITE && status == 301)
         return FRONT_DONE;
+    if (client->front->has_dialogs && status < 500 && status != 408 &&
+        !strstr(reply->body, "disks are full"))
+        return FRONT_DONE;
     if (client->front->expects_rejections && status / 100 == 4)
         return FRONT_REFUSED;
     if (client->front->sim->suspended_us &&
@@ -233,7 +239,10 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
     if (client->front->sim->plan.has_full_disks &&
         (status == 507 || strstr(reply->body, "disks are full")))
         status = 503;
-    if (status != 503 && status != 504 && !(status == 500 && strstr(reply->body, "storage-failed")))
+    if (status == 500 &&
+        (strstr(reply->body, "storage-failed") || strstr(reply->body, "may or may not")))
+        status = 503; /* a failed sync */
+    if (status != 503 && status != 504)
         sim_fail(client->front->sim, "F8: client-%u got status %u: %s", client->index, status,
                  reply->body);
     return json_is_true(json_object_get(reply->value, "definite")) ? FRONT_REFUSED : FRONT_UNKNOWN;
@@ -280,10 +289,14 @@ static size_t codec_http(struct front_client *client, struct slice bytes, struct
 
     ensure(copy);
     reply->body = memcpy(copy, body + 4, size);
+    reply->body_size = size;
     if (codec_field(head, "\r\nTransfer-Encoding: chunked") &&
         (size = codec_chunks(body + 4, start + bytes.size, copy)) == 0) {
-        front_reply_release(reply);
-        return 0;
+        if (!client->is_streaming || !strchr(copy, '}')) {
+            front_reply_release(reply);
+            return 0;
+        }
+        size = bytes.size - head.size;
     }
     reply->value = json_loads(reply->body, JSON_DECODE_ANY, NULL);
     reply->outcome = codec_http_outcome(client, reply);

@@ -91,9 +91,12 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
     static const char *const yes = "true";
     static const struct edge_setting cluster = {.key = "resp.cluster", .items = &yes, .count = 1};
     struct edge **edge = &front->net->edges[peer->index];
+    char name[16] = "peer";
 
+    if (!*edge && front->has_dialogs)
+        (void)snprintf(name, sizeof(name), "peer-%u", peer->index);
     if (!*edge) {
-        struct edge_config config = {.name = label_make(slice_text("peer")),
+        struct edge_config config = {.name = label_make(slice_text(name)),
                                      .value_max = VALUE_SIZE_DEFAULT,
                                      .tokens = node_tokens(peer->node),
                                      .catalog = node_catalog(peer->node),
@@ -175,6 +178,7 @@ struct front_conn *front_conn_open(struct front_client *client, struct sim_node 
     struct front *front = client->front;
     struct front_conn *conn = front->net->conns;
     enum front_protocol protocol = client->workload->protocol;
+    struct address address = sim_address(peer->index);
 
     while (conn->front)
         if (++conn == front->net->conns + FRONT_CONNS_MAX)
@@ -186,6 +190,8 @@ struct front_conn *front_conn_open(struct front_client *client, struct sim_node 
     conn->edge = edge_conn_new(conn_edge_of(front, peer), listeners[protocol], true,
                                sim_mono(front->sim, peer));
     ensure(conn->edge);
+    if (front->has_dialogs)
+        edge_conn_set_addresses(conn->edge, &address, &address);
     return conn;
 }
 

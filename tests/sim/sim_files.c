@@ -23,11 +23,11 @@ struct files_world {
     bool is_impatient; /* leases count as ended */
 };
 
-static const struct files_config FILES_CONFIG = {.chunk_size = FILES_CHUNK_SIZE,
-                                                 .part_min = 1,
-                                                 .lease_ms = LEASE_MS,
-                                                 .multipart_ms = LEASE_MS,
-                                                 .grace_ms = FILES_GRACE_MS};
+const struct files_config FILES_CONFIG = {.chunk_size = FILES_CHUNK_SIZE,
+                                          .part_min = 1,
+                                          .lease_ms = LEASE_MS,
+                                          .multipart_ms = LEASE_MS,
+                                          .grace_ms = FILES_GRACE_MS};
 
 static struct files_world *files_world(const struct sim *sim)
 {
@@ -153,8 +153,7 @@ static struct front *files_open(struct sim *sim)
     return front;
 }
 
-/* Stores the access key of the S3 clients, and starts the collectors. */
-static void files_begin(struct sim *sim)
+void files_add_key(struct sim *sim)
 {
     struct event key = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
 
@@ -166,6 +165,11 @@ static void files_begin(struct sim *sim)
                     .kv.body = slice_text("{\"secret_access_key\":\"" FILES_SECRET "\"}")};
     sim_step(sim, &sim->nodes[0], &key);
     sim_samples(sim, sim->now + INSTANT_S(1));
+}
+
+static void files_begin(struct sim *sim)
+{
+    files_add_key(sim);
     for (uint32_t i = 0; i < sim->node_count; i++)
         collector_schedule(sim, i, PASS_US);
 }

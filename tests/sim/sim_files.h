@@ -14,7 +14,10 @@
 
 extern const struct front_workload FRONT_FILES, FRONT_OBJECTS, FRONT_DEPLOYS, FRONT_VISITS,
     FRONT_VERSIONS;
+extern const struct files_config FILES_CONFIG;
 
+/* Stores the access key of the S3 clients. */
+void files_add_key(struct sim *sim);
 /* Appends the headers that sign a request of S3. `target` has its query in canonical form. */
 void files_sign(const struct front_client *client, char *head, const char *method,
                 const char *target, const char *source);

@@ -265,7 +265,7 @@ enum edge_verdict consul_txn(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_TOO_LARGE, "Request body too large; the limit is ",
                                edge_text_number(limit, call->edge->config.value_max),
                                " bytes (http.value_max)");
-    txn->may_read = !call->token || call->token->scopes & TOKEN_READ;
+    txn->may_read = !call->token || (edge_auth_granted(call->token) & TOKEN_READ);
     txn->shows_results = true;
     body_scope(call);
     call->slot->kind = OP_UPDATE;

@@ -1,0 +1,112 @@
+/* sim_dialog_compat.c: the dialogs of Consul, etcd and S3 (sim_dialog.h). */
+#include "sim_dialog.h"
+
+const struct dialog_step DIALOGS_CONSUL[] = {
+    MARK(BEGIN), /* keys, sessions and transactions */
+    ASK("PUT /v1/kv/$k/a?cas=0&flags=7|1", "200*|true"),
+    ASK("PUT /v1/kv/$k/a?cas=0|2", "200*|false"),
+    ASK("GET /v1/kv/$k/a", "200*'Flags':7*'ModifyIndex':$1}*"),
+    ASK("GET /v1/kv/$k/?recurse&index=99999999999999999&wait=10ms", "200*'Value':'MQ=='*"),
+    ASK("PUT /v1/txn|[{'KV':{'Verb':'check-index','Key':'$k/a','Index':$1}},"
+        "{'KV':{'Verb':'set','Key':'$k/b','Value':'Mg=='}},"
+        "{'KV':{'Verb':'delete','Key':'$k/a'}}]",
+        "200*'Errors':null*"),
+    ASK("PUT /v1/txn|[{'KV':{'Verb':'get-tree','Key':'$k/'}}]", "200*'Key':'$k/b'*"),
+    ASK("PUT /v1/txn|[{'KV':{'Verb':'other','Key':'$k/'}}]", "400*"),
+    ASK("PUT /v1/txn|[{'KV':{'Verb':'delete-tree','Key':'$k/'}}]", "200*"),
+    ASK("GET /v1/kv/$k/?keys", "404*"),
+    ASK("PUT /v1/session/create|{'Name':'$k','NodeChecks':[],'Behavior':'delete'}",
+        "200*'ID':'$2'*"),
+    ASK("GET /v1/session/info/$2", "200*'Name':'$k'*"),
+    ASK("PUT /v1/kv/$k/c?acquire=$2|1", "200*|true"),
+    ASK("PUT /v1/kv/$k/c|2", "200*|true"),
+    ASK("GET /v1/kv/$k/c", "200*'Session':'$3'*"),
+    ASK("PUT /v1/session/destroy/$3", "200*|true"),
+    ASK("GET /v1/session/info/$2", "200*|[]"),
+
+    MARK(LOCAL), /* services and checks */
+    ASK("PUT /v1/agent/service/register|{'Name':'$k','Port':80,'Meta':{'a':'b'}}", "200*"),
+    ASK("PUT /v1/agent/check/register|{'Name':'$kc','ServiceID':'$k','TTL':'1h'}", "200*"),
+    ASK("PUT /v1/agent/check/update/$kc|{'Status':'warning','Output':'slow'}", "200*"),
+    ASK("GET /v1/agent/health/service/id/$k", "429*'slow'*"),
+    ASK("GET /v1/agent/checks", "200*'$kc':*"),
+    ASK("GET /v1/agent/service/$k", "200*'Port':80*"),
+    ASK("GET /v1/health/checks/$k", "200*'Status':'warning'*"),
+    ASK("GET /v1/health/service/$k?passing", "200*|[]"),
+    ASK("PUT /v1/agent/check/deregister/$kc", "200*"),
+    ASK("GET /v1/catalog/service/$k?filter=ServiceMeta.a==b", "200*'Node':'$1'*'ServicePort':80*"),
+    ASK("GET /v1/catalog/service/$k?filter=ServiceTags+is+not+empty", "200*|[]"),
+    ASK("GET /v1/catalog/service/$k?filter=(", "400*"),
+    ASK("GET /v1/catalog/node-services/$1", "200*'$k'*"),
+    ASK("GET /v1/health/node/$1", "200*'serfHealth'*"),
+    ASK("PUT /v1/agent/service/maintenance/$k?enable=true", "200*"),
+    ASK("GET /v1/health/service/$k?passing", "200*|[]"),
+    ASK("PUT /v1/agent/service/deregister/$k", "200*"),
+    ASK("GET /v1/agent/service/$k", "404*"),
+    ASK("PUT /v1/agent/service/register|{'Port':80}", "400*"),
+    ASK("GET /v1/agent/self", "200*'NodeName':*"),
+    ASK("GET /v1/catalog/nodes", "200*'Node':'peer-*"),
+    ASK("GET /v1/catalog/datacenters", "200*|['*']"),
+    ASK("GET /v1/status/leader", "200*|'*'"),
+    ASK("GET /v1/status/peers", "200*|['*']"),
+    MARK(END)};
+
+/* A name of 16 hex digits is also valid base64. */
+#define ALL_KEYS "'key':'$xAAAA','range_end':'$x////'"
+
+const struct dialog_step DIALOGS_ETCD[] = {
+    MARK(BEGIN),
+    ASK("POST /v3/lease/grant|{'TTL':9999}", "200*'ID':'$1'*"),
+    ASK("POST /v3/kv/put|{'key':'$xBBBB','value':'Mg==','lease':'$1'}", "200*'revision':'$2'*"),
+    ASK("POST /v3/kv/put|{'key':'$xCCCC','value':'MQ=='}", "200*"),
+    ASK("POST /v3/kv/range|{" ALL_KEYS ",'sort_order':'ASCEND','sort_target':'VALUE'}",
+        "200*'MQ=='*'Mg=='*'count':'2'*"),
+    ASK("POST /v3/kv/range|{" ALL_KEYS ",'sort_order':'DESCEND','sort_target':'MOD'}",
+        "200*'MQ=='*'Mg=='*"),
+    ASK("POST /v3/kv/txn|{'compare':[{'key':'$xBBBB','target':'VERSION','version':1}],"
+        "'success':[{'request_range':{'key':'$xCCCC'}}]}",
+        "200*'succeeded':true*'MQ=='*"),
+    ASK("POST /v3/lease/keepalive|{'ID':'$1'}", "200*'TTL':'9999'*"),
+    ASK("POST /v3/lease/leases|{}", "200*'ID':*"),
+    STREAM("POST /v3/watch|{'create_request':{" ALL_KEYS ",'start_revision':'$2','prev_kv':true}}",
+           "200*'created':true*"),
+    ASK("POST /v3/lease/revoke|{'ID':'$1'}", "200*"),
+    ASK("POST /v3/kv/put|{'key':'$xBBBB','lease':'$1'}", "404*lease not found*"),
+    ASK("POST /v3/kv/deleterange|{" ALL_KEYS "}", "200*'deleted':'1'*"),
+    ASK("POST /v3/kv/compaction|{'revision':'$2'}", "200*"),
+    ASK("POST /v3/kv/put|{'key':7}", "400*"),
+    ASK("GET /version", "200*'3.4.0'*"),
+    ASK("GET /health", "200*'true'*"),
+    MARK(END)};
+
+#define BUCKET "/$s"
+#define OBJECT BUCKET "/$k"
+
+/* Queries are in canonical form, as files_sign requires. */
+const struct dialog_step DIALOGS_S3[] = {
+    MARK(BEGIN), /* objects and tags */
+    ASK("PUT " OBJECT "/a|$v", "200*"),
+    ASK("PUT " OBJECT "/b|short", "200*"),
+    ASK("PUT " OBJECT "/a?tagging=|<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag>"
+        "</TagSet></Tagging>",
+        "200*"),
+    ASK("GET " OBJECT "/a?tagging=", "200*<Key>k</Key><Value>v</Value>*"),
+    ASK("GET " OBJECT "/a", "200*|$v"),
+    ASK("GET " BUCKET "?list-type=2&max-keys=1&prefix=$k",
+        "200*<Key>$k/a</Key>*<IsTruncated>true<*"),
+    ASK("GET " BUCKET "?list-type=2&prefix=$k&start-after=$k%2Fa", "200*<Key>$k/b</Key>*"),
+    ASK("POST " BUCKET "?delete=|<Delete><Object><Key>$k/a</Key></Object>"
+        "<Object><Key>$k/b</Key></Object></Delete>",
+        "200*<DeleteResult*"),
+    ASK("GET " BUCKET "?location=", "200*LocationConstraint*"),
+    ASK("GET " BUCKET "?versioning=", "200*VersioningConfiguration*"),
+    ASK("GET /", "200*<Name>$s</Name>*"),
+
+    MARK(BEGIN), /* multipart uploads */
+    ASK("POST " OBJECT "?uploads=", "200*<UploadId>$1<*"),
+    ASK("PUT " OBJECT "?partNumber=1&uploadId=$1|$v", "200*"),
+    ASK("GET " OBJECT "?uploadId=$1", "200*<PartNumber>1<*<Size>700<*"),
+    ASK("GET " BUCKET "?prefix=$k&uploads=", "200*<Key>$k</Key>*"),
+    ASK("DELETE " OBJECT "?uploadId=$1", "204*"),
+    ASK("GET " OBJECT, "404*NoSuchKey*"),
+    MARK(END)};
