@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # tests/sim/mutants.sh check [NAME...]    every mutant must be found by one of its recorded killers
+# tests/sim/mutants.sh apply [NAME...]    every patch must still apply; nothing is compiled
 # tests/sim/mutants.sh search [NAME...]   looks for killer seeds among random ones, prints them
 #
 # A mutant is a planted bug: mutants/NAME.patch changes a scratch copy of one file of the core. Its
@@ -89,6 +90,13 @@ cause() { # name
     line=$(sed -n 's/^\[ RUN      \] //p' "$dir/run.log" | tail -1)
     [ -n "$line" ] || line=$(grep -m1 -oE '(: [A-Z][A-Z0-9]*: .*)|(broken invariant.*)' "$dir/run.log" | head -1)
     echo "${line:-ended with status $code}" | sed 's/^: //' | cut -c1-70
+}
+
+apply_one() { # name
+    if ! patch -s -f -p1 --dry-run <"tests/sim/mutants/$1.patch"; then
+        echo "FAIL $1: the patch does not apply any more"
+        return 1
+    fi
 }
 
 check_one() { # name file killer seeds

@@ -11,7 +11,7 @@ SOAK_HOURS ?= 8
 MUTANT_SECONDS ?= 200
 
 CHECK_STEPS += sim-meta
-CHECK_BESIDE += sim-check sim-mutants
+CHECK_BESIDE += sim-check $(if $(BRIEF),sim-patches,sim-mutants)
 LIMIT_sim-meta := 120
 # These steps get only the CPU time that the others leave. mutants.sh limits each seed separately.
 LIMIT_sim-check := 3000
@@ -26,7 +26,7 @@ SIM_KILLERS := $(shell awk -F'|' '/^[a-z]/ && $$3 !~ / sim[ :]/ {gsub(/ /, "", $
 	tests/sim/mutants.def 2>/dev/null | sort -u)
 SIM_KILLER_OBJECTS := $(SIM_KILLERS:%=$(BUILD)/release/obj/tests/unit/%.o)
 SIM_MUTANT_NEEDS := $(SIM_RELEASE) $(BUILD)/release/libtest.a $(SIM_KILLER_OBJECTS)
-CHECK_BUILDS += $(SIM_KILLER_OBJECTS)
+CHECK_BUILDS += $(if $(BRIEF),,$(SIM_KILLER_OBJECTS))
 # Optimising them takes longer than they run. The sanitizer build reports their warnings.
 $(SIM_KILLER_OBJECTS): private UNIT_release := -O0 -g0 -w
 
@@ -36,7 +36,7 @@ SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
 	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -Og -isystem $(LLHTTP_INCLUDE) -Isrc/node -Isrc/edge' \
 	LIBS='$(MUTANT_LINK) $(LIBS_core)' TEST_LIBS='$(MUTANT_LINK) $(LIBS_test) $(LIBS_core)'
 
-.PHONY: sim-check sim-meta sim-mutants
+.PHONY: sim-check sim-meta sim-mutants sim-patches
 sim-check: $(SIM_RELEASE) $(SIM_ASAN) ## the simulator over its fixed seeds, both builds
 	@$(HUGE_PAGES) SIM_SCALE=$(SIM_SCALE) tests/sim/swarm.sh check $(BUILD) $(SIM_SEEDS) $(SIM_ASAN_SEEDS)
 
@@ -45,6 +45,9 @@ sim-meta: $(SIM_RELEASE) $(SIM_ASAN) ## tests of the simulator: canary, equal ru
 
 sim-mutants: $(SIM_MUTANT_NEEDS) ## every planted bug dies by its recorded killers
 	@$(SIM_MUTANT_ENV) tests/sim/mutants.sh check
+
+sim-patches: ## the patch of every planted bug still applies
+	@BUILD='$(BUILD)' tests/sim/mutants.sh apply
 
 deletes: $(SIM_RELEASE) ## seeds of profile deletes until DELETES (10000000) rows were deleted
 	@DELETES=$(DELETES) FROM=$(FROM) tests/sim/swarm.sh deletes $(BUILD)
