@@ -115,6 +115,10 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
 
+    if (task->coord.is_retracted && node_history_is_set(node, op->ns)) {
+        node_finish(node, task, &OUTCOME_CONTESTED); /* the history shows the first write */
+        return true;
+    }
     if (task->coord.is_retracted &&
         crdt_object_decode(blob_slice(task->object), &node->object_a) == STATUS_OK) {
         task->coord.was_sent = task->coord.is_sent = false;

@@ -210,6 +210,23 @@ TEST(test_a_put_is_refused_for_a_type_that_it_has_missed)
     net_delete(net);
 }
 
+TEST(test_a_put_that_the_history_has_kept_is_not_reported_as_refused)
+{
+    struct net *net = with_a_stale_peer();
+    const struct op add = increment(),
+                    history = {.kind = OP_SPACE_PUT,
+                               .ns = slice_text("n"),
+                               .space = {.history_ms = 3600000, .has_history = true}};
+
+    assert_int_equal(net_do(net, 0, &history)->status, STATUS_OK);
+    cut(net);
+    assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+    assert_int_equal(net_put(net, STALE, "k", "v")->outcome, OUTCOME_UNKNOWN);
+    assert_int_equal(net_put(net, STALE, "k", "v")->status, STATUS_TYPE);
+    assert_int_equal(net_value(net, 1, "k")->types, 1u << TYPE_COUNTER);
+    net_delete(net);
+}
+
 TEST(test_a_put_is_not_refused_for_a_type_that_was_deleted)
 {
     struct net *net = with_a_stale_peer();
