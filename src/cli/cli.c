@@ -595,11 +595,13 @@ static bool cli_token(struct cli *cli)
     buffer_init(&file, 4096);
     if (!cli_read_file(path, &file))
         return false;
-    while (size < file.size && file.data[size] > ' ' && file.data[size] < 0x7F)
-        size++;
-    cli->token = size ? calloc(1, size + 1) : NULL;
-    if (cli->token)
-        memcpy(cli->token, file.data, size);
+    /* The token is the first word. Editors may add a byte order mark, or save it as UTF-16. */
+    for (size_t i = 0; i < file.size; i++)
+        if (file.data[i] > ' ' && file.data[i] < 0x7F)
+            file.data[size++] = file.data[i];
+        else if (size > 0 && file.data[i] != 0)
+            break;
+    cli->token = size ? strndup((const char *)file.data, size) : NULL;
     buffer_close(&file);
     return true;
 }

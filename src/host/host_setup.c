@@ -67,6 +67,8 @@ int host_setup_token(const struct host_config *config, char *token, struct host_
         host_log(log, LEVEL_ERROR, "http.admin_token_file: %s", detail);
         return host_secret_exit(status);
     }
+    if (strncmp(token, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
+        memmove(token, token + 3, strlen(token + 3) + 1);
     for (size = strlen(token); size > 0 && isspace((unsigned char)token[size - 1]); size--)
         token[size - 1] = 0;
     if (size >= TOKEN_SIZE_MIN && !strpbrk(token, " \t\r\n"))

@@ -323,6 +323,9 @@ TEST(test_tokens)
            0, "");
     expect("gossamer cron s/job0" EACH_SECOND "--token-file reader -- true", 7, "write access");
     expect("gossamer cron s/other @daily --token-file mine -- true", 7, "s/.cron/other");
+    expect("iconv -t UTF-16 mine >wide && echo a,b | gossamer import - --ns s --header no "
+           "--token-file wide",
+           7, "(403)");
     runner = spawn("log", "exec gossamer cron s/mine" EACH_SECOND "--token-file mine -- true");
     await("gossamer cron list s/mine --token-file mine | grep ' ok '");
     expect("gossamer cron list --token-file reader", 0, "s/mine");

@@ -40,6 +40,7 @@ struct import {
     uint32_t done, failed;
     uint64_t bytes;
     char first_failure[700];
+    bool is_refused; /* that failure was 401 or 403 */
 };
 
 static size_t import_hear(char *data, size_t one, size_t size, void *context)
@@ -117,6 +118,7 @@ static void import_fail(struct import *import, const struct import_transfer *tra
 
     if (import->failed++ > 0)
         return;
+    import->is_refused = status == 401 || status == 403;
     problem = json_loadb(transfer->said, transfer->said_size, 0, NULL);
     detail = json_string_value(json_object_get(problem, "detail"));
     snprintf(import->first_failure, sizeof(import->first_failure), "%s/%.*s at %s: %s (%ld)%s%s",
@@ -253,8 +255,11 @@ static int import_tell(const struct import *import, const char *what, double too
                         "no peer is responding: %s", import->first_failure);
     if (import->failed == 0)
         return CLI_DONE;
-    return cli_fail(import->failed < import->source.records.count ? CLI_PARTIAL : CLI_FAILURE,
-                    "see `gossamer status` and the logs of the peers",
+    return cli_fail(import->failed < import->source.records.count ? CLI_PARTIAL
+                    : import->is_refused                          ? CLI_REFUSED
+                                                                  : CLI_FAILURE,
+                    import->is_refused ? "use a token that may write these keys"
+                                       : "see `gossamer status` and the logs of the peers",
                     "%u records failed; first error: %s", import->failed, import->first_failure);
 }
 

@@ -148,7 +148,7 @@ class Store:
         if not self._peers:
             raise ValueError("at least one peer is required")
         self._at = random.randrange(len(self._peers))
-        self._token = (token or "").strip()
+        self._token = (token or "").lstrip("\ufeff").strip()
         if not self._token.isprintable():  # http.client would put the secret in its error message
             raise ValueError("the token must be a single line")
         self._ahead = 0.0  # seconds by which the peers' clock is ahead of ours
