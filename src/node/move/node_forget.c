@@ -230,25 +230,35 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
 
 /* --- forgetting */
 
-/* Returns the replica classes (bits) in which most replicas of a partition are forgotten, dead
- * or recovering. The dead ones count, because the partition may have fewer replicas when they are
- * forgotten. */
-static unsigned forget_lost_classes(struct node *node)
+/* Returns whether most replicas of a partition were forgotten or are recovering. With fewer peers
+ * than replicas, the peers that were forgotten `earlier` have left no empty ranks. */
+static bool forget_has_lost(struct node *node, uint32_t partition, unsigned earlier)
 {
-    unsigned classes = 0;
+    unsigned replicas = place_replicas(node->place, place_partition_class(node->place, partition));
+    unsigned ranks, intact = 0;
+    struct place_owners owners;
 
-    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        struct place_owners owners;
-        unsigned dead = 0;
+    place_owners(node->place, partition, &owners);
+    if (owners.gone_count == 0 || owners.is_lost)
+        return owners.is_lost;
+    for (uint8_t i = 0; i < owners.base_count; i++)
+        intact += !node->above->lacks(node, owners.peers[i].id8, partition);
+    ranks = owners.base_count + owners.gone_count + earlier;
+    return 2 * intact < (ranks < replicas ? ranks : replicas);
+}
 
-        place_owners(node->place, p, &owners);
-        for (uint8_t i = 0; owners.gone_count > 0 && i < owners.base_count; i++)
-            dead += node_rank(node, owners.peers[i].id8) >= RANK_DEAD ||
-                    node->above->lacks(node, owners.peers[i].id8, p);
-        if (owners.is_lost || owners.gone_count + dead > owners.base_count - dead)
-            classes |= 1u << place_partition_class(node->place, p);
+void node_forget_note_loss(struct node *node)
+{
+    unsigned earlier = 0;
+
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+
+        earlier += record->state == PLACE_OUT && record->by != id_prefix(&record->id);
     }
-    return classes;
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++)
+        if (forget_has_lost(node, p, earlier))
+            node_history_note_loss(node, 1u << place_partition_class(node->place, p));
 }
 
 void node_forget_put(struct node *node, uint64_t subject, bool is_told)
@@ -258,7 +268,6 @@ void node_forget_put(struct node *node, uint64_t subject, bool is_told)
     ensure(subject != node->self);
     node_trace(node, TRACE_FORGOTTEN, subject, is_told, 0);
     node_place_other(node, subject, is_joining ? PLACE_OUT : PLACE_GONE);
-    node_history_note_loss(node, forget_lost_classes(node));
 }
 
 bool node_forget_is_blind(struct node *node)

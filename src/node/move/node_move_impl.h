@@ -18,6 +18,8 @@ void node_drop_step(struct node *node);
 void node_farewell(struct node *node);
 
 /* node_forget.c */
+/* Limits the history of each replica class in which a partition has lost most of its replicas. */
+void node_forget_note_loss(struct node *node);
 bool node_forget_agrees(struct node *node, uint64_t id8, unsigned kind);
 void node_forget_ask(struct node *node, unsigned kind, uint64_t subject);
 

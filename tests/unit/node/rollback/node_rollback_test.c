@@ -129,9 +129,12 @@ TEST(test_forgetting_a_minority_loses_no_history)
     struct net *net = history_net();
     uint64_t then = history_moment(net);
 
+    net_kill(net, 1); /* it only restarts */
     net_kill(net, 2);
     net_run(net, 30000);
     forget(net, 2);
+    net_boot(net, 1);
+    net_run(net, 30000);
     history_put(net, "strong", "a/created", "new");
     assert_int_equal(roll_back(net, "strong", then, false), STATUS_OK);
     assert_int_equal(history_do(net, OP_GET, "strong", "a/created", 0)->status, STATUS_MISSING);
