@@ -103,6 +103,24 @@ static char *dialog_reply_text(const struct front_reply *reply)
     return text;
 }
 
+/* Returns whether a documented cause outside the dialog has changed its course. */
+static bool dialog_was_disturbed(const struct front_client *client, const struct front_reply *reply)
+{
+    const struct dialog *dialog = dialog_of(client);
+    const struct sim *sim = client->front->sim;
+
+    if (dialog->suspended_us != sim->suspended_us)
+        return true; /* leases and idempotency keys have expired */
+    if (json_object_get(reply->value, "repeated"))
+        return !strstr(dialog->step->reply, "repeated"); /* a retry between peers has no results */
+    if (reply->status == 409 && strstr(reply->body, "the snapshot of this backup has ended"))
+        return true; /* another client has deleted a bucket */
+    /* In the profile `all`, the collectors of another part may end an upload early. */
+    return sim->part != 0 && strstr(dialog->step->request, "upload") &&
+           (reply->status == 404 || (strstr(reply->body, "<ListMultipartUploadsResult") &&
+                                     !strstr(reply->body, "<Upload>")));
+}
+
 static void dialog_on_reply(struct front_client *client, uint32_t tag,
                             const struct front_reply *reply)
 {
@@ -114,20 +132,18 @@ static void dialog_on_reply(struct front_client *client, uint32_t tag,
     client->must_close |= client->is_streaming || reply->outcome != FRONT_DONE;
     client->is_streaming = false;
     client->step = 0;
-    /* Leases and idempotency keys expire during a suspension. After a retry between peers, the
-     * results of a transaction are lost. */
-    if (reply->outcome != FRONT_DONE || dialog->suspended_us != sim->suspended_us ||
-        (json_object_get(reply->value, "repeated") && !strstr(dialog->step->reply, "repeated"))) {
+    if (reply->outcome != FRONT_DONE || dialog_was_disturbed(client, reply)) {
         dialog->step = NULL;
         return;
     }
     dialog_expand(client, dialog->step->reply, true, pattern);
     text = dialog_reply_text(reply);
-    if (!text || !dialog_matches(dialog, pattern, text))
+    ensure(text);
+    if (!dialog_matches(dialog, pattern, text))
         sim_fail(sim, "F26: d%u-%ux: %.80s got %.3s %s", client->index, dialog->serial,
                  dialog->step->request, reply->status ? text : "",
                  reply->status ? reply->body : text);
-    if (text && strstr(text, "\r\nGossamer-Rows: ")) {
+    if (strstr(text, "\r\nGossamer-Rows: ")) {
         ensure(reply->body_size <= sizeof(dialog->rows));
         memcpy(dialog->rows, reply->body, dialog->rows_size = reply->body_size);
     }

@@ -18,6 +18,7 @@ const struct dialog_step DIALOGS_CONSUL[] = {
     ASK("PUT /v1/session/create|{'Name':'$k','NodeChecks':[],'Behavior':'delete'}",
         "200*'ID':'$2'*"),
     ASK("GET /v1/session/info/$2", "200*'Name':'$k'*"),
+    ASK("GET /v1/session/info/$2?index=99999999999999999&wait=10ms", "200*'Name':'$k'*"),
     ASK("PUT /v1/kv/$k/c?acquire=$2|1", "200*|true"),
     ASK("PUT /v1/kv/$k/c|2", "200*|true"),
     ASK("GET /v1/kv/$k/c", "200*'Session':'$3'*"),
@@ -44,6 +45,11 @@ const struct dialog_step DIALOGS_CONSUL[] = {
     ASK("PUT /v1/agent/service/deregister/$k", "200*"),
     ASK("GET /v1/agent/service/$k", "404*"),
     ASK("PUT /v1/agent/service/register|{'Port':80}", "400*"),
+    ASK("PUT /v1/catalog/register|{'Node':'$k','Address':'x','Service':{'Service':'$ks'},"
+        "'Check':{'Name':'c','ServiceID':'$ks','Status':'passing'}}",
+        "200*"),
+    ASK("GET /v1/health/service/$ks?passing", "200*'Node':'$k'*"),
+    ASK("PUT /v1/catalog/deregister|{'Node':'$k'}", "200*"),
     ASK("GET /v1/agent/self", "200*'NodeName':*"),
     ASK("GET /v1/catalog/nodes", "200*'Node':'peer-*"),
     ASK("GET /v1/catalog/datacenters", "200*|['*']"),
@@ -94,6 +100,7 @@ const struct dialog_step DIALOGS_S3[] = {
     ASK("GET " OBJECT "/a", "200*|$v"),
     ASK("GET " BUCKET "?list-type=2&max-keys=1&prefix=$k",
         "200*<Key>$k/a</Key>*<IsTruncated>true<*"),
+    ASK("GET " BUCKET "?continuation-token=ZA%3D%3D&list-type=2&prefix=$k", "200*<Key>$k/a</Key>*"),
     ASK("GET " BUCKET "?list-type=2&prefix=$k&start-after=$k%2Fa", "200*<Key>$k/b</Key>*"),
     ASK("POST " BUCKET "?delete=|<Delete><Object><Key>$k/a</Key></Object>"
         "<Object><Key>$k/b</Key></Object></Delete>",
@@ -101,6 +108,19 @@ const struct dialog_step DIALOGS_S3[] = {
     ASK("GET " BUCKET "?location=", "200*LocationConstraint*"),
     ASK("GET " BUCKET "?versioning=", "200*VersioningConfiguration*"),
     ASK("GET /", "200*<Name>$s</Name>*"),
+
+    MARK(LOCAL), /* buckets */
+    ASK("PUT /$k", "200*"),
+    ASK("PUT /$k?cors=|<CORSConfiguration><CORSRule><AllowedOrigin>http://*.example</AllowedOrigin>"
+        "<AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>",
+        "200*"),
+    ASK("GET /$k?cors=", "200*<AllowedMethod>GET<*"),
+    ASK("PUT /$k/a|short", "200*"),
+    ASK("GET /$k/a\nOrigin: http://web.example", "200*Allow-Origin: http://web.example\r*|short"),
+    ASK("DELETE /$k?cors=", "204*"),
+    ASK("DELETE /$k", "409*BucketNotEmpty*"),
+    ASK("DELETE /$k/a", "204*"),
+    ASK("DELETE /$k", "204*"),
 
     MARK(BEGIN), /* multipart uploads */
     ASK("POST " OBJECT "?uploads=", "200*<UploadId>$1<*"),

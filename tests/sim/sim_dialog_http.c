@@ -119,27 +119,25 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK(ROLLBACK "{'key':'$k','version':'$1'}", "200*'overwritten':1*"),
     ASK("GET " KEY, "200*|first"),
     ASK(ROLLBACK "{'key':'$k'}", "400*"),
+    ASK(ROLLBACK "{'key':'$kother','version':'$1'}", "404*"),
 
     MARK(BEGIN), /* a rollback of every kind of strong key */
-    ASK("POST " REDIS "l|{'do':[['RPUSH','$v','$v']]}", "20*"),
-    ASK("POST " REDIS "l|{'do':[['RPUSH','$v','$v']]}", "20*"),
-    ASK("POST " REDIS "l|{'do':[['RPUSH','$v','$v']]}", "20*"),
-    ASK("POST " REDIS "l|{'do':[['RPUSH','$v','$v']]}", "20*"),
+    ASK("POST " REDIS "l|{'do':[['SETRANGE',70000,'end']]}", "20*"), /* stored in chunks */
     ASK("POST " TABLE "t|{'then':[{'put':'a','data':'1'}]}", "200*"),
     ASK("PUT /v1/files/$s/$kf|$v", "201*"),
     MARK(PAUSE),
-    ASK("POST " REDIS "l|{'do':[['LTRIM',0,0]]}", "200*"),
+    ASK("POST " REDIS "l|{'do':[['SETRANGE',70000,'new']]}", "200*"),
     ASK("POST " TABLE "t|{'then':[{'put':'a','data':'2'}]}", "200*"),
     ASK("PUT /v1/files/$s/$kf|short", "20*"),
     ASK("PUT /v1/kv/$s/$kn|new", "201*"),
-    ASK("GET /v1/crdt/$s/$kl?at=$t", "200*'type':'list'*0','v*"),
+    ASK("GET /v1/kv/$s/$kl?at=$t\nRange: bytes=70000-", "206*|end"),
     ASK("GET /v1/files/$s/$kf?at=$t", "200*|$v"),
     ASK("POST /v1/rollback/$s|{'to':'$t','prefix':'$k','dry_run':true}",
         "200*'restored':0,'overwritten':3,'deleted':1,*"),
     ASK("POST /v1/rollback/$s|{'to':'$t','key':'$kl'}", "200*'overwritten':1*"),
     ASK("POST /v1/rollback/$s|{'to':'$t','key':'$kt'}", "200*'overwritten':1*"),
     ASK("POST /v1/rollback/$s|{'to':'$t','key':'$kf'}", "200*'overwritten':1*"),
-    ASK("POST " REDIS "l|{'do':[['LLEN'],['LINDEX',5]]}", "200*{'results':[8,'$v']}"),
+    ASK("POST " REDIS "l|{'do':[['GETRANGE',70000,-1]]}", "200*{'results':['end']}"),
     ASK("GET " TABLE "t", "200*'data':'1'*"),
     ASK("GET /v1/files/$s/$kf", "200*|$v"),
 
@@ -155,6 +153,16 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("POST /v1/restore|$b", "200*"),
     ASK("GET " TABLE "t", "200*'data':'1'*"),
     ASK("POST /v1/restore|damaged", "400*"),
+
+    MARK(LOCAL), /* snapshots */
+    ASK("POST /v1/crdt/$s/$k?add=3", "20*"),
+    ASK("PUT /v1/snapshots/$x", "200*'snapshot':'$1'*"),
+    ASK("DELETE /v1/crdt/$s/$k", "204*"),
+    ASK("POST /v1/snapshots/$x", "204*"),
+    ASK("POST /v1/backup?ns=$s&row=$k&snapshot=$1", "200*Gossamer-Rows: 1\r*"),
+    ASK("DELETE /v1/snapshots/$x", "204*"),
+    ASK("POST /v1/restore|$b", "200*"),
+    ASK("GET /v1/crdt/$s/$k", "200*'value':3*"),
 
     MARK(LOCAL), /* services and routes */
     ASK("PUT " SERVICE "|{'port':80,'address':'10.9.9.9','weight':2,'meta':{'a':'b'},"
@@ -195,5 +203,4 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("DELETE /v1/jobs/$k", "409*"),
     ASK("PATCH /v1/jobs/$k|{'state':'paused'}", "404*"),
     ASK("PUT /v1/members/$k/weight|{'weight':1}", "404*"),
-    ASK("POST /v1/snapshots/$x", "409*"),
     MARK(END)};

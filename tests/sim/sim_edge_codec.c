@@ -234,7 +234,7 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->front->files && status == 416)
         return FRONT_DONE;
-    if (client->front->files && codec_is_files_error(reply))
+    if (client->front->files_config && codec_is_files_error(reply))
         return FRONT_UNKNOWN;
     if (client->front->sim->plan.has_full_disks &&
         (status == 507 || strstr(reply->body, "disks are full")))
