@@ -129,8 +129,10 @@ void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status 
 
 void node_sequence_lost(struct node *node)
 {
-    node->sequence->is_rolled_back = true;
+    node->sequence->is_rolled_back = node->sequence->is_dirty = true;
     node_outdated(node, 0);
+    node_move_wake(node);
+    node_sequence_save(node);
 }
 
 /* Starts a recovery if another peer remembers a sequence that this disk has not written. */
@@ -147,10 +149,7 @@ static void sequence_check(struct node *node, uint64_t seen)
         own->last = seen;
     if (node_place_state(node) == 0)
         return; /* an empty disk: its recovery starts when the placement list arrives */
-    own->is_dirty = true;
     node_sequence_lost(node);
-    node_move_wake(node);
-    node_sequence_save(node);
 }
 
 void node_sequence_recovered(struct node *node)
