@@ -9,7 +9,7 @@
  * date of the values that it replaces. So every value is newer than those that it has replaced.
  * If two dates are equal, a copy that has taken its date from a sibling is newer than that sibling
  * and its copies.
- * A restore gives a value a new actor. The value is then an original, but keeps its date. */
+ * A restore gives a value a new actor. That invalidates the mark, so the value is an original. */
 #include "crdt_room.h"
 
 #define MARK_HEAD "\0\0\40"
@@ -35,17 +35,15 @@ static struct mark copy_mark_of(const struct crdt_value *value)
 {
     struct mark own = {{value->actor, value->stamp}, value->stamp}, mark;
     struct reader in = reader_over(value->meta);
-    bool is_restored;
 
     if (crdt_copy_meta(value).size == value->meta.size)
         return own;
     (void)read_slice(&in, MARK_HEAD_SIZE);
-    is_restored = read_u64(&in) != value->actor;
+    if (read_u64(&in) != value->actor)
+        return own;
     mark.original.actor = read_u64(&in);
     mark.original.stamp = read_u64(&in);
     mark.date = read_u64(&in);
-    if (is_restored)
-        mark.original = own.original;
     return mark;
 }
 

@@ -218,6 +218,31 @@ static void plan_renew(struct node *node, bool keeps_actors)
     }
 }
 
+/* Under a new actor, a copy (crdt_copy.c) is ordered by its own timestamp. So the archived siblings
+ * get timestamps in their present order. */
+static void plan_keep_order(struct node *node)
+{
+    static const struct crdt_context nothing;
+    struct crdt_object *archive = &node->object_b, *ordered = &node->object_c;
+    SCRATCH uint16_t order[OBJECT_VALUES_MAX];
+    uint16_t count = crdt_object_siblings(archive, order);
+    bool has_copy = false;
+
+    for (uint16_t i = 0; i < archive->value_count; i++)
+        has_copy |= crdt_copy_date(&archive->values[i]) != archive->values[i].stamp;
+    if (!has_copy || count < 2 || crdt_object_types(archive) != 1u << CRDT_VALUE)
+        return;
+    crdt_object_clear(ordered);
+    while (count-- > 0) { /* the winner is the first */
+        const struct crdt_value *value = &archive->values[order[count]];
+
+        if (crdt_object_write(ordered, &nothing, value->actor, plan_newest(archive) - count,
+                              value) != STATUS_OK)
+            return;
+    }
+    crdt_object_copy(archive, ordered);
+}
+
 /* Writes the archived values under new actors. The row may have discarded those of an earlier
  * restore with the same number; the next number is tried then. Retained versions remember discarded
  * dots that the row has pruned, so with history the number also depends on a count of restores. */
@@ -232,6 +257,7 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     if (node_update_removal(node, &(struct op){0}, present, NULL, &removal) != STATUS_OK)
         ensure_unreachable(); /* there is no context */
     plan->step = RESTORE_WRITE;
+    plan_keep_order(node);
     /* A concurrent copy of a replaced value is discarded only for a newer value (crdt_copy.c). */
     if (crdt_object_types(present) == 1u << CRDT_VALUE && !plan_is_same(present, archive))
         stamp = crdt_object_stamp_max(present) + 1;
@@ -280,6 +306,10 @@ static enum status plan_merge(struct node *node, struct restore_plan *plan)
     status = crdt_object_merge(&node->object_c, archive);
     if (status != STATUS_OK || plan_is_same(&node->object_c, present))
         return status;
+    if (plan->has_history && types == 1u << CRDT_VALUE) { /* clients would see that tombstone */
+        crdt_object_copy(archive, &node->object_c);
+        return plan_replace(node, plan);
+    }
     plan->step = RESTORE_WRITE;
     if (plan->has_history)
         plan_renew(node, true);

@@ -30,18 +30,3 @@ TEST(test_a_copy_is_newer_than_later_copies_of_a_sibling_that_it_has_replaced)
     assert_false(crdt_value_is_older(&of_older, &of_newer));
     assert_true(crdt_value_is_older(&of_older, &tombstone));
 }
-
-TEST(test_a_restored_copy_stays_older_than_a_write_that_was_concurrent_with_it)
-{
-    static struct crdt_object first = {.value_count = 1,
-                                       .entry_count = 1,
-                                       .entries = {{.actor = 1, .seen = 10}},
-                                       .values = {{.kind = CRDT_VALUE, .actor = 1, .stamp = 10}}};
-    uint8_t mark[CRDT_COPY_MARK_SIZE];
-    struct crdt_value copy = copy_of(&first, 0, (struct dot){1, 60}, mark);
-    struct crdt_value write = {.kind = CRDT_VALUE, .actor = 2, .stamp = 50};
-
-    copy.actor = 7;
-    assert_true(crdt_value_is_older(&copy, &write));
-    assert_int_equal(crdt_copy_original(&copy).actor, 7);
-}

@@ -114,6 +114,54 @@ TEST_ANEW(test_S8_a_newer_archive_wins_by_last_writer_wins_with_history)
     net_delete(net);
 }
 
+/* Plans the restore of object_b over object_a, and merges it as a replica would. */
+static void restore(struct restore_plan plan)
+{
+    static uint8_t present[256], archived[256];
+    struct net *net = net_formed(1, 1);
+
+    node->fx = &net->fx;
+    plan.present = encoded(&node->object_a, writer_over(present, sizeof(present)));
+    plan.archived = encoded(&node->object_b, writer_over(archived, sizeof(archived)));
+    assert_int_equal(node_restore_plan(node, &plan), STATUS_OK);
+    assert_int_equal(plan.step, RESTORE_WRITE);
+    assert_int_equal(crdt_object_decode(plan.present, &node->object_b), STATUS_OK);
+    assert_int_equal(crdt_object_merge(&node->object_a, &node->object_b), STATUS_OK);
+    net_delete(net);
+}
+
+TEST_ANEW(test_S8_a_merge_with_history_adds_no_tombstone)
+{
+    add(&node->object_a, 7, 100, "older");
+    add(&node->object_b, 9, 200, "newer");
+    restore((struct restore_plan){.has_history = true});
+    assert_string_equal(shown(), "newer older ");
+}
+
+/* The expiry of "a" was changed after the concurrent write of "b". */
+TEST_ANEW(test_S8_siblings_keep_their_order_if_one_is_a_copy)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        struct crdt_object *archive = &node->object_b;
+        uint8_t mark[CRDT_COPY_MARK_SIZE];
+        struct writer meta = writer_over(mark, sizeof(mark));
+        struct crdt_value copy = {.kind = CRDT_VALUE, .body = slice_text("a"), .body_size = 1};
+
+        crdt_object_clear(&node->object_a);
+        crdt_object_clear(archive);
+        add(&node->object_a, 8, 900, "x");
+        add(archive, 7, 100, "a");
+        crdt_copy_mark(archive, archive->values, true, 7, &meta);
+        copy.meta = writer_done(&meta);
+        assert_int_equal(crdt_object_write(archive, NULL, 7, 300, &copy), STATUS_OK);
+        crdt_object_clear(&node->object_c);
+        add(&node->object_c, 9, i % 2 ? 200 : 50, "b");
+        assert_int_equal(crdt_object_merge(archive, &node->object_c), STATUS_OK);
+        restore((struct restore_plan){.replace = 1, .has_history = i / 2});
+        assert_string_equal(shown(), i % 2 ? "b a " : "a b ");
+    }
+}
+
 TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
 {
     struct net *net = strong_net(3);
