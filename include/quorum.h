@@ -258,6 +258,7 @@ struct quorum_answer {
     bool is_last;        /* rows: nothing follows the last */
     bool has_passed;     /* rows: some were left out, in which nothing lives */
     struct slice epochs; /* rows, scanned: GC epochs, as in the message */
+    uint64_t kept_ms;    /* scanned: as in the message */
     struct slice reach;  /* scanned, not the last: rows were read up to this one */
 };
 

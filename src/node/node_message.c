@@ -185,7 +185,7 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
     if (message->kind == MESSAGE_AE_DIFF) /* a new replica gets the floor with its rows */
         node_history_raise(node, message->ae_diff.floor);
     if (message->kind == MESSAGE_SCANNED)
-        node_restore_epoch(node, frame->request, message->scanned.gc);
+        node_restore_epoch(node, frame->request, &message->scanned);
     return true;
 }
 

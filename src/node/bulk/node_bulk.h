@@ -118,7 +118,7 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
 void node_restore_done(struct node *node, struct node_task *child,
                        const struct quorum_output *done);
 /* An owner has answered a scan with the GC epoch of its partition. */
-void node_restore_epoch(struct node *node, uint64_t request, uint32_t gc);
+void node_restore_epoch(struct node *node, uint64_t request, const struct message_scanned *scanned);
 /* Validates the rows of a restore, and starts a task for each of them. */
 void node_restore_begin(struct node *node, struct node_task *task);
 /* Ends the task of one row, which is durable or has failed, and starts the next ones. */

@@ -456,12 +456,16 @@ static void restore_decided(struct node *node, struct node_task *child,
     node_restore_row(node, child);
 }
 
-void node_restore_epoch(struct node *node, uint64_t request, uint32_t gc)
+void node_restore_epoch(struct node *node, uint64_t request, const struct message_scanned *scanned)
 {
     struct node_task *child = node_task_find(node, request);
 
-    if (child && child->kind == TASK_ROW && gc > child->gc)
-        child->gc = gc;
+    if (!child || child->kind != TASK_ROW)
+        return;
+    if (scanned->gc > child->gc)
+        child->gc = scanned->gc;
+    if (scanned->kept_ms > child->row.kept_ms && !child->row.is_moving)
+        child->row.kept_ms = scanned->kept_ms;
 }
 
 /* A quorum read may miss a tombstone in two cases: garbage collection has dropped it at some owners
@@ -500,7 +504,8 @@ static void restore_decide(struct node *node, struct node_task *child,
 {
     struct restore_plan plan = {.archived = blob_slice(child->object),
                                 .replace = child->op.restore.replace_id,
-                                .epoch = restore_epoch(node, child)};
+                                .epoch = restore_epoch(node, child),
+                                .kept_ms = child->row.kept_ms};
     struct reader in = reader_over(done->object);
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
     bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node)), is_present_page;

@@ -2,6 +2,7 @@
  * collection, whose elements are rows named `key 0x00 path` beside each other. Whoever is asked
  * puts the question to the owners itself, an owner or not; quorum merges what R of them hold. */
 #include "node_bulk_impl.h"
+#include "gc/node_gc.h"
 #include "repair/node_repair.h"
 
 #define SILENT_US INSTANT_MS(250) /* an owner that sends nothing for so long is asked last */
@@ -298,13 +299,14 @@ static void scan_answer(struct node *node, uint64_t peer, uint64_t request,
                                           .reach = answer->reach,
                                           .items = answer->items,
                                           .gc = answer->gc,
-                                          .epochs = answer->epochs}};
+                                          .epochs = answer->epochs,
+                                          .kept_ms = answer->kept_ms}};
 
     if (peer != node->self) {
         node_send_reply(node, peer, request, &scanned);
         return;
     }
-    node_restore_epoch(node, request, answer->gc);
+    node_restore_epoch(node, request, &scanned.scanned);
     quorum_scanned(node->quorum, node->now, request, answer);
 }
 
@@ -514,6 +516,7 @@ void node_scan_loaded(struct node *node, struct node_read *read, const struct ev
     if (answer.status == STATUS_OK) {
         answer.items = writer_done(&out);
         answer.gc = sync_number(node->sync, read->partition);
+        answer.kept_ms = node_gc_kept_ms(node, read->partition);
         if (!answer.is_last && event->loaded.count > 0)
             answer.reach = event->loaded.rows[event->loaded.count - 1].key;
         answer.epochs = scan_epochs(node, read, answer.reach);

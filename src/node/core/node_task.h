@@ -322,6 +322,7 @@ struct node_task {
             bool is_unfenced;      /* TASK_ROW: the archived fencing token was refused */
             uint64_t carried_from; /* prefix of the row key it had */
             uint64_t read_stamp;   /* TASK_ROW: the HLC timestamp before its quorum read */
+            uint64_t kept_ms;      /* TASK_ROW: node_gc_kept_ms at its owners */
             uint64_t first_stamp;  /* TASK_ROW: the first of these, once it checks its write */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;

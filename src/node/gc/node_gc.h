@@ -59,6 +59,9 @@ void node_gc_recall_history(struct node *node);
 
 /* The number of the last round in the partition of a key. */
 uint32_t node_gc_number_of(struct node *node, struct slice ns, struct slice key);
+/* Returns the time before which the writes of a partition leave tombstones that are not collected,
+ * because a forgotten peer may return; 0: there is none. */
+uint64_t node_gc_kept_ms(const struct node *node, uint32_t partition);
 /* Tells whether older rows of a partition are being dropped. */
 bool node_gc_purges(struct node *node, uint32_t partition);
 /* The same for the partition of a key. */

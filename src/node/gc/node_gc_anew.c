@@ -115,14 +115,21 @@ void node_gc_anew_heard(struct node *node, uint64_t peer, uint32_t partition, ui
     node_gc_level_write(node, partition);
 }
 
+uint64_t node_gc_kept_ms(const struct node *node, uint32_t partition)
+{
+    return node->gc->is_awaiting
+               ? (uint64_t)sync_ballot(node->sync, partition)->begun * SYNC_BEGUN_MS
+               : 0;
+}
+
 /* Tells whether the row in object_a remembers anything of before its partition began anew. */
 bool node_gc_is_kept_back(const struct node *node, uint32_t partition)
 {
     const struct crdt_object *object = &node->object_a;
-    uint32_t begun = node->gc->is_awaiting ? sync_ballot(node->sync, partition)->begun : 0;
+    uint64_t kept_ms = node_gc_kept_ms(node, partition);
     bool is_before = false;
 
-    for (unsigned i = 0; begun > 0 && i < object->entry_count; i++)
-        is_before |= anew_span(object->entries[i].seen) < begun;
+    for (unsigned i = 0; kept_ms > 0 && i < object->entry_count; i++)
+        is_before |= crdt_stamp_ms(object->entries[i].seen) < kept_ms;
     return is_before;
 }

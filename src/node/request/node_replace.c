@@ -317,6 +317,17 @@ static enum status plan_merge(struct node *node, struct restore_plan *plan)
     return STATUS_OK;
 }
 
+/* The archived dots can stay if no replica has discarded them. They should, because a forgotten
+ * peer may return with them, and a counter would count them twice. With history, plain values need
+ * new timestamps. */
+static bool plan_keeps_dots(const struct restore_plan *plan, const struct crdt_object *present,
+                            const struct crdt_object *archive)
+{
+    return present->entry_count == 0 && !plan->replace &&
+           (plan->epoch == 0 || crdt_stamp_ms(crdt_object_stamp_max(archive)) < plan->kept_ms) &&
+           (!plan->has_history || crdt_object_types(archive) != 1u << CRDT_VALUE);
+}
+
 enum status node_restore_plan(struct node *node, struct restore_plan *plan)
 {
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
@@ -331,8 +342,10 @@ enum status node_restore_plan(struct node *node, struct restore_plan *plan)
     plan->step = RESTORE_SAME;
     if (is_absent && crdt_object_is_dead(archive, node_wall_ms(node)))
         return STATUS_OK;
-    if (present->entry_count == 0 && plan->epoch == 0 && !plan->replace && !plan->has_history) {
-        plan->step = RESTORE_WRITE; /* nothing was ever deleted here, so the dots can stay */
+    if (plan_keeps_dots(plan, present, archive)) {
+        plan->step = RESTORE_WRITE;
+        if (plan->has_history)
+            plan_renew(node, true);
         crdt_object_copy(present, archive);
         return STATUS_OK;
     }

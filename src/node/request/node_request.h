@@ -194,6 +194,7 @@ struct restore_plan {
     /* Differs after each event that may hide a tombstone from a quorum read, and is the same for
      * repeated attempts otherwise. 0: there has been no such event. */
     uint64_t epoch;
+    uint64_t kept_ms; /* no such event can hide the tombstone of an older write (node_gc_kept_ms) */
     uint64_t stamp;   /* not 0: a fresh timestamp, which a value needs to win by last writer wins */
     bool has_history; /* a row that is written becomes a new version */
     enum restore_step {

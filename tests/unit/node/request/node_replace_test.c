@@ -138,6 +138,28 @@ TEST_ANEW(test_S8_a_merge_with_history_adds_no_tombstone)
     assert_string_equal(shown(), "newer older ");
 }
 
+/* A forgotten peer returns with the archived row. */
+TEST_ANEW(test_S8_a_restored_counter_is_not_added_to_its_original)
+{
+    static const struct restore_plan plans[] = {
+        {0}, {.has_history = true}, {.epoch = 1, .kept_ms = 1}};
+    static struct crdt_object original;
+    const struct crdt_value one = {
+        .kind = CRDT_COUNTER, .body = slice_of("\1\0", 2), .body_size = 2};
+    int64_t value;
+
+    for (unsigned i = 0; i < 3; i++) {
+        crdt_object_clear(&original);
+        assert_int_equal(crdt_object_write(&original, NULL, 7, 100, &one), STATUS_OK);
+        crdt_object_clear(&node->object_a);
+        crdt_object_copy(&node->object_b, &original);
+        restore(plans[i]);
+        assert_int_equal(crdt_object_merge(&node->object_a, &original), STATUS_OK);
+        assert_int_equal(crdt_counter_value(&node->object_a, &value), STATUS_OK);
+        assert_int_equal(value, 1);
+    }
+}
+
 /* The expiry of "a" was changed after the concurrent write of "b". */
 TEST_ANEW(test_S8_siblings_keep_their_order_if_one_is_a_copy)
 {
