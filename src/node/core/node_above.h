@@ -62,6 +62,7 @@ struct node_above {
     /* A key of an internal watch has changed. */
     void (*key_changed)(struct node *node, uint64_t watch, const struct result *result);
     void (*spaces_changed)(struct node *node); /* settings of namespaces */
+    void (*history_lost)(struct node *node);
     void (*member_changed)(struct node *node, uint64_t id8);
     void (*peer_lost)(struct node *node, uint64_t id8, bool was_ready); /* its link */
     void (*message)(struct node *node, struct node_link *link, const struct frame *frame,

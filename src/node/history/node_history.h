@@ -33,6 +33,8 @@ void node_policies_load(struct node *node, struct slice key, struct slice body);
 void node_policies_stored(struct node *node, uint64_t write, enum status status);
 /* Called each second: moves the horizons, and ends the policies of abandoned backups. */
 void node_policies_tick(struct node *node);
+/* Records in the policies the losses that this peer has seen (node_history_note_loss). */
+void node_policies_share_loss(struct node *node);
 void node_policies_close(struct node *node);
 
 /* --- node_past.c */

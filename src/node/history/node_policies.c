@@ -510,24 +510,27 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     }
 }
 
-static void policy_share_loss(struct node *node, struct history_policy *policy)
+void node_policies_share_loss(struct node *node)
 {
-    uint64_t lost = node->history.lost[node_class(node, policy_name(policy))];
+    for (uint32_t i = 0; i < node->history.count; i++) {
+        struct history_policy *policy = node->history.policies[i];
+        uint64_t lost = node->history.lost[node_class(node, policy_name(policy))];
 
-    if (lost > policy->lost && policy->keep_ms > 0 && !node_history_is_far(node, lost))
-        policy_publish(node, policy,
-                       &(struct history_policy){.stopped = policy->stopped, .lost = lost});
+        if (lost > policy->lost && policy->keep_ms > 0 && !node_history_is_far(node, lost))
+            policy_publish(node, policy,
+                           &(struct history_policy){.stopped = policy->stopped, .lost = lost});
+    }
 }
 
 void node_policies_tick(struct node *node)
 {
     node_history_save_floor(node);
+    node_policies_share_loss(node); /* a policy may have arrived since the loss */
     for (uint32_t i = node->history.count; i-- > 0;) {
         struct history_policy *policy = node->history.policies[i];
 
         if (policy->saved_by == UINT64_MAX)
             policy->saved_by = policy_write(node, policy, false);
-        policy_share_loss(node, policy);
         policy_tick(node, policy);
         if (policy_is_forgotten(node, policy))
             policy_remove(node, i);

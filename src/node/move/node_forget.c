@@ -249,7 +249,7 @@ static bool forget_has_lost(struct node *node, uint32_t partition, unsigned earl
 
 void node_forget_note_loss(struct node *node)
 {
-    unsigned earlier = 0;
+    unsigned earlier = 0, classes = 0;
 
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
@@ -258,7 +258,8 @@ void node_forget_note_loss(struct node *node)
     }
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
         if (forget_has_lost(node, p, earlier))
-            node_history_note_loss(node, 1u << place_partition_class(node->place, p));
+            classes |= 1u << place_partition_class(node->place, p);
+    node_history_note_loss(node, classes);
 }
 
 void node_forget_put(struct node *node, uint64_t subject, bool is_told)
