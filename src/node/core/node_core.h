@@ -336,8 +336,7 @@ bool node_history_is_set(const struct node *node, struct slice ns);
  * backups. */
 uint64_t node_history_since(const struct node *node, struct slice ns);
 bool node_history_covers(const struct node *node, struct slice ns, uint64_t time);
-/* Notes that keys of some replica classes (bits) may have been lost, together with their history.
- */
+/* Notes that keys of some replica classes (bits) were lost, together with their history. */
 void node_history_note_loss(struct node *node, unsigned classes);
 /* Returns the wall clock time at which a read evaluates expiry. */
 uint64_t node_op_time_ms(const struct node *node, const struct op *op);

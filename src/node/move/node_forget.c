@@ -230,38 +230,6 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
 
 /* --- forgetting */
 
-/* Returns whether most replicas of a partition were forgotten or are recovering. With fewer peers
- * than replicas, the peers that were forgotten `earlier` have left no empty ranks. */
-static bool forget_has_lost(struct node *node, uint32_t partition, unsigned earlier)
-{
-    unsigned replicas = place_replicas(node->place, place_partition_class(node->place, partition));
-    unsigned ranks, intact = 0;
-    struct place_owners owners;
-
-    place_owners(node->place, partition, &owners);
-    if (owners.gone_count == 0 || owners.is_lost)
-        return owners.is_lost;
-    for (uint8_t i = 0; i < owners.base_count; i++)
-        intact += !node->above->lacks(node, owners.peers[i].id8, partition);
-    ranks = owners.base_count + owners.gone_count + earlier;
-    return 2 * intact < (ranks < replicas ? ranks : replicas);
-}
-
-void node_forget_note_loss(struct node *node)
-{
-    unsigned earlier = 0, classes = 0;
-
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
-        earlier += record->state == PLACE_OUT && record->by != id_prefix(&record->id);
-    }
-    for (uint32_t p = 0; p < place_partition_count(node->place); p++)
-        if (forget_has_lost(node, p, earlier))
-            classes |= 1u << place_partition_class(node->place, p);
-    node_history_note_loss(node, classes);
-}
-
 void node_forget_put(struct node *node, uint64_t subject, bool is_told)
 {
     bool is_joining = place_find(node->place, subject)->state == PLACE_JOINING;
@@ -269,6 +237,7 @@ void node_forget_put(struct node *node, uint64_t subject, bool is_told)
     ensure(subject != node->self);
     node_trace(node, TRACE_FORGOTTEN, subject, is_told, 0);
     node_place_other(node, subject, is_joining ? PLACE_OUT : PLACE_GONE);
+    node_loss_check(node); /* only here: a peer that hears of it may have an incomplete list */
 }
 
 bool node_forget_is_blind(struct node *node)

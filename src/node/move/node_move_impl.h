@@ -18,8 +18,6 @@ void node_drop_step(struct node *node);
 void node_farewell(struct node *node);
 
 /* node_forget.c */
-/* Limits the history of each replica class in which a partition has lost most of its replicas. */
-void node_forget_note_loss(struct node *node);
 bool node_forget_agrees(struct node *node, uint64_t id8, unsigned kind);
 void node_forget_ask(struct node *node, unsigned kind, uint64_t subject);
 
@@ -67,6 +65,10 @@ void node_resize_verify(struct node *node);
 bool node_resize_has_copied(struct node *node, uint32_t partition);
 /* Returns whether all live future replicas of each partition, and a majority, have said so. */
 bool node_resize_is_confirmed(struct node *node);
+
+/* node_loss.c */
+/* Limits the history of each replica class in which a partition has lost most of its replicas. */
+void node_loss_check(struct node *node);
 
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);

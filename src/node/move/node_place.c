@@ -21,8 +21,6 @@ static void place_changed(struct node *node, const struct place_record *record, 
     node_trace(node, TRACE_LAYOUT_CHANGED, id8, layout, 0);
     if (record->state != before)
         node_trace(node, TRACE_PLACE_CHANGED, id8, record->state, layout);
-    if (record->state == PLACE_GONE && before != PLACE_GONE && node->phase == NODE_OPEN)
-        node_forget_note_loss(node);
     if (record->state == PLACE_LEAVING && peer)
         peer->sync_at = 0; /* it waits for us to pull what we take over */
     node_move_wake(node);
