@@ -397,7 +397,7 @@ static const struct cli_command commands[] = {
      OPTION(NS) | OPTION(VERIFY) | OPTION(YES) | OPTION(LIST) | OPTION(KEEP) | OPTION(INCREMENTAL) |
          OPTION(FULL_EVERY) | OPTION(KEY_FILE),
      1, 1, cli_backup},
-    {"restore", "FILE|DIR|S3-URL [NS/PREFIX]",
+    {"restore", "FILE|DIR|S3-URL [--prefix NS/PREFIX]",
      "restore keys that are in a backup but missing from the cluster",
      "gossamer restore /backup/monday.gossamer",
      OPTION(NS) | OPTION(KEY) | OPTION(PREFIX) | OPTION(REPLACE) | OPTION(YES) | OPTION(KEY_FILE),
@@ -601,7 +601,9 @@ static bool cli_token(struct cli *cli)
             file.data[size++] = file.data[i];
         else if (size > 0 && file.data[i] != 0)
             break;
-    cli->token = size ? strndup((const char *)file.data, size) : NULL;
+    cli->token = size ? calloc(1, size + 1) : NULL;
+    if (cli->token)
+        memcpy(cli->token, file.data, size);
     buffer_close(&file);
     return true;
 }
