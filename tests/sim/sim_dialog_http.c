@@ -69,6 +69,11 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("POST " CRDT "\nGossamer-Context: $1|{'set':{'remove':['b']}}", "20*"),
     ASK("GET " CRDT, "200*'value':['a','c']*"),
     ASK("GET " CRDT "?field=a", "409*"),
+    ASK("GET " CRDT, "200*'context':'$1'*"),
+    ASK("POST " CRDT "?add_member=late", "20*"),
+    ASK("DELETE " CRDT "\nGossamer-Context: $1", "204*"),
+    ASK("GET /v1/kv/$e?prefix=$k", "200*'key':'$k'*"),
+    ASK("GET " CRDT, "200*'value':[*'late']*"),
     ASK("POST " CRDT "m|{'map':{'update':{'n':{'counter':{'add':1}},'r':{'register':{'set':'x'}},"
         "'m':{'map':{'update':{'f':{'flag':true}}}}}}}",
         "20*"),

@@ -312,7 +312,9 @@ static bool group_step(struct node *node, struct node_group *group)
         if (!node_group_child(node, group, &last))
             return false;
         /* An element that was added since the sweep would be left without a root. */
-        group->stage = last.kv.returns_value ? GROUP_SWEEP : GROUP_DONE;
+        group->stage = last.kv.returns_value || (last.kv.is_emptied && !group->parent->done)
+                           ? GROUP_SWEEP
+                           : GROUP_DONE;
         group->is_root_sent = true;
         buffer_clear(&group->after, ROW_NAME_SIZE_MAX);
         return true;
