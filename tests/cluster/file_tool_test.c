@@ -91,6 +91,10 @@ TEST(test_sync_stays_in_its_directory)
         "echo old >outside/d && ln -s ../outside inside/link && ln -s ../outside/d inside/leaf && "
         "gossamer file sync --download odd inside --delete",
         8, "1 downloaded, 0 deleted, 0 unchanged, 4 skipped");
+    expect("curl -sf -XPUT -d new $FILES/binary/a && curl -sf -XPUT -d new "
+           "${FILES%files}kv/binary/%01 && gossamer file sync --download "
+           "binary b",
+           8, "1 skipped");
     expect("echo $(ls -A outside) $(cat outside/d inside/good)", 0, "d old new\n");
     expect("gossamer file sync inside odd --delete", 8,
            "0 uploaded, 2 deleted, 1 unchanged, 2 skipped");

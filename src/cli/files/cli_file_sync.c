@@ -231,7 +231,7 @@ static int sync_save(struct sync *sync, const char *path, const json_t *listed)
         (void)utimensat(parent, base, times, AT_SYMLINK_NOFOLLOW);
     json_decref(file);
     close(parent);
-    if (code == CLI_FAILURE || code == CLI_NOT_FOUND || code == CLI_CONFLICT)
+    if (code == CLI_FAILURE || code == CLI_USAGE || code == CLI_NOT_FOUND || code == CLI_CONFLICT)
         return sync_skip(sync, path, "the download failed");
     return sync_note(sync, sync->copied, path, code);
 }
