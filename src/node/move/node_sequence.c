@@ -156,11 +156,11 @@ void node_sequence_recovered(struct node *node)
 {
     struct node_sequence *own = node->sequence;
 
-    own->is_rolled_back = false;
-    if (own->last == 0)
+    if (own->last == 0 && !own->is_rolled_back)
         return; /* no sequence of this peer is known */
     sequence_advance(node);
     own->gap_count = 0; /* the other owners have supplied whatever was lost in them */
+    own->is_rolled_back = false;
     node_sequence_save(node);
 }
 
