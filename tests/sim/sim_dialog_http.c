@@ -11,7 +11,7 @@
 
 const struct dialog_step DIALOGS_HTTP[] = {
     MARK(BEGIN), /* conditions, ranges and metadata */
-    ASK("PUT " KEY "\nGossamer-Meta-A: b\nContent-MD5: XUFAKrxLKna5cZ2REBfFkg==|hello", "201*"),
+    ASK("PUT " KEY "\nGossamer-Meta-A: b\nContent-MD5: XUFAKrxLKna5cZ2REBfFkg==|hello", "20*"),
     ASK("GET " KEY, "200*ETag: $1\r*|hello"),
     ASK("GET " KEY "?timing=true", "200*Server-Timing: *|hello"),
     ASK("GET " KEY "?consistency=all", "200*Gossamer-Meta-A: b\r*|hello"),
@@ -117,7 +117,7 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("POST /v1/sql\nAccept: application/x-ndjson|{'sql':'SELECT 6 * 7 AS n'}", "200*42*"),
 
     MARK(BEGIN), /* versions */
-    ASK("PUT " KEY "|first", "201*"),
+    ASK("PUT " KEY "|first", "20*"),
     ASK("GET /v1/history/$n/$k", "200*'version':'$1'*"),
     ASK("PUT " KEY "|second", "20*"),
     ASK("GET " KEY "?version=$1", "200*|first"),

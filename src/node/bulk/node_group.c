@@ -164,7 +164,8 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
         if (op->kind == OP_DELETE && op->kv.returns_value &&
             (op->kv.is_emptied || group->stage == GROUP_ERASE))
             sum->is_created = group_was_absent(node, op, outcome);
-        else if (group->stage == GROUP_SWEEP && node_op_is_write(op) && outcome->total > 0)
+        else if (group->stage == GROUP_SWEEP && !group->is_root_sent && node_op_is_write(op) &&
+                 outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->is_root_gone |= group->is_root_sent && op->kind == OP_DELETE;
         group->oks +=
