@@ -43,22 +43,27 @@ static bool stream_drop(struct redis_seq *seq, struct slice key)
 
 /* --- the whole */
 
-bool stream_open(struct redis_call *call, struct stream *stream)
+static void stream_read_meta(struct stream *stream)
 {
     struct redis_at at;
     struct reader in;
 
-    *stream = (struct stream){.call = call, .is_there = call->value->type != REDIS_NONE};
-    if (!redis_open(call, REDIS_STREAM, &stream->parts))
-        return false;
     if (!redis_seq_find(&stream->parts.seqs[STREAM_GROUPS], SLICE_NONE, &at))
-        return true;
+        return;
     in = reader_over(at.item);
     stream->last = stream_take_id(&in);
     stream->deleted = stream_take_id(&in);
     stream->added = (int64_t)read_u64(&in);
     stream->origin = (int64_t)read_u64(&in);
     stream->numbers = read_u32(&in);
+}
+
+bool stream_open(struct redis_call *call, struct stream *stream)
+{
+    *stream = (struct stream){.call = call, .is_there = call->value->type != REDIS_NONE};
+    if (!redis_open(call, REDIS_STREAM, &stream->parts))
+        return false;
+    stream_read_meta(stream);
     return true;
 }
 
@@ -419,9 +424,11 @@ bool stream_is_valid(struct stream *stream)
     struct stream_group group;
     uint64_t count = 0;
 
+    stream_read_meta(stream);
     if (!stream_has_keys_of(&seqs[STREAM_ENTRIES], sizeof(stream_id)) ||
         !stream_has_keys_of(&seqs[STREAM_PENDING], STREAM_KEY_SIZE) ||
-        !stream_has_keys_of(&seqs[STREAM_THEIRS], STREAM_KEY_SIZE))
+        !stream_has_keys_of(&seqs[STREAM_THEIRS], STREAM_KEY_SIZE) ||
+        stream_top(stream) > stream->last)
         return false;
     for (struct redis_at at = stream_groups(stream); stream_each_group(stream, &at, &group);) {
         struct redis_at member = stream_consumers(stream, &group);
