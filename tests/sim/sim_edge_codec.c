@@ -169,7 +169,8 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     if (slice_has_prefix(slice_text(error), slice_text("-ERR")) &&
         strstr(error, "is temporarily read-only"))
         return FRONT_REFUSED; /* a replica is reopening its store */
-    if (client->front->sim->plan.has_full_disks && strstr(error, "not enough free disk space"))
+    if (client->front->sim->plan.has_full_disks &&
+        (strstr(error, "not enough free disk space") || strstr(error, "is not saved until")))
         return FRONT_UNKNOWN;
     if (slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")) ||
         strcmp(error, "-ERR the write may or may not take effect") == 0) /* a failed sync */
@@ -222,7 +223,7 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->workload->protocol == FRONT_SITE && status == 301)
         return FRONT_DONE;
-    if (client->front->has_dialogs && status < 500 && status != 408 &&
+    if (client->front->has_dialogs && status < 500 && !codec_is_files_error(reply) &&
         !strstr(reply->body, "disks are full"))
         return FRONT_DONE;
     if (client->front->expects_rejections && status / 100 == 4)
