@@ -220,26 +220,6 @@ static void backup_path(const struct backup *backup, const char *next, char path
     path[out.size] = 0;
 }
 
-/* All rows at once, if there are few. */
-static bool backup_few(const struct cli *cli, struct chain_writer *writer, int *code)
-{
-    struct cli_bar bar;
-    struct buffer rows;
-    char note[80];
-    bool is_done;
-
-    cli_bar_begin(&bar, "backup", 1);
-    buffer_init(&rows, ARCHIVE_BLOCK_MAX);
-    is_done = cli_backup_few(cli, &rows);
-    if (is_done && rows.size > 0 && !chain_put(writer, slice_of(rows.data, rows.size)))
-        *code = cli_fail(CLI_FAILURE, NULL, "%s", writer->archive.trouble);
-    bar.note = cli_backup_note(&writer->totals, bar.started_s, note);
-    if (is_done)
-        cli_bar_show(&bar, 1, true);
-    buffer_close(&rows);
-    return is_done;
-}
-
 static int backup_rows(struct backup *backup)
 {
     const struct cli *cli = backup->cli;
@@ -252,8 +232,6 @@ static int backup_rows(struct backup *backup)
     struct cli_bar bar;
     int code = CLI_DONE;
 
-    if (!backup->snapshot.time[0] && backup_few(cli, writer, &code))
-        return code;
     cli_bar_begin(&bar, "backup", 1);
     cli_large_open(&large, cli, writer, &backup->snapshot);
     while (code == CLI_DONE && !is_last) {

@@ -24,9 +24,6 @@ struct row;
 bool cli_rows_append(struct buffer *rows, const struct row *row);
 /* cli_backup_note writes rows, bytes and rate behind a progress bar. */
 const char *cli_backup_note(const struct archive_totals *totals, double started_s, char room[80]);
-/* cli_backup_few reads all rows of the namespace that is asked for into `rows`, if it has few keys;
- * false: they have to be looked for everywhere. */
-bool cli_backup_few(const struct cli *cli, struct buffer *rows);
 
 /* --- the rows of large files (cli_file_rows.c) */
 

@@ -2,8 +2,6 @@
 #ifndef CLI_TWINS_H
 #define CLI_TWINS_H
 
-#include "cli_few.h"
-
 #include <stdio.h>
 #include <string.h>
 
@@ -32,7 +30,7 @@ static inline const char *twins_answer(const char *path, const char *head, const
         return "{\"peer\":\"peer-1\",\"keys\":[{\"ns\":\"app\",\"key\":\"split\",\"since\":\"now\"}"
                "]}";
     if (strcmp(path, "/v1/kv/app/split") != 0 && strcmp(path, "/v1/kv/app/mixed") != 0)
-        return few_answer(path, head);
+        return NULL;
     /* what was written, and in place of what */
     snprintf(wrote, sizeof(wrote), "{\"wrote\":\"%.6s %s %.*s\"}", head,
              strstr(head, "Gossamer-Context: c2")   ? "c2"
