@@ -169,6 +169,8 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     if (slice_has_prefix(slice_text(error), slice_text("-ERR")) &&
         strstr(error, "is temporarily read-only"))
         return FRONT_REFUSED; /* a replica is reopening its store */
+    if (client->must_close && (strstr(error, "-NOAUTH") || strstr(error, "before AUTH")))
+        return FRONT_REFUSED; /* the AUTH before it in the pipeline was refused */
     if (client->front->sim->plan.has_full_disks &&
         (strstr(error, "not enough free disk space") || strstr(error, "is not saved until")))
         return FRONT_UNKNOWN;

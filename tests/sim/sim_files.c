@@ -125,6 +125,7 @@ void files_wait_for_collectors(struct sim *sim)
         sim_samples(sim, sim->now + INSTANT_S(1));
     if (files_has_records(sim))
         sim_fail(sim, "V4: the collectors do not finish");
+    files_world(sim)->is_impatient = false; /* other parts of `all` still upload files */
 }
 
 /* --- hooks */
