@@ -25,6 +25,8 @@ bool slice_equal(struct slice a, struct slice b);
 int slice_compare(struct slice a, struct slice b);
 /* slice_has_prefix tells whether `s` begins with `prefix`. */
 bool slice_has_prefix(struct slice s, struct slice prefix);
+/* slice_skip_bom returns a text without its UTF-8 byte order mark, which Windows programs add. */
+struct slice slice_skip_bom(struct slice text);
 
 /* --- writing into a fixed buffer the caller owns */
 

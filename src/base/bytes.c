@@ -28,6 +28,13 @@ bool slice_has_prefix(struct slice s, struct slice prefix)
     return s.size >= prefix.size && slice_equal(slice_of(s.data, prefix.size), prefix);
 }
 
+struct slice slice_skip_bom(struct slice text)
+{
+    return slice_has_prefix(text, slice_text("\xef\xbb\xbf"))
+               ? slice_of(text.data + 3, text.size - 3)
+               : text;
+}
+
 /* --- integers */
 
 uint64_t bytes_load_u64(const uint8_t *data)

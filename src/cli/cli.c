@@ -589,7 +589,8 @@ static bool cli_token(struct cli *cli)
     size_t size = 0;
 
     if (!path) {
-        cli->token = text && text[0] ? strndup(text, strcspn(text, "\r\n")) : NULL;
+        text = text ? text + strlen(text) - slice_skip_bom(slice_text(text)).size : "";
+        cli->token = text[0] ? strndup(text, strcspn(text, "\r\n")) : NULL;
         return true;
     }
     buffer_init(&file, 4096);

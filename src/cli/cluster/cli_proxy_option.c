@@ -149,9 +149,7 @@ static int flag_add_users(json_t *users, const char *text)
         return cli_route_user_add(users, slice_text(text));
     buffer_init(&file, FILE_MAX);
     code = cli_read_file(text + 1, &file) ? CLI_DONE : CLI_FAILURE;
-    lines = slice_of(file.data, file.size);
-    if (slice_has_prefix(lines, slice_text("\xef\xbb\xbf"))) /* a byte order mark */
-        lines = slice_of(lines.data + 3, lines.size - 3);
+    lines = slice_skip_bom(slice_of(file.data, file.size));
     while (code == CLI_DONE && route_line_next(&lines, &line))
         if (line.size > 0 && line.data[0] != '#')
             code = cli_route_user_add(users, line);

@@ -178,7 +178,7 @@ static enum edge_problem batch_read_all(struct edge_batch *batch, struct edge_co
         status = edge_msgpack_read(body, &text);
     if (is_packed && status == STATUS_OK)
         body = slice_of(text.data, text.size);
-    body = edge_json_start(body);
+    body = slice_skip_bom(body);
     problem = status == STATUS_OK ? batch_outline(batch, body) : edge_problem_of(status);
     if (problem == PROBLEM_NONE && !batch_keep(batch, conn, body))
         problem = PROBLEM_OVERLOADED;

@@ -280,7 +280,7 @@ enum edge_verdict consul_txn_body(struct edge_call *call, struct slice body)
     bool is_valid;
 
     buffer_init(&text, 2 * (size_t)VALUE_SIZE_MAX);
-    if (body_wrap(edge_json_start(body), &text))
+    if (body_wrap(slice_skip_bom(body), &text))
         json = edge_json_read(call, slice_of(text.data, text.size));
     else
         (void)body_refuse(call, PROBLEM_OVERLOADED, "out of memory");

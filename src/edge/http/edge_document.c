@@ -67,7 +67,7 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
     char line[EDGE_NUMBER_TEXT], column[EDGE_NUMBER_TEXT];
     json_t *json;
 
-    body = edge_json_start(body);
+    body = slice_skip_bom(body);
     if (body.size == 0 || edge_json_is_deep(body)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               body.size

@@ -169,10 +169,3 @@ bool edge_json_dump(struct buffer *into, const json_t *body)
 {
     return edge_json_dump_digits(into, body, EDGE_DIGITS_SHORT);
 }
-
-struct slice edge_json_start(struct slice body)
-{
-    return slice_has_prefix(body, slice_text("\xef\xbb\xbf"))
-               ? slice_of(body.data + 3, body.size - 3)
-               : body;
-}

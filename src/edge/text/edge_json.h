@@ -39,8 +39,6 @@ bool edge_json_dump(struct buffer *into, const json_t *body);
 #define EDGE_DIGITS_SHORT 15u /* the default, which prints thousandths without rounding noise */
 #define EDGE_DIGITS_EXACT 17u /* preserves every double, such as the score of a sorted set */
 bool edge_json_dump_digits(struct buffer *into, const json_t *body, unsigned digits);
-/* edge_json_start skips a byte-order mark, which programs of Windows write before the text. */
-struct slice edge_json_start(struct slice body);
 
 /* edge_msgpack_is_named tells whether Content-Type or Accept names msgpack, and not JSON before it.
  */
