@@ -195,7 +195,7 @@ const tests = {
   },
   async "what is no value replaces none"() {
     await store.put("kept", "v");
-    for (const nothing of [undefined, null, { a: 1 }, [{ a: 1 }, { b: 2 }], new Map()]) {
+    for (const nothing of [undefined, null, { a: 1 }, [{ a: 1 }, { b: 2 }], ["a"], new Map()]) {
       await assert.rejects(store.change("kept", () => nothing), TypeError);
       await assert.rejects(store.put("kept", nothing), TypeError);
       await assert.rejects(store.create("none", nothing), TypeError);

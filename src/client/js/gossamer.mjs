@@ -387,10 +387,10 @@ function origins(peers, scheme) {
   });
 }
 
-/* What fetch would send for no value, or for an object, is nothing anybody wants to keep. */
+/* Refuses what fetch would turn into a useless text: no value, an object or an array. */
 function stored(value) {
   if (ArrayBuffer.isView(value) || [ArrayBuffer, Blob, FormData].some((kind) => value instanceof kind)) return value;
-  const isObject = typeof value === "object" && /\[object \w+\]/.test(String(value));
+  const isObject = Array.isArray(value) || (typeof value === "object" && /\[object \w+\]/.test(String(value)));
   if (value === undefined || value === null || typeof value === "function" || isObject)
     throw new TypeError("a value must be a string or bytes; use JSON.stringify to store an object");
   return value;
