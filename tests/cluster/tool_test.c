@@ -198,6 +198,9 @@ TEST_WITH(test_editing, find_tool, NULL)
            "app/motd was changed by another client");
     expect("VISUAL='echo {broken >' gossamer edit app/a.json", 2, "invalid JSON at line 1");
     expect("VISUAL='echo [1] >' gossamer edit app/a.json && gossamer get app/a.json", 0, "[1]");
+    expect("echo text | gossamer file put - notes/file && VISUAL='echo >' gossamer edit notes/file",
+           4, "notes/file is a file");
+    expect("gossamer set notes/key a && VISUAL='echo b >' gossamer edit notes/key", 0, "stored");
 }
 
 #define URL "U=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/app/kept; "
@@ -589,6 +592,11 @@ TEST_WITH(test_convert, find_tool, NULL)
     expect("P=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv; curl -sfX PUT -d held $P/odd/a%00%FF%25 && "
            "gossamer namespaces convert odd even && curl -sf $P/even/a%00%FF%25",
            0, "held");
+    expect("head -c 2000000 /dev/zero | gossamer file put - bucket/large && "
+           "echo text | gossamer file put - bucket/small && "
+           "gossamer namespaces convert bucket copy",
+           8, "skipped: large: it is a large file");
+    expect("gossamer ls copy -o json | jq -c '[.. | .key? // empty]'", 0, "[\"small\"]");
     expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
     expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
            "weak already has settings and is not strong");

@@ -104,11 +104,11 @@ void cli_editor_end(const char *path, bool is_stored)
         fprintf(stderr, "your text was saved in %s\n", path);
 }
 
-/* `error` may be NULL. Any number is good, and so is a mark of UTF-8 at the beginning. */
+/* `error` may be NULL. Numbers of any size and a byte order mark are accepted. */
 static bool edit_is_json(struct slice text, json_error_t *error)
 {
-    size_t mark = slice_has_prefix(text, slice_text("\xef\xbb\xbf")) ? 3 : 0;
-    json_t *json = json_loadb(text.size ? (const char *)text.data + mark : "", text.size - mark,
+    struct slice body = slice_skip_bom(text);
+    json_t *json = json_loadb(body.size ? (const char *)body.data : "", body.size,
                               JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, error);
     bool is_good = json != NULL;
 
@@ -208,6 +208,20 @@ static int edit_write(struct cli *cli, const char *path, const struct cli_reply 
     return code == CLI_DONE ? cli_rewrite(cli, &request, request.if_match, "stored") : code;
 }
 
+/* Returns whether the key is a small file. Only a plain value has a dash in its tag there. */
+static bool edit_is_file(const struct cli *cli)
+{
+    char path[CLI_URL_MAX];
+    struct cli_request request = {.method = "HEAD", .path = path, .is_quiet = true};
+    struct cli_reply reply = {0};
+    bool is_file = cli_key_route(cli, "/v1/files/", path) == CLI_DONE &&
+                   cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200 &&
+                   reply.etag[0] && !strchr(reply.etag, '-');
+
+    cli_reply_close(&reply);
+    return is_file;
+}
+
 int cli_edit(struct cli *cli)
 {
     char path[CLI_URL_MAX], file[CLI_EDIT_PATH] = "";
@@ -223,6 +237,10 @@ int cli_edit(struct cli *cli)
     if (code == CLI_DONE && reply.siblings[0])
         code = cli_fail(CLI_CONFLICT, "gossamer resolve NS/KEY", "%s has %s conflicting values",
                         cli->arguments[0], reply.siblings);
+    if (code == CLI_DONE && reply.status == 200 && edit_is_file(cli))
+        code = cli_fail(CLI_CONFLICT, "use `gossamer file get` and `gossamer file put`",
+                        "%s is a file, and editing would turn it into a plain value",
+                        cli->arguments[0]);
     buffer_init(&text, CLI_BODY_MAX);
     if (code == CLI_DONE && reply.status == 200)
         (void)buffer_append(&text, reply.body.data, reply.body.size);

@@ -18,6 +18,7 @@
 struct convert {
     const struct cli *cli;
     const char *from, *to;
+    bool is_source_strong;
     struct cli_bar bar;
     pthread_mutex_t lock; /* for what follows */
     pthread_cond_t has_slot;
@@ -197,7 +198,9 @@ static int convert_value(struct convert *convert, const json_t *item)
     (void)convert_path(path, "kv", convert->from, item);
     code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status == 409)
-        convert_leave(convert, item, "it holds values of several types");
+        convert_leave(convert, item,
+                      convert->is_source_strong ? "it is a large file; use `gossamer file get`"
+                                                : "it holds values of several types");
     else if (code == CLI_DONE && reply.status >= 400 && reply.status != 404) /* 404: it has gone */
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && reply.status < 300)
@@ -328,6 +331,10 @@ static int convert_key(struct convert *convert, const json_t *item)
                       "the empty key cannot be addressed over HTTP; use `gossamer redis copy`");
         return CLI_DONE;
     }
+    if (convert->is_source_strong && json_object_get(item, "key_b64") &&
+        slice_has_prefix(slice_text(json_string_value(json_object_get(item, "key"))),
+                         slice_text("%00files/")))
+        return CLI_DONE; /* a chunk of a large file, or a setting of the bucket */
     if ((!type || strcmp(type, "value") == 0) &&
         json_integer_value(json_object_get(item, "siblings")) > 1)
         convert_note_siblings(item);
@@ -335,9 +342,9 @@ static int convert_key(struct convert *convert, const json_t *item)
         return convert_value(convert, item);
     if (strcmp(type, "counter") == 0 || strcmp(type, "set") == 0 || strcmp(type, "map") == 0)
         return convert_typed(convert, item, type);
-    snprintf(why, sizeof(why), "it has the type %.40s%s", type,
-             strstr(type, "Redis") ? "; use `gossamer redis copy`" : "");
-    convert_leave(convert, item, why);
+    snprintf(why, sizeof(why), "it has the type %.40s", type);
+    convert_leave(convert, item,
+                  strstr(type, "Redis") ? "it has a Redis type; use `gossamer redis copy`" : why);
     return CLI_DONE;
 }
 
@@ -470,35 +477,54 @@ static uint64_t convert_default_ttl(const json_t *settings)
     return cli_duration_ms(one, &ms) ? count * (uint64_t)ms : 0;
 }
 
-/* Makes the new namespace strong, unless it is. What has no end gets none there. */
+/* Reads the settings of a namespace from `path`, which this writes. NULL: it has none. */
+static int convert_settings(struct convert *convert, const char *ns, char path[CLI_URL_MAX],
+                            json_t **settings)
+{
+    struct cli_reply reply = {0};
+    int code = cli_space_path(ns, path);
+
+    *settings = NULL;
+    if (code == CLI_DONE)
+        code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
+    if (code == CLI_DONE && reply.status == 200)
+        *settings = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
+        code = cli_problem(convert->cli, &reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
+static bool convert_is_strong(const json_t *settings)
+{
+    const char *conflict = json_string_value(json_object_get(settings, "conflict"));
+
+    return conflict && strcmp(conflict, "strong") == 0;
+}
+
+/* Reads the settings of both namespaces. A new target becomes strong, without a default TTL. */
 static int convert_space(struct convert *convert)
 {
     char path[CLI_URL_MAX];
-    struct cli_request request = {.method = "GET", .path = path};
-    struct cli_reply reply;
-    json_t *json = NULL;
-    const char *conflict;
-    int code = cli_space_path(convert->to, path);
+    json_t *source, *json = NULL;
+    int code = convert_settings(convert, convert->from, path, &source);
 
-    if (code != CLI_DONE)
-        return code;
-    code = convert_ask(convert, &request, &reply);
-    if (code == CLI_DONE && reply.status == 200)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
-    conflict = json_string_value(json_object_get(json, "conflict"));
+    convert->is_source_strong = convert_is_strong(source);
+    json_decref(source);
+    if (code == CLI_DONE)
+        code = convert_settings(convert, convert->to, path, &json);
     convert->rows.ttl_ms = convert_default_ttl(json);
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
-        code = cli_problem(convert->cli, &reply);
-    else if (code == CLI_DONE && json && (!conflict || strcmp(conflict, "strong") != 0))
+    if (json && !convert_is_strong(json))
         code = cli_fail(CLI_CONFLICT, "choose a new namespace as the target",
                         "%s already has settings and is not strong", convert->to);
-    cli_reply_close(&reply);
     if (code == CLI_DONE && !json) {
-        request =
-            (struct cli_request){.method = "PUT",
-                                 .path = path,
-                                 .type = "application/json",
-                                 .body = slice_text("{\"conflict\":\"strong\",\"ttl\":\"none\"}")};
+        struct cli_request request = {.method = "PUT",
+                                      .path = path,
+                                      .type = "application/json",
+                                      .body =
+                                          slice_text("{\"conflict\":\"strong\",\"ttl\":\"none\"}")};
+        struct cli_reply reply;
+
         code = convert_ask(convert, &request, &reply);
         if (code == CLI_DONE && reply.status >= 400)
             code = cli_problem(convert->cli, &reply);

@@ -6,6 +6,7 @@
 
 #include "cli_backup.h"
 #include "crdt.h"
+#include "files.h"
 #include "keyname.h"
 #include "rows.h"
 
@@ -29,15 +30,20 @@ static bool converted_select(const struct cli_converted *job, const struct row *
     const struct crdt_value *winner;
     uint8_t key[KEY_SIZE_MAX];
     uint16_t at;
+    bool is_strong;
 
     if (memchr(row->name.data, 0, row->name.size) || keyname_key(row->name, key).size == 0 ||
         crdt_object_decode(row->object, &object) != STATUS_OK)
         return false;
-    if (crdt_order_is_closed(&object))
+    is_strong = crdt_order_is_closed(&object);
+    if (is_strong)
         crdt_order_open(&object, &order);
     if (crdt_object_types(&object) != 1u << CRDT_VALUE || !crdt_object_winner(&object, &at))
         return false;
     winner = &object.values[at];
+    if (is_strong && (file_value_is_manifest(winner->meta) ||
+                      slice_has_prefix(row->name, slice_text(FILE_RESERVED))))
+        return false;
     *value = (struct crdt_value){
         .body = winner->body, .meta = crdt_copy_meta(winner), .expires = winner->expires};
     if (value->expires == 0 && job->ttl_ms > 0)
