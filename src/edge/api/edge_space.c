@@ -147,7 +147,7 @@ static const char *space_set(struct space_settings *own, const char *name, const
         own->set |= own->quota ? SPACE_QUOTA : 0; /* 0: none, as where nothing is said */
         return json_is_integer(value) && json_integer_value(value) >= 0
                    ? NULL
-                   : "a number of bytes, or 0 for none";
+                   : "a whole number of bytes, or 0 for none";
     }
     if (strcmp(name, "eviction") == 0) {
         uint8_t word = space_word(value, space_evictions);
@@ -170,7 +170,7 @@ static const char *space_set_history(struct op_space *space, const char *name, c
         space->history_bytes = (uint64_t)json_integer_value(value);
         return json_is_integer(value) && json_integer_value(value) >= 0
                    ? NULL
-                   : "a number of bytes, or 0 for no limit";
+                   : "a whole number of bytes, or 0 for no limit";
     }
     space->has_history = true;
     space->history_ms = strcmp(text, "forever") == 0 ? HISTORY_FOREVER_MS : 0;
