@@ -129,10 +129,11 @@ static void dialog_on_reply(struct front_client *client, uint32_t tag,
     char pattern[FRONT_TEXT_SIZE] = "", *text;
 
     (void)tag;
-    client->must_close |= client->is_streaming || reply->outcome != FRONT_DONE;
+    client->must_close |= client->is_streaming;
     client->is_streaming = false;
     client->step = 0;
     if (reply->outcome != FRONT_DONE || dialog_was_disturbed(client, reply)) {
+        client->must_close = true;
         dialog->step = NULL;
         return;
     }
