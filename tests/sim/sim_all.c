@@ -233,7 +233,7 @@ static void all_forget(struct sim *sim)
     instant end = sim->now + SETTLE_US;
 
     sim_crash(sim, peer, false);
-    while (!sim->failure[0] && sim->now < end &&
+    while (!sim->failure[0] && sim->now < end && !peer->node && /* a restart may be pending */
            node_member_rank(sim->nodes[0].node, &peer->identity.id) < RANK_DEAD)
         sim_samples(sim, sim->now + INSTANT_S(1));
     forget.request.op = (struct op){.kind = OP_FORGET,
