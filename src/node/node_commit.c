@@ -135,13 +135,10 @@ static void row_check_root(struct node *node, const struct node_write *write,
     struct slice key, row;
     enum status status;
 
-    if (!task || task->kind != TASK_MERGE || !store_name_is_element(task->op.key))
+    if (!task || task->kind != TASK_MERGE || !node_row_collection(task->op.key) ||
+        crdt_object_types(object) == 0)
         return;
     key = store_name_key(task->op.key);
-    if (key.size + 1 == task->op.key.size || crdt_object_types(object) == 0 ||
-        (task->op.key.data[key.size + 1] != CRDT_SET &&
-         task->op.key.data[key.size + 1] != CRDT_MAP))
-        return;
     status =
         node_row_get(node, store_key_obj(task->hash_prefix, task->op.ns, key, buffer), true, &row);
     if (status != STATUS_OK || crdt_object_decode(row, &root) != STATUS_OK ||

@@ -159,6 +159,17 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("GET " TABLE "t", "200*'data':'1'*"),
     ASK("POST /v1/restore|damaged", "400*"),
 
+    MARK(BEGIN), /* a restored member needs a root of its type */
+    ASK("POST " CRDT "?add_member=a", "20*"),
+    ASK("POST /v1/backup?ns=$e&row=$k%00%03a", "200*Gossamer-Rows: 1\r*"),
+    ASK("DELETE " CRDT, "204*"),
+    ASK("PUT /v1/kv/$e/$k|plain", "20*"),
+    ASK("POST /v1/restore|$b", "200*'kept':1*"),
+    ASK("DELETE " CRDT, "204*"),
+    ASK("GET " CRDT, "404*"),
+    ASK("POST /v1/restore|$b", "200*'kept':0*"),
+    ASK("GET /v1/kv/$e?prefix=$k", "200*'key':'$k'*"),
+
     MARK(LOCAL), /* snapshots */
     ASK("POST /v1/crdt/$s/$k?add=3", "20*"),
     ASK("PUT /v1/snapshots/$x", "200*'snapshot':'$1'*"),

@@ -120,6 +120,13 @@ struct slice node_restore_name(struct node *node, const struct row *row);
 
 /* --- node_restore_crdt.c */
 
+/* Called for the rows that precede elements, once they are restored. */
+void node_restore_note_root(struct node *node, struct node_task *task, const struct row *row);
+/* Returns whether a row is a live element whose root may be missing, or of another type. */
+bool node_restore_needs_root(struct node *node, const struct node_task *task,
+                             const struct row *row);
+/* Reads the root of such an element. The task then starts again, or leaves the row alone. */
+void node_restore_check_root(struct node *node, struct node_task *child);
 /* Returns true if a set or map is in the way, and the task starts again once that is deleted. */
 bool node_restore_deletes_collection(struct node *node, struct node_task *child);
 /* Called when a row has been written. Returns true if it is a counter, which is then read again. */

@@ -4,7 +4,8 @@
  *
  *   OP_UPDATE, many   LIST: a child per change, the first one alone: it makes the head
  *                     \-- a field to remove --> SWEEP --> LIST
- *   OP_DELETE         SWEEP --> LAST: the head --> SWEEP, if sequenced: only looks for survivors
+ *   OP_DELETE         SWEEP --> LAST: the root --> SWEEP, which only looks for survivors
+ *                     \-- with a context --> SWEEP for survivors --> LAST, if there are none
  *   OP_COLLECTION     HEAD --> PAGE ...                                   (node_collect.c)
  *   OP_LIST           VALUES ...                                          (node_values.c)
  *   OP_ERASE          ERASE ...                                           (node_erase.c)
@@ -253,6 +254,8 @@ bool node_group_intercepts(struct node *node, struct node_task *task,
     }
     if (!group_found_root(node, &task->op, outcome) || (task->done && !task->op.kv.is_multi_row))
         return false;
+    task->is_mixed = crdt_object_decode_head(outcome->object, &node->object_c) != STATUS_OK ||
+                     __builtin_popcount(crdt_object_types(&node->object_c)) > 1;
     node_group_begin(node, task);
     return true;
 }
@@ -316,7 +319,7 @@ static bool group_step(struct node *node, struct node_group *group)
         group->stage = last.kv.returns_value || (last.kv.is_emptied && !group->parent->done)
                            ? GROUP_SWEEP
                            : GROUP_DONE;
-        group->is_root_sent = true;
+        group->is_root_sent = group->is_checking = true;
         buffer_clear(&group->after, ROW_NAME_SIZE_MAX);
         return true;
     case GROUP_HEAD:

@@ -25,6 +25,7 @@ struct node_group {
     bool is_last_row;    /* the rest of the page is behind the prefix */
     bool is_full;        /* PAGE: of bytes */
     bool is_begun;       /* PAGE: the first rows below the prefix were asked for */
+    bool is_checking;    /* OP_DELETE: the sweep only looks for an element that has survived */
     bool is_root_sent;   /* OP_DELETE: the child that deletes the root has started */
     bool is_root_gone;   /* and that child has succeeded */
     uint32_t open, oks;  /* children out; that ended well */

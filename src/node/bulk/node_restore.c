@@ -4,6 +4,7 @@
  *   request  rows r1 r2 r3 ...    validated as a whole before the first is written
  *      |---- TASK_ROW r1: quorum read, decide (node_replace.c), quorum write
  *      |---- TASK_ROW r2: a strong key: one Paxos round decides (strong/node_strong_restore.c)
+ *      |---- TASK_ROW r3: an element of a set or map, once all other rows are durable
  *      '---- all durable: OK, with the rows that were left alone; else the first failure
  *
  * Misplaced rows (move/node_misplaced.c) use the same task, but are only written. */
@@ -117,8 +118,7 @@ static void restore_settle(struct node *node, struct node_task *task)
     struct node_outcome outcome = {.status = task->restore.status};
     uint32_t rows = task->restore.rows, known = task->restore.known;
 
-    if (task->restore.open > 0 || (task->restore.status == STATUS_OK &&
-                                   task->restore.used < (uint32_t)task->op.restore.rows.size))
+    if (task->restore.open > 0) /* restore_fill has started a row if any is left */
         return;
     if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
@@ -140,14 +140,34 @@ static uint32_t restore_room(const struct node *node)
     return share == 0 ? 1 : share < RESTORE_ROWS_MAX ? share : RESTORE_ROWS_MAX;
 }
 
+/* Moves to the next row of the present pass. False: none is left, or the first pass is unfinished.
+ */
+static bool restore_next_row(struct node *node, struct node_task *task, struct row *row)
+{
+    for (;; task->restore.used += (uint32_t)row_size(row)) {
+        if (task->restore.used == task->op.restore.rows.size) {
+            if (task->restore.is_at_elements || task->restore.open > 0 || task->restore.used == 0)
+                return false;
+            task->restore.is_at_elements = true;
+            task->restore.used = 0;
+        }
+        *row = node_restore_row_at(task, task->restore.used);
+        if ((node_row_collection(row->name) != 0) == task->restore.is_at_elements)
+            return true;
+        if (task->restore.is_at_elements)
+            node_restore_note_root(node, task, row);
+    }
+}
+
 /* Starts rows while there is room for them. */
 static void restore_fill(struct node *node, struct node_task *task)
 {
+    struct row row;
+
     ensure(task->op.kind == OP_RESTORE && !task->restore.is_filling);
     task->restore.is_filling = true;
     while (task->restore.status == STATUS_OK && task->restore.open < restore_room(node) &&
-           task->restore.used < task->op.restore.rows.size) {
-        struct row row = node_restore_row_at(task, task->restore.used);
+           restore_next_row(node, task, &row)) {
         struct op op = {.kind = OP_RESTORE, .consistency = task->op.consistency};
         struct node_task *child;
 
@@ -164,6 +184,7 @@ static void restore_fill(struct node *node, struct node_task *task)
                 task->restore.status = STATUS_OVERLOAD;
             break;
         }
+        child->row.needs_root = node_restore_needs_root(node, task, &row);
         child->request = task->restore.used;
         task->restore.used += (uint32_t)row_size(&row);
         task->restore.open++;
@@ -178,10 +199,7 @@ static void restore_fill(struct node *node, struct node_task *task)
  * agreed on for nothing. A record of a repeated write (node_idempotency.c) has. */
 static bool restore_is_foreign(struct node *node, const struct row *row)
 {
-    size_t path = store_name_key(row->name).size + 1;
-
-    if (row->name.size > path && row->name.data[path] != CRDT_SET &&
-        row->name.data[path] != CRDT_MAP)
+    if (row->name.size > store_name_key(row->name).size + 1 && node_row_collection(row->name) == 0)
         return false;
     return crdt_object_decode(row->object, &node->object_b) == STATUS_OK &&
            !crdt_order_is_closed(&node->object_b) &&
@@ -428,6 +446,10 @@ void node_restore_row(struct node *node, struct node_task *child)
     ensure(child->kind == TASK_ROW && child->object);
     node_task_go(child, STEP_WRITE);
     heap_set(&node->timers, &child->timer.in_timers, child->deadline);
+    if (child->row.needs_root) {
+        node_restore_check_root(node, child);
+        return;
+    }
     if (!is_decided && restore_is_ordered(node, child) && !restore_keeps_version(node, child)) {
         restore_propose(node, child);
         return;

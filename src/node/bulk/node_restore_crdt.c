@@ -1,11 +1,96 @@
-/* node_restore_crdt.c: the cases in which replacing a row of an eventual key takes more than one
- * write. In each, node->object_a is the present row and node->object_b the archived one. */
+/* node_restore_crdt.c: the cases in which restoring a row of an eventual key takes more than one
+ * read and one write. node->object_a is the present row and node->object_b the archived one. */
+#include "hash.h"
 #include "rows.h"
 #include "node_bulk_impl.h"
 
 #define PAUSE_MAX_US INSTANT_MS(50)
 
-/* --- sets and maps. Their elements would outlive a root that is replaced by another type. */
+/* --- elements of sets and maps. An element needs a root of its type. The archive may lack that, if
+ * it was taken during a delete, and the restore may have kept a newer value of another type. */
+
+static uint64_t root_hash(struct slice ns, struct slice name, unsigned types)
+{
+    struct slice key = store_name_key(name);
+
+    return hash_xxh64(hash_xxh64(types, ns.data, ns.size), key.data, key.size);
+}
+
+static unsigned row_types(struct node *node, struct slice object)
+{
+    if (crdt_object_decode(object, &node->object_c) != STATUS_OK)
+        return 0;
+    (void)crdt_object_expire(&node->object_c, node_wall_ms(node));
+    return crdt_object_types(&node->object_c);
+}
+
+void node_restore_note_root(struct node *node, struct node_task *task, const struct row *row)
+{
+    if (task->restore.kept == 0 && !store_name_is_element(row->name))
+        task->restore.rooted = root_hash(row->ns, row->name, row_types(node, row->object));
+}
+
+bool node_restore_needs_root(struct node *node, const struct node_task *task, const struct row *row)
+{
+    return task->restore.is_at_elements && row_types(node, row->object) != 0 &&
+           task->restore.rooted !=
+               root_hash(row->ns, row->name, 1u << node_row_collection(row->name));
+}
+
+static node_task_done root_answered;
+
+static void root_send(struct node *node, struct node_task *child, enum op_kind kind)
+{
+    struct op op = {.kind = kind,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .ns = child->op.ns,
+                    .key = store_name_key(child->op.key),
+                    .writer = child->op.writer};
+    struct node_task *task;
+
+    if (kind == OP_UPDATE)
+        op.kv.update = node_row_collection(child->op.key);
+    task = node_own_task(node, &op, child->deadline);
+    if (!task) {
+        node_task_pause(node, child);
+        return;
+    }
+    node_task_child(task, root_answered, child->id, 0);
+    node_task_begin(node, task);
+}
+
+static void root_answered(struct node *node, struct node_task *request,
+                          const struct node_outcome *outcome)
+{
+    struct node_task *child = node_task_find(node, request->parent);
+    struct node_task *task = child ? node_task_find(node, child->origin) : NULL;
+    unsigned wanted = child ? 1u << node_row_collection(child->op.key) : 0;
+    unsigned types = request->op.kind == OP_UPDATE ? wanted : row_types(node, outcome->object);
+
+    node_task_end(node, request);
+    if (!child)
+        return;
+    if (outcome->status != STATUS_OK || !task) {
+        node_restore_ended(node, child, outcome->status);
+    } else if (types == 0) {
+        root_send(node, child, OP_UPDATE);
+    } else if (types & wanted || child->op.restore.replace_id) {
+        task->restore.rooted = root_hash(child->op.ns, child->op.key, wanted);
+        child->row.needs_root = false;
+        node_restore_row(node, child);
+    } else {
+        child->row.is_known = child->row.is_kept = true;
+        node_restore_ended(node, child, STATUS_OK);
+    }
+}
+
+void node_restore_check_root(struct node *node, struct node_task *child)
+{
+    root_send(node, child, OP_GET);
+}
+
+/* --- roots of sets and maps. Their elements would outlive a root that is replaced by another type.
+ */
 
 static void collection_deleted(struct node *node, struct node_task *deletion,
                                const struct node_outcome *outcome)

@@ -76,7 +76,7 @@ static void sweep_keep(struct node *node, struct node_group *group, const struct
     if (crdt_object_decode(item->object, object) != STATUS_OK)
         return;
     (void)crdt_object_expire(object, node_wall_ms(node));
-    if (crdt_object_types(object) == 0 && (!item->is_apart || group->is_root_sent))
+    if (crdt_object_types(object) == 0 && (!item->is_apart || group->is_checking))
         return;
     if (!buffer_append(&group->names, size, 2) ||
         !buffer_append(&group->names, item->key.data, item->key.size))
@@ -169,19 +169,28 @@ static bool sweep_begin(struct node *node, struct node_group *group, struct slic
     group->name_at = 0;
     buffer_clear(&group->names, 0);
     return node_group_after(group, prefix) &&
-           (!sweep_is_once(group) || group->is_root_sent || sweep_read_record(node, group));
+           (!sweep_is_once(group) || group->is_checking || sweep_read_record(node, group));
 }
 
-/* The scan after the delete of the root has found an element that was added meanwhile. It stays. */
-static bool sweep_restore_root(struct node *node, struct node_group *group, struct slice element)
+/* An element has survived the delete, so its root must stay, or be written again. */
+static bool sweep_keep_root(struct node *node, struct node_group *group, struct slice element)
 {
     struct op op = node_group_op(group, OP_UPDATE);
 
     op.kv.update = node_group_path(group, element).data[0];
     group->stage = GROUP_DONE;
-    if (!node_group_child(node, group, &op))
+    if (group->is_root_sent && !node_group_child(node, group, &op))
         group->stage = GROUP_SWEEP;
     return false;
+}
+
+/* Returns whether to look for survivors before the root is deleted. A context spares the elements
+ * that it does not cover, and a backup or a listing must never find those without their root. */
+static bool sweep_expects_survivors(const struct node_group *group)
+{
+    const struct node_task *parent = group->parent;
+
+    return parent->op.kind == OP_DELETE && parent->op.kv.context.size > 0 && !parent->is_mixed;
 }
 
 /* One step of a sweep; false: wait. */
@@ -196,8 +205,8 @@ bool node_sweep_step(struct node *node, struct node_group *group)
     if (reader_left(&in) > 0) {
         struct slice name = read_slice(&in, read_u16(&in));
 
-        if (group->is_root_sent)
-            return sweep_restore_root(node, group, name);
+        if (group->is_checking)
+            return sweep_keep_root(node, group, name);
         if (group->open >= GROUP_CHILDREN_MAX ||
             !sweep_row(node, group, name, CRDT_TOMBSTONE, SLICE_NONE))
             return false;
@@ -211,6 +220,10 @@ bool node_sweep_step(struct node *node, struct node_group *group)
 
         if (!node_group_child(node, group, &last))
             return false;
+    }
+    if (group->is_last && !group->is_checking && sweep_expects_survivors(group)) {
+        group->is_checking = true;
+        return sweep_begin(node, group, SLICE_NONE);
     }
     if (group->is_last) {
         group->stage = group->is_root_sent                   ? GROUP_DONE

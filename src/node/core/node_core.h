@@ -218,6 +218,8 @@ struct hash16 node_idempotency_row_hash(struct node *node, struct slice request,
 bool node_op_is_purge(const struct op *op);
 /* Tells whether an operation writes: it has an outcome, and may have an idempotency key. */
 bool node_op_is_write(const struct op *op);
+/* Returns CRDT_SET or CRDT_MAP if a row is an element of such a collection, and otherwise 0. */
+uint8_t node_row_collection(struct slice name);
 /* Returns whether a write has no id for a Paxos round. */
 bool node_op_is_eventual_write(const struct op *op);
 /* Tells whether it is steps that change a string (edit.h) or a request to a table (table.h): only

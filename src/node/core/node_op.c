@@ -183,3 +183,11 @@ uint64_t node_expiry(const struct node *node, const struct op *op)
         return CRDT_EXPIRES_MAX;
     return now + op->kv.ttl_ms;
 }
+
+uint8_t node_row_collection(struct slice name)
+{
+    size_t path = store_name_key(name).size + 1;
+    uint8_t type = name.size > path ? name.data[path] : 0;
+
+    return type == CRDT_SET || type == CRDT_MAP ? type : 0;
+}

@@ -261,6 +261,7 @@ struct node_task {
             uint8_t waits;        /* for owners that were behind, or for somebody else's claim */
             uint8_t span;         /* TASK_SPAN: first bits that the keys share */
             uint8_t leads;        /* index + 1 of the group that it leads; 0: none */
+            bool is_mixed;        /* a delete has found other types beside a set or map */
             uint64_t txn;         /* the transaction that a client waits for; 0: none */
             node_task_done *done; /* of a child task; NULL: the outcome goes to a client or peer */
             uint64_t parent;      /* for `done`: the number of what the child works for, */
@@ -277,6 +278,8 @@ struct node_task {
                     uint32_t kept;       /* of those: differ from the archive */
                     enum status status;  /* why the first row that failed did; OK: none */
                     bool is_filling;     /* rows are being started */
+                    bool is_at_elements; /* the second pass over the body has begun */
+                    uint64_t rooted;     /* the hash of a collection whose root is in place */
                 } restore;               /* OP_RESTORE */
                 struct {
                     uint32_t used;    /* bytes of `object` in use */
@@ -318,6 +321,7 @@ struct node_task {
             bool is_read;          /* TASK_ROW: `object` supersedes what the owners hold */
             bool is_known;         /* TASK_ROW: the restore leaves the row alone */
             bool is_kept;          /* TASK_ROW: it does so although the archived row differs */
+            bool needs_root;       /* TASK_ROW: an element whose root must be checked first */
             bool is_moving;        /* TASK_ROW: its namespace was changing partitions */
             bool is_unfenced;      /* TASK_ROW: the archived fencing token was refused */
             uint64_t carried_from; /* prefix of the row key it had */

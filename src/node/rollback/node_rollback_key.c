@@ -212,6 +212,9 @@ static bool key_root_written(struct flow *flow, const struct result *result)
 
 static bool key_write_root(struct rollback_key *key)
 {
+    key_note_change(key);
+    if (key->request->rollback.is_dry_run)
+        return rollback_key_finish(key, STATUS_OK);
     key->rows.size = 0;
     if (!key_add_past(key, key->name, rollback_slice(&key->past_bytes), key->past.is_live))
         return rollback_key_finish(key, STATUS_MEMORY);
@@ -247,14 +250,18 @@ static enum status key_compare_elements(struct rollback_key *key, const struct r
         return STATUS_CORRUPT;
     for (uint32_t i = 0; i < page->item_count; i++) {
         const struct result_item *item = &page->items[i];
-        struct slice past = key->past.is_collection ? item->object : SLICE_NONE;
+        struct slice past =
+            key->past.is_collection || !key->past.is_live ? item->object : SLICE_NONE;
         struct rollback_row row;
 
-        if (chunk_name_of_row(item->key) || rollback_rows_equal(node, past, item->head))
+        if (!node_row_collection(item->key))
             continue;
         if (!rollback_row_read(node, past, &row))
             return STATUS_CORRUPT;
-        if (key_add_past(key, item->key, past, row.is_live))
+        if (row.is_live) /* it may have been added while its root was being deleted */
+            key->past.is_collection = key->past.is_live = true;
+        if (rollback_rows_equal(node, past, item->head) ||
+            key_add_past(key, item->key, past, row.is_live))
             continue;
         if (key->rows.size == 0)
             return STATUS_MEMORY;
@@ -318,9 +325,6 @@ static bool key_compare(struct rollback_key *key, struct slice present_bytes)
     }
     if (key_is_strong(key))
         return key_replace_strong(key);
-    key_note_change(key);
-    if (key->request->rollback.is_dry_run)
-        return rollback_key_finish(key, STATUS_OK);
     return key->present.is_collection && !key->past.is_collection ? key_scan_elements(key)
                                                                   : key_write_root(key);
 }

@@ -162,6 +162,30 @@ TEST(test_a_context_limits_a_removal)
     net_delete(net);
 }
 
+TEST(test_a_delete_keeps_the_root_of_a_member_that_its_context_spares)
+{
+    struct net *net = net_formed(3, 3);
+    struct op drop = net_op(OP_DELETE, "s", NULL), root = net_op(OP_GET, "s", NULL);
+    char token[CONTEXT_SIZE_MAX];
+    uint64_t etag;
+
+    fill(net, 0, 3);
+    for (unsigned left = 2; left-- > 0;) {
+        assert_int_equal(page(net, 1, "s", 0, SLICE_NONE)->status, STATUS_OK);
+        memcpy(token, net->reply.context, net->reply.context_size);
+        drop.kv.context = slice_of(token, net->reply.context_size);
+        net_run(net, 5);
+        if (left > 0)
+            assert_int_equal(one(net, 2, "late", TYPE_VALUE)->status, STATUS_OK);
+        etag = net_do(net, 0, &root)->etag;
+        assert_int_equal(net_do(net, 0, &drop)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 0, &root)->status, left ? STATUS_OK : STATUS_MISSING);
+        assert_true(left == 0 || (etag != 0 && net->reply.etag == etag));
+        assert_int_equal(page(net, 1, "s", 0, SLICE_NONE)->elements, left);
+    }
+    net_delete(net);
+}
+
 /* Members added and removed on two sides: an add the other side did not see survives. */
 TEST(test_a_concurrent_add_wins)
 {
