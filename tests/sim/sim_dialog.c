@@ -113,6 +113,8 @@ static bool dialog_was_disturbed(const struct front_client *client, const struct
         return true; /* leases and idempotency keys have expired */
     if (json_object_get(reply->value, "repeated"))
         return !strstr(dialog->step->reply, "repeated"); /* a retry between peers has no results */
+    if (reply->status == 202 && strstr(reply->body, "\"kind\":\"delete\""))
+        return !strstr(dialog->step->reply, "202"); /* a slow delete continues as a job */
     if (reply->status == 409 && strstr(reply->body, "the snapshot of this backup has ended"))
         return true; /* another client has deleted a bucket */
     /* In the profile `all`, the collectors of another part may end an upload early. */
