@@ -137,14 +137,16 @@ HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
 CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
 test_programs = $(patsubst tests/%.c,$(BUILD)/$(FLAVOR)/test/%,$(wildcard $(1)))
-# The models of strong keys run none of the product's code, and sanitizers make them several times slower.
-LAWS := $(patsubst %/asan/test/laws/strong_register_test,%/release/test/laws/strong_register_test, \
-	$(patsubst %/asan/test/laws/snapshot_test,%/release/test/laws/snapshot_test, \
-	$(call test_programs,tests/laws/*_test.c)))
+# The models of strong keys run none of the product's code, so they need no sanitizers, and BRIEF skips them.
+MODELS := strong_register snapshot
+LAWS := $(filter-out $(MODELS:%=$(BUILD)/$(FLAVOR)/test/laws/%_test),$(call test_programs,tests/laws/*_test.c)) \
+	$(if $(BRIEF),,$(MODELS:%=$(BUILD)/release/test/laws/%_test))
 SIM_SOURCES := $(wildcard tests/sim/*.c)
-# What is shipped is compiled a folder at a time, for half of a compilation is reading headers.
+# Compiling a folder at a time saves reading the headers for each file. It makes small rebuilds slower.
 folders = $(patsubst %/,%,$(sort $(dir $(1))))
-product_objects = $(if $(filter lto,$(1)),$(patsubst %,$(BUILD)/lto/obj/%/folder.o,$(call folders,$(2))),$(call objects,$(1),$(2)))
+# src/host has files that only the release build may link.
+by_folder = $(or $(filter lto,$(1)),$(and $(BRIEF),$(filter asan,$(1)),$(filter-out src/host/%,$(2))))
+product_objects = $(if $(call by_folder,$(1),$(2)),$(patsubst %,$(BUILD)/$(1)/obj/%/folder.o,$(call folders,$(2))),$(call objects,$(1),$(2)))
 RUN := tests/run -l $(BUILD)/log
 SELF := $(MAKE) --no-print-directory
 # Compilers and the simulator spend less time in page faults if malloc uses transparent huge pages.
@@ -233,6 +235,8 @@ $(BUILD)/$(1)/test/unit/cli/%: $(BUILD)/$(1)/obj/tests/unit/cli/%.o $(BUILD)/$(1
 	$$(call link_$(1),$(LIBS_test) $(LIBS_cli))
 endef
 $(foreach f,asan release lto,$(eval $(call flavor_rules,$(f))))
+# The stubs of these tests take precedence over the functions in a folder's object.
+$(BUILD)/asan/test/unit/host/alone/%: private LINK_asan += -Wl,--allow-multiple-definition
 
 # A file that includes the sources of a folder, and forgets the macros of each.
 define folder_rule
@@ -240,10 +244,12 @@ $(BUILD)/lto/obj/$(1)/folder.c: FORCE
 	@mkdir -p $$(@D)
 	@text=$$$$(sed -nE '1F; s/^# *define (\w+).*/#undef \1/p' -s $(wildcard $(1)/*.c) | sed 's/^src.*/#include "&"/'); \
 		echo "$$$$text" | cmp -s - $$@ || echo "$$$$text" >$$@
-$(BUILD)/lto/obj/$(1)/folder.o: $(BUILD)/lto/obj/$(1)/folder.c $(BUILD)/lto/flags.list
-	@echo "  CC    lto $(1)"
-	@$$(CC_lto) $$(COMMON) $$(WARNINGS) $$(FLAGS_lto) -iquote . -ffile-prefix-map=./= \
-		$$(call extra_flags,$(1)/) -c $$< -o $$@ $$(SAVE_WARNINGS)
+$(foreach f,lto asan,$(BUILD)/$(f)/obj/$(1)/folder.o): $(BUILD)/%/obj/$(1)/folder.o: \
+		$(BUILD)/lto/obj/$(1)/folder.c $(BUILD)/%/flags.list
+	@mkdir -p $$(@D)
+	@echo "  CC    $$* $(1)"
+	@$$(CC_$$*) $$(COMMON) $$(WARNINGS) $$(FLAGS_$$*) -iquote . -ffile-prefix-map=./= $$(call extra_flags,$(1)/) \
+		$$(if $$(filter $$(UNOPTIMISED_$$*),$(1)/),$$(UNIT_$$*)) -c $$< -o $$@ $$(SAVE_WARNINGS)
 $(BUILD)/lto/obj/$(1)/folder.ok: $(BUILD)/lto/obj/$(1)/folder.c $(wildcard $(1)/*.c)
 	@$$(CC_lto) $$(filter-out -M%,$$(COMMON)) -iquote . $$(call extra_flags,$(1)/) -fsyntax-only $$< && touch $$@
 endef
