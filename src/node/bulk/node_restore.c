@@ -567,7 +567,8 @@ static void restore_decide(struct node *node, struct node_task *child,
     if (status != STATUS_OK)
         node_restore_ended(node, child, status);
     else if (plan.step == RESTORE_WRITE ||
-             (plan.step == RESTORE_SAME && is_live && done->item_count > 0 && done->apart[0] & 1))
+             (plan.step == RESTORE_SAME && (is_live || plan.replace) && done->item_count > 0 &&
+              done->apart[0] & 1))
         restore_decided(node, child, present);
     else
         restore_leave(node, child, is_live && plan.step == RESTORE_KEEP);

@@ -20,6 +20,7 @@ struct page_row {
     uint32_t siblings;         /* of a listed key, whose contents are its metadata */
     struct result_value value;
     bool is_locked; /* by a transaction, so the contents may not be the present row */
+    bool is_apart;  /* the row has changed since that time, and its replicas differ */
 };
 
 static void page_run(struct node *node, struct node_task *task);
@@ -31,7 +32,8 @@ static struct page_row page_next(const struct past *past, size_t *at, struct res
     struct page_row row;
 
     memcpy(&row, read_slice(&in, sizeof(row)).data, sizeof(row));
-    *item = (struct result_item){.siblings = row.siblings, .value = row.value};
+    *item = (struct result_item){
+        .siblings = row.siblings, .value = row.value, .is_apart = row.is_apart};
     item->ns = read_slice(&in, row.ns_size);
     item->key = read_slice(&in, row.name_size);
     item->object = item->value.meta = read_slice(&in, row.size);
@@ -101,6 +103,7 @@ static void page_keep_scanned(struct node *node, struct node_task *task,
             row.state = ROW_CHUNK;
     } else if (crdt_object_time(head) > task->op.at) {
         row.state = ROW_WANTED;
+        row.is_apart = item->is_apart;
     } else if (crdt_order_is_locked(head) && node_version_of(node, contents, &version)) {
         contents = version.object; /* the transaction commits later */
         row.is_locked = true;

@@ -45,6 +45,7 @@ struct rollback_key {
     struct rollback_wait wait;
     uint64_t at;
     bool has_written; /* some attempt may have changed the key */
+    bool is_same;     /* the past and the present row are equal, apart from any elements */
     unsigned conflicts;
     struct buffer past_bytes, present_bytes;
     struct rollback_row past, present; /* they point into those bytes */

@@ -201,6 +201,13 @@ static bool key_add_past(struct rollback_key *key, struct slice name, struct sli
                : rollback_key_add_value(key, name, &(struct crdt_value){.kind = CRDT_TOMBSTONE});
 }
 
+/* Returns whether to write a row although it already has its past state. An interrupted attempt may
+ * have left that state at a minority of the replicas. */
+static bool key_rewrites(const struct rollback_key *key, const struct result_item *item)
+{
+    return item->is_apart && !key->request->rollback.is_dry_run;
+}
+
 static bool key_root_written(struct flow *flow, const struct result *result)
 {
     struct rollback_key *key = (struct rollback_key *)flow;
@@ -212,7 +219,8 @@ static bool key_root_written(struct flow *flow, const struct result *result)
 
 static bool key_write_root(struct rollback_key *key)
 {
-    key_note_change(key);
+    if (!key->is_same)
+        key_note_change(key);
     if (key->request->rollback.is_dry_run)
         return rollback_key_finish(key, STATUS_OK);
     key->rows.size = 0;
@@ -242,6 +250,7 @@ static enum status key_compare_elements(struct rollback_key *key, const struct r
 {
     struct node *node = key->flow.context;
     struct slice ns, last = SLICE_NONE;
+    bool is_same = true;
     uint64_t prefix;
 
     key->rows.size = 0;
@@ -260,8 +269,11 @@ static enum status key_compare_elements(struct rollback_key *key, const struct r
             return STATUS_CORRUPT;
         if (row.is_live) /* it may have been added while its root was being deleted */
             key->past.is_collection = key->past.is_live = true;
-        if (rollback_rows_equal(node, past, item->head) ||
-            key_add_past(key, item->key, past, row.is_live))
+        if (!rollback_rows_equal(node, past, item->head))
+            is_same = false;
+        else if (!key_rewrites(key, item))
+            continue;
+        if (key_add_past(key, item->key, past, row.is_live))
             continue;
         if (key->rows.size == 0)
             return STATUS_MEMORY;
@@ -269,6 +281,8 @@ static enum status key_compare_elements(struct rollback_key *key, const struct r
         last = item[-1].key;
         break;
     }
+    if (!is_same)
+        key_note_change(key);
     return key_keep(&key->after, last) ? STATUS_OK : STATUS_MEMORY;
 }
 
@@ -283,7 +297,6 @@ static bool key_elements_read(struct flow *flow, const struct result *result)
         return rollback_key_finish(key, status);
     if (key->rows.size == 0)
         return key_after_elements(key);
-    key_note_change(key);
     return key->request->rollback.is_dry_run ? rollback_key_finish(key, STATUS_OK)
                                              : key_restore(key, key_elements_written);
 }
@@ -299,11 +312,10 @@ static bool key_scan_elements(struct rollback_key *key)
 
 /* --- reading and comparing */
 
-static bool key_compare(struct rollback_key *key, struct slice present_bytes)
+static bool key_compare(struct rollback_key *key, struct slice present_bytes, bool rewrites)
 {
     struct node *node = key->flow.context;
     struct slice past = rollback_slice(&key->past_bytes);
-    bool is_same;
 
     if (!key_keep(&key->present_bytes, present_bytes))
         return rollback_key_finish(key, STATUS_MEMORY);
@@ -312,9 +324,9 @@ static bool key_compare(struct rollback_key *key, struct slice present_bytes)
         return rollback_key_finish(key, STATUS_CORRUPT);
     if (key->present.is_in_transaction) /* its value may be about to change */
         return rollback_key_finish(key, STATUS_CONFLICT);
-    is_same = (!key->past.is_live && !key->present.is_live) ||
-              rollback_rows_equal(node, past, present_bytes);
-    if (is_same)
+    key->is_same = (!key->past.is_live && !key->present.is_live) ||
+                   rollback_rows_equal(node, past, present_bytes);
+    if (key->is_same && !rewrites)
         return key->past.is_collection ? key_scan_elements(key)
                                        : rollback_key_finish(key, STATUS_OK);
     /* Routes are not rolled back, so they may still name any deployment of a site. */
@@ -335,7 +347,8 @@ static bool key_present_read(struct flow *flow, const struct result *result)
 
     if (result->status != STATUS_OK)
         return rollback_key_finish(key, result->status);
-    return key_compare(key, result->scan.item_count ? result->scan.items[0].object : SLICE_NONE);
+    return key_compare(key, result->scan.item_count ? result->scan.items[0].object : SLICE_NONE,
+                       false);
 }
 
 static bool key_present_settled(struct flow *flow, const struct result *result)
@@ -371,7 +384,7 @@ static bool key_past_read(struct flow *flow, const struct result *result)
     if (item->head.size == 0 ||
         (rollback_row_read(flow->context, item->head, &head) && head.is_in_transaction))
         return key_read_present(key);
-    return key_compare(key, item->head);
+    return key_compare(key, item->head, key_rewrites(key, item));
 }
 
 static bool key_read_past(struct rollback_key *key)

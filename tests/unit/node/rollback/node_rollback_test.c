@@ -1,4 +1,5 @@
 /* node_rollback_test.c: previews, prefixes and refusals of a rollback. */
+#include "hint_net.h"
 #include "history/history_net.h"
 
 static enum status roll_back(struct net *net, const char *ns, uint64_t at, bool is_dry_run)
@@ -36,6 +37,46 @@ TEST(test_only_a_real_run_changes_keys_and_only_under_its_prefix)
         assert_int_equal(history_do(net, OP_GET, ns, "a/created", 0)->status, STATUS_MISSING);
         assert_string_equal(history_do(net, OP_GET, ns, "b/changed", 0)->bodies[0], "new");
     }
+    net_delete(net);
+}
+
+/* Sends a request for the eventual key `name` that only one peer has to carry out. */
+static const struct net_reply *at_one(struct net *net, unsigned peer, enum op_kind kind,
+                                      struct slice name)
+{
+    struct op op = {
+        .kind = kind, .consistency = CONSISTENCY_ONE, .ns = slice_text("eventual"), .key = name};
+
+    op.kv.update = kind == OP_UPDATE ? UPDATE_ADD : 0;
+    return net_do(net, peer, &op);
+}
+
+/* As after an interrupted attempt, only the last peer has undone a write, an add and a delete. */
+TEST(test_U10_a_past_state_that_only_a_minority_has_is_written_again)
+{
+    const struct slice created = slice_text("a/new"), deleted = slice_text("a/old");
+    const struct slice member = slice_of("a/s\0\3m", 6);
+    struct net *net = history_net();
+    uint64_t then;
+
+    hint_no_rounds_at_all(net);
+    assert_int_equal(at_one(net, 0, OP_PUT, deleted)->status, STATUS_OK);
+    assert_int_equal(at_one(net, 0, OP_UPDATE, slice_of("a/s\0\3n", 6))->status, STATUS_OK);
+    then = history_moment(net);
+    assert_int_equal(at_one(net, 0, OP_PUT, created)->status, STATUS_OK);
+    assert_int_equal(at_one(net, 0, OP_UPDATE, member)->status, STATUS_OK);
+    assert_int_equal(at_one(net, 0, OP_DELETE, deleted)->status, STATUS_OK);
+    net_run(net, 100);
+    net->cut[2][0] = net->cut[2][1] = true;
+    assert_int_equal(at_one(net, 2, OP_DELETE, created)->status, STATUS_OK);
+    assert_int_equal(at_one(net, 2, OP_DELETE, member)->status, STATUS_OK);
+    assert_int_equal(at_one(net, 2, OP_PUT, deleted)->status, STATUS_OK);
+    net->cut[2][0] = net->cut[2][1] = false;
+    assert_int_equal(roll_back(net, "eventual", then, false), STATUS_OK);
+    net_kill(net, 2);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "a/new", 0)->status, STATUS_MISSING);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "a/old", 0)->status, STATUS_OK);
+    assert_int_equal(at_one(net, 1, OP_GET, member)->status, STATUS_MISSING);
     net_delete(net);
 }
 
