@@ -14,7 +14,9 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#define ITEMS 200u              /* of a page, unless they are too large for one answer */
+#define ITEMS 200u               /* of a page, unless they are too large for one answer */
+#define PAGE_SIZE_MAX (4u << 20) /* bytes of the largest page of a set, hash or sorted set */
+#define ITEM_OVERHEAD 32u
 #define COMMAND_SIZE (1u << 20) /* bytes from which a command takes no more items */
 #define COMMAND_ITEMS 1000u     /* the same in items: small collections come as one page */
 #define PIECE_SIZE (1u << 20)   /* bytes of a string that are sent at once */
@@ -61,6 +63,7 @@ struct copy_key {
     enum copy_stage stage, next; /* next: when all of this round is well */
     bool is_begun;               /* `to` is ours: something has been sent there */
     bool is_in_place;            /* RENAME was refused */
+    bool is_limited;             /* a page was too large, so pages grow no more */
     double expires_s;            /* by cli_now_s; 0: the key has no TTL, or it has been sent */
     double began_s;              /* when its first page was sent */
     char from[COPY_ID_SIZE];     /* where the next page begins; empty: at the first */
@@ -177,6 +180,28 @@ static void key_write_items(const struct copy *copy, struct copy_key *key, const
     }
 }
 
+static int item_compare(const void *left, const void *right)
+{
+    const redisReply *a = *(redisReply *const *)left, *b = *(redisReply *const *)right;
+
+    return slice_compare(slice_of(a->str, a->len), slice_of(b->str, b->len));
+}
+
+/* A peer stores a large collection in sorted chunks, and a scan returns items in random order. So
+ * pages grow and are sorted, or each command would rewrite a chunk for each of its items. */
+static void key_sort_page(struct copy_key *key, const redisReply *items)
+{
+    size_t width = key->kind->width, size = 0;
+
+    if (key->items > ITEMS && items->elements > 0)
+        qsort(items->element, items->elements / width, width * sizeof(*items->element),
+              item_compare);
+    for (size_t i = 0; i < items->elements; i++)
+        size += ITEM_OVERHEAD + items->element[i]->len;
+    if (!key->is_limited && items->elements / width >= key->items / 2 && size < PAGE_SIZE_MAX / 2)
+        key->items *= 2;
+}
+
 static void key_write_entries(const struct copy *copy, struct copy_key *key,
                               const redisReply *entries)
 {
@@ -245,6 +270,7 @@ static bool key_write_page(const struct copy *copy, struct copy_key *key, const 
         return page->elements == key->items;
     case WAY_SCAN:
         snprintf(key->from, sizeof key->from, "%s", page->element[0]->str);
+        key_sort_page(key, page->element[1]);
         key_write_items(copy, key, page->element[1]);
         return strcmp(key->from, "0") != 0;
     case WAY_ENTRY:
@@ -310,6 +336,7 @@ static void key_take_page(const struct copy *copy, struct copy_key *key)
     if (!page && key->items > 1 && strncmp(key->why, "ERR", 3) == 0) {
         key->items /= 3; /* too much for one answer, perhaps */
         key->items += key->items == 0;
+        key->is_limited = true;
         key->why[0] = 0;
     } else if (page && ttl && (page->type == REDIS_REPLY_NIL || ttl->integer == TTL_GONE)) {
         key->next = key->is_begun ? STAGE_CLEAR : STAGE_OVER;
