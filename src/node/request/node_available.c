@@ -132,11 +132,26 @@ void node_available_linked(struct node *node, const struct node_link *link)
         available_report(node, link->peer);
 }
 
+/* A peer that leaves as soon as it has recovered does not withdraw its report. If it joined again,
+ * a `forget` of another peer would count it as a lost replica. */
+static void available_drop_departed(struct node *node)
+{
+    for (unsigned i = 0; node->place && i < LACKING_MAX; i++) {
+        struct node_lacking *slot = &node->availability->lacking[i];
+        const struct place_record *record =
+            slot->until > node->now ? place_find(node->place, slot->peer) : NULL;
+
+        if (record && record->state == PLACE_OUT)
+            slot->until = 0;
+    }
+}
+
 void node_available_tick(struct node *node)
 {
     struct node_availability *state = node->availability;
     uint64_t digest;
 
+    available_drop_departed(node);
     available_find_lagging(node, state);
     available_note_loss(node);
     digest = available_own_digest(node) + node_available_misses(node, node->self);

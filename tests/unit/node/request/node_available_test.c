@@ -88,6 +88,27 @@ TEST(test_a_recovering_replica_does_not_count)
     net_delete(net);
 }
 
+TEST(test_the_report_of_a_peer_that_has_left_does_not_count)
+{
+    struct net *net = net_formed(4, 3);
+    struct node *node = net->peers[0].node;
+    uint64_t id8 = net->peers[3].node->self;
+    uint8_t all[PARTITION_MAP_SIZE];
+
+    (void)net_ask(net, 3, &(struct op){.kind = OP_LEAVE});
+    for (unsigned ms = 0; net_place(net, 0, 3) != PLACE_OUT; ms++) {
+        assert_true(ms < 60000);
+        net_run(net, 1);
+    }
+    memset(all, 0xFF, sizeof(all));
+    node->fx = &net->fx;
+    node_available_reported(node, id8, &(struct message_mesh){.facts = {all, sizeof(all)}});
+    assert_true(node_available_lacks(node, id8, 0));
+    net_run(net, 1500);
+    assert_false(node_available_lacks(node, id8, 0));
+    net_delete(net);
+}
+
 TEST(test_a_strong_namespace_at_all_needs_every_replica)
 {
     struct net *net = strong_net(3);
