@@ -248,14 +248,17 @@ static bool group_found_root(struct node *node, const struct op *op,
 bool node_group_intercepts(struct node *node, struct node_task *task,
                            const struct node_outcome *outcome)
 {
+    unsigned types = 0;
+
     if (task->leads) { /* it ran out of time, or never began */
         node_group_end(node, task);
         return false;
     }
     if (!group_found_root(node, &task->op, outcome) || (task->done && !task->op.kv.is_multi_row))
         return false;
-    task->is_mixed = crdt_object_decode_head(outcome->object, &node->object_c) != STATUS_OK ||
-                     __builtin_popcount(crdt_object_types(&node->object_c)) > 1;
+    if (crdt_object_decode_head(outcome->object, &node->object_c) == STATUS_OK)
+        types = crdt_object_types(&node->object_c);
+    task->is_mixed = types != 1u << CRDT_SET && types != 1u << CRDT_MAP;
     node_group_begin(node, task);
     return true;
 }
