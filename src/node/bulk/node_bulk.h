@@ -112,7 +112,7 @@ void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame
 /* Continues such a query with rows from the disk. */
 void node_list_loaded(struct node *node, struct node_read *read, const struct event *event);
 
-/* --- node_restore.c */
+/* --- node_restore.c, node_restore_row.c */
 
 /* Continues the task of one row after its quorum read or write. */
 void node_restore_done(struct node *node, struct node_task *child,

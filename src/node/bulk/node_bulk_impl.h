@@ -61,7 +61,7 @@ struct node_page {
 void node_page_answer(struct node *node, uint64_t peer, uint64_t request,
                       const struct node_page *page);
 
-/* node_restore.c */
+/* node_restore_row.c */
 /* The round about a row is over, and so is the task that asked for it. */
 void node_restore_changed(struct node *node, struct node_task *change,
                           const struct node_outcome *outcome);
@@ -115,6 +115,9 @@ bool node_values_show(struct node *node, struct node_group *group);
 
 /* Returns the row at an offset in the body of an OP_RESTORE (node_restore.c). */
 struct row node_restore_row_at(const struct node_task *task, uint32_t offset);
+/* Returns whether a row is not a client's: a chunk, or a record of a transaction or of an
+ * idempotent write. */
+bool node_restore_is_internal(struct slice ns, struct slice name);
 /* Returns the name that an archived row has in this cluster (node_restore_name.c). */
 struct slice node_restore_name(struct node *node, const struct row *row);
 

@@ -5,7 +5,7 @@
  * heard of it may acknowledge writes a moment longer, tombstones of before are still there, and
  * anti-entropy brings rows from peers that have not heard. Whoever knows better and holds such a
  * row writes it, as it is, to the owners of the right partition (the way of a restored row,
- * node_restore.c), and deletes its own copy when a quorum of them holds it durably:
+ * node_restore_row.c), and deletes its own copy when a quorum of them holds it durably:
  *
  *   sweep   page of all rows -> misplaced -> quorum_put each -> delete -> next page .. -> swept
  *   pulled  one that another owner gives us is carried, not stored: then it counts as held

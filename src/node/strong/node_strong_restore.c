@@ -1,5 +1,5 @@
 /* node_strong_restore.c: applies a value from a backup to a strong key, inside a Paxos round. The
- * request comes from node_restore.c (docs/internals/order.md#backups). */
+ * request comes from node_restore_row.c (docs/internals/order.md#backups). */
 #include "files.h"
 #include "node_strong_impl.h"
 #include "table.h"
