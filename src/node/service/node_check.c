@@ -404,6 +404,8 @@ enum status node_check_beat(struct node *node, const struct catalog_instance *in
 
     if (instance->home != node->self)
         return check_pass(node, instance, beat);
+    if (node->services->is_stale) /* the instance may have registered since the last tick */
+        checks_find(node);
     while (service_check_next(&in, &said)) {
         struct node_check *check = check_find(node, instance, said.id);
 

@@ -71,6 +71,22 @@ TEST(test_heartbeats_have_to_come)
     net_delete(net);
 }
 
+TEST(test_a_heartbeat_may_follow_its_registration_at_once)
+{
+    struct net *net = net_formed(1, 1);
+    struct op op = {.kind = OP_SERVICE,
+                    .service = {.step = SERVICE_PUT, .id = slice_text("web-2")}};
+
+    service_put(net, 0, "web-1", CHECK_TTL);
+    op.service.record = catalog_at(node_catalog(net->peers[0].node), 0)->record;
+    (void)net_ask(net, 0, &op);
+    op.service = (struct op_service){.step = SERVICE_BEAT, .id = op.service.id};
+    op.service.health = HEALTH_PASSING;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(service_health(net, 0, "web-2"), HEALTH_PASSING);
+    net_delete(net);
+}
+
 TEST(test_a_restart_does_not_bring_back_the_initial_state)
 {
     struct net *net = net_formed(3, 3);
