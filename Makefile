@@ -313,7 +313,7 @@ tidy-report: ## measured sizes of files and functions
 CHECK_STEPS := tidy $(addprefix unit-,$(filter-out $(ROOMS),$(UNIT_ROOMS)))
 CHECK_ALONE :=
 CHECK_BESIDE := unit-core $(if $(LAWS),laws)
-CHECK_BUILDS := $(TEST_TOOLS) all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtest $(BUILD)/release/simtest)
+CHECK_BUILDS := $(TEST_TOOLS) all lib $(UNIT) $(LAWS)
 PROVIDES :=
 LIMIT_tidy := 120
 LIMIT_unit-core := 3000

@@ -1,11 +1,11 @@
 # The simulator in `make check`, its tests of itself, and the planted bugs (docs/internals/simulator.md).
 #
 #   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-335   what sim-check runs
-#   SIM_SCALE=5       multiplies its seeds of single profiles; with BRIEF, all three are a fifth
+#   SIM_SCALE=5       multiplies its seeds of single profiles; BRIEF runs a fifth, without sanitizers
 #   SOAK_HOURS=8      MUTANT_SECONDS=200       lengths of `make soak` and, per mutant, `make mutants`
 #   FROM=12345        first seed of both, else a random one
 SIM_SEEDS ?= $(if $(BRIEF),1-60,1-300)
-SIM_ASAN_SEEDS ?= $(if $(BRIEF),301-307,301-335)
+SIM_ASAN_SEEDS ?= 301-335
 SIM_SCALE ?= $(if $(BRIEF),1,5)
 SOAK_HOURS ?= 8
 MUTANT_SECONDS ?= 200
@@ -21,12 +21,13 @@ PROVIDES += soak mutants
 
 SIM_RELEASE := $(BUILD)/release/simtest
 SIM_ASAN := $(BUILD)/asan/simtest
+SIM_CHECKED := $(SIM_RELEASE) $(if $(BRIEF),,$(SIM_ASAN))
 # Unit tests that mutants.def names as killers.
 SIM_KILLERS := $(shell awk -F'|' '/^[a-z]/ && $$3 !~ / sim[ :]/ {gsub(/ /, "", $$3); print $$3}' \
 	tests/sim/mutants.def 2>/dev/null | sort -u)
 SIM_KILLER_OBJECTS := $(SIM_KILLERS:%=$(BUILD)/release/obj/tests/unit/%.o)
 SIM_MUTANT_NEEDS := $(SIM_RELEASE) $(BUILD)/release/libtest.a $(SIM_KILLER_OBJECTS)
-CHECK_BUILDS += $(if $(BRIEF),,$(SIM_KILLER_OBJECTS))
+CHECK_BUILDS += $(SIM_CHECKED) $(if $(BRIEF),,$(SIM_KILLER_OBJECTS))
 # Optimising them takes longer than they run. The sanitizer build reports their warnings.
 $(SIM_KILLER_OBJECTS): private UNIT_release := -O0 -g0 -w
 
@@ -37,10 +38,10 @@ SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
 	LIBS='$(MUTANT_LINK) $(LIBS_core)' TEST_LIBS='$(MUTANT_LINK) $(LIBS_test) $(LIBS_core)'
 
 .PHONY: sim-check sim-meta sim-mutants sim-patches
-sim-check: $(SIM_RELEASE) $(SIM_ASAN) ## the simulator over its fixed seeds, both builds
+sim-check: $(SIM_CHECKED) ## the simulator over its fixed seeds, both builds
 	@$(HUGE_PAGES) SIM_SCALE=$(SIM_SCALE) tests/sim/swarm.sh check $(BUILD) $(SIM_SEEDS) $(SIM_ASAN_SEEDS)
 
-sim-meta: $(SIM_RELEASE) $(SIM_ASAN) ## tests of the simulator: canary, equal runs, rare paths
+sim-meta: $(SIM_CHECKED) ## tests of the simulator: canary, equal runs, rare paths
 	@tests/sim/swarm.sh meta $(BUILD)
 
 sim-mutants: $(SIM_MUTANT_NEEDS) ## every planted bug dies by its recorded killers

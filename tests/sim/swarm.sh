@@ -20,9 +20,8 @@ export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1} UBSAN_OPTIONS=${UBSAN_OPTION
 mkdir -p "$log"
 passed=0 failed=0
 profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota evict day replace guests services strong early born upkeep full resize regain regions bulk" # that seeds do not draw by themselves
-frontends="frontend tracking scripts locks query files sites rollback audit history versions certs dialogs"
-profiles+=" $frontends"
-sanitized=$([ -n "${BRIEF:-}" ] && echo "$frontends" || echo "$profiles")
+profiles+=" frontend tracking scripts locks query files sites rollback audit history versions certs dialogs"
+sanitized=$([ -n "${BRIEF:-}" ] || echo "$profiles")
 
 # Adds the last line of a log to the sum and repeats what failed. No last line: the program died.
 count() { # name log
@@ -89,9 +88,11 @@ check() {
     halves "$release" release "$3"
     echo "release: seeds $3 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
-    # Detecting uses of returned stack frames is left to the profiles and unit tests.
-    ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
-    echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
+    if [ -n "$sanitized" ]; then
+        # Detecting uses of returned stack frames is left to the profiles and unit tests.
+        ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
+        echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
+    fi
     seconds=$SECONDS
     "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1 &
     "$release" --reached --profile all --seeds 2-3 >"$log/release-all.log" 2>&1 &
@@ -142,8 +143,17 @@ hashes() { # program seeds...
     done
 }
 
+same_traces() { # name-of-the-other-run description seeds...
+    local seed once
+    for seed in "${@:3}"; do
+        once=$(grep "^seed $seed " "$log/trace-once")
+        [ -n "$once" ] && [ "$once" = "$(grep "^seed $seed " "$log/trace-$1")" ]
+        verdict "seed $seed runs differently $2" $?
+    done
+}
+
 meta() {
-    local seeds=(1 2 4 6 7 9 12 13) once again other
+    local seeds=(1 2 4 6 7 9 12 13) once other
     "$release" --canary --seed 1 >"$log/canary" 2>&1
     verdict "the canary is not reported" $((!($? == 1)))
     grep -q '^FAIL .*CANARY' "$log/canary"
@@ -151,18 +161,12 @@ meta() {
     grep -qx '0 passed, 1 failed' "$log/canary"
     verdict "the canary is not counted" $?
     hashes "$release" "${seeds[@]}" >"$log/trace-once" &
-    hashes "$asan" "${seeds[@]}" >"$log/trace-asan" &
-    wait
     hashes "$release" "${seeds[@]}" >"$log/trace-again"
-    for seed in "${seeds[@]}"; do
-        once=$(grep "^seed $seed " "$log/trace-once")
-        again=$(grep "^seed $seed " "$log/trace-again")
-        other=$(grep "^seed $seed " "$log/trace-asan")
-        [ -n "$once" ] && [ "$once" = "$again" ]
-        verdict "seed $seed runs differently the second time" $?
-        [ -n "$once" ] && [ "$once" = "$other" ]
-        verdict "seed $seed runs differently in the sanitizer build" $?
-    done
+    wait
+    same_traces again "the second time" "${seeds[@]}"
+    [ -n "$sanitized" ] || finish
+    hashes "$asan" "${seeds[@]}" >"$log/trace-asan"
+    same_traces asan "in the sanitizer build" "${seeds[@]}"
     once=$("$release" --profile frontend --seed 101 | grep -oE 'trace [0-9a-f]{16}')
     other=$("$asan" --profile frontend --seed 101 2>/dev/null | grep -oE 'trace [0-9a-f]{16}')
     [ -n "$once" ] && [ "$once" = "$other" ]

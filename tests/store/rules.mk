@@ -1,6 +1,6 @@
 # The real store under test: RocksDB = memory, SIGKILL while committing, damaged files, power cuts.
 #
-#   CRASH_IMAGES=2000   disks of power cuts that are opened (200)   CRASH_SEED=5  which
+#   CRASH_IMAGES=2000   disks of power cuts that are opened (200; BRIEF: 50)   CRASH_SEED=5  which
 STORE_TESTS := $(call test_programs,tests/store/*_test.c)
 CHECK_STEPS += store
 STORE_SHIM := $(BUILD)/crash_shim.so
@@ -19,7 +19,7 @@ $(STORE_SHIM): tests/store/crash_shim.c
 
 .PHONY: store
 store: $(STORE_TESTS) $(STORE_SHIM) ## the real store: conformance, crashes, damage
-	@CRASH_SHIM=$(abspath $(STORE_SHIM)) $(RUN) $(STORE_TESTS)
+	@$(if $(BRIEF),CRASH_IMAGES=50) CRASH_SHIM=$(abspath $(STORE_SHIM)) $(RUN) $(STORE_TESTS)
 
 .PHONY: full-disk
 full-disk: all ## fill small file systems, delete half of the data, write again
