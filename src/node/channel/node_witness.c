@@ -31,7 +31,7 @@ struct witness_stream {
 
 static struct witness_mark witness_mark(const struct node *node, uint64_t sequence, uint64_t age_us)
 {
-    age_us -= age_us / 1000 * CLOCK_DRIFT;
+    age_us -= age_us / 1000 * (node->config.clock_drift ? node->config.clock_drift : CLOCK_DRIFT);
     return (struct witness_mark){sequence, age_us < node->now ? node->now - age_us : 0};
 }
 
