@@ -237,7 +237,7 @@ void node_forget_put(struct node *node, uint64_t subject, bool is_told)
     ensure(subject != node->self);
     node_trace(node, TRACE_FORGOTTEN, subject, is_told, 0);
     node_place_other(node, subject, is_joining ? PLACE_OUT : PLACE_GONE);
-    node_loss_check(node); /* only here: a peer that receives of it may have an incomplete list */
+    node_loss_check(node); /* only here: a peer that learns of it may have an incomplete list */
 }
 
 bool node_forget_is_blind(struct node *node)
