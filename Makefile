@@ -9,7 +9,7 @@
 #
 # $(BUILD)/lto/ is the programs that are shipped, optimised across files and compiled by the folder;
 # $(BUILD)/release/ the same code as ordinary objects, which tests link in no time; $(BUILD)/asan/ is clang -O1
-# with ASan and UBSan.
+# with ASan and UBSan; $(BUILD)/trial/ is the programs at -O1, which `make up` builds in half the time.
 # Sources are found by wildcard, dependencies are written by the compiler.
 #
 # A directory under tests/ that needs more than this file gives has its own tests/<x>/rules.mk:
@@ -51,6 +51,7 @@ SAVE_WARNINGS = 2>$@.new; status=$$?; cat $@.new >&2; mv $@.new $@.warnings; exi
 COMMON := -std=c11 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Iproto -MMD -MP -g
 CC_release = $(CC)
 CC_lto = $(CC)
+CC_trial = $(CC)
 CC_asan = $(ASAN_CC)
 DEBUG ?= -g1
 FLAGS_asan := $(DEBUG) -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
@@ -83,8 +84,10 @@ HARDENED := -D_FORTIFY_SOURCE=3 -fstack-protector-strong -fstack-clash-protectio
 # -g1 gives the lines of a backtrace. Describing variables takes gcc much longer.
 FLAGS_release := -g1 -O2 $(HARDENED)
 FLAGS_lto := -g1 -O2 $(HARDENED) $(LTO)
+FLAGS_trial := -g1 -O1 $(HARDENED)
 LINK_hardened := -pie -Wl,--as-needed,-z,relro,-z,now,-z,noexecstack
 LINK_release := $(LLD) $(LINK_hardened)
+LINK_trial := $(LINK_release)
 LINK_lto := $(LINK_hardened) $(if $(LTO),-flto=auto $(FLAGS_lto))
 LLHTTP := /usr/share/llhttp
 LLHTTP_INCLUDE := /usr/share/include/llhttp
@@ -110,6 +113,7 @@ ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
 ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) \
 	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
 ROCKSDB_lto := $(ROCKSDB_release)
+ROCKSDB_trial := $(ROCKSDB_release)
 LIBS_cli := -lcurl -lexpat -lhiredis -lsmartcols -ledit -ljansson -lfyaml -lzstd -lz -lsodium -lmd -lxxhash $(LIBS_lua) -lm
 LIBS_test := -lcmocka -lm
 
@@ -145,7 +149,7 @@ SIM_SOURCES := $(wildcard tests/sim/*.c)
 # Compiling a folder at a time saves reading the headers for each file. It makes small rebuilds slower.
 folders = $(patsubst %/,%,$(sort $(dir $(1))))
 # src/host has files that only the release build may link.
-by_folder = $(or $(filter lto,$(1)),$(and $(BRIEF),$(filter asan,$(1)),$(filter-out src/host/%,$(2))))
+by_folder = $(or $(filter lto trial,$(1)),$(and $(BRIEF),$(filter asan,$(1)),$(filter-out src/host/%,$(2))))
 product_objects = $(if $(call by_folder,$(1),$(2)),$(patsubst %,$(BUILD)/$(1)/obj/%/folder.o,$(call folders,$(2))),$(call objects,$(1),$(2)))
 RUN := tests/run -l $(BUILD)/log
 SELF := $(MAKE) --no-print-directory
@@ -164,7 +168,7 @@ lib: $(BUILD)/asan/libcore.a ## libcore.a of $(ROOMS) with sanitizers
 release-lib: $(BUILD)/release/libcore.a ## the same, release build
 asan-bins: $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer ## both programs with sanitizers
 
-# ---------------------------------------------------------------- compiling and linking, both flavors
+# ---------------------------------------------------------------- compiling and linking, all flavors
 # An archive depends on the list of its objects too, so that another ROOMS or a removed file counts;
 # an object on the flags it was compiled with. Those are compared while this file is read, because make 4.3
 # can rebuild every object that depends on a forced file, even if that file has not changed.
@@ -234,7 +238,7 @@ $(BUILD)/$(1)/test/unit/cli/%: $(BUILD)/$(1)/obj/tests/unit/cli/%.o $(BUILD)/$(1
 		$(BUILD)/$(1)/libcli.a $(BUILD)/$(1)/libcore.a
 	$$(call link_$(1),$(LIBS_test) $(LIBS_cli))
 endef
-$(foreach f,asan release lto,$(eval $(call flavor_rules,$(f))))
+$(foreach f,asan release lto trial,$(eval $(call flavor_rules,$(f))))
 # The stubs of these tests take precedence over the functions in a folder's object.
 $(BUILD)/asan/test/unit/host/alone/%: private LINK_asan += -Wl,--allow-multiple-definition
 
@@ -244,7 +248,7 @@ $(BUILD)/lto/obj/$(1)/folder.c: FORCE
 	@mkdir -p $$(@D)
 	@text=$$$$(sed -nE '1F; s/^# *define (\w+).*/#undef \1/p' -s $(wildcard $(1)/*.c) | sed 's/^src.*/#include "&"/'); \
 		echo "$$$$text" | cmp -s - $$@ || echo "$$$$text" >$$@
-$(foreach f,lto asan,$(BUILD)/$(f)/obj/$(1)/folder.o): $(BUILD)/%/obj/$(1)/folder.o: \
+$(foreach f,lto trial asan,$(BUILD)/$(f)/obj/$(1)/folder.o): $(BUILD)/%/obj/$(1)/folder.o: \
 		$(BUILD)/lto/obj/$(1)/folder.c $(BUILD)/%/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $$* $(1)"
@@ -256,11 +260,12 @@ endef
 FOLDERS := $(call folders,$(CORE_SOURCES) $(HOST_SOURCES) $(CLI_SOURCES))
 $(foreach f,$(FOLDERS),$(eval $(call folder_rule,$(f))))
 
-$(BUILD)/gossamerd $(BUILD)/gossamer: $(BUILD)/%: $(BUILD)/$(if $(LTO),lto,release)/% $(BUILD)/programs.list
+PROGRAMS := $(if $(LTO),lto,release)
+$(BUILD)/gossamerd $(BUILD)/gossamer: $(BUILD)/%: $(BUILD)/$(PROGRAMS)/% $(BUILD)/programs.list
 	@install -m 755 $< $@
-$(BUILD)/programs.list: $(call force_unless_saved,LTO=$(LTO),$(BUILD)/programs.list)
+$(BUILD)/programs.list: $(call force_unless_saved,$(PROGRAMS),$(BUILD)/programs.list)
 	@mkdir -p $(@D)
-	@echo 'LTO=$(LTO)' >$@
+	@echo '$(PROGRAMS)' >$@
 
 # ---------------------------------------------------------------- tests
 # The unit tests of a room are one program, for a hundred links take longer than their tests. Those in a
@@ -372,7 +377,7 @@ $(TOOLS)/bin/promtool:
 	@rm $(TOOLS)/prometheus_*.deb
 
 up: deps-build ## build and start five peers on this machine
-	@$(SELF) -j$(JOBS) all
+	@$(HUGE_PAGES) $(SELF) -j$(JOBS) $(if $(wildcard $(BUILD)/lto/gossamerd),,PROGRAMS=trial) all
 	@BUILD=$(BUILD) cluster-scripts/up 5
 
 down: ## stop what `make up` started
