@@ -208,18 +208,25 @@ static int edit_write(struct cli *cli, const char *path, const struct cli_reply 
     return code == CLI_DONE ? cli_rewrite(cli, &request, request.if_match, "stored") : code;
 }
 
-/* Returns whether the key is a small file. Only a plain value has a dash in its tag there. */
-static bool edit_is_file(const struct cli *cli)
+/* Fails if the key is a small file, or if that cannot be determined. In /v1/files, only a plain
+ * value has a dash in its entity tag. */
+static int edit_refuse_file(const struct cli *cli)
 {
     char path[CLI_URL_MAX];
-    struct cli_request request = {.method = "HEAD", .path = path, .is_quiet = true};
+    struct cli_request request = {.method = "HEAD", .path = path};
     struct cli_reply reply = {0};
-    bool is_file = cli_key_route(cli, "/v1/files/", path) == CLI_DONE &&
-                   cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200 &&
-                   reply.etag[0] && !strchr(reply.etag, '-');
+    int code = cli_key_route(cli, "/v1/files/", path);
 
+    if (code == CLI_DONE)
+        code = cli_ask(cli, &request, &reply);
+    if (code == CLI_DONE && reply.status >= 500)
+        code = cli_problem(cli, &reply);
+    if (code == CLI_DONE && reply.status == 200 && reply.etag[0] && !strchr(reply.etag, '-'))
+        code = cli_fail(CLI_CONFLICT, "use `gossamer file get` and `gossamer file put`",
+                        "%s is a file, and editing would turn it into a plain value",
+                        cli->arguments[0]);
     cli_reply_close(&reply);
-    return is_file;
+    return code;
 }
 
 int cli_edit(struct cli *cli)
@@ -237,10 +244,8 @@ int cli_edit(struct cli *cli)
     if (code == CLI_DONE && reply.siblings[0])
         code = cli_fail(CLI_CONFLICT, "gossamer resolve NS/KEY", "%s has %s conflicting values",
                         cli->arguments[0], reply.siblings);
-    if (code == CLI_DONE && reply.status == 200 && edit_is_file(cli))
-        code = cli_fail(CLI_CONFLICT, "use `gossamer file get` and `gossamer file put`",
-                        "%s is a file, and editing would turn it into a plain value",
-                        cli->arguments[0]);
+    if (code == CLI_DONE && reply.status == 200)
+        code = edit_refuse_file(cli);
     buffer_init(&text, CLI_BODY_MAX);
     if (code == CLI_DONE && reply.status == 200)
         (void)buffer_append(&text, reply.body.data, reply.body.size);

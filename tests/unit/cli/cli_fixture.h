@@ -375,6 +375,8 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
                   strstr(path, "next=") ? "{\"items\":[{\"key\":\"b\",\"size\":2}],\"next\":null}"
                                         : "{\"items\":[{\"key\":\"a\",\"size\":1}],"
                                           "\"next\":\"n1.Yg\"}");
+    else if (strcmp(path, "/v1/files/app/unsure") == 0)
+        stub_reply(fd, "500 Failed", "", NULL, 0);
     else if (strncmp(path, "/v1/crdt/", 9) == 0)
         stub_crdt(fd, method, path, body, size);
     else if (strncmp(path, "/v1/kv/", 7) == 0 && strchr(path + 7, '/'))
