@@ -142,13 +142,12 @@ static bool scan_step(struct jsonscan *scan, unsigned depth)
 
 bool jsonscan_open(struct jsonscan *scan, struct slice text, uint8_t bracket)
 {
-    size_t mark = text.size > 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-
+    text = slice_skip_bom(text);
     *scan = (struct jsonscan){.close = bracket == '{' ? '}' : ']'};
     if (text.size == 0)
         return false;
     scan->end = text.data + text.size;
-    scan->at = skip_space(text.data + mark, scan->end);
+    scan->at = skip_space(text.data, scan->end);
     return scan->at < scan->end && *scan->at++ == bracket;
 }
 

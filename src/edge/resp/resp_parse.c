@@ -229,10 +229,8 @@ static bool line_is_http(struct slice line)
 static const char *line_split(struct slice line, const struct resp_bounds *bounds,
                               struct slice *args, uint32_t *count)
 {
-    const uint8_t *at = line.data, *end = line.data + line.size;
+    const uint8_t *at = slice_skip_bom(line).data, *end = line.data + line.size;
 
-    if (line.size >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0)
-        at += 3; /* editors of Windows begin a file so */
     for (*count = 0;; ++*count) {
         while (at < end && line_is_space(*at))
             at++;

@@ -79,9 +79,7 @@ void node_values_scanned(struct node *node, struct node_group *group, uint32_t p
     uint64_t prefix;
 
     for (uint32_t i = 0; i < page->scan.item_count; i++) {
-        size_t at = store_name_key(name = page->scan.items[i].key).size + 1;
-
-        if (at >= name.size || (name.data[at] != CRDT_SET && name.data[at] != CRDT_MAP))
+        if (!node_row_collection(page->scan.items[i].key))
             continue;
         if (crdt_object_decode(page->scan.items[i].object, &node->object_c) != STATUS_OK ||
             !crdt_object_is_dead(&node->object_c, node_wall_ms(node)))

@@ -24,14 +24,6 @@ _Static_assert((int)TYPE_VALUE == CRDT_VALUE && (int)TYPE_TOMBSTONE == CRDT_TOMB
                    TYPE_COUNT == CRDT_KIND_MAX + 1,
                "one numbering");
 
-/* The kind of collection a row name is an element of: the first byte of its path. */
-static enum crdt_kind update_collection(struct slice name)
-{
-    size_t key = store_name_key(name).size;
-
-    return key + 1 < name.size ? (enum crdt_kind)name.data[key + 1] : (enum crdt_kind)0;
-}
-
 bool node_update_is_part(const struct node *node, uint8_t type, struct slice then,
                          struct slice other)
 {
@@ -54,8 +46,6 @@ static bool update_is_asked(const struct node *node, struct slice body)
 
 bool node_update_is_sound(const struct node *node, const struct op *op)
 {
-    enum crdt_kind collection = update_collection(op->key);
-
     if (op->kind == OP_DELETE && op->kv.only_type >= TYPE_COUNT)
         return false;
     if (op->kind != OP_UPDATE || op->kv.is_multi_row)
@@ -70,7 +60,7 @@ bool node_update_is_sound(const struct node *node, const struct op *op)
         return !store_name_is_element(op->key) && table_request_is_valid(op->kv.body);
     if (store_name_is_element(op->key) && (op->kv.update == UPDATE_EXPIRY || op->kv.ttl_ms > 0))
         return false; /* a collection has many rows, and no time of its own */
-    return (!store_name_is_element(op->key) || collection == CRDT_SET || collection == CRDT_MAP) &&
+    return (!store_name_is_element(op->key) || node_row_collection(op->key)) &&
            crdt_update_is_sound((enum crdt_kind)op->kv.update, op->kv.body);
 }
 
