@@ -318,6 +318,8 @@ static inline bool stub_peer(int fd, const char *path)
                       : "{\"items\":[]}"); /* its keys are deleted */
     else if (strncmp(path, "/v1/kv/nn?limit=1000", 20) == 0 || strstr(path, "prefix=%00files"))
         stub_json(fd, "200 OK", "{\"items\":[],\"next\":null}");
+    else if (strcmp(path, "/v1/files/app/unsure") == 0)
+        stub_reply(fd, "500 Failed", "", NULL, 0);
     else if (strcmp(path, "/tls") == 0 || strcmp(path, "/v1/config/log_level?level=tls") == 0)
         stub_reply(fd, "400 Bad Request", "", "This port speaks TLS: use https://\n", 35);
     else if (strcmp(path, "/v1/members/9cdc5739") == 0)
@@ -375,8 +377,6 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
                   strstr(path, "next=") ? "{\"items\":[{\"key\":\"b\",\"size\":2}],\"next\":null}"
                                         : "{\"items\":[{\"key\":\"a\",\"size\":1}],"
                                           "\"next\":\"n1.Yg\"}");
-    else if (strcmp(path, "/v1/files/app/unsure") == 0)
-        stub_reply(fd, "500 Failed", "", NULL, 0);
     else if (strncmp(path, "/v1/crdt/", 9) == 0)
         stub_crdt(fd, method, path, body, size);
     else if (strncmp(path, "/v1/kv/", 7) == 0 && strchr(path + 7, '/'))
