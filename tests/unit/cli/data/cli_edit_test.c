@@ -33,14 +33,14 @@ TEST_WITH(test_a_value_is_changed, set_up, tear_down)
 
 TEST_WITH(test_a_key_that_may_be_a_file_is_not_edited, set_up, tear_down)
 {
-    struct told told;
+    struct told result;
 
-    tool(&told, "set", "app/unsure", "old", NULL);
+    tool(&result, "set", "app/unsure", "old", NULL);
     setenv("VISUAL", "sed -i s/old/new/", 1);
-    tool(&told, "edit", "app/unsure", NULL);
-    assert_int_not_equal(told.code, CLI_DONE);
-    tool(&told, "get", "app/unsure", NULL);
-    assert_string_equal(told.out, "old");
+    tool(&result, "edit", "app/unsure", NULL);
+    assert_int_not_equal(result.code, CLI_DONE);
+    tool(&result, "get", "app/unsure", NULL);
+    assert_string_equal(result.out, "old");
 }
 
 TEST_WITH(test_a_failure_keeps_the_text, set_up, tear_down)
