@@ -199,7 +199,7 @@ static void ask_leave(struct node *node, const struct op *op, ticket asker)
     (void)node_reply_client(node, op, asker, &outcome); /* its job shows the progress */
 }
 
-static enum status ask_forget(struct node *node, const struct op *op)
+static enum status forget_apply(struct node *node, const struct op *op)
 {
     struct node_id id;
 
@@ -211,15 +211,24 @@ static enum status ask_forget(struct node *node, const struct op *op)
     return op->forget.expels ? node_expel(node, &id) : node_forget_now(node, id_prefix(&id));
 }
 
-/* What an administrator tells this peer to do. */
+/* The reply waits for the disk, because a restart would otherwise undo the change. */
+static void ask_forget(struct node *node, struct node_task *task)
+{
+    enum status status = forget_apply(node, &task->op);
+
+    if (status == STATUS_OK)
+        node_persist_for(node, task);
+    else
+        node_finish(node, task, &(struct node_outcome){.status = status});
+}
+
+/* Runs an operator's command that needs no task. */
 static void ask_change(struct node *node, const struct op *op, struct result *result)
 {
     if (op->kind == OP_JOIN)
         result->status = node_join_through(node, op->join.seeds);
     else if (op->kind == OP_REJOIN)
         result->status = node_rejoin(node);
-    else if (op->kind == OP_FORGET)
-        result->status = ask_forget(node, op);
     else if (op->kind == OP_BLOCK)
         result->status = node_block(node, op->block.peers);
     else
@@ -282,7 +291,7 @@ static const struct ask_kind {
     [OP_JOIN] = {.answer = ask_change},
     [OP_REJOIN] = {.answer = ask_change},
     [OP_LEAVE] = {.serve = ask_leave},
-    [OP_FORGET] = {.answer = ask_change},
+    [OP_FORGET] = {.begin = ask_forget},
     [OP_DRAIN] = {.answer = ask_change},
     [OP_BLOCK] = {.answer = ask_change},
     [OP_WEIGHT] = {.begin = node_weight_begin},

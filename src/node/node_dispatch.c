@@ -63,6 +63,8 @@ static void op_stored(struct node *node, struct node_task *task, enum status sta
         node_update_committed(node, task, status);
     else if (task->op.kind == OP_TOKENS)
         node_tokens_stored(node, task, status);
+    else if (task->op.kind == OP_FORGET)
+        node_finish(node, task, &(struct node_outcome){.status = status});
     else if (task->op.kind == OP_SERVICE)
         node_services_stored(node, task, status);
     else if (op_is_local_batch(&task->op))

@@ -278,7 +278,8 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     }
     if (result->status == STATUS_NO_SPACE &&
         (result->kind == OP_SERVICE || result->kind == OP_TOKENS || result->kind == OP_SPACE_PUT ||
-         result->kind == OP_SPACE_DELETE || result->kind == OP_INDEXES))
+         result->kind == OP_SPACE_DELETE || result->kind == OP_INDEXES ||
+         result->kind == OP_FORGET))
         edge_fault_set(fault, fault->problem,
                        "the change is in effect, but is not saved until the disk has free space",
                        NULL);

@@ -321,6 +321,8 @@ void node_persist_soon(struct node *node);
 /* Writes what changed since the last time: the member and placement lists as a whole, they are
  * small; the clock's limit and the incarnation when they are due. */
 void node_persist(struct node *node);
+/* Writes the lists now, and reports the outcome to a task with node_task_stored. */
+void node_persist_for(struct node *node, const struct node_task *task);
 
 /* --- node_policy.c */
 
@@ -650,6 +652,8 @@ bool node_trail_is_behind(struct node *node, const struct node_task *task);
 
 /* This peer may lack rows of all partitions. */
 void node_lack_all(struct node *node);
+/* The same, and some rows are known to be lost or unreadable. */
+void node_lack_damaged(struct node *node);
 /* The same, because others remember a later opening of this store: `boot_seen`, 0 if unknown. */
 void node_outdated(struct node *node, uint64_t boot_seen);
 /* It may lack rows of one. */

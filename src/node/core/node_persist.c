@@ -159,7 +159,8 @@ static uint64_t persist_hlc_limit(const struct node *node)
     return limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
 }
 
-void node_persist(struct node *node)
+/* Returns the write, or NULL if nothing was due or no write could start. */
+static struct node_write *persist_due(struct node *node)
 {
     uint32_t places = node->place ? place_count(node->place) : 0;
     uint32_t spaces = node->spaces ? place_spaces_count(node->spaces) : 0;
@@ -177,7 +178,7 @@ void node_persist(struct node *node)
 
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))
-        return;
+        return NULL;
     rows = effects_alloc(node->fx, (lists + 9) * sizeof(*rows));
     if (is_clock_due) {
         node->hlc_limit_ms = persist_hlc_limit(node);
@@ -208,4 +209,22 @@ void node_persist(struct node *node)
     }
     if (is_clock_due)
         node_full_try(node, &rows[0]);
+    return write;
+}
+
+void node_persist(struct node *node)
+{
+    (void)persist_due(node);
+}
+
+void node_persist_for(struct node *node, const struct node_task *task)
+{
+    struct node_write *write;
+
+    node->is_dirty = true;
+    write = persist_due(node);
+    if (write)
+        write->task = task->id;
+    else
+        node_task_stored(node, task->id, node->is_read_only ? STATUS_READ_ONLY : STATUS_OVERLOAD);
 }

@@ -65,6 +65,26 @@ TEST(test_K12_the_dead_are_forgotten_and_replaced)
     net_delete(net);
 }
 
+TEST(test_forget_replies_when_its_record_is_stored)
+{
+    struct net *net = net_formed(2, 3);
+    struct op op = {.kind = OP_FORGET,
+                    .forget = {.id = slice_of(net->peers[1].identity.id.bytes, NODE_ID_SIZE),
+                               .is_forced = true}};
+
+    net_kill(net, 1);
+    net_run(net, 30000);
+    net->peers[0].commit = STATUS_NO_SPACE;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_NO_SPACE);
+    net->peers[0].commit = STATUS_OK;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    net_run(net, 100);
+    assert_int_not_equal(net_place(net, 0, 1), PLACE_ACTIVE);
+    net_delete(net);
+}
+
 TEST(test_K12_a_minority_forgets_nobody)
 {
     struct net *net = forgetful(5, 2);
