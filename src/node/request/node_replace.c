@@ -243,6 +243,38 @@ static void plan_keep_order(struct node *node)
     crdt_object_copy(archive, ordered);
 }
 
+/* A forgotten peer may return with the totals of an archived counter, which the row has never seen.
+ * So they are added to what the restore replaces, if the row has space for them. */
+static void plan_replace_original(struct node *node, struct restore_plan *plan)
+{
+    struct crdt_object *present = &node->object_a, *archive = &node->object_b;
+    struct crdt_object *both = &node->object_c;
+    struct writer out;
+
+    if (!(crdt_object_types(archive) & 1u << CRDT_COUNTER) ||
+        present->entry_count + 2 * archive->entry_count > OBJECT_ENTRIES_MAX / 2)
+        return;
+    crdt_object_copy(both, present);
+    if (crdt_object_merge(both, archive) != STATUS_OK)
+        return;
+    out = effects_writer(node->fx, crdt_object_size(both));
+    if (crdt_object_encode(both, &out) != STATUS_OK)
+        ensure_unreachable();
+    plan->present = writer_done(&out);
+    crdt_object_copy(present, both);
+}
+
+/* Returns whether an earlier attempt has replaced a counter. Another would discard its removal. */
+static bool plan_is_repeated(const struct crdt_object *present, const struct crdt_object *archive,
+                             uint64_t number)
+{
+    for (uint16_t i = 0; i < present->value_count; i++)
+        if (present->values[i].kind != CRDT_TOMBSTONE &&
+            !replace_is_ours(archive, number, present->values[i].actor))
+            return false;
+    return crdt_object_has_removal(present) && plan_is_same(present, archive);
+}
+
 /* Writes the archived values under new actors. The row may have discarded those of an earlier
  * restore with the same number; the next number is tried then. Retained versions remember discarded
  * dots that the row has pruned, so with history the number also depends on a count of restores. */
@@ -254,9 +286,12 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     struct slice removal = SLICE_NONE;
     uint64_t stamp = present->entry_count == 0 ? plan->stamp : 0;
 
+    plan->step = RESTORE_WRITE;
+    if (!plan->has_history && plan_is_repeated(present, archive, number))
+        return STATUS_OK;
+    plan_replace_original(node, plan);
     if (node_update_removal(node, &(struct op){0}, present, NULL, &removal) != STATUS_OK)
         ensure_unreachable(); /* there is no context */
-    plan->step = RESTORE_WRITE;
     plan_keep_order(node);
     /* A concurrent copy of a replaced value is discarded only for a newer value (crdt_copy.c). */
     if (crdt_object_types(present) == 1u << CRDT_VALUE && !plan_is_same(present, archive))

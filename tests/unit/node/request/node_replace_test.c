@@ -117,16 +117,22 @@ TEST_ANEW(test_S8_a_newer_archive_wins_by_last_writer_wins_with_history)
 /* Plans the restore of object_b over object_a, and merges it as a replica would. */
 static void restore(struct restore_plan plan)
 {
-    static uint8_t present[256], archived[256];
+    static uint8_t rows[2][512], turn;
+    uint8_t present[512], archived[256];
     struct net *net = net_formed(1, 1);
+    struct slice row;
 
     node->fx = &net->fx;
+    node->place = net->peers[0].node->place;
+    node->swim = net->peers[0].node->swim;
     plan.present = encoded(&node->object_a, writer_over(present, sizeof(present)));
     plan.archived = encoded(&node->object_b, writer_over(archived, sizeof(archived)));
     assert_int_equal(node_restore_plan(node, &plan), STATUS_OK);
     assert_int_equal(plan.step, RESTORE_WRITE);
     assert_int_equal(crdt_object_decode(plan.present, &node->object_b), STATUS_OK);
     assert_int_equal(crdt_object_merge(&node->object_a, &node->object_b), STATUS_OK);
+    row = encoded(&node->object_a, writer_over(rows[turn++ % 2], sizeof(rows[0])));
+    assert_int_equal(crdt_object_decode(row, &node->object_a), STATUS_OK);
     net_delete(net);
 }
 
@@ -157,6 +163,45 @@ TEST_ANEW(test_S8_a_restored_counter_is_not_added_to_its_original)
         assert_int_equal(crdt_object_merge(&node->object_a, &original), STATUS_OK);
         assert_int_equal(crdt_counter_value(&node->object_a, &value), STATUS_OK);
         assert_int_equal(value, 1);
+    }
+}
+
+/* Replaces the total of an actor, whose series has an id of its own. */
+static void set_total(struct crdt_object *object, uint64_t actor, uint64_t stamp, uint8_t amount)
+{
+    static uint8_t bodies[16][12], next;
+    uint8_t *body = bodies[next++ % 16];
+    const struct crdt_value total = {
+        .kind = CRDT_COUNTER, .body = slice_of(body, 12), .body_size = 12};
+
+    memcpy(body, "\200\200\200\200\200\40\200\200\200\200\200\40", 12); /* twice 2^40 */
+    body[0] |= amount;
+    body[1] = body[7] = (uint8_t)(128 | actor);
+    crdt_object_clear(object);
+    assert_int_equal(crdt_object_write(object, NULL, actor, stamp, &total), STATUS_OK);
+}
+
+/* The archive has 10. The peer returns with that, or with 5 more. Meanwhile the key is absent, or a
+ * client has counted 3. */
+TEST_ANEW(test_S8_a_counter_that_was_replaced_is_not_added_to_its_original)
+{
+    static struct crdt_object returned;
+    int64_t value;
+
+    for (unsigned i = 0; i < 16; i++) {
+        uint8_t more = i & 1 ? 5 : 0;
+
+        crdt_object_clear(&node->object_a);
+        if (i & 2)
+            set_total(&node->object_a, 8, 900, 3);
+        for (unsigned attempt = 0; attempt < (i & 8 ? 2 : 1); attempt++) {
+            set_total(&node->object_b, 7, 100, 10);
+            restore((struct restore_plan){.replace = 1, .has_history = i & 4});
+        }
+        set_total(&returned, 7, 100 + 2 * more, 10 + more);
+        assert_int_equal(crdt_object_merge(&node->object_a, &returned), STATUS_OK);
+        assert_int_equal(crdt_counter_value(&node->object_a, &value), STATUS_OK);
+        assert_int_equal(value, 10 + more);
     }
 }
 
