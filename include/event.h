@@ -56,6 +56,7 @@ struct event {
             uint64_t boot_counter;
             uint64_t actor;     /* new at every opening, never 0 */
             bool is_recovering; /* the store may lack rows: takes writes, does not count in reads */
+            bool is_damaged;    /* it is known to have lost commits, which a crash does not cause */
         } opened;
         struct {
             const struct address *addresses;

@@ -21,6 +21,7 @@ void host_opened(struct host *host, bool is_recovering)
     event.opened.boot_counter = boot->counter;
     event.opened.actor = hash_actor(&host->directory.identity.id, boot->counter, boot->nonce);
     event.opened.is_recovering = is_recovering;
+    event.opened.is_damaged = host_storage_has_lost_commits(host->storage);
     host_step(host, &event);
 }
 

@@ -99,7 +99,9 @@ void node_opened(struct node *node, const struct event *event)
     node->actor = event->opened.actor;
     node->is_outdated = false;
     node->is_life_due |= node->is_lacking; /* who was told of it, our disk may not know */
-    if (event->opened.is_recovering)
+    if (event->opened.is_damaged)
+        node_lack_damaged(node);
+    else if (event->opened.is_recovering)
         node_lack_all(node);
     node->is_read_only = node->is_reopening = node->damage.is_found = false;
     node_recount_reset(node);
@@ -242,7 +244,7 @@ void node_boot_loaded(struct node *node, enum node_read_kind kind, const struct 
         return;
     }
     if (event->loaded.status != STATUS_END && event->loaded.status != STATUS_OK) {
-        node_lack_all(node); /* rows are missing that we cannot name */
+        node_lack_damaged(node);
         metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     }
     if (is_sys)

@@ -30,6 +30,9 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
  * Nobody else may be inside. Statuses as host_rocks_open; after anything but OK every read answers
  * IO and every write UNKNOWN_OUTCOME. */
 enum status host_rocks_reopen(struct host_rocks *rocks, bool *is_recovering, char *detail) MUST_USE;
+/* Returns whether the last open found that committed rows are missing. A log that was cut short is
+ * no proof of that, because a crash has the same effect. */
+bool host_rocks_has_lost_commits(const struct host_rocks *rocks);
 /* host_rocks_close writes the mark and frees everything. Every pin must be released before. */
 void host_rocks_close(struct host_rocks *rocks);
 /* host_rocks_settle notes whether the copies were compared with others, or must be: the next commit

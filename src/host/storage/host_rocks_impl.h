@@ -41,6 +41,7 @@ struct host_rocks {
     char database[HOST_PATH_SIZE];  /* its db */
     unsigned batch_kept;            /* small batches left before the memory of a large one goes */
     bool is_resized;                /* the seal has STORE_FORMAT_RESIZED */
+    bool has_lost_commits;          /* the last open found that committed rows are missing */
     struct host_reclaim reclaim;
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */

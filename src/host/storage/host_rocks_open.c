@@ -117,6 +117,7 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *fr
             continue;
         if (rename(from, aside) != 0)
             break;
+        rocks->has_lost_commits = true;
         snprintf(
             detail, HOST_DETAIL_SIZE,
             "the store was damaged and has been moved to %.500s; starting with an empty store (%s)",
@@ -190,6 +191,7 @@ static bool host_rocks_is_behind(struct host_rocks *rocks, struct host_mark *fou
         return had_files || has_seal == STATUS_CORRUPT;
     if (has_mark != STATUS_OK || (has_seal != STATUS_OK && has_seal != STATUS_MISSING))
         return true;
+    rocks->has_lost_commits |= mark.commit > found->commit;
     return mark.is_recovering || host_mark_is_ahead(&mark, found);
 }
 
@@ -261,7 +263,7 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     enum status status, has_seal;
 
     detail[0] = 0;
-    *is_recovering = false;
+    *is_recovering = rocks->has_lost_commits = false;
     host_mark_look(rocks->database, &found);
     status = host_rocks_open_intact(rocks, is_recovering, detail);
     if (status != STATUS_OK)
@@ -347,6 +349,11 @@ void host_rocks_close(struct host_rocks *rocks)
     host_rocks_settings_close(&rocks->settings);
     rocks->magic = 0;
     free(rocks);
+}
+
+bool host_rocks_has_lost_commits(const struct host_rocks *rocks)
+{
+    return rocks->has_lost_commits;
 }
 
 void host_rocks_settle(struct host_rocks *rocks, bool is_sound)

@@ -337,6 +337,11 @@ uint32_t host_storage_poll(struct host_storage *storage, uint32_t max, host_stor
     return count;
 }
 
+bool host_storage_has_lost_commits(const struct host_storage *storage)
+{
+    return storage->rocks && host_rocks_has_lost_commits(storage->rocks);
+}
+
 void host_storage_settle(struct host_storage *storage, bool is_sound)
 {
     if (storage->rocks)

@@ -42,6 +42,8 @@ void host_storage_close(struct host_storage *storage);
  * host_storage_open; after anything but OK reads answer IO and writes UNKNOWN_OUTCOME. */
 enum status host_storage_reopen(struct host_storage *storage, bool *is_recovering,
                                 char *detail) MUST_USE;
+/* Returns whether the last open found that committed rows are missing. */
+bool host_storage_has_lost_commits(const struct host_storage *storage);
 /* host_storage_ports gives the node its store: get and release. */
 struct store host_storage_ports(struct host_storage *storage);
 

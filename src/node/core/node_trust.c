@@ -11,6 +11,12 @@ void node_lack_all(struct node *node)
     memset(node->lacks, 0xFF, sizeof(node->lacks));
 }
 
+void node_lack_damaged(struct node *node)
+{
+    node->is_damage_new = true;
+    node_lack_all(node);
+}
+
 void node_outdated(struct node *node, uint64_t boot_seen)
 {
     node->is_outdated = true;

@@ -77,7 +77,7 @@ struct node_sequence {
     bool has_commits;                /* rows were written since it last advanced */
     bool has_advanced;               /* since this process started */
     bool is_dirty;                   /* the stored row is out of date */
-    bool is_rolled_back;             /* a rollback was detected and the recovery has not finished */
+    bool is_rolled_back; /* the disk has lost commits, and the recovery has not finished */
     uint8_t gap_count;
     struct {
         uint64_t from, to; /* both exclusive */

@@ -103,6 +103,10 @@ void node_lack_tick(struct node *node)
 {
     bool is_any = false;
 
+    if (node->is_damage_new && node->is_recovering) {
+        node->is_damage_new = false;
+        node_sequence_lost(node); /* a restart must remember the loss too */
+    }
     node_lack_follow(node);
     if (!node->is_lacking || node->marks_layout != place_layout(node->place))
         return; /* the evidence is of another layout */

@@ -169,7 +169,7 @@ static bool recount_refused(struct node *node, enum status status)
         recount_wait(node, RECOUNT_ERROR_US);
         return false;
     }
-    node_lack_all(node); /* rows are missing that we cannot name */
+    node_lack_damaged(node);
     metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     return true;
 }

@@ -83,6 +83,7 @@ TEST(test_damage_is_refused_or_set_aside)
     assert_int_equal(host_rocks_open(&rocks, directory, &refill, &is_recovering, detail),
                      STATUS_OK);
     assert_true(is_recovering);
+    assert_true(host_rocks_has_lost_commits(rocks));
     assert_non_null(strstr(detail, "db.corrupt-1"));
     snprintf(path, sizeof path, "%s/db.corrupt-1/CURRENT", directory);
     assert_int_equal(access(path, F_OK), 0);
@@ -93,6 +94,7 @@ TEST(test_damage_is_refused_or_set_aside)
     /* it stays in recovery until somebody says that it was compared with others */
     assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
     assert_true(is_recovering);
+    assert_false(host_rocks_has_lost_commits(rocks));
     host_rocks_settle(rocks, true);
     assert_int_equal(put(rocks, "key", "again"), STATUS_OK);
     host_rocks_close(rocks);
@@ -122,7 +124,7 @@ TEST(test_an_older_copy_is_noticed)
     snprintf(from, sizeof from, "%s/mark", directory);
     assert_int_equal(rename(from, path), 0);
     assert_int_equal(open_in(copy, &rocks, &is_recovering), STATUS_OK);
-    assert_true(is_recovering);
+    assert_true(is_recovering && host_rocks_has_lost_commits(rocks));
     host_rocks_close(rocks);
     scratch_remove(directory);
     scratch_remove(copy);

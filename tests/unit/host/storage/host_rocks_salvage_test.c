@@ -142,6 +142,7 @@ TEST(test_what_can_be_read_is_kept)
     print_message("%u of %u rows: %s\n", rows, ROWS, detail);
     assert_true(rows < ROWS && rows > ROWS * 9 / 10); /* one block, not the table */
     assert_int_equal(index, rows);
+    assert_true(host_rocks_has_lost_commits(rocks));
     put(&store, ROWS + 1, 1); /* and it takes writes */
     snprintf(aside, sizeof aside, "%s/db.corrupt-1", directory);
     assert_int_equal(stat(aside, &info), 0);

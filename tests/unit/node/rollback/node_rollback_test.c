@@ -139,17 +139,21 @@ TEST(test_a_key_that_was_lost_with_its_history_and_restored_is_not_deleted)
 }
 
 /* Two peers recover at once. After a crash, they still have every acknowledged version. */
-TEST(test_history_is_lost_with_empty_stores_but_not_in_a_crash)
+TEST(test_history_is_lost_with_empty_or_damaged_stores_but_not_in_a_crash)
 {
-    for (unsigned is_emptied = 0; is_emptied < 2; is_emptied++) {
+    enum { CRASHED, EMPTIED, DAMAGED };
+
+    for (unsigned cause = CRASHED; cause <= DAMAGED; cause++) {
         struct net *net = history_net();
         uint64_t then = history_moment(net);
 
         for (unsigned i = 1; i < 3; i++) {
-            struct event opened = {.kind = EVENT_OPENED, .opened.is_recovering = true};
+            struct event opened = {
+                .kind = EVENT_OPENED,
+                .opened = {.is_recovering = true, .is_damaged = cause == DAMAGED}};
 
             net_kill(net, i);
-            if (is_emptied) {
+            if (cause == EMPTIED) {
                 store_memory_delete(net->peers[i].memory);
                 net->peers[i].memory = store_memory_new(64u << 20);
             }
@@ -160,7 +164,7 @@ TEST(test_history_is_lost_with_empty_stores_but_not_in_a_crash)
         }
         net_run(net, 30000);
         assert_int_equal(roll_back(net, "strong", then, false),
-                         is_emptied ? STATUS_NO_HISTORY : STATUS_OK);
+                         cause == CRASHED ? STATUS_OK : STATUS_NO_HISTORY);
         net_delete(net);
     }
 }
