@@ -844,6 +844,7 @@ struct result {
     const struct result_absent *absent;
     struct slice session;       /* the next session token, if the request had one */
     uint64_t quota, quota_used; /* STATUS_QUOTA: the bytes that the namespace may hold, and holds */
+    struct slice field;         /* TYPE: a map field's path and type, if that is the mismatch */
     uint64_t since_ms;          /* NO_HISTORY, CONFLICT: the earliest time that can be read, or 0 */
 
     /* The state of the key that was read, written or watched; zero if there is no such key. */

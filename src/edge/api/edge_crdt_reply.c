@@ -346,12 +346,27 @@ void edge_crdt_reply_read(struct edge_answer *answer, const struct result *resul
     }
 }
 
+/* Reports that a field of a map has another type. The innermost name is the one in the message. */
+static void crdt_field_mismatch(struct edge_answer *answer, const struct result *result)
+{
+    struct slice path = result->field;
+    size_t from = path.size - 2;
+    struct edge_fault fault;
+
+    while (from > 0 && path.data[from - 1] != 0)
+        from--;
+    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the field `", (const char *)path.data + from + 1,
+                   "` holds a ", edge_type_text(path.data[path.size - 1]), NULL);
+    edge_fault_hint(&fault, "remove the field before you give it another type", NULL);
+    edge_answer_fault(answer, &fault, result);
+}
+
 void edge_crdt_reply_write(struct edge_answer *answer, const struct result *result)
 {
     if (edge_fence_refuses(answer))
         return;
     if (result->status == STATUS_TYPE) {
-        edge_crdt_mismatch(answer, result);
+        (result->field.size > 0 ? crdt_field_mismatch : edge_crdt_mismatch)(answer, result);
         return;
     }
     if (result->status != STATUS_OK || !answer->slot->is_echo || result->types == 0) {

@@ -29,6 +29,15 @@ void node_erase_goes_on(struct node *node, const struct node_task *task, bool is
 /* node_erase_later notes a deletion for when the present one has ended. False: too many wait. */
 bool node_erase_later(struct node *node, const struct op *op, ticket asker);
 
+/* node_fields.c */
+/* Queues the scans that the changes of an update need. */
+void node_fields_begin(struct node_group *group);
+void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
+                         const struct result *page);
+/* Takes the result of node_sweep_read_first. */
+void node_fields_record_read(struct node *node, struct node_group *group, struct slice record);
+bool node_fields_step(struct node *node, struct node_group *group);
+
 /* node_gather.c */
 /* Replies with the rows gathered so far as the last page. */
 void node_gather_end(struct node *node, struct node_task *task);
@@ -102,6 +111,15 @@ bool node_sweep_step(struct node *node, struct node_group *group);
 /* Returns the delete that follows a sweep: that of the root, or that of a map's field. A field has
  * no row, so its delete only leaves an idempotency record. */
 struct op node_sweep_last(struct node *node, const struct node_group *group);
+/* One entry in the list of an update. */
+struct node_change {
+    struct slice path, arg;
+    enum crdt_kind type;
+};
+
+struct node_change node_change_read(struct reader *in);
+/* Starts to read the idempotency record of an update's first change. */
+bool node_sweep_read_first(struct node *node, struct node_group *group);
 bool node_sweep_list(struct node *node, struct node_group *group);
 
 /* node_values.c */

@@ -2,7 +2,7 @@
  * child, an ordinary task that is coordinated here or forwarded like any other, so rows are written
  * side by side and the committer gathers them into one batch.
  *
- *   OP_UPDATE, many   LIST: a child per change, the first one alone: it makes the head
+ *   OP_UPDATE, many   FIELDS --> LIST: a child per change; the first runs alone, and makes the root
  *                     \-- a field to remove --> SWEEP --> LIST
  *   OP_DELETE         SWEEP --> LAST: the root --> SWEEP, which only looks for survivors
  *                     \-- with a context --> SWEEP for survivors --> LAST, if there are none
@@ -51,7 +51,9 @@ static bool group_start(struct node *node, struct node_task *parent)
                    : parent->op.kind == OP_DELETE   ? GROUP_SWEEP
                    : parent->op.kind == OP_ERASE    ? GROUP_ERASE
                    : parent->op.kind == OP_LIST     ? GROUP_VALUES
-                                                    : GROUP_LIST;
+                                                    : GROUP_FIELDS;
+    if (group->stage == GROUP_FIELDS)
+        node_fields_begin(group);
     node_group_run(node, group);
     return true;
 }
@@ -171,6 +173,8 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
         group->is_root_gone |= group->is_root_sent && op->kind == OP_DELETE;
         group->oks +=
             op->kind == OP_UPDATE || (op->kind == OP_DELETE && group->parent->op.kind != OP_UPDATE);
+        if (group->stage == GROUP_FIELDS)
+            return; /* the reply describes the writes */
         if (outcome->total > 0) {
             if (sum->total == 0 || outcome->acks < sum->acks)
                 sum->acks = outcome->acks;
@@ -203,7 +207,9 @@ static void group_finish(struct node *node, struct node_group *group)
     if (node_erase_takes_over(node, group))
         return;
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
-    if (outcome.status != STATUS_OK && parent->op.kind != OP_COLLECTION && group->oks > 0) {
+    if (group->stage == GROUP_FIELDS) {
+        outcome.outcome = OUTCOME_NOT_STORED;
+    } else if (outcome.status != STATUS_OK && parent->op.kind != OP_COLLECTION && group->oks > 0) {
         outcome.outcome = OUTCOME_UNKNOWN;
         /* an answer below 500 would say that nothing was applied */
         if (outcome.status == STATUS_TYPE || outcome.status == STATUS_OVERFLOW ||
@@ -288,6 +294,8 @@ void node_group_heard(struct node *node, struct node_task *child,
     group_sum(node, group, &op, outcome);
     if (group->stage == GROUP_SWEEP && op.kind == OP_GET && outcome->status == STATUS_OK)
         group->is_last = node_record_is_done(node, outcome->object);
+    if (group->stage == GROUP_FIELDS && op.kind == OP_GET && outcome->status == STATUS_OK)
+        node_fields_record_read(node, group, outcome->object);
     if (group->stage == GROUP_VALUES && op.kind == OP_GET)
         node_values_read(node, group, &op, outcome);
     if (group->stage == GROUP_HEAD && outcome->status == STATUS_OK) {
@@ -307,6 +315,8 @@ static bool group_step(struct node *node, struct node_group *group)
     if (group->sum.status != STATUS_OK || (!group->is_root_sent && node_erase_is_due(node, group)))
         return false;
     switch (group->stage) {
+    case GROUP_FIELDS:
+        return node_fields_step(node, group);
     case GROUP_LIST:
         return node_sweep_list(node, group);
     case GROUP_SWEEP:

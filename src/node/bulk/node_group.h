@@ -6,6 +6,7 @@
 
 /* One request that is work on many rows (node_group.c). */
 enum node_group_stage {
+    GROUP_FIELDS, /* an update checks the types of a map's fields */
     GROUP_LIST,   /* a child per change of an update */
     GROUP_SWEEP,  /* rows are read and what was observed is removed */
     GROUP_LAST,   /* DELETE: the head goes when everything in it is gone */
@@ -20,7 +21,7 @@ struct node_group {
     uint32_t number;          /* tells it from the one that was here before */
     enum node_group_stage stage;
     bool is_running;     /* node_group_run is on the stack */
-    bool is_asked;       /* HEAD: the child is out. ERASE: the page was asked for */
+    bool is_asked;       /* HEAD, FIELDS: the read has started. ERASE: the listing has */
     bool is_last;        /* no page follows */
     bool is_last_row;    /* the rest of the page is behind the prefix */
     bool is_full;        /* PAGE: of bytes */

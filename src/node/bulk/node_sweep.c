@@ -91,7 +91,9 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
 
     if (group && group->stage == GROUP_VALUES)
         node_values_scanned(node, group, child->op.scan.item_index, page);
-    if (!group || group->stage == GROUP_VALUES)
+    if (group && group->stage == GROUP_FIELDS)
+        node_fields_scanned(node, group, &child->op, page);
+    if (!group || group->stage == GROUP_VALUES || group->stage == GROUP_FIELDS)
         return;
     only_type = group->parent->op.kind == OP_DELETE ? (uint8_t)group->parent->op.kv.only_type : 0;
     group->is_last = !page->scan.is_truncated;
@@ -128,40 +130,56 @@ static bool sweep_is_once(const struct node_group *group)
     return group->parent->op.idempotency.size > 0 && group->parent->idempotency.claim.stamp == 0;
 }
 
+/* Returns the delete of a path, with the idempotency key that any change of this path has. */
+static struct op sweep_path_op(struct node *node, const struct node_group *group, struct slice path)
+{
+    struct op op = node_group_op(group, OP_DELETE);
+    struct writer name = effects_writer(node->fx, op.key.size + 1 + path.size);
+
+    write_slice(&name, op.key);
+    write_u8(&name, 0);
+    write_slice(&name, path);
+    op.key = writer_done(&name);
+    op.kv.context = SLICE_NONE;
+    sweep_once(node, group, op.key, &op);
+    return op;
+}
+
 struct op node_sweep_last(struct node *node, const struct node_group *group)
 {
     const struct op *parent = &group->parent->op;
     struct op op = node_group_op(group, OP_DELETE);
 
-    if (parent->kind == OP_UPDATE) {
-        struct writer name = effects_writer(node->fx, op.key.size + 1 + group->prefix.size);
-
-        write_slice(&name, op.key);
-        write_u8(&name, 0);
-        write_slice(&name, group->prefix);
-        op.key = writer_done(&name);
-        op.kv.context = SLICE_NONE;
-        sweep_once(node, group, op.key, &op);
-    } else if (sweep_is_once(group)) {
+    if (parent->kind == OP_UPDATE)
+        return sweep_path_op(node, group, group->prefix);
+    if (sweep_is_once(group)) {
         op.idempotency = parent->idempotency;
         op.retry_text = parent->retry_text;
     }
     return op;
 }
 
-/* A retry would also remove the elements that were added since the first attempt. So a sweep first
- * reads the idempotency record of its last delete, and is skipped if that has succeeded. */
-static bool sweep_read_record(struct node *node, struct node_group *group)
+/* Starts to read the idempotency record of a write. */
+static bool sweep_read_record(struct node *node, struct node_group *group, struct op write)
 {
-    struct op last = node_sweep_last(node, group), op = node_group_op(group, OP_GET);
+    struct op op = node_group_op(group, OP_GET);
     uint8_t name[NODE_RECORD_NAME_MAX];
 
-    op.key = node_record_row(&last, name);
+    op.key = node_record_row(&write, name);
     op.consistency = CONSISTENCY_QUORUM;
     op.kv.has_siblings = true;
     return node_group_child(node, group, &op);
 }
 
+bool node_sweep_read_first(struct node *node, struct node_group *group)
+{
+    struct reader in = reader_over(group->parent->op.kv.body);
+
+    return sweep_read_record(node, group, sweep_path_op(node, group, node_change_read(&in).path));
+}
+
+/* A retry would also remove the elements that were added since the first attempt. So a sweep first
+ * reads the idempotency record of its last delete, and is skipped if that has succeeded. */
 static bool sweep_begin(struct node *node, struct node_group *group, struct slice prefix)
 {
     group->prefix = prefix;
@@ -169,7 +187,8 @@ static bool sweep_begin(struct node *node, struct node_group *group, struct slic
     group->name_at = 0;
     buffer_clear(&group->names, 0);
     return node_group_after(group, prefix) &&
-           (!sweep_is_once(group) || group->is_checking || sweep_read_record(node, group));
+           (!sweep_is_once(group) || group->is_checking ||
+            sweep_read_record(node, group, node_sweep_last(node, group)));
 }
 
 /* An element has survived the delete, so its root must stay, or be written again. */
@@ -238,12 +257,24 @@ bool node_sweep_step(struct node *node, struct node_group *group)
 
 /* --- the list of an update */
 
+struct node_change node_change_read(struct reader *in)
+{
+    struct node_change change;
+
+    change.path = read_slice(in, read_u16(in));
+    change.type = (enum crdt_kind)read_u8(in);
+    change.arg = read_slice(in, read_u32(in));
+    ensure(!in->is_bad);
+    return change;
+}
+
 bool node_sweep_list(struct node *node, struct node_group *group)
 {
     struct op *op = &group->parent->op;
     struct reader in = reader_over(op->kv.body);
-    struct slice path, arg;
-    uint8_t name[ROW_NAME_SIZE_MAX], type;
+    struct node_change change;
+    struct slice path;
+    uint8_t name[ROW_NAME_SIZE_MAX];
     struct writer out = writer_over(name, sizeof(name));
 
     in.at = group->at;
@@ -254,11 +285,9 @@ bool node_sweep_list(struct node *node, struct node_group *group)
     if (reader_left(&in) == 0 || group->open >= GROUP_CHILDREN_MAX ||
         (group->oks == 0 && group->open > 0))
         return false;
-    path = read_slice(&in, read_u16(&in));
-    type = read_u8(&in);
-    arg = read_slice(&in, read_u32(&in));
-    ensure(!in.is_bad);
-    if (type == CRDT_TOMBSTONE && path.size > 0 && path.data[path.size - 1] == 0) {
+    change = node_change_read(&in);
+    path = change.path;
+    if (change.type == CRDT_TOMBSTONE && path.size > 0 && path.data[path.size - 1] == 0) {
         if (group->open > 0)
             return false;
         group->at = in.at;
@@ -270,7 +299,7 @@ bool node_sweep_list(struct node *node, struct node_group *group)
         write_u8(&out, 0);
         write_slice(&out, path);
     }
-    if (!sweep_row(node, group, writer_done(&out), (enum crdt_kind)type, arg))
+    if (!sweep_row(node, group, writer_done(&out), change.type, change.arg))
         return false;
     group->at = in.at;
     return true;

@@ -114,6 +114,10 @@ TEST(test_other_types_are_named_on_both_routes)
     expect(ADD, &result, " 409 ", "holds a set; this request is for a counter");
     expect(ADD, &result, " 409 ", "\"outcome\":\"not-stored\"");
     expect("PUT /v1/kv/app/k", &result, " 409 ", "holds a set; this request is for a value");
+    result.field = slice_of("\4outer\0\4inner\0\7", 15);
+    expect(ADD, &result, " 409 ", "the field `inner` holds a register");
+    result.field.size = 8;
+    expect(ADD, &result, " 409 ", "the field `outer` holds a map");
 }
 
 TEST(test_updates)

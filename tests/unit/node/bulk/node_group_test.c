@@ -416,6 +416,101 @@ TEST(test_a_map_holds_children)
     net_delete(net);
 }
 
+#define ONE slice_of("\0\0\0\0\0\0\0\1", 8)
+
+/* Adds a change of the field "in" of the nested map "f", or of "f" itself. */
+static void list_field(struct list_of *list, bool is_nested, enum value_type type)
+{
+    uint8_t path[32];
+    struct writer out = writer_over(path, sizeof(path));
+
+    write_bytes(&out, "\4f\0\4in", is_nested ? 7 : 3);
+    write_u8(&out, (uint8_t)type);
+    if (type == TYPE_SET)
+        write_u8(&out, 'm');
+    if (type == TYPE_MAP)
+        write_bytes(&out, PATH("z\0\5"));
+    list_add(list, path, writer_done(&out).size,
+             type == TYPE_SET   ? TYPE_VALUE
+             : type == TYPE_MAP ? TYPE_COUNTER
+                                : type,
+             type == TYPE_SET    ? SLICE_NONE
+             : type == TYPE_FLAG ? slice_of("\1", 1)
+                                 : ONE);
+}
+
+TEST(test_a_write_that_another_type_would_hide_is_refused)
+{
+    struct net *net = net_formed(3, 3);
+    struct list_of list;
+    char key[16];
+
+    for (unsigned i = 0; i < 2 * 36; i++) {
+        enum value_type first = TYPE_SET + i % 6, second = TYPE_SET + i / 6 % 6;
+        bool is_nested = i >= 36;
+
+        (void)snprintf(key, sizeof(key), "m%u", i);
+        list_start(&list);
+        list_field(&list, is_nested, first);
+        list_add(&list, PATH("\4g\0\7"), TYPE_REGISTER, ONE); /* the next field hides nothing */
+        assert_int_equal(update(net, 0, key, &list, SLICE_NONE)->status, STATUS_OK);
+        list_start(&list);
+        list_add(&list, PATH("\4a\0\5"), TYPE_COUNTER, ONE);
+        list_field(&list, is_nested, second);
+        assert_int_equal(update(net, 1, key, &list, SLICE_NONE)->status,
+                         second < first ? STATUS_TYPE : STATUS_OK);
+        if (second >= first)
+            continue;
+        assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
+        assert_int_equal(page(net, 2, key, 0, SLICE_NONE)->elements, 2);
+    }
+    net_delete(net);
+}
+
+TEST(test_removed_rows_hide_nothing_and_do_not_end_the_check)
+{
+    struct net *net = net_formed(3, 3);
+    struct list_of list, set;
+    char path[] = "\4f\0\4?\0\5";
+
+    list_start(&set);
+    list_field(&set, false, TYPE_SET);
+    list_start(&list);
+    for (path[4] = 'a'; path[4] < 'z'; path[4]++)
+        list_add(&list, path, sizeof(path) - 1, TYPE_COUNTER, ONE);
+    list_add(&list, PATH("\4f\0"), TYPE_TOMBSTONE, SLICE_NONE);
+    list_field(&list, false, TYPE_MAP);
+    assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+    assert_int_equal(update(net, 1, "m", &set, SLICE_NONE)->status, STATUS_TYPE);
+    list_start(&list);
+    list_add(&list, PATH("\4f\0"), TYPE_TOMBSTONE, SLICE_NONE);
+    assert_int_equal(update(net, 2, "m", &list, SLICE_NONE)->status, STATUS_OK);
+    assert_int_equal(update(net, 1, "m", &set, SLICE_NONE)->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_retry_succeeds_although_the_field_has_another_type_by_then)
+{
+    struct net *net = net_formed(3, 3);
+    struct list_of counter, flag;
+    struct op op = net_op(OP_UPDATE, "m", NULL);
+
+    list_start(&counter);
+    list_field(&counter, false, TYPE_COUNTER);
+    list_start(&flag);
+    list_field(&flag, false, TYPE_FLAG);
+    op.kv.is_multi_row = true;
+    op.kv.body = writer_done(&counter.out);
+    op.idempotency = slice_text("once");
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(update(net, 1, "m", &flag, SLICE_NONE)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    op.idempotency = slice_text("another");
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_TYPE);
+    assert_int_equal(page(net, 0, "m", 0, SLICE_NONE)->numbers[0], 1);
+    net_delete(net);
+}
+
 /* A retry of many changes counts each once; records beside the key are no elements. */
 TEST(test_a_retry_counts_once)
 {
