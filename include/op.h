@@ -269,7 +269,8 @@ struct op_kv {
      * elements of a collection first. The body of an OP_UPDATE other than UPDATE_TXN is then
      * n x (path length u16 | path | update_kind u8 | argument length u32 | argument). */
     bool is_multi_row;
-    bool is_emptied; /* OP_DELETE: the elements of a collection have been removed already */
+    bool checks_field; /* an update of one row of a map fails if another type would hide it */
+    bool is_emptied;   /* OP_DELETE: the elements of a collection have been removed already */
     union {
         bool has_removed;  /* OP_DELETE: and this request has removed some of them */
         bool replaces_any; /* OP_PUT: it may replace a Redis collection */

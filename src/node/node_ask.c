@@ -86,7 +86,10 @@ static void ask_row(struct node *node, struct node_task *task)
         node_txn_add_time(node, task, 0);
     node_task_hash(node, task);
     node_idempotency_name(node, task);
-    node_task_begin(node, task);
+    if (op->kind == OP_UPDATE && op->kv.checks_field)
+        node_group_begin(node, task);
+    else
+        node_task_begin(node, task);
 }
 
 /* One row goes to its coordinator. Several rows become a group of tasks, or a transaction. */

@@ -31,7 +31,7 @@ bool node_erase_later(struct node *node, const struct op *op, ticket asker);
 
 /* node_fields.c */
 /* Queues the scans that the changes of an update need. */
-void node_fields_begin(struct node_group *group);
+void node_fields_begin(struct node *node, struct node_group *group);
 void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
                          const struct result *page);
 /* Takes the result of node_sweep_read_first. */

@@ -1,6 +1,7 @@
 /* node_fields.c: checks the fields of a map before an update (docs/internals/types.md#collections).
  * A field has separate rows for each type, and a read shows the type whose rows sort last. An
  * update is refused if such a row would hide it.
+ * An update of a single row runs as a group only during this check.
  *
  * `group->names` is a stack of the scans that have yet to start: each is a row name after which it
  * begins, followed by a struct fields_scan. `group->rows` holds the path of a hiding row. */
@@ -37,7 +38,7 @@ static void fields_push_path(struct node_group *group, struct slice path, struct
         at = (size_t)(zero - path.data) + 1;
         if (path.data[at] == CRDT_HLL || slice_has_prefix(previous, slice_of(path.data, at + 1)))
             continue;
-        write_slice(&out, group->parent->op.key);
+        write_slice(&out, store_name_key(group->parent->op.key));
         write_u8(&out, 0);
         write_bytes(&out, path.data, at);
         field_size = writer_done(&out).size;
@@ -48,13 +49,18 @@ static void fields_push_path(struct node_group *group, struct slice path, struct
     }
 }
 
-void node_fields_begin(struct node_group *group)
+void node_fields_begin(struct node *node, struct node_group *group)
 {
-    struct reader in = reader_over(group->parent->op.kv.body);
+    struct op op = group->parent->op;
+    struct reader in = reader_over(op.kv.body);
     struct slice previous = SLICE_NONE;
 
-    /* A sloppy write must succeed even if no owner can be read. */
-    while (reader_left(&in) > 0 && !group->parent->op.sloppy) {
+    node_space_complete(node, &op);
+    if (op.sloppy == SLOPPY_YES)
+        return; /* it must succeed even if no owner can be read */
+    if (!op.kv.is_multi_row)
+        fields_push_path(group, node_group_path(group, op.key), previous);
+    while (op.kv.is_multi_row && reader_left(&in) > 0) {
         struct node_change change = node_change_read(&in);
 
         if (change.type == CRDT_TOMBSTONE)
@@ -105,6 +111,7 @@ static bool fields_scan(struct node *node, struct node_group *group)
     memcpy(&scan, group->names.data + group->names.size - sizeof(scan), sizeof(scan));
     group->names.size -= sizeof(scan) + scan.name_size;
     op.scan.after = slice_of(group->names.data + group->names.size, scan.name_size);
+    op.key = store_name_key(op.key);
     op.scan.item_index = scan.field_size;
     op.scan.limit = FIELDS_ROWS;
     if (node_group_child(node, group, &op))
@@ -115,17 +122,24 @@ static bool fields_scan(struct node *node, struct node_group *group)
 
 bool node_fields_step(struct node *node, struct node_group *group)
 {
+    struct node_task *parent = group->parent;
+
     if (group->rows.size == 0 && group->names.size > 0)
         return group->open < FIELDS_OPEN_MAX && fields_scan(node, group);
     if (group->open > 0)
         return false;
+    if (group->rows.size == 0 && !parent->op.kv.is_multi_row) {
+        node_group_end(node, parent);
+        node_task_pause_for(node, parent, 0);
+        return false;
+    }
     if (group->rows.size == 0) {
         group->stage = GROUP_LIST;
         group->is_asked = false;
         return true;
     }
     /* The hiding row may be newer than a first attempt, which a retry must then complete. */
-    if (group->parent->op.idempotency.size > 0 && !group->is_asked) {
+    if (parent->op.idempotency.size > 0 && !group->is_asked) {
         buffer_clear(&group->names, 0);
         group->is_asked = true;
         if (!node_sweep_read_first(node, group))

@@ -53,7 +53,7 @@ static bool group_start(struct node *node, struct node_task *parent)
                    : parent->op.kind == OP_LIST     ? GROUP_VALUES
                                                     : GROUP_FIELDS;
     if (group->stage == GROUP_FIELDS)
-        node_fields_begin(group);
+        node_fields_begin(node, group);
     node_group_run(node, group);
     return true;
 }

@@ -493,8 +493,12 @@ TEST(test_a_retry_succeeds_although_the_field_has_another_type_by_then)
 {
     struct net *net = net_formed(3, 3);
     struct list_of counter, flag;
-    struct op op = net_op(OP_UPDATE, "m", NULL);
+    struct op op = net_op(OP_UPDATE, "m", NULL), single = op;
 
+    single.key = slice_of(PATH("m\0\4f\0\5"));
+    single.kv = (struct op_kv){.update = UPDATE_COUNTER, .body = ONE, .checks_field = true};
+    single.idempotency = slice_text("single");
+    assert_int_equal(net_do(net, 0, &single)->status, STATUS_OK);
     list_start(&counter);
     list_field(&counter, false, TYPE_COUNTER);
     list_start(&flag);
@@ -505,9 +509,11 @@ TEST(test_a_retry_succeeds_although_the_field_has_another_type_by_then)
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(update(net, 1, "m", &flag, SLICE_NONE)->status, STATUS_OK);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
-    op.idempotency = slice_text("another");
+    assert_int_equal(net_do(net, 2, &single)->status, STATUS_OK);
+    op.idempotency = single.idempotency = slice_text("another");
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_TYPE);
-    assert_int_equal(page(net, 0, "m", 0, SLICE_NONE)->numbers[0], 1);
+    assert_int_equal(net_do(net, 2, &single)->status, STATUS_TYPE);
+    assert_int_equal(page(net, 0, "m", 0, SLICE_NONE)->numbers[0], 2);
     net_delete(net);
 }
 
