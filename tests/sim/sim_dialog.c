@@ -173,9 +173,11 @@ static void dialog_send_http(struct front_client *client, char *request)
     front_add(head, "%s %s HTTP/1.1\r\nHost: localhost\r\n", request, target);
     for (const char *field; (field = strtok_r(NULL, "\n", &fields));)
         front_add(head, "%s\r\n", field);
-    if (client->workload->protocol == FRONT_S3)
-        files_sign(client, head, request, target, NULL);
-    front_add(head, "Content-Length: %zu\r\n\r\n", body.size);
+    if (client->workload->protocol == FRONT_S3 && !strstr(head, "multipart/form-data"))
+        files_sign(client, head, request, target);
+    if (!strstr(head, "Transfer-Encoding"))
+        front_add(head, "Content-Length: %zu\r\n", body.size);
+    front_add(head, "\r\n");
     request = mempcpy(head + strlen(head), body.data, body.size);
     client->is_streaming = dialog->step->mark == DIALOG_STREAM;
     front_send(client, FRONT_ON(dialog_on_reply, 0), slice_of(head, (size_t)(request - head)));
@@ -330,7 +332,7 @@ static void dialogs_draw(uint64_t seed, struct sim_plan *plan)
 
 static void dialogs_start(struct sim *sim)
 {
-    static const char *const strong[] = {FRONT_NS, STRONG_NS, NULL};
+    static const char *const strong[] = {FRONT_NS, STRONG_NS, "db7", NULL};
     struct front *front = front_open(sim);
     const struct front_reply *reply;
 

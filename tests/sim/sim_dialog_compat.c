@@ -49,6 +49,10 @@ const struct dialog_step DIALOGS_CONSUL[] = {
         "'Check':{'Name':'c','ServiceID':'$ks','Status':'passing'}}",
         "200*"),
     ASK("GET /v1/health/service/$ks?passing", "200*'Node':'$k'*"),
+    ASK("PUT /v1/catalog/register|{'Node':'$k','Address':'x',"
+        "'Check':{'Name':'c','ServiceID':'$ks','Status':'critical'}}",
+        "200*"),
+    ASK("GET /v1/health/service/$ks?passing&near=_agent", "200*|[]"),
     ASK("PUT /v1/catalog/deregister|{'Node':'$k'}", "200*"),
     ASK("GET /v1/agent/self", "200*'NodeName':*"),
     ASK("GET /v1/catalog/nodes", "200*'Node':'peer-*"),
@@ -88,6 +92,25 @@ const struct dialog_step DIALOGS_ETCD[] = {
 #define BUCKET "/$s"
 #define OBJECT BUCKET "/$k"
 
+/* Allows keys that begin with "d", files of 1 to 9 bytes, and any redirect. */
+#define POLICY                                                                                     \
+    "eyJleHBpcmF0aW9uIjoiMjA5OS0wMS0wMVQwMDowMDowMFoiLCJjb25kaXRpb25zIjpbeyJidWNrZXQiOiJ0YWxr"     \
+    "In0sWyJzdGFydHMtd2l0aCIsIiRrZXkiLCJkIl0sWyJjb250ZW50LWxlbmd0aC1yYW5nZSIsMSw5XSxbInN0YXJ0"     \
+    "cy13aXRoIiwiJHgtYW16LWFsZ29yaXRobSIsIiJdLFsic3RhcnRzLXdpdGgiLCIkeC1hbXotY3JlZGVudGlhbCIs"     \
+    "IiJdLFsic3RhcnRzLXdpdGgiLCIkeC1hbXotZGF0ZSIsIiJdLFsic3RhcnRzLXdpdGgiLCIkc3VjY2Vzc19hY3Rp"     \
+    "b25fcmVkaXJlY3QiLCIiXV19"
+#define FIELD(name, value)                                                                         \
+    "--b\r\nContent-Disposition: form-data; name='" name "'\r\n\r\n" value "\r\n"
+#define FORM(fields, content)                                                                      \
+    "POST " BUCKET "\nContent-Type: multipart/form-data; boundary=b|" FIELD("policy", POLICY)      \
+        FIELD("x-amz-algorithm", "AWS4-HMAC-SHA256")                                               \
+            FIELD("x-amz-credential", "KEY/20260101/any/s3/aws4_request")                          \
+                FIELD("x-amz-date", "20260101T000000Z")                                            \
+                    FIELD("x-amz-signature",                                                       \
+                          "e9be17ac8b2039b47f1312626e8394eb406cd77c94d47057b2c6ba7dfdd853f6")      \
+                        fields FIELD("file", content) "--b--\r\n"
+#define CRC_OF_SHORT "jyiQog=="
+
 /* Queries are in canonical form, as files_sign requires. */
 const struct dialog_step DIALOGS_S3[] = {
     MARK(BEGIN), /* objects and tags */
@@ -109,6 +132,31 @@ const struct dialog_step DIALOGS_S3[] = {
     ASK("GET " BUCKET "?versioning=", "200*VersioningConfiguration*"),
     ASK("GET /", "200*<Name>$s</Name>*"),
 
+    MARK(BEGIN), /* attributes, and requests that are refused */
+    ASK("PUT " OBJECT "\nx-amz-checksum-crc32: " CRC_OF_SHORT "\nx-amz-tagging: k=v|short", "200*"),
+    ASK("GET " OBJECT "\nx-amz-checksum-mode: ENABLED", "200*crc32: " CRC_OF_SHORT "\r*|short"),
+    ASK("PUT " OBJECT "\nx-amz-checksum-crc32: " CRC_OF_SHORT "|other", "400*"),
+    ASK("PUT " OBJECT "\nx-amz-copy-source: " OBJECT "\nx-amz-meta-a: b"
+        "\nx-amz-metadata-directive: REPLACE",
+        "200*"),
+    ASK("GET " OBJECT, "200*x-amz-meta-a: b\r*|short"),
+    ASK("GET " OBJECT "?tagging=", "200*<Key>k</Key>*"),
+    ASK("PUT " OBJECT "?tagging=|<!DOCTYPE a><Tagging><TagSet/></Tagging>", "400*MalformedXML*"),
+    ASK("PUT " OBJECT "\nx-amz-acl: public-read|other", "501*NotImplemented*"),
+    ASK("GET /absent-$k/a", "404*NoSuchBucket*"),
+    ASK("DELETE " OBJECT, "204*"),
+
+    MARK(BEGIN), /* forms */
+    ASK(FORM(FIELD("key", "$k"), "short"), "204*"),
+    ASK(FORM(FIELD("key", "$k"), "much too long"), "400*EntityTooLarge*"),
+    ASK(FORM(FIELD("key", "other"), "other"), "403*`key` does not satisfy*"),
+    ASK("GET " OBJECT, "200*|short"),
+    ASK(FORM(FIELD("key", "$k") FIELD("success_action_redirect", "http://web.example/"), "again"),
+        "303*Location: http://web.example/?bucket=$s&key=$k&*"),
+    ASK("POST " BUCKET "\nContent-Type: multipart/form-data; boundary=b|--b--",
+        "400*MalformedPOST*"),
+    ASK("DELETE " OBJECT, "204*"),
+
     MARK(LOCAL), /* buckets */
     ASK("PUT /$k", "200*"),
     ASK("PUT /$k?cors=|<CORSConfiguration><CORSRule><AllowedOrigin>http://*.example</AllowedOrigin>"
@@ -129,4 +177,13 @@ const struct dialog_step DIALOGS_S3[] = {
     ASK("GET " BUCKET "?prefix=$k&uploads=", "200*<Key>$k</Key>*"),
     ASK("DELETE " OBJECT "?uploadId=$1", "204*"),
     ASK("GET " OBJECT, "404*NoSuchKey*"),
+    ASK("POST " OBJECT
+        "?uploads=\nx-amz-checksum-algorithm: CRC32\nx-amz-checksum-type: FULL_OBJECT",
+        "200*<UploadId>$1<*"),
+    ASK("PUT " OBJECT "?partNumber=1&uploadId=$1\nx-amz-checksum-crc32: " CRC_OF_SHORT "|short",
+        "200*ETag: $2\r*"),
+    ASK("POST " OBJECT "?uploadId=$1|<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>"
+        "<ETag>$2</ETag></Part></CompleteMultipartUpload>",
+        "200*<ChecksumCRC32>" CRC_OF_SHORT "<*"),
+    ASK("DELETE " OBJECT, "204*"),
     MARK(END)};

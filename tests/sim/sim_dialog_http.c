@@ -19,6 +19,11 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("GET " KEY "\nRange: bytes=9-", "416*"),
     ASK("GET " KEY "\nRange: bytes=1-2\nIf-Range: 'other'", "200*|hello"),
     ASK("GET " KEY "\nIf-Match: 'other'", "412*"),
+    ASK("GET " KEY "\nIf-Match: 'other'\nIf-Match: $1", "200*|hello"),
+    ASK("GET " KEY "\nOrigin: http://web.example", "200*Allow-Origin: http://web.example\r*"),
+    ASK("PUT " KEY "c\nTransfer-Encoding: chunked|2\r\nab\r\n1\r\nc\r\n0\r\n\r\n", "20*"),
+    ASK("GET " KEY "c", "200*|abc"),
+    ASK("DELETE " KEY "c", "204*"),
     ASK("PUT " KEY "\nIf-None-Match: *|other", "412*"),
     ASK("PUT " KEY "\nContent-MD5: XUFAKrxLKna5cZ2REBfFkg==|other", "400*"),
     ASK("GET " KEY "?siblings=all", "200*Gossamer-Context: $2\r*|*hello*"),
@@ -79,6 +84,8 @@ const struct dialog_step DIALOGS_HTTP[] = {
         "20*"),
     ASK("POST " CRDT "m|{'map':{'remove':['r']}}", "20*"),
     ASK("GET " CRDT "m", "200*'value':{'m':*'f':*true*'n':*1*"),
+    ASK("POST " CRDT "m|{'map':{'update':{'n':{'set':{'add':['a']}}}}}",
+        "409*`n` holds a counter*"),
     ASK("GET " CRDT "m?field=n", "200*'value':1*"),
     ASK("DELETE " CRDT "m", "204*"),
     ASK("GET " CRDT "m", "404*"),
@@ -102,6 +109,7 @@ const struct dialog_step DIALOGS_HTTP[] = {
         "200*'succeeded':true*"),
     ASK("GET " TABLE, "200*'entries':[]*"),
     ASK("POST " TABLE "v|{'then':[{'get':'a'}]}", "409*type-mismatch*"),
+    ASK("GET /v1/watch/$e/$k?every=true", "409*no-order*"),
     ASK("POST /v1/txn/$s|{'then':[{'put':'$kv'}],'other':1}", "400*"),
 
     MARK(BEGIN), /* Redis commands and batches */
@@ -182,7 +190,7 @@ const struct dialog_step DIALOGS_HTTP[] = {
 
     MARK(LOCAL), /* services and routes */
     ASK("PUT " SERVICE "|{'port':80,'address':'10.9.9.9','weight':2,'meta':{'a':'b'},"
-        "'checks':[{'id':'beat','ttl':'1h'}]}",
+        "'checks':[{'id':'beat','name':'heartbeat','ttl':'1h'}]}",
         "201*"),
     ASK("PUT " SERVICE "/health?state=warning&output=slow", "20*"),
     ASK("POST " SERVICE "/drain", "20*"),

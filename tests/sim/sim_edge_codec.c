@@ -225,8 +225,8 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->workload->protocol == FRONT_SITE && status == 301)
         return FRONT_DONE;
-    if (client->front->has_dialogs && status < 500 && !codec_is_files_error(reply) &&
-        !strstr(reply->body, "disks are full"))
+    if (client->front->has_dialogs && (status < 500 || status == 501) &&
+        !codec_is_files_error(reply) && !strstr(reply->body, "disks are full"))
         return FRONT_DONE;
     if (client->front->expects_rejections && status / 100 == 4)
         return FRONT_REFUSED;

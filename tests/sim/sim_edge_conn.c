@@ -67,6 +67,34 @@ static bool conn_is_isolated(void *context)
     return node_is_isolated(peer->node);
 }
 
+static bool conn_is_out_of_quota(void *context, struct slice ns)
+{
+    const struct sim_node *peer = context;
+
+    return node_is_out_of_quota(peer->node, ns);
+}
+
+static uint64_t conn_quota(void *context, struct slice ns)
+{
+    const struct sim_node *peer = context;
+
+    return node_quota_limit(peer->node, ns);
+}
+
+static uint32_t conn_distance(void *context, uint64_t id8)
+{
+    const struct sim_node *peer = context;
+
+    return node_distance(peer->node, id8);
+}
+
+static bool conn_is_upgraded(void *context)
+{
+    const struct sim_node *peer = context;
+
+    return node_is_upgraded(peer->node);
+}
+
 static void conn_wake(struct front_conn *conn, instant when);
 
 /* A request has written to another connection, or closed it. */
@@ -88,7 +116,7 @@ static bool conn_is_awaited(void *context, struct slice ns)
 /* Returns the front end of a running peer, with its wall clock set. */
 static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
 {
-    static const char *const yes = "true";
+    static const char *const yes = "true", *const origin = "http://web.example";
     static const struct edge_setting cluster = {.key = "resp.cluster", .items = &yes, .count = 1};
     struct edge **edge = &front->net->edges[peer->index];
     char name[16] = "peer";
@@ -119,6 +147,15 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .seed = prng_next(&front->rng),
                                      .metrics = {&front->net->metrics[peer->index]}};
 
+        if (front->has_dialogs) {
+            config.full = conn_is_out_of_quota;
+            config.quota = conn_quota;
+            config.distance = conn_distance;
+            config.upgraded = conn_is_upgraded;
+            config.flushes = node_script_flushes(peer->node);
+            config.origins = &origin;
+            config.origin_count = 1;
+        }
         *edge = edge_new(&config);
         ensure(*edge != NULL);
     }

@@ -72,27 +72,42 @@ static void files_content(uint32_t version, char text[CONTENT_MAX + 1])
 
 /* --- requests */
 
+/* Lists the x-amz- fields of a header section, which are in order, for the signature. */
+static void files_signed_fields(const char *head, char *fields, char *names)
+{
+    for (const char *at = head; (at = strstr(at, "\nx-amz-")); at++) {
+        int name = (int)strcspn(at + 1, ":"), value = (int)strcspn(at + name + 3, "\r");
+
+        front_add(fields, "%.*s:%.*s\n", name, at + 1, value, at + name + 3);
+        front_add(names, ";%.*s", name, at + 1);
+    }
+}
+
 void files_sign(const struct front_client *client, char *head, const char *method,
-                const char *target, const char *source)
+                const char *target)
 {
     const struct sim *sim = client->front->sim;
     const struct sim_node *peer = &sim->nodes[client->peer];
-    const char *names = source ? "host;x-amz-copy-source;x-amz-date" : "host;x-amz-date";
+    char names[FRONT_TEXT_SIZE] = "host";
     int path = (int)strcspn(target, "?");
     char text[FRONT_TEXT_SIZE] = "", iso[24], time[17], hex[65] = "";
     const char *steps[] = {time, "any", "s3", "aws4_request", text};
     uint8_t key[32] = "AWS4" FILES_SECRET, hash[32];
+    char later[FRONT_TEXT_SIZE] = "", *split = head;
 
+    while (*split && (strncmp(split, "x-amz-", 6) != 0 || strcmp(split, "x-amz-date") < 0))
+        split = strchr(split, '\n') + 1;
     date_rfc3339(peer->node ? node_wall(peer->node, sim_wall_ms(sim, peer)) : 0, iso);
     (void)snprintf(time, sizeof time, "%.4s%.2s%.2sT%.2s%.2s%.2sZ", iso, iso + 5, iso + 8, iso + 11,
                    iso + 14, iso + 17);
     front_add(text, "%s\n%.*s\n%s\nhost:localhost\n", method, path, target,
               target + path + (target[path] != 0));
-    if (source) {
-        front_add(text, "x-amz-copy-source:%s\n", source);
-        front_add(head, "x-amz-copy-source: %s\r\n", source);
-    }
-    front_add(text, "x-amz-date:%s\n\n%s\nUNSIGNED-PAYLOAD", time, names);
+    /* The date goes between the fields that sort before it and those that sort after it. */
+    front_add(later, "%s", split);
+    *split = 0;
+    front_add(head, "x-amz-date: %s\r\n%s", time, later);
+    files_signed_fields(head, text, names);
+    front_add(text, "\n%s\nUNSIGNED-PAYLOAD", names);
     crypto_hash_sha256(hash, (const uint8_t *)text, strlen(text));
     field_put_hex(hash, sizeof hash, hex);
     text[0] = 0;
@@ -103,10 +118,10 @@ void files_sign(const struct front_client *client, char *head, const char *metho
     }
     field_put_hex(key, sizeof key, hex);
     front_add(head,
-              "x-amz-date: %s\r\nx-amz-content-sha256: UNSIGNED-PAYLOAD\r\nAuthorization: "
+              "x-amz-content-sha256: UNSIGNED-PAYLOAD\r\nAuthorization: "
               "AWS4-HMAC-SHA256 Credential=" FILES_KEY_ID "/%.8s/any/s3/aws4_request, "
               "SignedHeaders=%s, Signature=%s\r\n",
-              time, time, names, hex);
+              time, names, hex);
 }
 
 struct files_request {
@@ -128,8 +143,10 @@ static void files_send(struct front_client *client, struct front_request on,
               request.query ? request.query : "");
     front_add(head, "%s %s HTTP/1.1\r\nHost: localhost\r\n%s", request.method, target,
               request.headers ? request.headers : "");
+    if (is_s3 && request.source)
+        front_add(head, "x-amz-copy-source: %s\r\n", request.source);
     if (is_s3)
-        files_sign(client, head, request.method, target, request.source);
+        files_sign(client, head, request.method, target);
     if (is_chunked)
         front_add(head, "Transfer-Encoding: chunked\r\n\r\n%zx\r\n", request.body.size);
     else

@@ -54,7 +54,7 @@ static void versions_send(struct front_client *client, struct front_request on, 
 
     ((struct versions_state *)client->state)->sent[client->index] = versions_tick(client);
     front_add(text, "%s %s HTTP/1.1\r\nHost: localhost\r\n", method, target);
-    files_sign(client, text, method, target, NULL);
+    files_sign(client, text, method, target);
     front_add(text, "Content-Length: %zu\r\n\r\n%s", strlen(body), body);
     front_send(client, on, slice_text(text));
 }

@@ -18,9 +18,10 @@ extern const struct files_config FILES_CONFIG;
 
 /* Stores the access key of the S3 clients. */
 void files_add_key(struct sim *sim);
-/* Appends the headers that sign a request of S3. `target` has its query in canonical form. */
+/* Appends the headers that sign a request of S3. `target` has its query in canonical form, and
+ * the x-amz- fields in `head` are sorted. */
 void files_sign(const struct front_client *client, char *head, const char *method,
-                const char *target, const char *source);
+                const char *target);
 /* Returns whether the collectors of this run have right clocks, and keep to the stated times. */
 bool files_has_grace(const struct sim *sim);
 /* Runs until no peer stores a record or a part. */
