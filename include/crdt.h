@@ -113,6 +113,7 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
+#define CRDT_LOSS_ACTOR UINT64_C(0xFFFFFFFFFFF8)    /* seen: see crdt_counter_note_loss */
 #define CRDT_RESTORE_ACTOR UINT64_C(0xFFFFFFFFFFF9) /* seen: the number of restores */
 #define CRDT_AHEAD_ACTOR UINT64_C(0xFFFFFFFFFFFA)   /* seen: the last stamp that was too late */
 #define CRDT_TIME_ACTOR UINT64_C(0xFFFFFFFFFFFB)    /* seen: the true time of that write */
@@ -380,6 +381,12 @@ bool crdt_object_has_removal(const struct crdt_object *object);
 
 /* crdt_counter_value sums the totals of all live counter values. OK; OVERFLOW: beyond 64 bits. */
 enum status crdt_counter_value(const struct crdt_object *object, int64_t *value) MUST_USE;
+
+/* Marks a counter that was restored after its replicas had been lost at `lost_ms`. A merge then
+ * discards their older totals that may contain the restored ones. 0 changes nothing. */
+enum status crdt_counter_note_loss(struct crdt_object *object, uint64_t lost_ms) MUST_USE;
+/* Returns the time of that mark, or 0. */
+uint64_t crdt_counter_lost_ms(const struct crdt_object *object);
 
 /* --- HyperLogLog (crdt_hll.c): Flajolet et al. 2007, estimator of Ertl 2017 */
 

@@ -269,6 +269,63 @@ bool crdt_counter_has_expired(const struct crdt_object *object, uint64_t wall_ms
     return false;
 }
 
+/* --- restores after the loss of all replicas */
+
+uint64_t crdt_counter_lost_ms(const struct crdt_object *object)
+{
+    const struct crdt_entry *entry = crdt_object_find(object, CRDT_LOSS_ACTOR);
+
+    return entry ? entry->seen : 0;
+}
+
+/* The mark cannot be merged in, because that would discard the restored totals themselves. */
+enum status crdt_counter_note_loss(struct crdt_object *object, uint64_t lost_ms)
+{
+    unsigned at = 0;
+    struct crdt_entry *entry;
+
+    if (lost_ms <= crdt_counter_lost_ms(object))
+        return STATUS_OK;
+    while (at < object->entry_count && object->entries[at].actor < CRDT_LOSS_ACTOR)
+        at++;
+    entry = &object->entries[at];
+    if (at == object->entry_count || entry->actor != CRDT_LOSS_ACTOR) {
+        struct crdt_entry mark = {.actor = CRDT_LOSS_ACTOR};
+
+        if (object->entry_count == OBJECT_ENTRIES_MAX)
+            return STATUS_TOO_LARGE;
+        mark.value_first = at < object->entry_count ? entry->value_first : object->value_count;
+        mark.gone_first = at < object->entry_count ? entry->gone_first : object->gone_count;
+        memmove(entry + 1, entry, (object->entry_count++ - at) * sizeof(*entry));
+        *entry = mark;
+    }
+    entry->seen = lost_ms;
+    return STATUS_OK;
+}
+
+/* A removal reduces a total that continues a restored series. That is impossible for a sum, for a
+ * total without a series, and for a copy that an earlier restore has made. */
+bool crdt_counter_is_restored(const struct crdt_value *value, const struct crdt_object *lost,
+                              const struct crdt_object *restored)
+{
+    uint64_t lost_ms = crdt_counter_lost_ms(restored);
+    const struct crdt_entry *known;
+    struct counter_total total;
+
+    if (crdt_stamp_ms(value->stamp) >= lost_ms || crdt_counter_lost_ms(lost) >= lost_ms ||
+        lost->is_head)
+        return false;
+    known = crdt_object_find(restored, value->actor);
+    if (known && known->seen >= value->stamp)
+        return false;
+    total = total_of(value);
+    for (unsigned i = 0; i < restored->value_count; i++)
+        if (restored->values[i].kind == CRDT_COUNTER && restored->values[i].stamp >= value->stamp &&
+            total_of(&restored->values[i]).series == total.series)
+            return true;
+    return total.series == 0 || total.series & SERIES_FOLDED;
+}
+
 /* --- the counter */
 
 static counter_wide counter_sum(const struct crdt_object *object)

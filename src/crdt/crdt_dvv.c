@@ -219,16 +219,18 @@ static void dvv_drop(struct crdt_object *object, unsigned index)
 }
 
 /* Discards the values of `object`, the join of `a` and `b`, that were derived from values which
- * were deleted at the same time: sums that pruning has made, and copies. */
+ * were deleted or restored at the same time: sums that pruning has made, and copies. */
 static void dvv_drop_deleted(struct crdt_object *object, const struct crdt_object *a,
                              const struct crdt_object *b)
 {
     for (unsigned i = object->value_count; i-- > 0;) {
         const struct crdt_value *value = &object->values[i];
 
-        if (value->kind == CRDT_COUNTER ? crdt_counter_is_deleted(object, value)
-                                        : crdt_copy_is_replaced(value, a, object) ||
-                                              crdt_copy_is_replaced(value, b, object))
+        if (value->kind == CRDT_COUNTER
+                ? crdt_counter_is_deleted(object, value) || crdt_counter_is_restored(value, a, b) ||
+                      crdt_counter_is_restored(value, b, a)
+                : crdt_copy_is_replaced(value, a, object) ||
+                      crdt_copy_is_replaced(value, b, object))
             dvv_drop(object, i);
     }
 }

@@ -60,6 +60,9 @@ bool crdt_counter_is_reduced(const struct crdt_object *object, const struct crdt
 /* crdt_counter_is_deleted returns whether a total was made by crdt_counter_join, and a concurrent
  * delete has removed the totals that it replaced. */
 bool crdt_counter_is_deleted(const struct crdt_object *object, const struct crdt_value *value);
+/* Returns whether a total of `lost` may contain one that `restored` has got from a backup. */
+bool crdt_counter_is_restored(const struct crdt_value *value, const struct crdt_object *lost,
+                              const struct crdt_object *restored);
 /* crdt_counter_join writes the sum of the totals under the dots of `which`. Every replica must hold
  * these totals, and none may be reduced. OK; OVERFLOW. */
 enum status crdt_counter_join(const struct crdt_object *object, const struct crdt_context *which,

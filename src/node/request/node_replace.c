@@ -102,7 +102,10 @@ enum status node_replace(struct node *node, uint64_t number)
     for (uint16_t i = 0; i < archive->entry_count && status == STATUS_OK; i++) {
         const struct crdt_entry *from = &archive->entries[i];
 
-        if (replace_values(one, archive, from, replace_actor(number, from->actor)))
+        if (!replace_values(one, archive, from, replace_actor(number, from->actor)))
+            continue;
+        status = crdt_counter_note_loss(one, crdt_counter_lost_ms(present));
+        if (status == STATUS_OK)
             status = crdt_object_merge(present, one);
     }
     return status;
@@ -243,6 +246,12 @@ static void plan_keep_order(struct node *node)
     crdt_object_copy(archive, ordered);
 }
 
+/* Returns when the replicas of a counter were forgotten, if they may still return. Otherwise 0. */
+static uint64_t plan_lost_ms(const struct restore_plan *plan, const struct crdt_object *archive)
+{
+    return crdt_object_types(archive) & 1u << CRDT_COUNTER ? plan->kept_ms : 0;
+}
+
 /* A forgotten peer may return with the totals of an archived counter, which the row has never seen.
  * So they are added to what the restore replaces, if the row has space for them. */
 static void plan_replace_original(struct node *node, struct restore_plan *plan)
@@ -281,7 +290,8 @@ static bool plan_is_repeated(const struct crdt_object *present, const struct crd
 static enum status plan_replace(struct node *node, struct restore_plan *plan)
 {
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
-    uint64_t number = plan->replace ? plan->replace : plan->epoch;
+    uint64_t lost_ms = plan_lost_ms(plan, archive);
+    uint64_t number = (plan->replace ? plan->replace : plan->epoch) + lost_ms;
     enum status status = STATUS_OK;
     struct slice removal = SLICE_NONE;
     uint64_t stamp = present->entry_count == 0 ? plan->stamp : 0;
@@ -311,7 +321,9 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
             continue;
         if (removal.size > 0)
             plan_add_removal(node, number, removal);
-        return plan->has_history ? crdt_object_count_restore(present) : STATUS_OK;
+        status = crdt_counter_note_loss(present, lost_ms);
+        return status == STATUS_OK && plan->has_history ? crdt_object_count_restore(present)
+                                                        : status;
     }
     return STATUS_TOO_LARGE;
 }
@@ -353,12 +365,12 @@ static enum status plan_merge(struct node *node, struct restore_plan *plan)
 }
 
 /* The archived dots can stay if no replica has discarded them. They should, because a forgotten
- * peer may return with them, and a counter would count them twice. With history, plain values need
- * new timestamps. */
+ * peer may return with newer values. A counter must not depend on that peer's row, whose sums may
+ * be discarded. With history, plain values need new timestamps. */
 static bool plan_keeps_dots(const struct restore_plan *plan, const struct crdt_object *present,
                             const struct crdt_object *archive)
 {
-    return present->entry_count == 0 && !plan->replace &&
+    return present->entry_count == 0 && !plan->replace && plan_lost_ms(plan, archive) == 0 &&
            (plan->epoch == 0 || crdt_stamp_ms(crdt_object_stamp_max(archive)) < plan->kept_ms) &&
            (!plan->has_history || crdt_object_types(archive) != 1u << CRDT_VALUE);
 }

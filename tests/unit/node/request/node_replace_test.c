@@ -205,6 +205,39 @@ TEST_ANEW(test_S8_a_counter_that_was_replaced_is_not_added_to_its_original)
     }
 }
 
+/* The peer returns with 15, in the archived total or in a sum that pruning has made. Or it has the
+ * copy from an earlier restore. It also has an unrelated total of 3. */
+TEST_ANEW(test_S8_a_lost_counter_is_not_added_to_the_totals_derived_from_it)
+{
+    static struct crdt_object returned, other;
+    enum { CONTINUED, SUM, COPY, CASES };
+    int64_t value;
+
+    for (unsigned i = 0; i < 4 * CASES; i++) {
+        unsigned kind = i % CASES;
+
+        crdt_object_clear(&node->object_a);
+        for (unsigned attempt = 0; attempt <= i / CASES / 2; attempt++) {
+            set_total(&node->object_b, 7, 100, 10);
+            restore((struct restore_plan){.replace = i / CASES ? 1 + attempt : 0, .kept_ms = 1});
+        }
+        set_total(&returned, 7, kind == COPY ? 100 : 110, kind == COPY ? 10 : 15);
+        if (kind != CONTINUED)
+            returned.entries[0].actor = returned.values[0].actor = 9;
+        if (kind == SUM) /* twice 2^41 */
+            returned.values[0].body =
+                slice_of("\217\200\200\200\200\100\200\200\200\200\200\100", 12);
+        set_total(&other, 8, 120, 3);
+        assert_int_equal(crdt_object_merge(&returned, &other), STATUS_OK);
+        assert_int_equal(crdt_object_merge(i & 1 ? &returned : &node->object_a,
+                                           i & 1 ? &node->object_a : &returned),
+                         STATUS_OK);
+        assert_int_equal(crdt_counter_value(i & 1 ? &returned : &node->object_a, &value),
+                         STATUS_OK);
+        assert_int_equal(value, kind == CONTINUED ? 18 : 13);
+    }
+}
+
 /* The expiry of "a" was changed after the concurrent write of "b". */
 TEST_ANEW(test_S8_siblings_keep_their_order_if_one_is_a_copy)
 {
