@@ -66,9 +66,10 @@ static void lack_report_loss(struct node *node)
     unsigned used = 1; /* the default class */
 
     /* A crash can also start a recovery, but loses no acknowledged version. */
-    if (node->sequence->is_rolled_back)
+    if (node->sequence->is_rolled_back) {
         node_history_note_loss(node, node->lost_classes & ~node->noted_classes);
-    node->noted_classes = node->lost_classes;
+        node->noted_classes = node->lost_classes;
+    }
     if (node->has_lost_rows || node->lost_classes == 0 || node->ports.store.is_immediate)
         return;
     for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
@@ -95,6 +96,7 @@ static void lack_end(struct node *node)
     node_owed_begin(node);
     node_sequence_recovered(node);
     node->is_recovering = node->is_torn = false;
+    node->lost_classes = node->noted_classes = 0;
     node_trace(node, TRACE_RECOVERED, 0, 0, 0);
 }
 

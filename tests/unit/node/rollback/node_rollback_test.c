@@ -169,6 +169,28 @@ TEST(test_history_is_lost_with_empty_or_damaged_stores_but_not_in_a_crash)
     }
 }
 
+TEST(test_each_damage_of_the_only_replica_moves_the_start_of_the_history)
+{
+    struct net *net = net_formed(1, 1);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("eventual"),
+                    .space = {.history_ms = 3600000, .has_history = true}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    for (unsigned i = 0; i < 3; i++) { /* the first time, the log was only cut short */
+        uint64_t then = history_moment(net);
+        struct event opened = {.kind = EVENT_OPENED,
+                               .opened = {++net->peers[0].boots, 100 + i, true, i > 0}};
+
+        net_step(net, &net->peers[0], &opened);
+        net_run(net, 10000);
+        assert_int_equal(history_do(net, OP_GET, "eventual", "k", then)->status,
+                         i > 0 ? STATUS_NO_HISTORY : STATUS_MISSING);
+    }
+    net_delete(net);
+}
+
 TEST(test_forgetting_a_minority_loses_no_history)
 {
     struct net *net = history_net();
