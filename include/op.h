@@ -341,6 +341,7 @@ struct op_scan {
     uint32_t partition;
     uint32_t limit;        /* rows; 0: a full page */
     uint32_t item_index;   /* for a listing with `marks_empty`: the key's index in the page */
+    uint32_t prefix_size;  /* only rows whose names share this many bytes with `after` */
     bool is_onward;        /* it continues with the next partitions until the page is full */
     bool is_single_row;    /* it reads only the row `key` */
     bool is_degraded_only; /* it reads only degraded partitions */

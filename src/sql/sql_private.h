@@ -235,6 +235,7 @@ void sql_guard_close(struct sql_engine *engine);
 /* The JSON text of a collection while its elements are added. */
 struct sql_json {
     struct buffer text, closers, path;
+    size_t field_at[CRDT_LEVELS_MAX]; /* where the latest field of each open map begins in `text` */
 };
 
 void sql_json_init(struct sql_json *json);

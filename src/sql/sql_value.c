@@ -104,12 +104,19 @@ bool sql_json_element(struct sql_json *json, struct slice path, const struct crd
         same++;
     for (; (next = path_next(path, at)) && next < same && depth < json->closers.size; depth++)
         at = next;
-    if (!json_close_to(json, depth) || (json->path.size > 0 && !json_put(json, ",")))
+    if (next > 0 && next == same) { /* another type of the same field, which hides the first */
+        json->closers.size = depth;
+        json->text.size = json->field_at[depth - 1];
+    } else if (!json_close_to(json, depth) || (json->path.size > 0 && !json_put(json, ","))) {
         return false;
+    }
     json->path.size = 0;
     if (!buffer_append(&json->path, path.data, path.size))
         return false;
     for (; (next = path_next(path, at)); at = next) {
+        if (json->closers.size > CRDT_LEVELS_MAX)
+            return false;
+        json->field_at[json->closers.size - 1] = json->text.size;
         if (!jsonscan_quote(&json->text, slice_of(path.data + at + 1, next - at - 2)) ||
             !json_put(json, ":"))
             return false;

@@ -351,12 +351,14 @@ static void crdt_field_mismatch(struct edge_answer *answer, const struct result 
 {
     struct slice path = result->field;
     size_t from = path.size - 2;
+    char name[80];
     struct edge_fault fault;
 
     while (from > 0 && path.data[from - 1] != 0)
         from--;
-    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the field `", (const char *)path.data + from + 1,
-                   "` holds a ", edge_type_text(path.data[path.size - 1]), NULL);
+    edge_text_copy(name, sizeof name, slice_of(path.data + from + 1, path.size - from - 3));
+    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the field `", name, "` holds a ",
+                   edge_type_text(path.data[path.size - 1]), NULL);
     edge_fault_hint(&fault, "remove the field before you give it another type", NULL);
     edge_answer_fault(answer, &fault, result);
 }

@@ -21,7 +21,24 @@ static uint32_t collect_limit(const struct node_group *group)
 {
     uint32_t limit = collect_page(group).limit;
 
-    return limit == 0 || limit > LIST_LIMIT_MAX ? COLLECT_DEFAULT : limit;
+    return (limit == 0 || limit > LIST_LIMIT_MAX ? COLLECT_DEFAULT : limit) + group->hidden_count;
+}
+
+/* Returns whether a row hides the previous one, which has another simple type of the same field.
+ * A page must not end between them. */
+static bool collect_hides(const struct node_group *group, struct slice path)
+{
+    struct reader in = reader_over(slice_of(group->rows.data, group->rows.size));
+    size_t size;
+
+    if (group->row_count == 0 || path.size < 3 || path.data[0] != CRDT_MAP ||
+        path.data[path.size - 2] != 0)
+        return false;
+    in.at = group->last_row_at;
+    size = read_u16(&in);
+    (void)read_u32(&in);
+    return size == path.size &&
+           slice_has_prefix(read_slice(&in, size), slice_of(path.data, size - 1));
 }
 
 /* Keeps a row with something live: path length u16 | path | length u32 | object. One more than the
@@ -32,8 +49,9 @@ void node_collect_row(struct node *node, struct node_group *group, const struct 
     struct slice path = node_group_path(group, item->key);
     uint8_t head[6];
     struct writer out = writer_over(head, sizeof(head));
+    bool is_hiding;
 
-    if (group->row_count > collect_limit(group))
+    if (group->is_full || group->row_count > collect_limit(group))
         return;
     if (crdt_object_decode(item->object, object) != STATUS_OK) {
         group->sum.status = STATUS_CORRUPT;
@@ -42,14 +60,18 @@ void node_collect_row(struct node *node, struct node_group *group, const struct 
     (void)crdt_object_expire(object, node_wall_ms(node));
     if (crdt_object_types(object) == 0)
         return;
+    is_hiding = collect_hides(group, path);
+    group->last_row_at = group->rows.size;
     write_u16(&out, (uint16_t)path.size);
     write_u32(&out, (uint32_t)item->object.size);
     if (!buffer_append(&group->rows, head, 6) ||
         !buffer_append(&group->rows, path.data, path.size) ||
-        !buffer_append(&group->rows, item->object.data, item->object.size))
+        !buffer_append(&group->rows, item->object.data, item->object.size)) {
         group->is_full = true; /* of bytes: the page ends here */
-    else
-        group->row_count++;
+        return;
+    }
+    group->row_count++;
+    group->hidden_count += is_hiding;
 }
 
 /* Where the first page begins: behind the cursor, or behind a member or a field. */

@@ -8,7 +8,6 @@
 #include "node_bulk_impl.h"
 
 #define FIELDS_OPEN_MAX 32u /* scans in flight */
-#define FIELDS_ROWS 6u      /* one of each simple type, and a row of the next field */
 
 struct fields_scan {
     uint32_t name_size;
@@ -73,27 +72,26 @@ void node_fields_begin(struct node *node, struct node_group *group)
 void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
                          const struct result *page)
 {
-    struct slice field = slice_of(scan->scan.after.data, scan->scan.item_index), ns, next;
+    uint32_t field_size = scan->scan.prefix_size;
+    struct slice ns, next;
     uint64_t prefix;
 
-    for (uint32_t i = 0; i < page->scan.item_count; i++) {
+    for (uint32_t i = 0; i < page->scan.item_count && group->rows.size == 0; i++) {
         const struct result_item *item = &page->scan.items[i];
-        struct slice path = node_group_path(group, slice_of(item->key.data, field.size + 1));
+        struct slice path = node_group_path(group, slice_of(item->key.data, field_size + 1));
 
-        if (group->rows.size > 0 || !slice_has_prefix(item->key, field))
-            return;
         if (crdt_object_decode(item->object, &node->object_c) != STATUS_OK)
             group->sum.status = STATUS_CORRUPT;
         else if (!crdt_object_is_dead(&node->object_c, node_wall_ms(node)) &&
                  !buffer_append(&group->rows, path.data, path.size))
             group->sum.status = STATUS_MEMORY;
     }
-    if (!page->scan.is_truncated)
+    if (!page->scan.is_truncated || group->rows.size > 0)
         return;
-    if (store_key_split(page->scan.next, &prefix, &ns, &next) != STATUS_OK)
+    if (store_key_split(page->scan.next, &prefix, &ns, &next) == STATUS_OK)
+        fields_push(group, next, field_size);
+    else
         group->sum.status = STATUS_CORRUPT;
-    else if (slice_has_prefix(next, field))
-        fields_push(group, next, field.size);
 }
 
 void node_fields_record_read(struct node *node, struct node_group *group, struct slice record)
@@ -112,8 +110,7 @@ static bool fields_scan(struct node *node, struct node_group *group)
     group->names.size -= sizeof(scan) + scan.name_size;
     op.scan.after = slice_of(group->names.data + group->names.size, scan.name_size);
     op.key = store_name_key(op.key);
-    op.scan.item_index = scan.field_size;
-    op.scan.limit = FIELDS_ROWS;
+    op.scan.prefix_size = scan.field_size;
     if (node_group_child(node, group, &op))
         return true;
     group->names.size += sizeof(scan) + scan.name_size;

@@ -51,6 +51,9 @@ static bool scan_collection(struct node *node, const struct node_task *task,
                          : scan_bound(node, task, node_version_prefix(key, 0, name), "\xff", 1);
     if (scan->after.size > ROW_NAME_SIZE_MAX)
         return false;
+    if (scan->prefix_size > 0) /* a type follows the name of a field */
+        request->until =
+            scan_bound(node, task, slice_of(scan->after.data, scan->prefix_size), "\xff", 1);
     after = scan_bound(node, task, scan->after, "", 1);
     if (slice_compare(after, request->from) > 0)
         request->from = after;

@@ -467,6 +467,24 @@ TEST(test_a_write_that_another_type_would_hide_is_refused)
     net_delete(net);
 }
 
+TEST(test_a_page_does_not_end_with_a_hidden_counter)
+{
+    struct net *net = net_formed(3, 3);
+    struct list_of list;
+
+    list_start(&list);
+    list_field(&list, false, TYPE_COUNTER);
+    list_add(&list, PATH("\4g\0\5"), TYPE_COUNTER, ONE);
+    assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+    list_start(&list);
+    list_field(&list, false, TYPE_REGISTER);
+    assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+    assert_int_equal(page(net, 1, "m", 1, SLICE_NONE)->elements, 2);
+    assert_memory_equal(net->reply.paths[1], "\4f\0\7", 4);
+    assert_true(net->reply.is_truncated);
+    net_delete(net);
+}
+
 TEST(test_removed_rows_hide_nothing_and_do_not_end_the_check)
 {
     struct net *net = net_formed(3, 3);
