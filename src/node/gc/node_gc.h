@@ -39,6 +39,8 @@ bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t ac
 void node_gc_unseen(struct node *node);
 /* The layout changed. */
 void node_gc_anew(struct node *node);
+/* Returns whether a forgotten peer may still return. */
+bool node_gc_is_awaiting(const struct node *node);
 
 /* --- node_gc_drop.c */
 

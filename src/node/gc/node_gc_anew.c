@@ -40,13 +40,14 @@ static uint32_t anew_time(const struct node *node)
     return time;
 }
 
-static bool anew_is_awaited(const struct node *node)
+bool node_gc_is_awaiting(const struct node *node)
 {
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
 
-        if (record->state == PLACE_OUT && record->by != id8 && !node_is_expelled(node, id8))
+        if (record->state == PLACE_GONE ||
+            (record->state == PLACE_OUT && record->by != id8 && !node_is_expelled(node, id8)))
             return true;
     }
     return false;
@@ -77,7 +78,6 @@ void node_gc_anew(struct node *node)
     struct store_row *rows = time ? effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows)) : NULL;
 
     node->gc->unseen = 0;
-    node->gc->is_awaiting = time > 0 || anew_is_awaited(node);
     for (uint32_t p = 0; time > 0 && p < place_partition_count(node->place); p++) {
         struct sync_ballot ballot = *sync_ballot(node->sync, p);
 
@@ -117,9 +117,9 @@ void node_gc_anew_heard(struct node *node, uint64_t peer, uint32_t partition, ui
 
 uint64_t node_gc_kept_ms(const struct node *node, uint32_t partition)
 {
-    return node->gc->is_awaiting
-               ? (uint64_t)sync_ballot(node->sync, partition)->begun * SYNC_BEGUN_MS
-               : 0;
+    uint64_t begun = sync_ballot(node->sync, partition)->begun;
+
+    return begun > 0 && node_gc_is_awaiting(node) ? begun * SYNC_BEGUN_MS : 0;
 }
 
 /* Tells whether the row in object_a remembers anything of before its partition began anew. */

@@ -14,7 +14,7 @@ static bool expiry_is_due(struct node *node, uint32_t partition, bool may_collec
     uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
 
     return due > 0 && due + EXPIRY_GRACE_MS <= node->wall_ms &&
-           (node->gc->is_awaiting || node->gc->again[partition] > node->now + GC_AGAIN_US ||
+           (node_gc_is_awaiting(node) || node->gc->again[partition] > node->now + GC_AGAIN_US ||
             !may_collect || node_gc_owners(node, partition, owners, &absent) == 0);
 }
 

@@ -128,7 +128,6 @@ struct node_gc {
         uint64_t namespaces;   /* those with rows that history needs, as node_history_bit */
         uint32_t held;         /* the dead rows among them, as of the last round */
     } * history;               /* owned: per partition */
-    bool is_awaiting;          /* somebody who was forgotten may return */
     uint32_t unseen;           /* owners given up elsewhere, since the last change of the layout */
     bool is_rich;              /* our last round brought much: the next comes sooner */
     struct node_timer timer;   /* the tick */

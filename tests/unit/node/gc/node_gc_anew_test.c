@@ -33,6 +33,7 @@ static struct net *alone(void)
         while (node_member_rank(net->peers[0].node, &net->peers[i].identity.id) != RANK_DEAD)
             net_run(net, 100);
     forget(net, 0, 1, false, STATUS_UNREACHABLE); /* it may be peer 0 who is cut off */
+    forget(net, 0, 0, false, STATUS_CONFLICT);
     forget(net, 0, 1, true, STATUS_OK);
     forget(net, 0, 2, true, STATUS_OK);
     net_run(net, 15000);
@@ -60,6 +61,21 @@ TEST(test_D1_who_returns_brings_what_only_it_held)
         assert_string_equal(net_value(net, i, "theirs")->bodies[0], "kept");
         assert_int_equal(net_value(net, i, "deleted")->status, STATUS_MISSING);
     }
+    net_delete(net);
+}
+
+/* A GC round may begin before the peer has evaluated its layout. */
+TEST(test_D4_tombstones_are_kept_for_forgotten_peers_from_the_start)
+{
+    struct net *net = alone();
+    uint64_t kept_ms = node_gc_kept_ms(net->peers[0].node, 0);
+
+    assert_true(kept_ms > 0);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    while (net->peers[0].node->phase != NODE_OPEN)
+        net_run(net, 1);
+    assert_int_equal(node_gc_kept_ms(net->peers[0].node, 0), kept_ms);
     net_delete(net);
 }
 
