@@ -188,11 +188,12 @@ static bool host_rocks_is_behind(struct host_rocks *rocks, struct host_mark *fou
 
     found->is_recovering = mark.is_recovering;
     if (has_mark == STATUS_MISSING)
-        return had_files || has_seal == STATUS_CORRUPT;
-    if (has_mark != STATUS_OK || (has_seal != STATUS_OK && has_seal != STATUS_MISSING))
-        return true;
-    rocks->has_lost_commits |= mark.commit > found->commit;
-    return mark.is_recovering || host_mark_is_ahead(&mark, found);
+        rocks->has_lost_commits |= had_files || has_seal == STATUS_CORRUPT;
+    else
+        rocks->has_lost_commits |= has_mark != STATUS_OK ||
+                                   (has_seal != STATUS_OK && has_seal != STATUS_MISSING) ||
+                                   host_mark_is_ahead(&mark, found);
+    return rocks->has_lost_commits || (has_mark == STATUS_OK && mark.is_recovering);
 }
 
 static void host_rocks_shut(struct host_rocks *rocks)
