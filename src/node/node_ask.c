@@ -87,7 +87,7 @@ static void ask_row(struct node *node, struct node_task *task)
     node_task_hash(node, task);
     node_idempotency_name(node, task);
     if (op->kind == OP_UPDATE && op->kv.checks_field)
-        node_group_begin(node, task);
+        node_field_check(node, task);
     else
         node_task_begin(node, task);
 }
@@ -209,7 +209,7 @@ static enum status forget_apply(struct node *node, const struct op *op)
     if (op->forget.id.size != NODE_ID_SIZE)
         return STATUS_BAD;
     memcpy(id.bytes, op->forget.id.data, NODE_ID_SIZE);
-    if (!op->forget.is_forced && node_forget_is_blind(node))
+    if (!op->forget.is_forced && node_forget_is_blind(node) && id_prefix(&id) != node->self)
         return STATUS_UNREACHABLE;
     return op->forget.expels ? node_expel(node, &id) : node_forget_now(node, id_prefix(&id));
 }

@@ -33,6 +33,11 @@ void node_erase_next(struct node *node);
 /* Frees the queued deletions. */
 void node_erase_forget(struct node *node);
 
+/* --- node_fields.c */
+
+/* Starts the update of one row of a map, unless another type of its field would hide it. */
+void node_field_check(struct node *node, struct node_task *task);
+
 /* --- node_group.c */
 
 /* Frees a group. The outcomes of its remaining children are ignored. */

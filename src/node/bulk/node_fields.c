@@ -1,24 +1,196 @@
 /* node_fields.c: checks the fields of a map before an update (docs/internals/types.md#collections).
  * A field has separate rows for each type, and a read shows the type whose rows sort last. An
- * update is refused if such a row would hide it.
- * An update of a single row runs as a group only during this check.
+ * update is refused if such a row would hide it. Each nested field in a path takes one scan.
  *
- * `group->names` is a stack of the scans that have yet to start: each is a row name after which it
- * begins, followed by a struct fields_scan. `group->rows` holds the path of a hiding row. */
+ * The hiding row may be newer than a first attempt of the update, which a retry must then complete.
+ * So the update goes on if its idempotency record exists. */
 #include "node_bulk_impl.h"
 
-#define FIELDS_OPEN_MAX 32u /* scans in flight */
+#define FIELDS_OPEN_MAX 32u /* scans of a group in flight */
+
+/* Sets `scan` to the rows that would hide the row `name` in its first field at or after `at`. The
+ * field's name ends at scan->prefix_size. False: there is no further field. */
+static bool field_range(struct slice name, size_t at, uint8_t buffer[ROW_NAME_SIZE_MAX + 1],
+                        struct op_scan *scan)
+{
+    struct writer out = writer_over(buffer, ROW_NAME_SIZE_MAX + 1);
+    const uint8_t *zero = at + 1 < name.size && name.data[at] == CRDT_MAP
+                              ? memchr(name.data + at, 0, name.size - at - 1)
+                              : NULL;
+
+    if (!zero || zero[1] == CRDT_HLL)
+        return false;
+    write_bytes(&out, name.data, (size_t)(zero + 1 - name.data));
+    scan->prefix_size = (uint32_t)out.size;
+    write_u8(&out, zero[1] == CRDT_SET ? CRDT_MAP : zero[1]);
+    if (zero[1] == CRDT_MAP)
+        write_u8(&out, UINT8_MAX); /* after the nested fields, whose names are UTF-8 */
+    scan->after = writer_done(&out);
+    return true;
+}
+
+/* Reads a page of such a scan. TYPE: `found` is the path and type of a hiding row. INCOMPLETE: the
+ * scan must continue after the name `found`. */
+static enum status field_page(struct node *node, const struct op *op,
+                              const struct result_scan *page, struct slice *found)
+{
+    struct slice ns;
+    uint64_t prefix;
+
+    for (uint32_t i = 0; i < page->item_count; i++) {
+        if (crdt_object_decode(page->items[i].object, &node->object_c) != STATUS_OK)
+            return STATUS_CORRUPT;
+        if (crdt_object_is_dead(&node->object_c, node_wall_ms(node)))
+            continue;
+        *found = slice_of(page->items[i].key.data + op->key.size + 1,
+                          op->scan.prefix_size - op->key.size);
+        return STATUS_TYPE;
+    }
+    if (!page->is_truncated)
+        return STATUS_OK;
+    return store_key_split(page->next, &prefix, &ns, found) == STATUS_OK ? STATUS_INCOMPLETE
+                                                                         : STATUS_CORRUPT;
+}
+
+/* A sloppy write must succeed even if no owner can be read. */
+static bool fields_are_checked(struct node *node, const struct op *update)
+{
+    struct op op = *update;
+
+    node_space_complete(node, &op);
+    return op.sloppy != SLOPPY_YES;
+}
+
+static bool record_exists(struct node *node, struct slice record)
+{
+    return crdt_object_decode(record, &node->object_c) == STATUS_OK &&
+           !crdt_object_is_dead(&node->object_c, node_wall_ms(node));
+}
+
+/* --- The update of one row has one child at a time, and needs no group. While it reads its record,
+ * task->object is the hiding path. */
+
+static void single_start(struct node *node, struct node_task *task, struct op *op,
+                         node_task_done *done)
+{
+    struct node_task *child;
+
+    op->ns = task->op.ns;
+    op->trace = task->op.trace;
+    if (task->op.session.size > 0)
+        node_space_require_quorum(node, op);
+    child = node_own_task(node, op, task->deadline);
+    if (!child) {
+        node_task_fail(node, task, STATUS_OVERLOAD);
+        return;
+    }
+    node_task_child(child, done, task->id, 0);
+    node_task_begin(node, child);
+}
+
+/* Refuses the update, or lets it begin. */
+static void single_end(struct node *node, struct node_task *task, struct node_outcome outcome)
+{
+    outcome.outcome = OUTCOME_NOT_STORED;
+    outcome.page = NULL;
+    outcome.object = outcome.context = outcome.session = SLICE_NONE;
+    if (outcome.status == STATUS_TYPE)
+        outcome.field = effects_copy(node->fx, blob_slice(task->object));
+    blob_drop(&task->object);
+    if (outcome.status == STATUS_OK)
+        node_task_pause_for(node, task, 0);
+    else
+        node_finish(node, task, &outcome);
+}
+
+static void single_record_read(struct node *node, struct node_task *child,
+                               const struct node_outcome *read)
+{
+    struct node_task *task = node_task_find(node, child->parent);
+    struct node_outcome outcome = *read;
+
+    if (read->status == STATUS_OK && !record_exists(node, read->object))
+        outcome = (struct node_outcome){.status = STATUS_TYPE};
+    node_task_end(node, child);
+    if (task)
+        single_end(node, task, outcome);
+}
+
+static node_task_done single_scanned;
+
+static void single_scan(struct node *node, struct node_task *task, const struct op_scan *scan)
+{
+    struct op op = {.kind = OP_SCAN,
+                    .consistency = task->op.consistency,
+                    .key = store_name_key(task->op.key),
+                    .scan = *scan};
+
+    single_start(node, task, &op, single_scanned);
+}
+
+static void single_next(struct node *node, struct node_task *task, size_t at)
+{
+    uint8_t name[ROW_NAME_SIZE_MAX + 1];
+    struct op_scan scan = {0};
+
+    if (field_range(task->op.key, at, name, &scan))
+        single_scan(node, task, &scan);
+    else
+        node_task_pause_for(node, task, 0);
+}
+
+static void single_scanned(struct node *node, struct node_task *child,
+                           const struct node_outcome *outcome)
+{
+    struct node_task *task = node_task_find(node, child->parent);
+    struct op_scan scan = {.prefix_size = child->op.scan.prefix_size};
+    struct op read = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .kv.has_siblings = true};
+    uint8_t name[NODE_RECORD_NAME_MAX];
+    enum status status = outcome->status == STATUS_OK
+                             ? field_page(node, &child->op, outcome->page, &scan.after)
+                             : outcome->status;
+
+    node_task_end(node, child);
+    if (!task)
+        return;
+    if (status == STATUS_TYPE)
+        task->object = blob_keep(scan.after);
+    if (outcome->status != STATUS_OK) {
+        single_end(node, task, *outcome);
+    } else if (status == STATUS_OK) {
+        single_next(node, task, scan.prefix_size);
+    } else if (status == STATUS_INCOMPLETE) {
+        single_scan(node, task, &scan);
+    } else if (status == STATUS_TYPE && task->op.idempotency.size > 0) {
+        read.key = node_record_row(&task->op, name);
+        single_start(node, task, &read, single_record_read);
+    } else {
+        single_end(node, task, (struct node_outcome){.status = status});
+    }
+}
+
+void node_field_check(struct node *node, struct node_task *task)
+{
+    if (!fields_are_checked(node, &task->op)) {
+        node_task_begin(node, task);
+        return;
+    }
+    node_task_go(task, STEP_GROUP);
+    single_next(node, task, store_name_key(task->op.key).size + 1);
+}
+
+/* --- The scans of a group run in parallel. `group->names` is a stack of those that have yet to
+ * start: each is a row name, followed by a struct fields_scan. `group->rows` is the hiding path. */
 
 struct fields_scan {
-    uint32_t name_size;
-    uint32_t field_size; /* the bytes of the name up to the field's type */
+    uint32_t name_size, prefix_size;
 };
 
-static void fields_push(struct node_group *group, struct slice name, size_t field_size)
+static void fields_push(struct node_group *group, struct slice after, uint32_t prefix_size)
 {
-    struct fields_scan scan = {(uint32_t)name.size, (uint32_t)field_size};
+    struct fields_scan scan = {(uint32_t)after.size, prefix_size};
 
-    if (!buffer_append(&group->names, name.data, name.size) ||
+    if (!buffer_append(&group->names, after.data, after.size) ||
         !buffer_append(&group->names, &scan, sizeof(scan)))
         group->sum.status = STATUS_TOO_LARGE;
 }
@@ -26,40 +198,27 @@ static void fields_push(struct node_group *group, struct slice name, size_t fiel
 /* Adds a scan for each field in `path`, except those that it shares with the previous path. */
 static void fields_push_path(struct node_group *group, struct slice path, struct slice previous)
 {
-    for (size_t at = 0; at < path.size && path.data[at] == CRDT_MAP;) {
-        const uint8_t *zero = memchr(path.data + at, 0, path.size - at - 1);
-        uint8_t name[ROW_NAME_SIZE_MAX + 1];
-        struct writer out = writer_over(name, sizeof(name));
-        size_t field_size;
+    uint8_t name[ROW_NAME_SIZE_MAX], after[ROW_NAME_SIZE_MAX + 1];
+    struct writer out = writer_over(name, sizeof(name));
+    size_t key_size = group->parent->op.key.size;
+    struct op_scan scan = {.prefix_size = (uint32_t)key_size + 1};
 
-        if (!zero)
-            return;
-        at = (size_t)(zero - path.data) + 1;
-        if (path.data[at] == CRDT_HLL || slice_has_prefix(previous, slice_of(path.data, at + 1)))
-            continue;
-        write_slice(&out, store_name_key(group->parent->op.key));
-        write_u8(&out, 0);
-        write_bytes(&out, path.data, at);
-        field_size = writer_done(&out).size;
-        write_u8(&out, path.data[at] == CRDT_SET ? CRDT_MAP : path.data[at]);
-        if (path.data[at] == CRDT_MAP)
-            write_u8(&out, UINT8_MAX); /* after the nested fields, whose names are UTF-8 */
-        fields_push(group, writer_done(&out), field_size);
-    }
+    write_slice(&out, group->parent->op.key);
+    write_u8(&out, 0);
+    write_slice(&out, path);
+    while (field_range(writer_done(&out), scan.prefix_size, after, &scan))
+        if (!slice_has_prefix(previous, slice_of(path.data, scan.prefix_size - key_size)))
+            fields_push(group, scan.after, scan.prefix_size);
 }
 
 void node_fields_begin(struct node *node, struct node_group *group)
 {
-    struct op op = group->parent->op;
-    struct reader in = reader_over(op.kv.body);
+    struct reader in = reader_over(group->parent->op.kv.body);
     struct slice previous = SLICE_NONE;
 
-    node_space_complete(node, &op);
-    if (op.sloppy == SLOPPY_YES)
-        return; /* it must succeed even if no owner can be read */
-    if (!op.kv.is_multi_row)
-        fields_push_path(group, node_group_path(group, op.key), previous);
-    while (op.kv.is_multi_row && reader_left(&in) > 0) {
+    if (!fields_are_checked(node, &group->parent->op))
+        return;
+    while (reader_left(&in) > 0) {
         struct node_change change = node_change_read(&in);
 
         if (change.type == CRDT_TOMBSTONE)
@@ -72,32 +231,21 @@ void node_fields_begin(struct node *node, struct node_group *group)
 void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
                          const struct result *page)
 {
-    uint32_t field_size = scan->scan.prefix_size;
-    struct slice ns, next;
-    uint64_t prefix;
+    struct slice found;
+    enum status status =
+        group->rows.size > 0 ? STATUS_OK : field_page(node, scan, &page->scan, &found);
 
-    for (uint32_t i = 0; i < page->scan.item_count && group->rows.size == 0; i++) {
-        const struct result_item *item = &page->scan.items[i];
-        struct slice path = node_group_path(group, slice_of(item->key.data, field_size + 1));
-
-        if (crdt_object_decode(item->object, &node->object_c) != STATUS_OK)
-            group->sum.status = STATUS_CORRUPT;
-        else if (!crdt_object_is_dead(&node->object_c, node_wall_ms(node)) &&
-                 !buffer_append(&group->rows, path.data, path.size))
-            group->sum.status = STATUS_MEMORY;
-    }
-    if (!page->scan.is_truncated || group->rows.size > 0)
-        return;
-    if (store_key_split(page->scan.next, &prefix, &ns, &next) == STATUS_OK)
-        fields_push(group, next, field_size);
-    else
-        group->sum.status = STATUS_CORRUPT;
+    if (status == STATUS_INCOMPLETE)
+        fields_push(group, found, scan->scan.prefix_size);
+    else if (status == STATUS_CORRUPT)
+        group->sum.status = status;
+    else if (status == STATUS_TYPE && !buffer_append(&group->rows, found.data, found.size))
+        group->sum.status = STATUS_MEMORY;
 }
 
 void node_fields_record_read(struct node *node, struct node_group *group, struct slice record)
 {
-    if (crdt_object_decode(record, &node->object_c) == STATUS_OK &&
-        !crdt_object_is_dead(&node->object_c, node_wall_ms(node)))
+    if (record_exists(node, record))
         buffer_clear(&group->rows, 0);
 }
 
@@ -109,8 +257,7 @@ static bool fields_scan(struct node *node, struct node_group *group)
     memcpy(&scan, group->names.data + group->names.size - sizeof(scan), sizeof(scan));
     group->names.size -= sizeof(scan) + scan.name_size;
     op.scan.after = slice_of(group->names.data + group->names.size, scan.name_size);
-    op.key = store_name_key(op.key);
-    op.scan.prefix_size = scan.field_size;
+    op.scan.prefix_size = scan.prefix_size;
     if (node_group_child(node, group, &op))
         return true;
     group->names.size += sizeof(scan) + scan.name_size;
@@ -119,24 +266,16 @@ static bool fields_scan(struct node *node, struct node_group *group)
 
 bool node_fields_step(struct node *node, struct node_group *group)
 {
-    struct node_task *parent = group->parent;
-
     if (group->rows.size == 0 && group->names.size > 0)
         return group->open < FIELDS_OPEN_MAX && fields_scan(node, group);
     if (group->open > 0)
         return false;
-    if (group->rows.size == 0 && !parent->op.kv.is_multi_row) {
-        node_group_end(node, parent);
-        node_task_pause_for(node, parent, 0);
-        return false;
-    }
     if (group->rows.size == 0) {
         group->stage = GROUP_LIST;
         group->is_asked = false;
         return true;
     }
-    /* The hiding row may be newer than a first attempt, which a retry must then complete. */
-    if (parent->op.idempotency.size > 0 && !group->is_asked) {
+    if (group->parent->op.idempotency.size > 0 && !group->is_asked) {
         buffer_clear(&group->names, 0);
         group->is_asked = true;
         if (!node_sweep_read_first(node, group))

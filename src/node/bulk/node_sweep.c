@@ -62,7 +62,7 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
 /* The path in a row name of the group's collection. */
 struct slice node_group_path(const struct node_group *group, struct slice name)
 {
-    size_t skip = store_name_key(group->parent->op.key).size + 1;
+    size_t skip = group->parent->op.key.size + 1;
 
     return name.size > skip ? slice_of(name.data + skip, name.size - skip) : SLICE_NONE;
 }
@@ -175,8 +175,6 @@ bool node_sweep_read_first(struct node *node, struct node_group *group)
 {
     struct reader in = reader_over(group->parent->op.kv.body);
 
-    if (!group->parent->op.kv.is_multi_row)
-        return sweep_read_record(node, group, group->parent->op);
     return sweep_read_record(node, group, sweep_path_op(node, group, node_change_read(&in).path));
 }
 

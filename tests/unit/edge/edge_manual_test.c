@@ -321,6 +321,7 @@ TEST(test_limits)
     limit(&page, "bytes in a namespace name", page_count(NS_SIZE_MAX), "400");
     limit(&page, "concurrent values of a key", page_count(SIBLINGS_MAX), "409 `sibling-limit`");
     limit(&page, "nesting depth of maps", page_count(CRDT_LEVELS_MAX), "400");
+    limit(&page, "bytes in the path of a nested field or member", page_count(PATH_SIZE_MAX), "413");
     limit(&page, "replicas of a key", page_count(REPLICAS_MAX), "400");
     page_end(&page);
 
