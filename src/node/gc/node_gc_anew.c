@@ -71,6 +71,22 @@ void node_gc_unseen(struct node *node)
         node->gc->unseen++;
 }
 
+/* Peers compare ballots only where their rows differ. A new owner of a partition without rows would
+ * never learn that it has begun anew. */
+static void anew_pass_on(struct node *node)
+{
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        struct place_owners owners;
+
+        if (sync_ballot(node->sync, p)->begun == 0 || !place_owns(node->place, p, node->self))
+            continue;
+        place_owners(node->place, p, &owners);
+        for (uint8_t i = 0; i < owners.count; i++)
+            if (!owners.peers[i].is_base && owners.peers[i].id8 != node->self)
+                node_gc_level_send(node, owners.peers[i].id8, p);
+    }
+}
+
 void node_gc_anew(struct node *node)
 {
     bool is_met = node->gc->unseen >= ANEW_UNSEEN;
@@ -78,6 +94,8 @@ void node_gc_anew(struct node *node)
     struct store_row *rows = time ? effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows)) : NULL;
 
     node->gc->unseen = 0;
+    if (node_gc_is_awaiting(node))
+        anew_pass_on(node);
     for (uint32_t p = 0; time > 0 && p < place_partition_count(node->place); p++) {
         struct sync_ballot ballot = *sync_ballot(node->sync, p);
 

@@ -79,6 +79,33 @@ TEST(test_D4_tombstones_are_kept_for_forgotten_peers_from_the_start)
     net_delete(net);
 }
 
+TEST(test_D4_a_joining_peer_learns_which_empty_partitions_were_lost)
+{
+    static const char *const seeds[NET_PEERS] = {"", "0", "0"};
+    struct net *net = net_new(3, 1, seeds);
+    unsigned moved = 0;
+
+    net_boot(net, 0);
+    net_boot(net, 1);
+    net_run(net, 20000);
+    net_kill(net, 1);
+    net_run(net, 30000);
+    forget(net, 0, 1, true, STATUS_OK);
+    net_run(net, 15000);
+    net_boot(net, 2);
+    net_run(net, 30000);
+    for (uint32_t p = 0; p < place_partition_count(net->peers[0].node->place); p++) {
+        uint64_t kept_ms = node_gc_kept_ms(net->peers[0].node, p);
+
+        if (!place_owns(net->peers[2].node->place, p, gc_id(net, 2)))
+            continue;
+        assert_int_equal(node_gc_kept_ms(net->peers[2].node, p), kept_ms);
+        moved += kept_ms > 0;
+    }
+    assert_true(moved > 0);
+    net_delete(net);
+}
+
 TEST(test_D1_the_only_owner_brings_its_keys_back)
 {
     struct net *net = net_formed(3, 1);
