@@ -310,7 +310,8 @@ bool crdt_counter_is_restored(const struct crdt_value *value, const struct crdt_
 {
     uint64_t lost_ms = crdt_counter_lost_ms(restored);
     const struct crdt_entry *known;
-    struct counter_total total;
+    struct removal_walk walk = {.object = restored};
+    struct counter_total total, deleted;
 
     if (crdt_stamp_ms(value->stamp) >= lost_ms || crdt_counter_lost_ms(lost) >= lost_ms ||
         lost->is_head)
@@ -322,6 +323,9 @@ bool crdt_counter_is_restored(const struct crdt_value *value, const struct crdt_
     for (unsigned i = 0; i < restored->value_count; i++)
         if (restored->values[i].kind == CRDT_COUNTER && restored->values[i].stamp >= value->stamp &&
             total_of(&restored->values[i]).series == total.series)
+            return true;
+    while (removal_next(&walk, &deleted))
+        if (deleted.series == total.series && deleted.dot.stamp >= value->stamp)
             return true;
     return total.series == 0 || total.series & SERIES_FOLDED;
 }

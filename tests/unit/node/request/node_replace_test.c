@@ -205,6 +205,17 @@ TEST_ANEW(test_S8_a_counter_that_was_replaced_is_not_added_to_its_original)
     }
 }
 
+static void delete_counter(struct crdt_object *object)
+{
+    static uint8_t body[256];
+    struct writer out = writer_over(body, sizeof(body));
+    struct crdt_value tombstone;
+
+    assert_true(crdt_counter_removal(object, NULL, 0, &out));
+    tombstone = crdt_value_of_removal(writer_done(&out));
+    assert_int_equal(crdt_object_write(object, NULL, 6, 1000, &tombstone), STATUS_OK);
+}
+
 /* The peer returns with 15, in the archived total or in a sum that pruning has made. Or it has the
  * copy from an earlier restore. It also has an unrelated total of 3. */
 TEST_ANEW(test_S8_a_lost_counter_is_not_added_to_the_totals_derived_from_it)
@@ -215,12 +226,15 @@ TEST_ANEW(test_S8_a_lost_counter_is_not_added_to_the_totals_derived_from_it)
 
     for (unsigned i = 0; i < 4 * CASES; i++) {
         unsigned kind = i % CASES;
+        bool is_deleted = i / CASES == 3;
 
         crdt_object_clear(&node->object_a);
         for (unsigned attempt = 0; attempt <= i / CASES / 2; attempt++) {
             set_total(&node->object_b, 7, 100, 10);
             restore((struct restore_plan){.replace = i / CASES ? 1 + attempt : 0, .kept_ms = 1});
         }
+        if (is_deleted)
+            delete_counter(&node->object_a);
         set_total(&returned, 7, kind == COPY ? 100 : 110, kind == COPY ? 10 : 15);
         if (kind != CONTINUED)
             returned.entries[0].actor = returned.values[0].actor = 9;
@@ -234,7 +248,7 @@ TEST_ANEW(test_S8_a_lost_counter_is_not_added_to_the_totals_derived_from_it)
                          STATUS_OK);
         assert_int_equal(crdt_counter_value(i & 1 ? &returned : &node->object_a, &value),
                          STATUS_OK);
-        assert_int_equal(value, kind == CONTINUED ? 18 : 13);
+        assert_int_equal(value, (kind == CONTINUED ? 18 : 13) - (is_deleted ? 10 : 0));
     }
 }
 
