@@ -150,6 +150,8 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
 
     if (hint && strstr(hint, "/v1/files/"))
         return "use `gossamer file get`, `gossamer file put` or `gossamer file rm`";
+    if (hint && strstr(hint, "remove the field"))
+        return "remove the field with `gossamer crdt hdel` before you give it another type";
     if (hint && strstr(hint, "/v1/txn/"))
         return "read a table with `gossamer curl /v1/txn/NS/KEY`, and a lock with `gossamer curl "
                "/v1/locks/NS/KEY`; `gossamer kv del` deletes either";

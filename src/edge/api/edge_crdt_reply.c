@@ -188,6 +188,23 @@ static void crdt_point(struct edge_fault *fault, unsigned types, const char *ns)
                         ns, "/KEY; DELETE removes a key of any type", NULL);
 }
 
+/* Reports that a field of a map has another type. The innermost name is the one in the message. */
+static void crdt_field_mismatch(struct edge_answer *answer, const struct result *result)
+{
+    struct slice path = result->field;
+    size_t from = path.size - 2;
+    char name[80];
+    struct edge_fault fault;
+
+    while (from > 0 && path.data[from - 1] != 0)
+        from--;
+    edge_text_copy(name, sizeof name, slice_of(path.data + from + 1, path.size - from - 3));
+    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the field `", name, "` holds a ",
+                   edge_type_text(path.data[path.size - 1]), NULL);
+    edge_fault_hint(&fault, "remove the field before you give it another type", NULL);
+    edge_answer_fault(answer, &fault, result);
+}
+
 /* "the key holds a counter, not a set": names both and says where to go. */
 void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
 {
@@ -197,6 +214,10 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
     const char *held = "value";
     unsigned types = result->types;
 
+    if (result->field.size > 0) {
+        crdt_field_mismatch(answer, result);
+        return;
+    }
     for (unsigned type = 1; type < TYPE_COUNT; type++)
         if (types & 1u << type)
             held = edge_type_text(type);
@@ -346,29 +367,12 @@ void edge_crdt_reply_read(struct edge_answer *answer, const struct result *resul
     }
 }
 
-/* Reports that a field of a map has another type. The innermost name is the one in the message. */
-static void crdt_field_mismatch(struct edge_answer *answer, const struct result *result)
-{
-    struct slice path = result->field;
-    size_t from = path.size - 2;
-    char name[80];
-    struct edge_fault fault;
-
-    while (from > 0 && path.data[from - 1] != 0)
-        from--;
-    edge_text_copy(name, sizeof name, slice_of(path.data + from + 1, path.size - from - 3));
-    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the field `", name, "` holds a ",
-                   edge_type_text(path.data[path.size - 1]), NULL);
-    edge_fault_hint(&fault, "remove the field before you give it another type", NULL);
-    edge_answer_fault(answer, &fault, result);
-}
-
 void edge_crdt_reply_write(struct edge_answer *answer, const struct result *result)
 {
     if (edge_fence_refuses(answer))
         return;
     if (result->status == STATUS_TYPE) {
-        (result->field.size > 0 ? crdt_field_mismatch : edge_crdt_mismatch)(answer, result);
+        edge_crdt_mismatch(answer, result);
         return;
     }
     if (result->status != STATUS_OK || !answer->slot->is_echo || result->types == 0) {

@@ -73,7 +73,7 @@ void s3_reply(struct edge_answer *answer, const struct result *result)
         request->operation->reply(request, answer);
 }
 
-/* Renders the errors of HTTP itself, such as a malformed header or a slow body. */
+/* Renders the errors of HTTP itself, such as a malformed or slow body. */
 unsigned s3_put_fault(struct edge_out *out, const struct edge_fault *fault)
 {
     enum s3_error error = fault->problem == PROBLEM_REQUEST_TIMEOUT ? S3_RequestTimeout
