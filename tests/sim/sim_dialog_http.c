@@ -7,6 +7,7 @@
 #define REDIS "/v1/redis/$s/$k"
 #define ROLLBACK "POST /v1/rollback/$n|"
 #define ONCE "\nIdempotency-Key: $k"
+#define PUSH_TWO ASK("POST " REDIS "l|{'do':[['RPUSH','$v','$v']]}", "200*")
 #define SERVICE "/v1/services/$k/$k-1"
 
 const struct dialog_step DIALOGS_HTTP[] = {
@@ -139,7 +140,7 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK(ROLLBACK "{'key':'$kother','version':'$1'}", "404*"),
 
     MARK(BEGIN), /* a rollback of every kind of strong key */
-    ASK("POST " REDIS "l|{'do':[['SETRANGE',70000,'end']]}", "20*"), /* stored in chunks */
+    ASK("POST " REDIS "l|{'do':[['SETRANGE',70000,'end']]}", "20*"),
     ASK("POST " TABLE "t|{'then':[{'put':'a','data':'1'}]}", "200*"),
     ASK("PUT /v1/files/$s/$kf|$v", "201*"),
     MARK(PAUSE),
@@ -156,6 +157,23 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("POST /v1/rollback/$s|{'to':'$t','key':'$kf'}", "200*'overwritten':1*"),
     ASK("POST " REDIS "l|{'do':[['GETRANGE',70000,-1]]}", "200*{'results':['end']}"),
     ASK("GET " TABLE "t", "200*'data':'1'*"),
+    ASK("GET /v1/files/$s/$kf", "200*|$v"),
+
+    MARK(BEGIN), /* a list that is stored in chunks, and a file whose key changes its type */
+    ASK("POST " REDIS "l|{'do':[['RPUSH','old','$v','$v']]}", "20*"),
+    PUSH_TWO,
+    PUSH_TWO,
+    PUSH_TWO,
+    PUSH_TWO,
+    ASK("PUT /v1/files/$s/$kf|$v", "201*"),
+    MARK(PAUSE),
+    ASK("POST " REDIS "l|{'do':[['LSET',0,'new']]}", "200*"),
+    ASK("DELETE /v1/files/$s/$kf", "204*"),
+    ASK("POST " REDIS "f|{'do':[['RPUSH','a']]}", "20*"),
+    ASK("GET /v1/crdt/$s/$kl?at=$t", "200*'value':['old',*"),
+    ASK("POST /v1/rollback/$s|{'to':'$t','key':'$kl'}", "200*'overwritten':1*"),
+    ASK("POST /v1/rollback/$s|{'to':'$t','key':'$kf'}", "200*"),
+    ASK("POST " REDIS "l|{'do':[['LINDEX',0],['LLEN']]}", "200*{'results':['old',11]}"),
     ASK("GET /v1/files/$s/$kf", "200*|$v"),
 
     MARK(BEGIN), /* backups */

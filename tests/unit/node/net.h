@@ -165,7 +165,8 @@ struct net_peer {
     bool is_cold, is_held; /* reads go to the disk; commits wait until it is not */
     uint32_t sync_ms;      /* behind each commit the next one waits so long */
     instant held_until;    /* for that */
-    enum status commit;    /* what the next commits come to */
+    enum status scan_error;   /* the next scan of the disk fails with this */
+    enum status commit;       /* what the next commits come to */
     uint32_t reopens, stops;  /* effects seen */
     enum status stopped;      /* why */
     uint32_t writes, replies; /* same */

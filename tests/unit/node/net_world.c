@@ -555,6 +555,9 @@ static void net_loaded(struct net *net, struct net_peer *peer, const struct net_
         if (loaded.loaded.status == STATUS_OK)
             page->rows[page->count++] = (struct store_row){
                 .family = item->range.family, .key = item->range.from, .value = pin.value};
+    } else if (peer->scan_error != STATUS_OK) {
+        loaded.loaded.status = peer->scan_error;
+        peer->scan_error = STATUS_OK;
     } else {
         loaded.loaded.status = store_index_scan(&memory, &item->range, net_visit, page);
     }

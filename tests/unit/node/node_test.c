@@ -263,3 +263,40 @@ TEST(test_operations_above_the_bound_are_shed)
     assert_int_equal(net_value(net, 0, "k")->status, STATUS_OK);
     net_delete(net);
 }
+
+TEST(test_a_driver_reads_the_state_of_a_node)
+{
+    struct net *net = net_formed(1, 1), *three = net_formed(3, 3);
+    struct node *node = three->peers[0].node;
+    struct node_config config = {0};
+    struct address others[3];
+
+    assert_true(node_is_booted(net->peers[0].node) && node_is_unused(net->peers[0].node));
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    assert_false(node_is_unused(net->peers[0].node) || node_is_unused(node));
+    assert_int_equal(node_others(node, others, 3), 2);
+    assert_int_equal(node_others(node, others, 1), 1);
+    net_run(three, 10000);
+    assert_int_equal(node_distance(node, node->self), 0);
+    assert_in_range(node_distance(node, three->peers[1].node->self), 1, 100000);
+    assert_int_equal(node_distance(node, 1), UINT32_MAX);
+    assert_false(node_is_out_of_quota(node, slice_text("n")));
+    node_config_in_effect(node, &config);
+    assert_int_equal(config.replicas, 3);
+    net_delete(net);
+    net_delete(three);
+}
+
+TEST(test_a_new_timeout_applies_to_the_next_request)
+{
+    struct net *net = net_formed(1, 1);
+    struct node_config config = net->peers[0].node->config;
+    instant start = net->now;
+
+    config.request_timeout_ms = 50;
+    node_configure(net->peers[0].node, &config);
+    net->peers[0].is_held = true;
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_DEADLINE);
+    assert_true(net->now - start < INSTANT_MS(500));
+    net_delete(net);
+}

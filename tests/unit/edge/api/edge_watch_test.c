@@ -108,3 +108,12 @@ TEST_ANEW(test_cursors_come_back)
                            "Last-Event-ID: w1.AAAAAAAAAAkCAAAAAAAAAAM\r\n"));
     assert_int_equal(client.op.watch.cursor.stamp, 9);
 }
+
+TEST_ANEW(test_a_heartbeat_moves_the_cursor_of_a_browser)
+{
+    assert_true(client_ask(&client, "GET /v1/watch/n", ""));
+    tell(WATCH_BEAT, "", NULL);
+    (void)client_take(&client);
+    tell(WATCH_BEAT, "", NULL);
+    assert_has(client_take(&client), ":\nid: w1.");
+}

@@ -138,3 +138,29 @@ TEST(test_idle_connections_hold_no_buffers)
     edge_conn_delete(other);
     client_close(&client);
 }
+
+TEST(test_a_client_over_the_limit_gets_one_refusal)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    edge_conn_over_limit(client.conn, "too many clients");
+    assert_false(client_ask(&client, "GET /v1/kv/n/k", ""));
+    assert_has(client_take(&client), "too many clients");
+    client_close(&client);
+}
+
+TEST(test_a_peer_that_is_stopping_asks_clients_to_disconnect)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "GET /v1/kv/n/k", ""));
+    assert_true(edge_conn_may_pause(client.conn));
+    assert_false(edge_conn_is_polling(client.conn, client.slot) ||
+                 edge_conn_is_uploading(client.conn));
+    edge_leave(client.edge);
+    client_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_MISSING});
+    assert_has(client_take(&client), "Connection: close\r\n");
+    client_close(&client);
+}

@@ -415,3 +415,9 @@ TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)
     assert_false(found(NULL));
     assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
 }
+
+TEST_ANEW(test_a_key_of_another_type)
+{
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a", ""));
+    assert_has(consul_done(&consul, STATUS_TYPE), "HTTP/1.1 409 ");
+}

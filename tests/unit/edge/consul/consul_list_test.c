@@ -179,3 +179,26 @@ TEST(test_a_query_that_reads_many_sessions_polls_less_often)
 }
 
 TEST_FILE(setup, teardown);
+
+TEST(test_a_large_value_is_read_by_itself)
+{
+    struct result_value value = consul_value("whole", 1);
+    struct result_item item = {.key = slice_text("a/0"), .value = value};
+    struct client *client = &consul.client;
+
+    consul_close(&consul);
+    consul_open(&consul);
+    item.value.size = WATCH_VALUE_MAX + 1;
+    assert_true(client_ask(client, "GET /v1/kv/a/?recurse", ""));
+    client_reply(client,
+                 &(struct result){.kind = OP_LIST, .list = {.items = &item, .item_count = 1}});
+    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    assert_int_equal(client->op.kind, OP_GET);
+    client_reply(
+        client, &(struct result){
+                    .kind = OP_GET, .types = 1u << TYPE_VALUE, .value_count = 1, .values = &value});
+    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    assert_slice(client->op.list.after, "a/0");
+    assert_false(listed(0, false));
+    assert_has(client_take(client), "\"Value\":\"d2hvbGU=\"");
+}

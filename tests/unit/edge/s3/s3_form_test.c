@@ -23,3 +23,17 @@ TEST(test_an_unsigned_form_counts_toward_the_memory_for_clients)
     edge_hold(client.edge, EDGE_BUDGET - 1, 0);
     client_close(&client);
 }
+
+TEST(test_a_malformed_request_gets_an_xml_error)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    client_connect(&client, LISTENER_S3);
+    assert_false(client_ask(&client, "POST /strong",
+                            "Content-Type: multipart/form-data; boundary=B\r\n"
+                            "Transfer-Encoding: chunked\r\n"));
+    assert_false(client_send(&client, "no size\r\n"));
+    assert_has(client_take(&client), "<Code>InvalidRequest</Code>");
+    client_close(&client);
+}

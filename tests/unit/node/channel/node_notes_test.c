@@ -615,3 +615,33 @@ TEST(test_a_cluster_with_cells_refuses_keyspace_events)
     net_delete(net);
     net_cell_max = 0;
 }
+
+TEST(test_changes_of_elements_have_the_names_of_their_commands)
+{
+    static const struct {
+        const char *name, *event;
+        size_t size;
+        enum update_kind update;
+    } changes[] = {{"s\0\3m", "sadd", 4, UPDATE_ADD},
+                   {"s\0\3m", "srem", 4, UPDATE_REMOVE},
+                   {"h\0\4f\0\7", "hset", 6, (enum update_kind)TYPE_REGISTER},
+                   {"h\0\4n\0\5", "hincrby", 6, UPDATE_COUNTER},
+                   {"h\0\4f\0\7", "hdel", 6, UPDATE_REMOVE}};
+    struct net *net = net_formed(3, 3);
+    ticket listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
+
+    net_run(net, 3000);
+    for (unsigned i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+        struct op op = net_op(OP_UPDATE, "", NULL);
+
+        op.key = slice_of(changes[i].name, changes[i].size);
+        op.kv.update = changes[i].update;
+        op.kv.returns_value = true;
+        if (op.key.size == 6 && op.kv.update != UPDATE_REMOVE)
+            op.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+        (void)net_do(net, 0, &op);
+        net_run(net, 200);
+        assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", changes[i].event), 1);
+    }
+    net_delete(net);
+}

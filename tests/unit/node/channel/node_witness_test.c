@@ -1,6 +1,7 @@
 /* node_witness_test.c: subscribers are disconnected if they may have missed a message, and only
  * then. */
 #include "cell_net.h"
+#include "channel/node_channel_impl.h"
 #include "channel_net.h"
 
 static bool is_dropped(const struct net *net, ticket subscriber)
@@ -140,4 +141,20 @@ TEST(test_publish_fails_if_another_cell_does_not_confirm)
     assert_int_equal(net_do(net, 0, &op)->outcome, OUTCOME_UNKNOWN);
     net_delete(net);
     net_cell_max = 0;
+}
+
+TEST(test_an_idle_stream_makes_way_for_a_new_one)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+    struct message_publish publish = {.sequence = 1};
+
+    (void)channel_listen(net, 0, 1, LISTEN_CHANNEL, "a");
+    for (publish.stream = 1; publish.stream <= WITNESS_STREAMS_MAX; publish.stream++)
+        assert_int_equal(node_witness_receive(node, &publish), STATUS_OK);
+    net_run(net, 31000);
+    assert_int_equal(node_witness_receive(node, &publish), STATUS_OK);
+    assert_int_equal(node_witness_receive(node, &publish), STATUS_STALE);
+    assert_int_equal(node->channels->streams.count, WITNESS_STREAMS_MAX);
+    net_delete(net);
 }

@@ -1,6 +1,6 @@
 /* node_quarantine_test.c: rows that failed their checksum: not served, not counted, mended from the
  * other owners, whoever finds them. */
-#include "net.h"
+#include "gc_net.h"
 #include "room.h"
 
 /* Flips a bit of a stored record. */
@@ -205,5 +205,33 @@ TEST(test_a_block_that_cannot_be_read_reopens_the_store)
     assert_true(node->is_read_only);
     net_opened(net, 1);
     assert_false(node->is_read_only);
+    net_delete(net);
+}
+
+TEST(test_D13_more_corrupt_rows_than_the_quarantine_holds_start_a_recovery)
+{
+    struct net *net = net_formed(3, 3);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    char key[16];
+
+    fill(net);
+    net->peers[1].node->fx = &net->fx;
+    for (unsigned i = 0; i <= NODE_QUARANTINED_MAX; i++) {
+        assert_false(net->peers[1].node->is_recovering);
+        (void)snprintf(key, sizeof(key), "k%02u", i);
+        if (i < 20)
+            damage(net, 1, STORE_OBJ, object_key(net, key, buffer));
+        node_row_quarantine(net->peers[1].node, object_key(net, key, buffer));
+    }
+    assert_true(net->peers[1].node->is_recovering);
+    gc_flush(net, 1);
+    net_run(net, 100);
+    assert_int_equal(net->peers[1].reopens, 1);
+    net_step(net, &net->peers[1],
+             &(struct event){.kind = EVENT_OPENED, .opened = {++net->peers[1].boots, 100}});
+    net_run(net, 60000);
+    assert_false(node_is_recovering(net->peers[1].node));
+    assert_true(is_sound(net, 1, STORE_OBJ, object_key(net, "k03", buffer)));
+    check_sums(net);
     net_delete(net);
 }

@@ -138,3 +138,19 @@ TEST(test_a_count_continues_soon_after_a_suspension_during_a_read)
     node_task_end(node, task);
     net_delete(net);
 }
+
+TEST(test_a_count_repeats_a_page_that_could_not_be_read)
+{
+    struct net *net = net_formed(2, 2);
+
+    net_fill(net, 2, 40);
+    net->peers[0].scan_error = STATUS_IO;
+    net->peers[0].node->fx = &net->fx;
+    node_recount_all(net->peers[0].node);
+    gc_flush(net, 0);
+    net_run(net, 10000);
+    assert_int_equal(net->peers[0].scan_error, STATUS_OK);
+    assert_int_equal(net->peers[0].node->keys, 40);
+    check_sums(net, true);
+    net_delete(net);
+}

@@ -126,3 +126,10 @@ TEST_ANEW(test_what_is_read_now_and_then_has_none)
     }
     assert_int_equal(net_metric(net, edge, METRIC_HOT_HIT), 0);
 }
+
+TEST_ANEW(test_the_hottest_key_is_listed_first)
+{
+    for (unsigned i = 0; i < 3000; i++)
+        (void)net_value(net, owner, i % 3 == 0 ? "a" : "b");
+    assert_string_equal(net_do(net, edge, &(struct op){.kind = OP_MESH})->picture.hot, "b");
+}
