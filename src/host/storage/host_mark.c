@@ -15,6 +15,7 @@
 #define MARK_CHECKED_SIZE 33u /* bytes before the check */
 #define MARK_SIZE (MARK_CHECKED_SIZE + 8u)
 #define MARK_RECOVERING 1u
+#define MARK_LOST_COMMITS 2u
 #define CURRENT_SIZE_MAX 64u /* bytes; "MANIFEST-000005\n" */
 #define MANIFEST_PREFIX "MANIFEST-"
 
@@ -30,7 +31,8 @@ enum status host_mark_write(const char *directory, const struct host_mark *mark)
     write_u64(&writer, mark->commit);
     write_u64(&writer, mark->manifest_number);
     write_u64(&writer, mark->manifest_size);
-    write_u8(&writer, mark->is_recovering ? MARK_RECOVERING : 0);
+    write_u8(&writer, (uint8_t)((mark->is_recovering ? MARK_RECOVERING : 0) |
+                                (mark->has_lost_commits ? MARK_LOST_COMMITS : 0)));
     write_u64(&writer, hash_sip64(host_mark_key, bytes, MARK_CHECKED_SIZE));
     return host_file_replace(directory, MARK_NAME, writer_done(&writer));
 }
@@ -43,6 +45,7 @@ enum status host_mark_read(const char *directory, struct host_mark *mark)
     struct slice magic;
     enum status status;
     size_t size;
+    uint8_t flags;
 
     *mark = (struct host_mark){.commit = 0};
     if (!host_file_path(path, directory, MARK_NAME))
@@ -55,7 +58,9 @@ enum status host_mark_read(const char *directory, struct host_mark *mark)
     mark->commit = read_u64(&reader);
     mark->manifest_number = read_u64(&reader);
     mark->manifest_size = read_u64(&reader);
-    mark->is_recovering = (read_u8(&reader) & MARK_RECOVERING) != 0;
+    flags = read_u8(&reader);
+    mark->is_recovering = (flags & MARK_RECOVERING) != 0;
+    mark->has_lost_commits = (flags & MARK_LOST_COMMITS) != 0;
     if (read_u64(&reader) != hash_sip64(host_mark_key, bytes, MARK_CHECKED_SIZE) ||
         !reader_is_done(&reader) || !slice_equal(magic, slice_text(MARK_MAGIC)))
         return STATUS_CORRUPT;

@@ -12,6 +12,7 @@ struct host_mark {
     uint64_t manifest_number; /* of the file CURRENT names */
     uint64_t manifest_size;   /* bytes; the file only ever grows */
     bool is_recovering;       /* rows were missing at an opening and have not been compared since */
+    bool has_lost_commits; /* they were known to be lost, and no commit has followed the recovery */
 };
 
 /* host_mark_read reads `mark` of a data directory. OK; MISSING; CORRUPT when it is not what

@@ -215,6 +215,7 @@ static enum status host_rocks_apply(void *context, const struct store_row *rows,
         return STATUS_UNKNOWN_OUTCOME;
     }
     rocks->mark.commit++;
+    rocks->mark.has_lost_commits &= atomic_load(&rocks->is_recovering);
     host_rocks_mark(rocks, false);
     return STATUS_OK;
 }

@@ -190,7 +190,7 @@ static bool host_rocks_is_behind(struct host_rocks *rocks, struct host_mark *fou
     if (has_mark == STATUS_MISSING)
         rocks->has_lost_commits |= had_files || has_seal == STATUS_CORRUPT;
     else
-        rocks->has_lost_commits |= has_mark != STATUS_OK ||
+        rocks->has_lost_commits |= has_mark != STATUS_OK || mark.has_lost_commits ||
                                    (has_seal != STATUS_OK && has_seal != STATUS_MISSING) ||
                                    host_mark_is_ahead(&mark, found);
     return rocks->has_lost_commits || (has_mark == STATUS_OK && mark.is_recovering);
@@ -288,6 +288,7 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
         *is_recovering = true;
     }
     rocks->mark.commit = found.commit;
+    rocks->mark.has_lost_commits = rocks->has_lost_commits;
     atomic_store(&rocks->is_recovering, *is_recovering);
     atomic_store(&rocks->is_failed, false);
     host_rocks_mark(rocks, true);

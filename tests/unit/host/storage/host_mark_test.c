@@ -7,7 +7,7 @@
 #include "storage/host_mark.h"
 #include "scratch.h"
 
-static const struct host_mark sample = {7, 12, 3456, true};
+static const struct host_mark sample = {7, 12, 3456, true, true};
 
 TEST(test_what_was_written_is_read)
 {
@@ -19,7 +19,7 @@ TEST(test_what_was_written_is_read)
     assert_int_equal(host_mark_write(directory, &sample), STATUS_OK);
     assert_int_equal(host_mark_read(directory, &mark), STATUS_OK);
     assert_true(mark.commit == 7 && mark.manifest_number == 12 && mark.manifest_size == 3456);
-    assert_true(mark.is_recovering);
+    assert_true(mark.is_recovering && mark.has_lost_commits);
     scratch_remove(directory);
 }
 
@@ -75,13 +75,13 @@ TEST(test_look_follows_current)
 
 TEST(test_ahead)
 {
-    struct host_mark mark = {5, 10, 100, false};
+    struct host_mark mark = {5, 10, 100, false, false};
 
-    assert_false(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 100, false}));
-    assert_false(host_mark_is_ahead(&mark, &(struct host_mark){6, 11, 1, false}));
-    assert_false(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 101, false}));
-    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){4, 10, 100, false}));
-    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){5, 9, 1000, false}));
-    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 99, false}));
-    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){0, 0, 0, false}));
+    assert_false(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 100, false, false}));
+    assert_false(host_mark_is_ahead(&mark, &(struct host_mark){6, 11, 1, false, false}));
+    assert_false(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 101, false, false}));
+    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){4, 10, 100, false, false}));
+    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){5, 9, 1000, false, false}));
+    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 99, false, false}));
+    assert_true(host_mark_is_ahead(&mark, &(struct host_mark){0, 0, 0, false, false}));
 }

@@ -93,8 +93,11 @@ TEST(test_damage_is_refused_or_set_aside)
 
     /* it stays in recovery until somebody says that it was compared with others */
     assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
-    assert_true(is_recovering);
-    assert_false(host_rocks_has_lost_commits(rocks));
+    assert_true(is_recovering && host_rocks_has_lost_commits(rocks));
+    host_rocks_settle(rocks, true);
+    host_rocks_close(rocks); /* a full disk has kept the core from storing the loss */
+    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+    assert_true(is_recovering && host_rocks_has_lost_commits(rocks));
     host_rocks_settle(rocks, true);
     assert_int_equal(put(rocks, "key", "again"), STATUS_OK);
     host_rocks_close(rocks);
