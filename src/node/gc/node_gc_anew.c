@@ -65,6 +65,16 @@ static bool anew_is_due(struct node *node, uint32_t partition)
            place_owners_find(&owners, node->self) >= 0;
 }
 
+/* Returns whether the owners that this peer never saw being forgotten may have been the only ones
+ * with an acknowledged write of a partition. */
+static bool anew_is_met(struct node *node, uint32_t partition, unsigned unseen)
+{
+    unsigned replicas = place_replicas(node->place, place_partition_class(node->place, partition));
+
+    return unseen >= (replicas == 1 ? 1 : ANEW_UNSEEN) &&
+           place_owns(node->place, partition, node->self);
+}
+
 void node_gc_unseen(struct node *node)
 {
     if (node->gc)
@@ -89,8 +99,9 @@ static void anew_pass_on(struct node *node)
 
 void node_gc_anew(struct node *node)
 {
-    bool is_met = node->gc->unseen >= ANEW_UNSEEN;
-    uint32_t time = is_met ? anew_span(node->clock.last) + 1 : anew_time(node), count = 0;
+    unsigned unseen = node->gc->unseen;
+    bool is_gone = anew_time(node) > 0;
+    uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : anew_time(node), count = 0;
     struct store_row *rows = time ? effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows)) : NULL;
 
     node->gc->unseen = 0;
@@ -100,7 +111,7 @@ void node_gc_anew(struct node *node)
         struct sync_ballot ballot = *sync_ballot(node->sync, p);
 
         if (ballot.begun >= time ||
-            !(is_met ? place_owns(node->place, p, node->self) : anew_is_due(node, p)))
+            !(anew_is_met(node, p, unseen) || (is_gone && anew_is_due(node, p))))
             continue;
         ballot.begun = time;
         ballot.confirmed = 0;

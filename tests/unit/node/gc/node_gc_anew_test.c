@@ -151,6 +151,20 @@ static void receive_forgotten(struct net *net, unsigned by, unsigned whom)
     gc_flush(net, 0);
 }
 
+TEST(test_D1_a_peer_that_misses_the_forget_of_an_only_owner_waits_for_it)
+{
+    struct net *net = net_formed(3, 1);
+    uint32_t p = 0;
+
+    while (!place_owns(net->peers[0].node->place, p, gc_id(net, 0)))
+        p++;
+    net_kill(net, 2);
+    receive_forgotten(net, 1, 2);
+    net_run(net, 1000);
+    assert_true(node_gc_kept_ms(net->peers[0].node, p) > 0);
+    net_delete(net);
+}
+
 /* When a network split heals, two owners can go from ACTIVE straight to OUT. They may hold the only
  * copies of a write, so tombstones from before that moment must stay until they return. */
 TEST(test_D1_tombstones_stay_when_two_owners_were_forgotten_elsewhere)
