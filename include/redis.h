@@ -100,4 +100,7 @@ bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer 
 /* redis_type_name returns the reply of TYPE for a CRDT_REDIS value. */
 const char *redis_type_name(struct slice body);
 
+/* Returns the bytes that GETRANGE selects. Negative positions count from the end. */
+struct slice redis_substring(struct slice text, int64_t from, int64_t to);
+
 #endif

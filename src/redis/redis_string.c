@@ -32,23 +32,28 @@ void redis_cmd_strlen(struct redis_call *call)
         reply_number(call, (int64_t)text.size);
 }
 
-void redis_cmd_getrange(struct redis_call *call)
+struct slice redis_substring(struct slice text, int64_t from, int64_t to)
 {
-    struct slice text;
-    int64_t from, to, size;
+    int64_t size = (int64_t)text.size;
 
-    if (!redis_arg_integer(call, 2, &from) || !redis_arg_integer(call, 3, &to) ||
-        !string_text(call, &text))
-        return;
-    size = (int64_t)text.size;
     if (from < 0 && to < 0 && from > to)
-        to = from = size;
+        return SLICE_NONE;
     from = from < 0 ? from + size : from;
     to = to < 0 ? to + size : to;
     from = from < 0 ? 0 : from;
     to = to < 0 ? 0 : to >= size ? size - 1 : to;
-    reply_bulk(call, size > 0 && from <= to ? slice_of(text.data + from, (size_t)(to - from) + 1)
-                                            : SLICE_NONE);
+    return size > 0 && from <= to ? slice_of(text.data + from, (size_t)(to - from) + 1)
+                                  : SLICE_NONE;
+}
+
+void redis_cmd_getrange(struct redis_call *call)
+{
+    struct slice text;
+    int64_t from, to;
+
+    if (redis_arg_integer(call, 2, &from) && redis_arg_integer(call, 3, &to) &&
+        string_text(call, &text))
+        reply_bulk(call, redis_substring(text, from, to));
 }
 
 /* --- SET */

@@ -10,6 +10,7 @@ const struct dialog_step DIALOGS_REDIS[] = {
     ASK("SET $k hello NX", OK),
     ASK("SETNX $k other", "0"),
     ASK("GETRANGE $k 1 2", "'el'"),
+    ASK("GETRANGE $k -9 -9", "'h'"),
     ASK("STRLEN $k", "5"),
     ASK("TYPE $k", "'string'"),
     ASK("TTL $k", "-1"),

@@ -150,7 +150,7 @@ RESP_RENDER(resp_range)
 {
     char number[EDGE_NUMBER_TEXT];
     struct slice text = SLICE_NONE;
-    int64_t from, to, size;
+    int64_t from, to;
 
     resp_args(call);
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
@@ -159,12 +159,6 @@ RESP_RENDER(resp_range)
         return resp_other_type(call, result);
     if (!resp_number(call, call->args[2], &from) || !resp_number(call, call->args[3], &to))
         return RESP_FAULT;
-    size = (int64_t)text.size;
-    from = from < 0 ? from + size : from;
-    to = to < 0 ? to + size : to;
-    from = from < 0 ? 0 : from;
-    to = to >= size ? size - 1 : to;
-    resp_put_bulk(call->out,
-                  from <= to ? slice_of(text.data + from, (size_t)(to - from) + 1) : SLICE_NONE);
+    resp_put_bulk(call->out, redis_substring(text, from, to));
     return RESP_DONE;
 }
