@@ -90,6 +90,7 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("GET " CRDT "m?field=n", "200*'value':1*"),
     ASK("POST " CRDT "m|{'map':{'update':{'m':{'flag':true},'n':{'register':{'set':'x'}}}}}",
         "20*"),
+    ASK("GET " CRDT "m?limit=1", "200*'value':{'m':true},*"),
     ASK("POST /v1/sql|{'sql':'SELECT value FROM $e WHERE key = ?','params':['$km']}",
         "200*{\\'m\\':true,\\'n\\':\\'x\\'}*"),
     ASK("DELETE " CRDT "m", "204*"),

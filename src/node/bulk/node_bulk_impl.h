@@ -8,6 +8,8 @@
 /* node_collect.c */
 void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item);
 bool node_collect_step(struct node *node, struct node_group *group);
+/* Continues a page after the check of its last row's fields. */
+void node_collect_checked(struct node_group *group);
 bool node_collect_show(struct node *node, struct node_group *group);
 
 /* node_erase.c */
@@ -32,6 +34,8 @@ bool node_erase_later(struct node *node, const struct op *op, ticket asker);
 /* node_fields.c */
 /* Queues the scans that the changes of an update need. */
 void node_fields_begin(struct node *node, struct node_group *group);
+/* Queues a scan for each field in `path`, except those that it shares with `previous`. */
+void node_fields_add(struct node_group *group, struct slice path, struct slice previous);
 void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
                          const struct result *page);
 /* Takes the result of node_sweep_read_first. */

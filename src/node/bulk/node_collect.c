@@ -24,21 +24,68 @@ static uint32_t collect_limit(const struct node_group *group)
     return (limit == 0 || limit > LIST_LIMIT_MAX ? COLLECT_DEFAULT : limit) + group->hidden_count;
 }
 
-/* Returns whether a row hides the previous one, which has another simple type of the same field.
- * A page must not end between them. */
-static bool collect_hides(const struct node_group *group, struct slice path)
+static struct slice collect_last_path(const struct node_group *group)
 {
     struct reader in = reader_over(slice_of(group->rows.data, group->rows.size));
     size_t size;
 
-    if (group->row_count == 0 || path.size < 3 || path.data[0] != CRDT_MAP ||
-        path.data[path.size - 2] != 0)
-        return false;
     in.at = group->last_row_at;
     size = read_u16(&in);
     (void)read_u32(&in);
-    return size == path.size &&
-           slice_has_prefix(read_slice(&in, size), slice_of(path.data, size - 1));
+    return read_slice(&in, size);
+}
+
+/* Returns whether a row hides the previous one, which has another type of the same field. A page
+ * must not end between them. */
+static bool collect_hides(const struct node_group *group, struct slice path)
+{
+    struct slice last = group->row_count > 0 ? collect_last_path(group) : SLICE_NONE;
+    const uint8_t *zero;
+
+    for (size_t at = 0;
+         path.data[at] == CRDT_MAP && (zero = memchr(path.data + at, 0, path.size - at - 1));) {
+        at = (size_t)(zero - path.data) + 1;
+        if (last.size <= at || memcmp(last.data, path.data, at) != 0)
+            return false;
+        if (last.data[at] != path.data[at])
+            return true;
+    }
+    return false;
+}
+
+/* Nor may a page end within a nested set or map that is hidden. Returns whether the fields of the
+ * row after the page are now checked for that. */
+static bool collect_checks(struct node_group *group)
+{
+    struct slice path = collect_last_path(group);
+    const uint8_t *zero = path.data[0] == CRDT_MAP ? memchr(path.data, 0, path.size - 1) : NULL;
+
+    if (group->is_page_checked || !zero || (zero[1] != CRDT_SET && zero[1] != CRDT_MAP))
+        return false;
+    buffer_clear(&group->names, 0);
+    node_fields_add(group, path, SLICE_NONE);
+    group->stage = GROUP_FIELDS;
+    return true;
+}
+
+/* The page skips the rest of the hidden rows, and continues with the one that hides them. */
+void node_collect_checked(struct node_group *group)
+{
+    struct slice hiding = blob_slice(group->hiding);
+    uint8_t path[PATH_SIZE_MAX + 1];
+
+    group->stage = GROUP_PAGE;
+    group->is_page_checked = hiding.size == 0;
+    if (hiding.size == 0)
+        return;
+    memcpy(path, hiding.data, hiding.size);
+    path[hiding.size - 1]--;
+    path[hiding.size] = UINT8_MAX;
+    if (!node_group_after(group, slice_of(path, hiding.size + 1)))
+        group->sum.status = STATUS_TOO_LARGE;
+    blob_drop(&group->hiding);
+    group->hidden_count++;
+    group->is_last = false;
 }
 
 /* Keeps a row with something live: path length u16 | path | length u32 | object. One more than the
@@ -126,7 +173,9 @@ bool node_collect_step(struct node *node, struct node_group *group)
             group->sum.status = STATUS_TOO_LARGE;
         return true;
     }
-    if (group->is_last || group->is_full || group->row_count > limit)
+    if (group->row_count > limit && !group->is_full)
+        return collect_checks(group);
+    if (group->is_last || group->is_full)
         return false;
     if (group->prefix.size > 0 && !group->is_begun) {
         group->is_begun = true; /* a field is one row as a rule: that, and the one behind it */

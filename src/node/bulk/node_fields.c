@@ -2,6 +2,8 @@
  * A field has separate rows for each type, and a read shows the type whose rows sort last. An
  * update is refused if such a row would hide it. Each nested field in a path takes one scan.
  *
+ * A page that ends within a nested set or map needs the same check (node_collect.c).
+ *
  * The hiding row may be newer than a first attempt of the update, which a retry must then complete.
  * So the update goes on if its idempotency record exists. */
 #include "node_bulk_impl.h"
@@ -38,6 +40,9 @@ static enum status field_page(struct node *node, const struct op *op,
     uint64_t prefix;
 
     for (uint32_t i = 0; i < page->item_count; i++) {
+        if (!slice_has_prefix(page->items[i].key,
+                              slice_of(op->scan.after.data, op->scan.prefix_size)))
+            return STATUS_OK; /* a scan of the past does not end with the field */
         if (crdt_object_decode(page->items[i].object, &node->object_c) != STATUS_OK)
             return STATUS_CORRUPT;
         if (crdt_object_is_dead(&node->object_c, node_wall_ms(node)))
@@ -180,7 +185,7 @@ void node_field_check(struct node *node, struct node_task *task)
 }
 
 /* --- The scans of a group run in parallel. `group->names` is a stack of those that have yet to
- * start: each is a row name, followed by a struct fields_scan. `group->rows` is the hiding path. */
+ * start: each is a row name, followed by a struct fields_scan. */
 
 struct fields_scan {
     uint32_t name_size, prefix_size;
@@ -195,8 +200,7 @@ static void fields_push(struct node_group *group, struct slice after, uint32_t p
         group->sum.status = STATUS_TOO_LARGE;
 }
 
-/* Adds a scan for each field in `path`, except those that it shares with the previous path. */
-static void fields_push_path(struct node_group *group, struct slice path, struct slice previous)
+void node_fields_add(struct node_group *group, struct slice path, struct slice previous)
 {
     uint8_t name[ROW_NAME_SIZE_MAX], after[ROW_NAME_SIZE_MAX + 1];
     struct writer out = writer_over(name, sizeof(name));
@@ -223,7 +227,7 @@ void node_fields_begin(struct node *node, struct node_group *group)
 
         if (change.type == CRDT_TOMBSTONE)
             continue;
-        fields_push_path(group, change.path, previous);
+        node_fields_add(group, change.path, previous);
         previous = change.path;
     }
 }
@@ -232,21 +236,22 @@ void node_fields_scanned(struct node *node, struct node_group *group, const stru
                          const struct result *page)
 {
     struct slice found;
-    enum status status =
-        group->rows.size > 0 ? STATUS_OK : field_page(node, scan, &page->scan, &found);
+    enum status status = field_page(node, scan, &page->scan, &found);
 
-    if (status == STATUS_INCOMPLETE)
+    if (status == STATUS_INCOMPLETE) {
         fields_push(group, found, scan->scan.prefix_size);
-    else if (status == STATUS_CORRUPT)
+    } else if (status == STATUS_CORRUPT) {
         group->sum.status = status;
-    else if (status == STATUS_TYPE && !buffer_append(&group->rows, found.data, found.size))
-        group->sum.status = STATUS_MEMORY;
+    } else if (status == STATUS_TYPE && (!group->hiding || found.size < group->hiding->size)) {
+        blob_drop(&group->hiding); /* the outermost field decides */
+        group->hiding = blob_keep(found);
+    }
 }
 
 void node_fields_record_read(struct node *node, struct node_group *group, struct slice record)
 {
     if (record_exists(node, record))
-        buffer_clear(&group->rows, 0);
+        blob_drop(&group->hiding);
 }
 
 static bool fields_scan(struct node *node, struct node_group *group)
@@ -266,24 +271,26 @@ static bool fields_scan(struct node *node, struct node_group *group)
 
 bool node_fields_step(struct node *node, struct node_group *group)
 {
-    if (group->rows.size == 0 && group->names.size > 0)
+    if (group->names.size > 0)
         return group->open < FIELDS_OPEN_MAX && fields_scan(node, group);
     if (group->open > 0)
         return false;
-    if (group->rows.size == 0) {
+    if (group->row_count > 0) {
+        node_collect_checked(group);
+        return true;
+    }
+    if (!group->hiding) {
         group->stage = GROUP_LIST;
         group->is_asked = false;
         return true;
     }
     if (group->parent->op.idempotency.size > 0 && !group->is_asked) {
-        buffer_clear(&group->names, 0);
         group->is_asked = true;
         if (!node_sweep_read_first(node, group))
             group->sum.status = STATUS_OVERLOAD;
         return true;
     }
-    group->sum = (struct node_outcome){
-        .status = STATUS_TYPE,
-        .field = effects_copy(node->fx, slice_of(group->rows.data, group->rows.size))};
+    group->sum = (struct node_outcome){.status = STATUS_TYPE,
+                                       .field = effects_copy(node->fx, blob_slice(group->hiding))};
     return false;
 }

@@ -24,6 +24,7 @@ void node_group_free(struct node_group *group)
     buffer_close(&group->rows);
     blob_drop(&group->head);
     blob_drop(&group->token);
+    blob_drop(&group->hiding);
     *group = (struct node_group){.number = group->number + 1};
 }
 
@@ -207,7 +208,7 @@ static void group_finish(struct node *node, struct node_group *group)
     if (node_erase_takes_over(node, group))
         return;
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
-    if (group->stage == GROUP_FIELDS) {
+    if (group->stage == GROUP_FIELDS && group->row_count == 0) {
         outcome.outcome = OUTCOME_NOT_STORED;
     } else if (outcome.status != STATUS_OK && parent->op.kind != OP_COLLECTION && group->oks > 0) {
         outcome.outcome = OUTCOME_UNKNOWN;

@@ -6,7 +6,7 @@
 
 /* One request that is work on many rows (node_group.c). */
 enum node_group_stage {
-    GROUP_FIELDS, /* an update checks the types of a map's fields */
+    GROUP_FIELDS, /* an update or a page checks the types of a map's fields */
     GROUP_LIST,   /* a child per change of an update */
     GROUP_SWEEP,  /* rows are read and what was observed is removed */
     GROUP_LAST,   /* DELETE: the head goes when everything in it is gone */
@@ -26,6 +26,7 @@ struct node_group {
     bool is_last_row;      /* the rest of the page is behind the prefix */
     bool is_full;          /* PAGE: of bytes */
     bool is_begun;         /* PAGE: the first rows below the prefix were asked for */
+    bool is_page_checked;  /* PAGE: no other type hides the row that follows it */
     bool is_checking;      /* OP_DELETE: the sweep only looks for an element that has survived */
     bool is_root_sent;     /* OP_DELETE: the child that deletes the root has started */
     bool is_root_gone;     /* and that child has succeeded */
@@ -39,6 +40,7 @@ struct node_group {
     uint32_t hidden_count; /* PAGE: rows in it that another type of their field hides */
     size_t last_row_at;    /* PAGE: the offset of its last row */
     uint32_t seen;         /* PAGE: rows that were read, with those that are gone */
+    struct blob *hiding;   /* FIELDS: the path and type of a row that hides another */
     struct blob *head;     /* HEAD: the head's object; else a head that refused */
     struct blob *token;    /* HEAD: the session token after the read of the head */
     struct node_outcome sum;

@@ -485,6 +485,30 @@ TEST(test_a_page_does_not_end_with_a_hidden_counter)
     net_delete(net);
 }
 
+TEST(test_a_page_does_not_end_within_a_hidden_set)
+{
+    struct net *net = net_formed(3, 3);
+    struct list_of list;
+    char path[] = "\4f\0\3?";
+
+    list_start(&list);
+    for (path[4] = 'a'; path[4] < 'f'; path[4]++)
+        list_add(&list, path, sizeof(path) - 1, TYPE_VALUE, SLICE_NONE);
+    list_add(&list, PATH("\4g\0\5"), TYPE_COUNTER, ONE);
+    assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+    assert_int_equal(page(net, 1, "m", 2, SLICE_NONE)->elements, 2);
+    for (enum value_type type = TYPE_MAP; type <= TYPE_REGISTER; type++) {
+        list_start(&list);
+        list_field(&list, false, type);
+        assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+        for (uint32_t limit = 1; limit <= 5; limit++) {
+            assert_true(page(net, 1, "m", limit, SLICE_NONE)->is_truncated);
+            assert_int_equal(net->reply.paths[net->reply.elements - 1][3], type);
+        }
+    }
+    net_delete(net);
+}
+
 TEST(test_removed_rows_hide_nothing_and_do_not_end_the_check)
 {
     struct net *net = net_formed(3, 3);
