@@ -5,7 +5,7 @@
  * A page that ends within a nested set or map needs the same check (node_collect.c).
  *
  * The hiding row may be newer than a first attempt of the update, which a retry must then complete.
- * So the update goes on if its idempotency record exists. */
+ * So the update proceeds if its idempotency record exists. */
 #include "node_bulk_impl.h"
 
 #define FIELDS_OPEN_MAX 32u /* scans of a group in flight */
