@@ -115,6 +115,7 @@ bool node_sweep_step(struct node *node, struct node_group *group);
 /* Returns the delete that follows a sweep: that of the root, or that of a map's field. A field has
  * no row, so its delete only leaves an idempotency record. */
 struct op node_sweep_last(struct node *node, const struct node_group *group);
+
 /* One entry in the list of an update. */
 struct node_change {
     struct slice path, arg;
