@@ -157,7 +157,8 @@ struct result_gossip {
 struct result_cluster {
     uint32_t alive, suspect, dead, left;
     uint32_t joining, active, leaving, forgotten, weighing; /* on the placement list */
-    uint32_t returned; /* were given up, are alive, and hand over what they hold */
+    uint32_t weightless; /* of those, the active peers with weight 0 */
+    uint32_t returned;   /* were given up, are alive, and hand over what they hold */
     enum forget_wait forget_wait;
     struct label forget_name; /* whom that is about */
     /* Of those who are dead or forgotten and still on the list, the first: */

@@ -79,12 +79,17 @@ void node_query_cluster(struct node *node, struct result *result)
 {
     struct result_cluster *cluster = effects_alloc(node->fx, sizeof(*cluster));
     uint32_t ranks[4] = {0}, states[PLACE_WEIGHING + 1] = {0};
+    uint32_t weightless = 0;
     uint64_t absent;
 
     for (uint32_t i = 0; i < swim_count(node->swim); i++)
         ranks[node_rank_told(node, swim_at(node->swim, i))]++;
-    for (uint32_t i = 0; node->place && i < place_count(node->place); i++)
-        states[place_at(node->place, i)->state]++;
+    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+
+        states[record->state]++;
+        weightless += record->state == PLACE_ACTIVE && record->weight == 0;
+    }
     *cluster = (struct result_cluster){
         .alive = ranks[RANK_ALIVE],
         .suspect = ranks[RANK_SUSPECT],
@@ -95,6 +100,7 @@ void node_query_cluster(struct node *node, struct result *result)
         .leaving = states[PLACE_LEAVING],
         .weighing = states[PLACE_WEIGHING],
         .forgotten = states[PLACE_GONE],
+        .weightless = weightless,
         .forget_wait = node->forget->wait,
         .is_draining = node->is_draining,
         .cell_bits = (uint8_t)node_cell_depth(node),

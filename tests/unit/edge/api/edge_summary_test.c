@@ -30,6 +30,9 @@ TEST(test_summary)
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"a second cluster");
     assert_has(ask("GET /v1/cluster", &result), "\"code\":\"two-clusters\"");
     cluster.is_split = false;
+    cluster.weightless = cluster.active - 2;
+    assert_has(ask("GET /v1/cluster", &result), "have a weight above 0");
+    cluster.weightless = 0;
     cluster.alive = cluster.active = 2;
     cluster.dead = 1;
     cluster.key_id_seen = 0xbeef;

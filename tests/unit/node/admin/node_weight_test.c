@@ -44,6 +44,16 @@ TEST(test_a_larger_weight_brings_more)
     net_delete(net);
 }
 
+TEST(test_the_status_counts_peers_without_weight)
+{
+    struct net *net = net_formed(3, 3);
+
+    assert_int_equal(weigh(net, 0, "peer-2", 0), STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.weightless, 1);
+    net_delete(net);
+}
+
 /* What a peer gives up goes to new owners, and stays until all of them have it. */
 TEST(test_D1_a_weight_waits_for_the_heirs)
 {
