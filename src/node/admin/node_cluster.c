@@ -75,21 +75,26 @@ static bool cluster_is_upgraded(struct node *node)
     return node_rank(node, id8) == RANK_ALIVE && !node_peer_is_too_old(node, id8);
 }
 
+static uint32_t cluster_count_weightless(const struct node *node)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; node->place && i < place_count(node->place); i++)
+        count += place_at(node->place, i)->state == PLACE_ACTIVE &&
+                 place_at(node->place, i)->weight == 0;
+    return count;
+}
+
 void node_query_cluster(struct node *node, struct result *result)
 {
     struct result_cluster *cluster = effects_alloc(node->fx, sizeof(*cluster));
     uint32_t ranks[4] = {0}, states[PLACE_WEIGHING + 1] = {0};
-    uint32_t weightless = 0;
     uint64_t absent;
 
     for (uint32_t i = 0; i < swim_count(node->swim); i++)
         ranks[node_rank_told(node, swim_at(node->swim, i))]++;
-    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
-        states[record->state]++;
-        weightless += record->state == PLACE_ACTIVE && record->weight == 0;
-    }
+    for (uint32_t i = 0; node->place && i < place_count(node->place); i++)
+        states[place_at(node->place, i)->state]++;
     *cluster = (struct result_cluster){
         .alive = ranks[RANK_ALIVE],
         .suspect = ranks[RANK_SUSPECT],
@@ -100,7 +105,7 @@ void node_query_cluster(struct node *node, struct result *result)
         .leaving = states[PLACE_LEAVING],
         .weighing = states[PLACE_WEIGHING],
         .forgotten = states[PLACE_GONE],
-        .weightless = weightless,
+        .weightless = cluster_count_weightless(node),
         .forget_wait = node->forget->wait,
         .is_draining = node->is_draining,
         .cell_bits = (uint8_t)node_cell_depth(node),

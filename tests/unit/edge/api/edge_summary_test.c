@@ -30,9 +30,6 @@ TEST(test_summary)
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"a second cluster");
     assert_has(ask("GET /v1/cluster", &result), "\"code\":\"two-clusters\"");
     cluster.is_split = false;
-    cluster.weightless = cluster.active - 2;
-    assert_has(ask("GET /v1/cluster", &result), "have a weight above 0");
-    cluster.weightless = 0;
     cluster.alive = cluster.active = 2;
     cluster.dead = 1;
     cluster.key_id_seen = 0xbeef;
@@ -180,5 +177,16 @@ TEST(test_consul_keys_that_are_not_strong_are_a_warning)
     assert_has(ask("GET /v1/cluster", &result), "\"warnings\":[]");
     cluster.has_older_peer = true;
     assert_has(ask("GET /v1/cluster", &result), "consul-keys-split");
+    client_close(&client);
+}
+
+TEST(test_peers_without_weight_hold_no_replicas)
+{
+    struct result_cluster cluster = {
+        .alive = 3, .active = 3, .weightless = 1, .replicas = 3, .is_founded = true};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
+
+    client_open(&client, NULL);
+    assert_has(ask("GET /v1/cluster", &result), "have a weight above 0");
     client_close(&client);
 }

@@ -228,7 +228,8 @@ TEST(test_D13_more_corrupt_rows_than_the_quarantine_holds_start_a_recovery)
     net_run(net, 100);
     assert_int_equal(net->peers[1].reopens, 1);
     net_step(net, &net->peers[1],
-             &(struct event){.kind = EVENT_OPENED, .opened = {++net->peers[1].boots, 100}});
+             &(struct event){.kind = EVENT_OPENED,
+                             .opened = {.boot_counter = ++net->peers[1].boots, .actor = 100}});
     net_run(net, 60000);
     assert_false(node_is_recovering(net->peers[1].node));
     assert_true(is_sound(net, 1, STORE_OBJ, object_key(net, "k03", buffer)));
