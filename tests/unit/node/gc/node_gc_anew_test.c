@@ -85,6 +85,8 @@ TEST(test_D4_a_joining_peer_learns_which_empty_partitions_were_lost)
     struct net *net = net_new(3, 1, seeds);
     unsigned moved = 0;
 
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
     net_boot(net, 0);
     net_boot(net, 1);
     net_run(net, 20000);
