@@ -167,6 +167,20 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge,
     edge_warn(warnings, true, "consul-not-strong", text, next);
 }
 
+static void edge_warn_few(json_t *warnings, const struct result_cluster *c)
+{
+    bool is_few = c->active > 0 && edge_summary_placed(c) - c->weightless < c->replicas;
+
+    if (c->weightless > 0)
+        edge_warn(warnings, is_few, "too-few-peers",
+                  "fewer peers than replicas have a weight above 0, so keys have fewer copies",
+                  "raise a weight with `gossamer weight`, or add peers");
+    else
+        edge_warn(warnings, is_few, "too-few-peers", "there are fewer peers than replicas",
+                  "add peers: run `gossamer invite` here, then `gossamerd --join TOKEN` on the new "
+                  "machine");
+}
+
 /* The next step depends on why replicas do not count. */
 static void edge_warn_unavailable(json_t *warnings, const struct result_cluster *c)
 {
@@ -211,14 +225,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               "removed after cluster.forget_after, or when you run `gossamer forget`");
     edge_warn(warnings, c->suspect > 0, "members-suspect", "peers are suspected to be dead",
               "wait a few seconds and check again");
-    edge_warn(warnings,
-              c->active > 0 && edge_summary_placed(c) -
-                                   c->weightless<c->replicas, "too-few-peers", c->weightless> 0
-                  ? "fewer peers than replicas have a weight above 0, so keys have fewer copies"
-                  : "there are fewer peers than replicas",
-              c->weightless > 0 ? "raise a weight with `gossamer weight`, or add peers"
-                                : "add peers: run `gossamer invite` here, then `gossamerd --join "
-                                  "TOKEN` on the new machine");
+    edge_warn_few(warnings, c);
     edge_warn_unavailable(warnings, c);
     edge_warn(warnings, c->seeds_silent > 0, "seeds-silent", "seeds do not answer",
               "check their addresses and that the mesh.listen port is open for UDP and TCP; remove "

@@ -100,8 +100,8 @@ static void anew_pass_on(struct node *node)
 void node_gc_anew(struct node *node)
 {
     unsigned unseen = node->gc->unseen;
-    bool is_gone = anew_time(node) > 0;
-    uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : anew_time(node), count = 0;
+    uint32_t gone_time = anew_time(node);
+    uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : gone_time, count = 0;
     struct store_row *rows = time ? effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows)) : NULL;
 
     node->gc->unseen = 0;
@@ -111,7 +111,7 @@ void node_gc_anew(struct node *node)
         struct sync_ballot ballot = *sync_ballot(node->sync, p);
 
         if (ballot.begun >= time ||
-            !(anew_is_met(node, p, unseen) || (is_gone && anew_is_due(node, p))))
+            !(anew_is_met(node, p, unseen) || (gone_time > 0 && anew_is_due(node, p))))
             continue;
         ballot.begun = time;
         ballot.confirmed = 0;
