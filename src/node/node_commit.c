@@ -52,6 +52,8 @@ static void write_finish(struct node *node, struct node_write *write, const stru
         node_row_stored(node, &done, blob_slice(done.row_key), status);
     if (done.gc)
         node_gc_stored(node, &done, status);
+    if (done.is_anew)
+        node_gc_anew_stored(node, status);
     if (done.is_index)
         node_index_stored(node, status);
     node_task_stored(node, done.task, status);

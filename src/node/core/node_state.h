@@ -81,6 +81,7 @@ struct node_write {
     bool is_quiet;  /* of a key with one order: clients see no change */
 
     bool is_evictable;    /* the eviction policy of its namespace does not protect the key */
+    bool is_anew;         /* ballots of node_gc_anew.c */
     bool is_index;        /* background work of node_index_rows.c */
     bool changes_listing; /* it creates, deletes or locks a key, or changes its expiry */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */

@@ -39,6 +39,12 @@ bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t ac
 void node_gc_unseen(struct node *node);
 /* The layout changed. */
 void node_gc_anew(struct node *node);
+/* The only replica of a partition has lost its data, and with it any record of forgotten owners. */
+void node_gc_anew_lost(struct node *node, uint32_t partition);
+/* Returns whether the effects of these two calls are on disk. If not, the tick writes them. */
+bool node_gc_anew_is_saved(const struct node *node);
+void node_gc_anew_tick(struct node *node);
+void node_gc_anew_stored(struct node *node, enum status status);
 /* Returns whether a forgotten peer may still return. */
 bool node_gc_is_awaiting(const struct node *node);
 

@@ -97,35 +97,100 @@ static void anew_pass_on(struct node *node)
     }
 }
 
+static void anew_write(struct node *node, const struct store_row *rows, uint32_t count)
+{
+    struct node_write *write = node->is_read_only ? NULL : node_write_start(node, rows, count);
+
+    if (write)
+        write->is_anew = true;
+    node->gc->anew.writes += write != NULL;
+    node->gc->anew.is_due |= !write;
+}
+
+/* Writes the ballots of the partitions that have begun anew since `anew.unsaved`. */
+static void anew_save(struct node *node)
+{
+    struct store_row *rows = NULL;
+    uint32_t count = 0;
+
+    node->gc->anew.is_due = false;
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        if (sync_ballot(node->sync, p)->begun < node->gc->anew.unsaved)
+            continue;
+        if (node_gc_round_of(node, p)) { /* it may be writing a later ballot */
+            node->gc->anew.is_due = true;
+            continue;
+        }
+        if (count == 0)
+            rows = effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows));
+        node_gc_ballot_row(node, p, sync_ballot(node->sync, p), node_lacks(node, p),
+                           &rows[count++]);
+        if (count == ANEW_ROWS) {
+            anew_write(node, rows, count);
+            count = 0;
+        }
+    }
+    if (count > 0)
+        anew_write(node, rows, count);
+}
+
+void node_gc_anew_stored(struct node *node, enum status status)
+{
+    if (node->gc->anew.writes == 0)
+        return; /* this peer has joined another cluster meanwhile */
+    node->gc->anew.writes--;
+    node->gc->anew.is_due |= status != STATUS_OK;
+    if (node_gc_anew_is_saved(node))
+        node->gc->anew.unsaved = 0;
+}
+
+bool node_gc_anew_is_saved(const struct node *node)
+{
+    return node->gc->anew.writes == 0 && !node->gc->anew.is_due;
+}
+
+void node_gc_anew_tick(struct node *node)
+{
+    if (node->gc->anew.writes == 0 && node->gc->anew.is_due)
+        anew_save(node);
+}
+
+/* Makes a partition begin anew at `time`. The caller then calls anew_save. */
+static void anew_begin(struct node *node, uint32_t partition, uint32_t time)
+{
+    struct sync_ballot ballot = *sync_ballot(node->sync, partition);
+
+    ballot.begun = time;
+    ballot.confirmed = 0;
+    sync_ballot_set(node->sync, partition, &ballot);
+    node_actor_end(node, partition); /* later writes must be distinguishable from earlier ones */
+    if (node->gc->anew.unsaved == 0 || time < node->gc->anew.unsaved)
+        node->gc->anew.unsaved = time;
+}
+
 void node_gc_anew(struct node *node)
 {
     unsigned unseen = node->gc->unseen;
     uint32_t gone_time = anew_time(node);
-    uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : gone_time, count = 0;
-    struct store_row *rows = time ? effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows)) : NULL;
+    uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : gone_time;
 
     node->gc->unseen = 0;
     if (node_gc_is_awaiting(node))
         anew_pass_on(node);
-    for (uint32_t p = 0; time > 0 && p < place_partition_count(node->place); p++) {
-        struct sync_ballot ballot = *sync_ballot(node->sync, p);
+    for (uint32_t p = 0; time > 0 && p < place_partition_count(node->place); p++)
+        if (sync_ballot(node->sync, p)->begun < time &&
+            (anew_is_met(node, p, unseen) || (gone_time > 0 && anew_is_due(node, p))))
+            anew_begin(node, p, time);
+    if (node->gc->anew.unsaved > 0)
+        anew_save(node);
+}
 
-        if (ballot.begun >= time ||
-            !(anew_is_met(node, p, unseen) || (gone_time > 0 && anew_is_due(node, p))))
-            continue;
-        ballot.begun = time;
-        ballot.confirmed = 0;
-        sync_ballot_set(node->sync, p, &ballot);
-        node_actor_end(node, p); /* what it wrote before is told apart */
-        node_gc_ballot_row(node, p, &ballot, node_lacks(node, p), &rows[count++]);
-        if (count < ANEW_ROWS)
-            continue;
-        node_write_rows(node, rows, count);
-        rows = effects_alloc(node->fx, ANEW_ROWS * sizeof(*rows));
-        count = 0;
-    }
-    if (count > 0)
-        node_write_rows(node, rows, count);
+void node_gc_anew_lost(struct node *node, uint32_t partition)
+{
+    if (!anew_is_met(node, partition, 1) || !node_gc_is_awaiting(node))
+        return;
+    anew_begin(node, partition, anew_span(node->clock.last) + 1);
+    node->gc->anew.is_due = true; /* node_gc_anew_tick writes all such partitions together */
 }
 
 /* Another owner tells when the partition began anew for it: the latest time holds for all. Who is

@@ -125,10 +125,15 @@ struct node_gc {
     uint64_t *due;       /* owned: per partition, wall ms at which a row may be over; 0: none */
     uint64_t *reported;  /* owned: per partition, the newest timestamp in the voters' rows */
     struct gc_history {
-        uint64_t namespaces;   /* those with rows that history needs, as node_history_bit */
-        uint32_t held;         /* the dead rows among them, as of the last round */
-    } * history;               /* owned: per partition */
-    uint32_t unseen;           /* owners given up elsewhere, since the last change of the layout */
+        uint64_t namespaces; /* those with rows that history needs, as node_history_bit */
+        uint32_t held;       /* the dead rows among them, as of the last round */
+    } * history;             /* owned: per partition */
+    uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */
+    struct {                 /* the ballots of partitions that have begun anew */
+        uint32_t unsaved;    /* the earliest `begun` that may not be on disk; 0: none */
+        uint32_t writes;     /* in flight */
+        bool is_due;         /* some are not being written */
+    } anew;
     bool is_rich;              /* our last round brought much: the next comes sooner */
     struct node_timer timer;   /* the tick */
     uint8_t written[1u << 16]; /* by key hash: when a strong key was last written here */

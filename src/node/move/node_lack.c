@@ -122,10 +122,13 @@ void node_lack_tick(struct node *node)
             continue;
         }
         node->lacks[p / 8] &= (uint8_t) ~(1u << p % 8);
-        if (!node->is_recovering) /* the disk names it (node_gc_ballot_row) */
+        if (!node->is_recovering) { /* the disk names it (node_gc_ballot_row) */
             node_gc_level_write(node, p);
-        else if (lack_is_only_replica(node, p))
+        } else if (lack_is_only_replica(node, p)) {
             node->lost_classes |= (uint8_t)(1u << place_partition_class(node->place, p));
+            if (node->sequence->is_rolled_back)
+                node_gc_anew_lost(node, p);
+        }
     }
     if (node->is_recovering)
         lack_report_loss(node);

@@ -166,6 +166,7 @@ void node_move_tick(struct node *node)
     if (node_move_is_needed(node))
         node_marks_trim(node);
     node_lack_tick(node);
+    node_gc_anew_tick(node);
     node_turn_tick(node);
     if (state == PLACE_JOINING && move_is_mine(node) && !node->is_recovering &&
         node->now >= node->placed_at + profile_numbers(node->config.profile)->stable_us &&
@@ -179,7 +180,8 @@ void node_move_tick(struct node *node)
         move_left(node);
     if (node->is_leaving)
         node_farewell(node);
-    if (node_move_is_needed(node) && node->move_timer.in_timers.place == 0)
+    if ((node_move_is_needed(node) || !node_gc_anew_is_saved(node)) &&
+        node->move_timer.in_timers.place == 0)
         heap_set(&node->timers, &node->move_timer.in_timers, node->now + MOVE_TICK_US);
 }
 

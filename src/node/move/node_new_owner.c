@@ -10,6 +10,7 @@
  *   JOINING   the newcomer is the new owner itself (node_move.c). Where hosts and zones are shared
  *             its coming may move another peer up as well: then it asks too. */
 #include "node_move_impl.h"
+#include "gc/node_gc.h"
 
 #define NEW_OWNER_TICK_US INSTANT_S(1)
 
@@ -83,7 +84,7 @@ void node_new_owner_begin(struct node *node)
  * two nobody takes over anything, but what the other half owns is to be with it. */
 bool node_new_owner_is_done(struct node *node, uint64_t subject)
 {
-    return node->new_owner_of == subject && !node->is_lacking &&
+    return node->new_owner_of == subject && !node->is_lacking && node_gc_anew_is_saved(node) &&
            node_move_is_complete(node, PLACE_GONE) &&
            (!node_step_parts(node) ||
             (node_handoff_is_clean(node) && node_misplaced_is_clean(node)));

@@ -108,20 +108,27 @@ TEST(test_D4_a_joining_peer_learns_which_empty_partitions_were_lost)
     net_delete(net);
 }
 
-TEST(test_D1_the_only_owner_brings_its_keys_back)
+/* Returns three peers with one replica and 20 keys. Peer 2 is dead. */
+static struct net *only_owner_dead(void)
 {
     struct net *net = net_formed(3, 1);
-    char key[16];
 
     net_fill(net, 3, 20);
     net_kill(net, 2);
     while (node_member_rank(net->peers[0].node, &net->peers[2].identity.id) != RANK_DEAD)
         net_run(net, 100);
-    forget(net, 0, 2, true, STATUS_OK);
-    net_run(net, 15000);
+    return net;
+}
+
+/* Runs GC rounds in most partitions, starts peer 2, and returns how many of the keys exist. */
+static unsigned only_owner_returns(struct net *net)
+{
+    unsigned found = 0;
+    char key[16];
+
     for (unsigned i = 0; i < 2; i++)
         gc_on(net, i);
-    for (unsigned i = 0; i < 200; i++) { /* the new owners collect in most partitions */
+    for (unsigned i = 0; i < 200; i++) {
         (void)snprintf(key, sizeof(key), "other%u", i);
         assert_int_equal(net_put(net, 0, key, "v")->status, STATUS_OK);
         gc_delete(net, 0, key);
@@ -131,9 +138,58 @@ TEST(test_D1_the_only_owner_brings_its_keys_back)
     net_run(net, 60000);
     for (unsigned i = 0; i < 20; i++) {
         (void)snprintf(key, sizeof(key), "k%u", i);
-        assert_int_equal(net_value(net, 0, key)->status, STATUS_OK);
+        found += net_value(net, 0, key)->status == STATUS_OK;
     }
     net_delete(net);
+    return found;
+}
+
+TEST(test_D1_the_only_owner_brings_its_keys_back)
+{
+    struct net *net = only_owner_dead();
+
+    forget(net, 0, 2, true, STATUS_OK);
+    net_run(net, 15000);
+    assert_int_equal(only_owner_returns(net), 20);
+}
+
+TEST(test_D1_the_only_owner_is_awaited_after_a_full_disk_and_a_restart)
+{
+    struct net *net = only_owner_dead();
+
+    net->peers[1].full_until = UINT_MAX;
+    forget(net, 0, 2, true, STATUS_OK);
+    net_run(net, 5000);
+    net->peers[1].full_until = 0;
+    net_run(net, 15000);
+    net_kill(net, 1);
+    net_boot(net, 1);
+    net_run(net, 15000);
+    assert_int_equal(only_owner_returns(net), 20);
+}
+
+TEST(test_D1_the_only_owner_is_awaited_by_a_new_owner_that_loses_its_disk)
+{
+    struct net *net = only_owner_dead();
+    unsigned wiped = 0;
+    char key[16];
+
+    for (unsigned i = 0; i < 20; i++) {
+        struct node *node = net->peers[0].node;
+        struct op op;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        op = net_op(OP_GET, key, NULL);
+        wiped += place_owns(node->place, node_partition_of(node, op.ns, op.key), gc_id(net, 1));
+    }
+    forget(net, 0, 2, true, STATUS_OK);
+    net_run(net, 15000);
+    net_kill(net, 1);
+    store_memory_delete(net->peers[1].memory);
+    net->peers[1].memory = store_memory_new(64u << 20);
+    net_boot(net, 1);
+    net_run(net, 30000);
+    assert_int_equal(only_owner_returns(net), 20 - wiped);
 }
 
 /* Gives peer 0 the placement record in which peer `by` has finished forgetting peer `whom`. */
