@@ -303,7 +303,7 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
     else if (code == CLI_DONE && json_array_size(command) > 1)
         code = convert_make(convert, item, command);
     if (code == CLI_DONE && !is_whole)
-        convert_leave(convert, item, "some of its fields are sets or maps");
+        convert_leave(convert, item, "some of its fields have types that Redis does not have");
     json_decref(command);
     return code;
 }

@@ -28,8 +28,8 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
     for (size_t i = 0; i < id.size; i++)
         if (id.size > SERVICE_ID_MAX || id.data[i] <= ' ' || id.data[i] >= 0x7f)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "a route id must be 1 to 128 visible ASCII characters; for "
-                                   "a long or non-ASCII path, choose one with --id");
+                                   "a route id must be 1 to 128 visible ASCII characters; "
+                                   "percent-encode a non-ASCII path, or choose an id with --id");
     call->slot->key = call->op->service.id = edge_call_copy(call, id);
     call->op->service.step = SERVICE_ROUTE;
     call->op->service.is_enabled = is_on;
@@ -134,7 +134,7 @@ static const char *proxy_text(const char *name, struct slice text, struct route 
     if (text.size == 0 && strcmp(name, "rate") == 0)
         return proxy_rate(slice_text(""), route); /* a number alone */
     if (text.size == 0 || text.size > ROUTE_TEXT_MAX || field_plain_size(text) < text.size)
-        return "1 to 255 visible ASCII characters";
+        return "1 to 255 visible ASCII characters; percent-encode others";
     if (strcmp(name, "host") == 0)
         return proxy_host(text, &route->host);
     if (strcmp(name, "rate") == 0)
