@@ -12,7 +12,8 @@
 #define TEXT_NAMES                                                                                 \
     "key substr substring replace printf format trim ltrim rtrim lower upper strftime"
 #define TAKES_TEXT                                                                                 \
-    "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat"
+    "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat "   \
+    "printf format"
 #define TAKES_NUMBERS                                                                              \
     "sum total avg variance variance_pop stddev stddev_pop median percentile abs round floor "     \
     "ceil ceiling trunc sign mod sqrt pow power exp ln log log2 log10"
