@@ -230,6 +230,14 @@ enum op_past {
     PAST_LAST_VALUE, /* the newest that has a value, for a row that is written only once */
 };
 
+/* The operation on one row of a map fails with TYPE if its field has certain other rows. */
+enum op_field_check {
+    FIELD_UNCHECKED,
+    FIELD_NOT_HIDDEN,  /* rows of a type that hides this one */
+    FIELD_NOT_HIDING,  /* rows that this one hides, if they were written within kv.field_times */
+    FIELD_REDIS_TYPES, /* rows that are neither counters nor registers */
+};
+
 struct op_kv {
     struct slice body;    /* the value to write, or the argument of the update */
     struct slice meta;    /* the metadata of the value (enum meta_tag) */
@@ -249,16 +257,20 @@ struct op_kv {
         bool replaces; /* it also replaces a newer value */
     } archived;        /* the value of an UPDATE_RESTORE */
     struct {
-        uint8_t script;        /* enum script_step (txn.h) */
-        bool is_drop;          /* it only deletes keys, and writes no transaction record */
-        bool is_optional;      /* it fails with CONFLICT if separate writes would be better */
-        bool is_local;         /* it is a local batch of pipelined writes */
-        bool locks_reads;      /* SCRIPT_COMMIT: it locks its keys even if it only reads */
-        bool will_take;        /* with wait_ms: the client will consume what it waits for */
-    } txn;                     /* an UPDATE_TXN from a client */
-    struct dot version;        /* PAST_VERSION: the id in a struct result_version */
-    uint64_t closes;           /* OP_GET between peers: as in the message */
-    uint64_t evicts;           /* OP_DELETE: evicts the key, unless it has a later stamp; 0: no */
+        uint8_t script;   /* enum script_step (txn.h) */
+        bool is_drop;     /* it only deletes keys, and writes no transaction record */
+        bool is_optional; /* it fails with CONFLICT if separate writes would be better */
+        bool is_local;    /* it is a local batch of pipelined writes */
+        bool locks_reads; /* SCRIPT_COMMIT: it locks its keys even if it only reads */
+        bool will_take;   /* with wait_ms: the client will consume what it waits for */
+    } txn;                /* an UPDATE_TXN from a client */
+    struct dot version;   /* PAST_VERSION: the id in a struct result_version */
+    uint64_t closes;      /* OP_GET between peers: as in the message */
+    uint64_t evicts;      /* OP_DELETE: evicts the key, unless it has a later stamp; 0: no */
+    struct op_times {
+        uint64_t after, before;
+    } field_times; /* FIELD_NOT_HIDING: HLC timestamps */
+    enum op_field_check field_check;
     enum op_past past;         /* OP_GET */
     enum update_kind update;   /* OP_UPDATE */
     enum op_retime retime;     /* OP_PUT, UPDATE_EXPIRY */
@@ -269,8 +281,7 @@ struct op_kv {
      * elements of a collection first. The body of an OP_UPDATE other than UPDATE_TXN is then
      * n x (path length u16 | path | update_kind u8 | argument length u32 | argument). */
     bool is_multi_row;
-    bool checks_field; /* an update of one row of a map fails if another type would hide it */
-    bool is_emptied;   /* OP_DELETE: the elements of a collection have been removed already */
+    bool is_emptied; /* OP_DELETE: the elements of a collection have been removed already */
     union {
         bool has_removed;  /* OP_DELETE: and this request has removed some of them */
         bool replaces_any; /* OP_PUT: it may replace a Redis collection */
@@ -847,7 +858,8 @@ struct result {
     struct slice session;       /* the next session token, if the request had one */
     uint64_t quota, quota_used; /* STATUS_QUOTA: the bytes that the namespace may hold, and holds */
     struct slice field;         /* TYPE: a map field's path and type, if that is the mismatch */
-    uint64_t since_ms;          /* NO_HISTORY, CONFLICT: the earliest time that can be read, or 0 */
+    enum status cause; /* UNKNOWN_OUTCOME: why an element was refused after others had changed */
+    uint64_t since_ms; /* NO_HISTORY, CONFLICT: the earliest time that can be read, or 0 */
 
     /* The state of the key that was read, written or watched; zero if there is no such key. */
     struct slice context; /* the causal context, as text */

@@ -86,7 +86,7 @@ static void ask_row(struct node *node, struct node_task *task)
         node_txn_add_time(node, task, 0);
     node_task_hash(node, task);
     node_idempotency_name(node, task);
-    if (op->kind == OP_UPDATE && op->kv.checks_field)
+    if (op_is_kv(op) && op->kv.field_check != FIELD_UNCHECKED)
         node_field_check(node, task);
     else
         node_task_begin(node, task);

@@ -267,6 +267,47 @@ TEST(test_http_sees_the_same)
     close(fd);
 }
 
+static void update_field(const char *update)
+{
+    char body[128];
+    struct client_request request = {
+        .method = "POST", .path = "/v1/crdt/default/mixed", .body = body};
+
+    request.body_size =
+        (size_t)snprintf(body, sizeof body, "{\"map\":{\"update\":{\"f\":%s}}}", update);
+    assert_int_equal(client_ask(&cluster.peers[0].client, &request).status, 204);
+}
+
+TEST(test_redis_and_http_agree_on_a_field_with_several_types)
+{
+    int fd = redis_connect(ports[1]);
+    json_t *map;
+
+    assert_string_equal(redis_ask(fd, "HINCRBY mixed f 5"), ":5\r\n");
+    update_field("{\"flag\":true}");
+    assert_string_equal(redis_ask(fd, "HMGET mixed f f"), "*2\r\n$-1\r\n$-1\r\n");
+    assert_string_equal(redis_ask(fd, "HGETALL mixed"), "*0\r\n");
+    assert_string_equal(redis_ask(fd, "HSETNX mixed f a"), ":0\r\n");
+    assert_non_null(
+        strstr(redis_ask(fd, "HINCRBY mixed f 1"), "-WRONGTYPE The field holds a flag"));
+    assert_string_equal(redis_ask(fd, "HSET mixed f b"), ":0\r\n");
+    assert_string_equal(redis_ask(fd, "HGET mixed f"), "$1\r\nb\r\n");
+    assert_string_equal(redis_ask(fd, "HLEN mixed"), ":1\r\n");
+    update_field("{\"mvregister\":{\"set\":\"c\"}}");
+    assert_string_equal(redis_ask(fd, "HEXISTS mixed f"), ":0\r\n");
+    assert_non_null(strstr(redis_ask(fd, "HSET mixed f d"), "-WRONGTYPE "));
+    assert_string_equal(redis_ask(fd, "HDEL mixed f"), ":1\r\n");
+    update_field("{\"set\":{\"add\":[\"x\",\"y\",\"z\"]}}");
+    assert_string_equal(redis_ask(fd, "HGET mixed f"), "$-1\r\n");
+    assert_string_equal(redis_ask(fd, "HSET mixed f e g h"), ":2\r\n");
+    assert_string_equal(redis_ask(fd, "HGET mixed f"), "$1\r\ne\r\n");
+    assert_string_equal(redis_ask(fd, "HDEL mixed f"), ":1\r\n");
+    map = client_json(&cluster.peers[2].client, "/v1/crdt/default/mixed");
+    assert_int_equal(json_object_size(json_object_get(map, "value")), 1);
+    json_decref(map);
+    close(fd);
+}
+
 /* A batch in one piece: each command sees what those before it did. */
 TEST(test_a_batch_is_as_one_after_the_other)
 {

@@ -72,7 +72,8 @@ static enum edge_verdict crdt_op(struct edge_changes *changes)
     if (!buffer_append(list, name, out.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the update");
     op->key = slice_of(list->data + start, out.size);
-    op->kv.checks_field = call->slot->wanted_type == TYPE_MAP && op->kv.update != UPDATE_REMOVE;
+    if (call->slot->wanted_type == TYPE_MAP && op->kv.update != UPDATE_REMOVE)
+        op->kv.field_check = FIELD_NOT_HIDDEN;
     in = reader_over(slice_of(list->data, start)); /* the buffer may have moved */
     (void)read_slice(&in, read_u16(&in));
     (void)read_u8(&in);

@@ -444,6 +444,8 @@ bool resp_hollow_hears(struct resp_call *call, const struct result **result, str
 enum resp_verdict resp_hollow_build(struct resp_call *call);
 /* resp_is_hollow tells whether a page of a collection says that nothing is in it. */
 bool resp_is_hollow(const struct result *page);
+/* resp_is_field returns whether a path is that of a map's register or counter, and sets `field`. */
+bool resp_is_field(struct slice path, struct slice *field);
 
 /* --- resp_edit.c: keys with one order */
 /* resp_is_ordered tells whether the client's keys have one order; resp_is_edit whether the owner of

@@ -38,6 +38,10 @@ enum resp_verdict resp_other_type(struct resp_call *call, const struct result *r
 {
     unsigned type = result->types ? (unsigned)__builtin_ctz(result->types) : 0;
 
+    if (result->field.size > 0)
+        return resp_fault(call, PROBLEM_TYPE_MISMATCH, "The field holds a ",
+                          edge_type_text(result->field.data[result->field.size - 1]),
+                          ": remove it with HDEL first");
     if (type == TYPE_REDIS)
         return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                           "Operation against a key holding the wrong kind of value");

@@ -88,8 +88,7 @@ RESP_RENDER(resp_members)
 
 /* --- hashes */
 
-/* The field of a path, if it holds a text or a number: map, field, 0, type. */
-static bool page_is_field(struct slice path, struct slice *field)
+bool resp_is_field(struct slice path, struct slice *field)
 {
     const uint8_t *zero = path.size > 3 ? memchr(path.data + 1, 0, path.size - 1) : NULL;
 
@@ -100,18 +99,13 @@ static bool page_is_field(struct slice path, struct slice *field)
     return true;
 }
 
-/* Tells whether this row is what is shown of a field. Its rows stand beside each other, its text
- * behind its number: the text is shown. */
+/* Returns whether a row is the value of a field. The next row hides it if it has the same field. */
 static bool page_is_shown(const struct result_element *elements, uint32_t left, struct slice *field)
 {
-    struct slice next;
+    struct slice path = elements[0].path;
 
-    if (!page_is_field(elements[0].path, field))
-        return false;
-    for (uint32_t i = 1; i < left && i < TYPE_COUNT; i++)
-        if (page_is_field(elements[i].path, &next) && slice_equal(*field, next))
-            return false;
-    return true;
+    return resp_is_field(path, field) &&
+           (left == 1 || !slice_has_prefix(elements[1].path, slice_of(path.data, path.size - 1)));
 }
 
 static bool page_field(struct edge_out *out, const struct result_element *elements, uint32_t left)

@@ -186,12 +186,44 @@ RESP_RENDER(resp_member)
     return RESP_DONE;
 }
 
-/* --- fields of hashes. A hash is a map; a field that was set is a register in it, one
- * that was counted in a counter, and where both are the register is shown, as over HTTP. What else
- * maps may hold, sets and maps, is left to HTTP. */
+/* --- fields of hashes. A hash is a map: HSET writes a register, and HINCRBY a counter. If a field
+ * has both, the register is shown, as over HTTP. A field that HTTP shows with any other type is
+ * absent for Redis reads. The first step of a command finds out whether the field has such rows. */
 
 #define FIELD_TEXT TYPE_REGISTER
 #define FIELD_NUMBER TYPE_COUNTER
+
+#define FIELD_STEP_KEY 2   /* the step that reads the type of the key, if the field is missing */
+#define FIELD_STEP_WHOLE 3 /* the step that handles all rows of a field that has other types */
+
+/* Returns true if the field has other types, and then makes FIELD_STEP_WHOLE the next step. */
+static bool hash_needs_whole(struct resp_call *call, const struct result *result)
+{
+    if (result->field.size > 0)
+        call->slot->resp.step = FIELD_STEP_WHOLE - 1;
+    return result->field.size > 0;
+}
+
+/* Addresses the map. `path` becomes the prefix of the field's rows, or with `is_removal` a list of
+ * changes that removes them. */
+static enum resp_verdict hash_whole(struct resp_call *call, bool is_removal, struct slice *path)
+{
+    uint8_t buffer[KEY_SIZE_MAX + 9];
+    struct writer out = writer_over(buffer, sizeof buffer);
+
+    if (is_removal)
+        write_u16(&out, (uint16_t)(call->part[0].size + 2));
+    write_u8(&out, TYPE_MAP);
+    write_slice(&out, call->part[0]);
+    write_u8(&out, 0);
+    if (is_removal) {
+        write_u8(&out, UPDATE_REMOVE);
+        write_u32(&out, 0);
+    }
+    call->slot->base.text.size = 0;
+    return resp_key(call, call->args[1]) && resp_text(call, writer_done(&out), path) ? RESP_OP
+                                                                                     : RESP_FAULT;
+}
 
 /* The row of a field: its text at the first step, its number at the second. */
 static enum resp_verdict hash_row(struct resp_call *call, struct slice field)
@@ -207,6 +239,7 @@ RESP_BUILD(resp_field_set)
     call->op->kv.update = (enum update_kind)FIELD_TEXT;
     call->op->kv.body = call->part[1];
     call->op->kv.returns_value = true; /* so that it is sequenced */
+    call->op->kv.field_check = FIELD_NOT_HIDDEN;
     return resp_element(call, TYPE_MAP, call->part[0], FIELD_TEXT) ? RESP_OP : RESP_FAULT;
 }
 
@@ -226,53 +259,67 @@ RESP_RENDER(resp_field_new)
     return RESP_DONE;
 }
 
-#define FIELD_STEP_KEY 2 /* the step that reads the type of the key, if the field is missing */
-
 RESP_BUILD(resp_field_get)
 {
     if (call->slot->resp.step == FIELD_STEP_KEY)
         return resp_key(call, call->args[1]) ? RESP_OP : RESP_FAULT;
+    if (call->slot->resp.step == FIELD_STEP_WHOLE) {
+        call->op->kind = OP_COLLECTION;
+        call->op->collection.limit = 1; /* and the rows that hide it */
+        return hash_whole(call, false, &call->op->collection.prefix);
+    }
+    if (call->slot->resp.step == 0)
+        call->op->kv.field_check = FIELD_REDIS_TYPES;
     return hash_row(call, call->part[0]);
 }
 
-/* Handles a result of resp_field_get. DONE: `is_found` is set. */
+/* Handles a result of resp_field_get. DONE: `row` is the field's value, or has no types. */
 static enum resp_verdict hash_find(struct resp_call *call, const struct result *result,
-                                   bool *is_found)
+                                   struct result_element *row)
 {
-    *is_found = call->slot->resp.step < FIELD_STEP_KEY;
+    bool is_row = call->slot->resp.step < FIELD_STEP_KEY;
+    struct slice field;
+
+    *row = (struct result_element){0};
+    if (hash_needs_whole(call, result) || (is_row && result->status == STATUS_MISSING))
+        return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    if (*is_found && result->status == STATUS_MISSING)
-        return RESP_OP;
-    if (!*is_found && result->status == STATUS_OK && result->types != 1u << TYPE_MAP)
+    if (is_row)
+        *row = (struct result_element){
+            .types = result->types, .number = result->number, .values = result->values};
+    else if (result->status == STATUS_OK && result->types != 1u << TYPE_MAP)
         return resp_other_type(call, result);
+    else if (result->element_count > 0 &&
+             resp_is_field(result->elements[result->element_count - 1].path, &field))
+        *row = result->elements[result->element_count - 1];
     return RESP_DONE;
 }
 
 RESP_RENDER(resp_field)
 {
     char number[EDGE_NUMBER_TEXT];
-    bool is_found;
-    enum resp_verdict verdict = hash_find(call, result, &is_found);
+    struct result_element row;
+    enum resp_verdict verdict = hash_find(call, result, &row);
 
     if (verdict != RESP_DONE)
         return verdict;
-    if (!is_found)
+    if (row.types == 0)
         resp_put_null(call->out, call->resp);
-    else if (result->types & 1u << FIELD_NUMBER)
-        resp_put_text(call->out, resp_number_text(number, result->number));
+    else if (row.types & 1u << FIELD_NUMBER)
+        resp_put_text(call->out, resp_number_text(number, row.number));
     else
-        resp_put_bulk(call->out, result->values[0].body);
+        resp_put_bulk(call->out, row.values[0].body);
     return RESP_DONE;
 }
 
 RESP_RENDER(resp_field_is)
 {
-    bool is_found;
-    enum resp_verdict verdict = hash_find(call, result, &is_found);
+    struct result_element row;
+    enum resp_verdict verdict = hash_find(call, result, &row);
 
     if (verdict == RESP_DONE)
-        resp_put_number(call->out, is_found);
+        resp_put_number(call->out, row.types != 0);
     return verdict;
 }
 
@@ -290,6 +337,8 @@ RESP_BUILD(resp_field_make)
         call->op->condition = CONDITION_ABSENT | resp_exclusive(call);
         call->op->kv.returns_value = true; /* so that a concurrent DEL has the same sequencer */
         call->op->kv.body = call->args[3];
+    } else {
+        call->op->kv.field_check = FIELD_REDIS_TYPES;
     }
     return resp_element(call, TYPE_MAP, call->args[2], child) ? RESP_OP : RESP_FAULT;
 }
@@ -300,7 +349,7 @@ RESP_RENDER(resp_field_made)
         return resp_field_is(call, result); /* 0, or WRONGTYPE */
     if (result->status == (call->slot->resp.step == 0 ? STATUS_MISSING : STATUS_PRECONDITION))
         return RESP_OP;
-    if (result->status != STATUS_OK)
+    if (result->status != STATUS_OK && result->field.size == 0)
         return resp_refused(call, result);
     resp_put_number(call->out, call->slot->resp.step > 0);
     return RESP_DONE;
@@ -315,6 +364,8 @@ RESP_BUILD(resp_field_add)
         return RESP_FAULT;
     if (hash_row(call, call->args[2]) != RESP_OP)
         return RESP_FAULT;
+    if (call->slot->resp.step > 0)
+        call->op->kv.field_check = FIELD_NOT_HIDDEN;
     return call->slot->resp.step == 0 || resp_amount(call, number, false) ? RESP_OP : RESP_FAULT;
 }
 
@@ -343,8 +394,13 @@ RESP_BUILD(resp_field_del)
     if (step > 0) {
         call->op->kind = OP_UPDATE;
         call->op->kv.update = UPDATE_REMOVE;
-        call->op->kv.returns_value = true;
+        call->op->kv.is_multi_row = step == FIELD_STEP_WHOLE;
+        call->op->kv.returns_value = step != FIELD_STEP_WHOLE;
+    } else {
+        call->op->kv.field_check = FIELD_REDIS_TYPES;
     }
+    if (step == FIELD_STEP_WHOLE)
+        return hash_whole(call, true, &call->op->kv.body);
     return resp_element(call, TYPE_MAP, call->part[0], step == 1 ? FIELD_NUMBER : FIELD_TEXT)
                ? RESP_OP
                : RESP_FAULT;
@@ -355,6 +411,8 @@ RESP_RENDER(resp_field_gone)
     int64_t flags = call->slot->resp.number;
     bool has_removed = result->total > 0 && !result->is_created;
 
+    if (hash_needs_whole(call, result))
+        return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return flags & FIELD_LOST_NUMBER ? resp_no_reply(call) : resp_refused(call, result);
     if (call->slot->resp.step == 0) {
@@ -365,6 +423,7 @@ RESP_RENDER(resp_field_gone)
         call->slot->resp.number |= has_removed ? FIELD_LOST_NUMBER : 0;
         return RESP_OP;
     }
-    call->slot->resp.number = has_removed || flags == FIELD_LOST_NUMBER;
+    call->slot->resp.number =
+        has_removed || flags == FIELD_LOST_NUMBER || call->slot->resp.step == FIELD_STEP_WHOLE;
     return RESP_DONE;
 }

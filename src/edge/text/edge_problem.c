@@ -251,6 +251,13 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
                        NULL);
         return;
     }
+    if (result->cause != STATUS_OK) {
+        edge_fault_set(fault, fault->problem,
+                       "some elements were changed, and another was refused: ",
+                       status_text(result->cause), NULL);
+        edge_fault_hint(fault, "read the key before you retry", NULL);
+        return;
+    }
     if (result->is_final) {
         edge_fault_set(fault, fault->problem,
                        "an earlier attempt may have been applied, but its result is not on record",

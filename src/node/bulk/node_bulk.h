@@ -35,7 +35,7 @@ void node_erase_forget(struct node *node);
 
 /* --- node_fields.c */
 
-/* Starts the update of one row of a map, unless another type of its field would hide it. */
+/* Starts an operation on one row of a map, if it passes op.kv.field_check. */
 void node_field_check(struct node *node, struct node_task *task);
 
 /* --- node_group.c */

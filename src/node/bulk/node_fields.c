@@ -2,7 +2,8 @@
  * A field has separate rows for each type, and a read shows the type whose rows sort last. An
  * update is refused if such a row would hide it. Each nested field in a path takes one scan.
  *
- * A page that ends within a nested set or map needs the same check (node_collect.c).
+ * A page that ends within a nested set or map needs the same check (node_collect.c). Restores and
+ * Redis commands look for other rows of the field (enum op_field_check).
  *
  * The hiding row may be newer than a first attempt of the update, which a retry must then complete.
  * So the update proceeds if its idempotency record exists. */
@@ -10,45 +11,64 @@
 
 #define FIELDS_OPEN_MAX 32u /* scans of a group in flight */
 
-/* Sets `scan` to the rows that would hide the row `name` in its first field at or after `at`. The
+/* Sets `scan` to the rows to check in the first field of the row `name` at or after `at`. The
  * field's name ends at scan->prefix_size. False: there is no further field. */
-static bool field_range(struct slice name, size_t at, uint8_t buffer[ROW_NAME_SIZE_MAX + 1],
-                        struct op_scan *scan)
+static bool field_range(enum op_field_check check, struct slice name, size_t at,
+                        uint8_t buffer[ROW_NAME_SIZE_MAX + 1], struct op_scan *scan)
 {
     struct writer out = writer_over(buffer, ROW_NAME_SIZE_MAX + 1);
     const uint8_t *zero = at + 1 < name.size && name.data[at] == CRDT_MAP
                               ? memchr(name.data + at, 0, name.size - at - 1)
                               : NULL;
 
-    if (!zero || zero[1] == CRDT_HLL)
+    if (!zero || zero[1] == (check == FIELD_NOT_HIDDEN ? CRDT_HLL : CRDT_SET))
         return false;
     write_bytes(&out, name.data, (size_t)(zero + 1 - name.data));
     scan->prefix_size = (uint32_t)out.size;
-    write_u8(&out, zero[1] == CRDT_SET ? CRDT_MAP : zero[1]);
-    if (zero[1] == CRDT_MAP)
+    if (check == FIELD_NOT_HIDDEN)
+        write_u8(&out, zero[1] == CRDT_SET ? CRDT_MAP : zero[1]);
+    if (check == FIELD_NOT_HIDDEN && zero[1] == CRDT_MAP)
         write_u8(&out, UINT8_MAX); /* after the nested fields, whose names are UTF-8 */
     scan->after = writer_done(&out);
     return true;
 }
 
-/* Reads a page of such a scan. TYPE: `found` is the path and type of a hiding row. INCOMPLETE: the
- * scan must continue after the name `found`. */
-static enum status field_page(struct node *node, const struct op *op,
+/* Returns whether a live row of the given type fails the check. */
+static bool field_conflicts(const struct op_kv *checked, const struct crdt_object *row,
+                            uint8_t type)
+{
+    if (checked->field_check == FIELD_REDIS_TYPES)
+        return type != CRDT_COUNTER && type != CRDT_REGISTER;
+    for (uint16_t i = 0; i < row->value_count; i++)
+        if (row->values[i].kind != CRDT_TOMBSTONE &&
+            row->values[i].stamp > checked->field_times.after &&
+            row->values[i].stamp < checked->field_times.before)
+            return true;
+    return checked->field_check == FIELD_NOT_HIDDEN;
+}
+
+/* Reads a page of the scan `op`. TYPE: `found` is the path and type of a conflicting row.
+ * INCOMPLETE: the scan must continue after the name `found`. */
+static enum status field_page(struct node *node, const struct op *checked, const struct op *op,
                               const struct result_scan *page, struct slice *found)
 {
     struct slice ns;
     uint64_t prefix;
 
     for (uint32_t i = 0; i < page->item_count; i++) {
-        if (!slice_has_prefix(page->items[i].key,
-                              slice_of(op->scan.after.data, op->scan.prefix_size)))
+        struct slice name = page->items[i].key;
+        uint32_t at = op->scan.prefix_size;
+
+        if (name.size <= at || !slice_has_prefix(name, slice_of(op->scan.after.data, at)))
             return STATUS_OK; /* a scan of the past does not end with the field */
+        if (checked->kv.field_check == FIELD_NOT_HIDING && name.data[at] >= checked->key.data[at])
+            return STATUS_OK;
         if (crdt_object_decode(page->items[i].object, &node->object_c) != STATUS_OK)
             return STATUS_CORRUPT;
-        if (crdt_object_is_dead(&node->object_c, node_wall_ms(node)))
+        if (crdt_object_is_dead(&node->object_c, node_wall_ms(node)) ||
+            !field_conflicts(&checked->kv, &node->object_c, name.data[at]))
             continue;
-        *found = slice_of(page->items[i].key.data + op->key.size + 1,
-                          op->scan.prefix_size - op->key.size);
+        *found = slice_of(name.data + op->key.size + 1, at - op->key.size);
         return STATUS_TYPE;
     }
     if (!page->is_truncated)
@@ -72,8 +92,8 @@ static bool record_exists(struct node *node, struct slice record)
            !crdt_object_is_dead(&node->object_c, node_wall_ms(node));
 }
 
-/* --- The update of one row has one child at a time, and needs no group. While it reads its record,
- * task->object is the hiding path. */
+/* --- An operation on one row has one child at a time, and needs no group. While it reads its
+ * record, task->object is the conflicting path. */
 
 static void single_start(struct node *node, struct node_task *task, struct op *op,
                          node_task_done *done)
@@ -93,10 +113,10 @@ static void single_start(struct node *node, struct node_task *task, struct op *o
     node_task_begin(node, child);
 }
 
-/* Refuses the update, or lets it begin. */
+/* Refuses the operation, or lets it begin. */
 static void single_end(struct node *node, struct node_task *task, struct node_outcome outcome)
 {
-    outcome.outcome = OUTCOME_NOT_STORED;
+    outcome.outcome = node_op_is_write(&task->op) ? OUTCOME_NOT_STORED : OUTCOME_NONE;
     outcome.page = NULL;
     outcome.object = outcome.context = outcome.session = SLICE_NONE;
     if (outcome.status == STATUS_TYPE)
@@ -138,7 +158,7 @@ static void single_next(struct node *node, struct node_task *task, size_t at)
     uint8_t name[ROW_NAME_SIZE_MAX + 1];
     struct op_scan scan = {0};
 
-    if (field_range(task->op.key, at, name, &scan))
+    if (field_range(task->op.kv.field_check, task->op.key, at, name, &scan))
         single_scan(node, task, &scan);
     else
         node_task_pause_for(node, task, 0);
@@ -151,8 +171,8 @@ static void single_scanned(struct node *node, struct node_task *child,
     struct op_scan scan = {.prefix_size = child->op.scan.prefix_size};
     struct op read = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .kv.has_siblings = true};
     uint8_t name[NODE_RECORD_NAME_MAX];
-    enum status status = outcome->status == STATUS_OK
-                             ? field_page(node, &child->op, outcome->page, &scan.after)
+    enum status status = task && outcome->status == STATUS_OK
+                             ? field_page(node, &task->op, &child->op, outcome->page, &scan.after)
                              : outcome->status;
 
     node_task_end(node, child);
@@ -210,7 +230,7 @@ void node_fields_add(struct node_group *group, struct slice path, struct slice p
     write_slice(&out, group->parent->op.key);
     write_u8(&out, 0);
     write_slice(&out, path);
-    while (field_range(writer_done(&out), scan.prefix_size, after, &scan))
+    while (field_range(FIELD_NOT_HIDDEN, writer_done(&out), scan.prefix_size, after, &scan))
         if (!slice_has_prefix(previous, slice_of(path.data, scan.prefix_size - key_size)))
             fields_push(group, scan.after, scan.prefix_size);
 }
@@ -235,8 +255,9 @@ void node_fields_begin(struct node *node, struct node_group *group)
 void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
                          const struct result *page)
 {
+    static const struct op update = {.kv.field_check = FIELD_NOT_HIDDEN};
     struct slice found;
-    enum status status = field_page(node, scan, &page->scan, &found);
+    enum status status = field_page(node, &update, scan, &page->scan, &found);
 
     if (status == STATUS_INCOMPLETE) {
         fields_push(group, found, scan->scan.prefix_size);

@@ -215,8 +215,10 @@ static void group_finish(struct node *node, struct node_group *group)
         /* an answer below 500 would say that nothing was applied */
         if (outcome.status == STATUS_TYPE || outcome.status == STATUS_OVERFLOW ||
             outcome.status == STATUS_CONTEXT || outcome.status == STATUS_SIBLING_LIMIT ||
-            outcome.status == STATUS_TOO_LARGE || outcome.status == STATUS_PRECONDITION)
+            outcome.status == STATUS_TOO_LARGE || outcome.status == STATUS_PRECONDITION) {
+            outcome.cause = outcome.status;
             outcome.status = STATUS_UNKNOWN_OUTCOME;
+        }
     } else if (outcome.status == STATUS_OK) {
         outcome.outcome = OUTCOME_NONE;
     }

@@ -42,18 +42,23 @@ struct row node_restore_row_at(const struct node_task *task, uint32_t offset)
     return row;
 }
 
-/* Looks at every row. Stamps of other times move the clock as any peer's do, and no further. */
-static bool restore_is_sound(struct node *node, struct slice body)
+/* Validates every row. Their timestamps advance the clock, within the same limit as a peer's. */
+static bool restore_is_sound(struct node *node, struct node_task *task)
 {
-    struct reader in = reader_over(body);
+    struct reader in = reader_over(task->op.restore.rows);
+    uint64_t newest = 0;
     enum status status;
     struct row row;
 
     while ((status = row_read(&in, &row)) == STATUS_OK) {
         if (crdt_object_decode(row.object, &node->object_b) != STATUS_OK)
             return false;
-        crdt_clock_observe(&node->clock, node->wall_ms, crdt_object_stamp_max(&node->object_b));
+        uint64_t stamp = crdt_object_stamp_max(&node->object_b);
+
+        crdt_clock_observe(&node->clock, node->wall_ms, stamp);
+        newest = stamp > newest ? stamp : newest;
     }
+    task->restore.since_backup = (struct op_times){newest, node_stamp(node)};
     return status == STATUS_END;
 }
 
@@ -199,8 +204,7 @@ static bool restore_is_refused(struct node *node, struct node_task *task)
 void node_restore_begin(struct node *node, struct node_task *task)
 {
     node_task_go(task, STEP_WRITE);
-    if (task->op.restore.rows.size > RESTORE_BODY_MAX ||
-        !restore_is_sound(node, task->op.restore.rows)) {
+    if (task->op.restore.rows.size > RESTORE_BODY_MAX || !restore_is_sound(node, task)) {
         node_task_fail(node, task, STATUS_BAD);
         return;
     }

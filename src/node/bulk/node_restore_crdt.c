@@ -89,6 +89,51 @@ void node_restore_check_root(struct node *node, struct node_task *child)
     root_send(node, child, OP_GET);
 }
 
+/* --- fields of maps. A field that was removed and written again may have another type now. The
+ * archive may have several types for a field too, so only writes since the backup count. */
+
+static void field_checked(struct node *node, struct node_task *check,
+                          const struct node_outcome *outcome)
+{
+    struct node_task *child = node_task_find(node, check->parent);
+
+    node_task_end(node, check);
+    if (!child)
+        return;
+    if (outcome->status == STATUS_OK) {
+        child->row.checks_field = false;
+        node_restore_row(node, child);
+        return;
+    }
+    child->row.is_known = child->row.is_kept = outcome->status == STATUS_TYPE;
+    node_restore_ended(node, child, child->row.is_kept ? STATUS_OK : outcome->status);
+}
+
+void node_restore_check_field(struct node *node, struct node_task *child)
+{
+    const struct node_task *task = node_task_find(node, child->origin);
+    struct op op = {.kind = OP_GET,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .sloppy = SLOPPY_NO,
+                    .ns = child->op.ns,
+                    .key = child->op.key,
+                    .kv.field_check = FIELD_NOT_HIDING};
+    struct node_task *check;
+
+    if (!task) {
+        node_restore_ended(node, child, STATUS_DEADLINE);
+        return;
+    }
+    op.kv.field_times = task->restore.since_backup;
+    check = node_own_task(node, &op, child->deadline);
+    if (!check) {
+        node_task_pause(node, child);
+        return;
+    }
+    node_task_child(check, field_checked, child->id, 0);
+    node_field_check(node, check);
+}
+
 /* --- roots of sets and maps. Their elements would outlive a root that is replaced by another type.
  */
 

@@ -239,6 +239,10 @@ void node_restore_row(struct node *node, struct node_task *child)
         node_restore_check_root(node, child);
         return;
     }
+    if (is_decided && child->row.checks_field) {
+        node_restore_check_field(node, child);
+        return;
+    }
     if (!is_decided && restore_is_ordered(node, child) && !restore_keeps_version(node, child)) {
         restore_propose(node, child);
         return;
@@ -275,7 +279,7 @@ void node_restore_epoch(struct node *node, uint64_t request, const struct messag
         return;
     if (scanned->gc > child->gc)
         child->gc = scanned->gc;
-    if (scanned->kept_ms > child->row.kept_ms && !child->row.is_moving)
+    if (scanned->kept_ms > child->row.kept_ms)
         child->row.kept_ms = scanned->kept_ms;
 }
 
@@ -316,7 +320,8 @@ static void restore_decide(struct node *node, struct node_task *child,
     struct restore_plan plan = {.archived = blob_slice(child->object),
                                 .replace = child->op.restore.replace_id,
                                 .epoch = restore_epoch(node, child),
-                                .kept_ms = child->row.kept_ms};
+                                .kept_ms = child->row.kept_ms,
+                                .is_moving = child->row.is_moving};
     struct reader in = reader_over(done->object);
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
     bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node)), is_present_page;
@@ -341,6 +346,8 @@ static void restore_decide(struct node *node, struct node_task *child,
     if (child->row.first_stamp != 0 ? !node_restore_counter_repeats(node, child)
                                     : node_restore_deletes_collection(node, child))
         return;
+    child->row.checks_field = !plan.replace && is_live && crdt_object_types(present) == 0 &&
+                              node_row_collection(child->op.key) == CRDT_MAP;
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->row.read_stamp;

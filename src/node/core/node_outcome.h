@@ -21,6 +21,7 @@ struct node_outcome {
     uint64_t revision; /* of a key with one order; 0: it has none */
     struct slice context, object, session;
     struct slice field;             /* as in struct result */
+    enum status cause;              /* as in struct result */
     const struct result_scan *page; /* of an OP_SCAN or a raw OP_LIST that is a child task */
     uint8_t route_count;
     struct {

@@ -206,6 +206,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     result->revision = outcome->revision;
     result->context = outcome->context;
     result->field = outcome->field;
+    result->cause = outcome->cause;
     result->session = outcome->session.size ? outcome->session : node_session_same(node, op);
     if (!op->is_brief || outcome->status != STATUS_OK)
         reply_route(node, outcome, result);

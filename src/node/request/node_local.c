@@ -67,8 +67,8 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
 bool node_local_get(struct node *node, const struct op *op, ticket asker)
 {
     if (op->kind != OP_GET || op->session.size > 0 || op->at != 0 || op->kv.past != PAST_AT ||
-        !node_space_needs_one(node, op) || !node_clock_is_known(node) ||
-        !local_get(node, op, asker))
+        op->kv.field_check != FIELD_UNCHECKED || !node_space_needs_one(node, op) ||
+        !node_clock_is_known(node) || !local_get(node, op, asker))
         return false;
     node_evict_note_use(node, op);
     return true;

@@ -14,6 +14,7 @@
  * restored values it supersedes. */
 #define FAMILY_MASK UINT64_C(0xFFFFFF)
 #define ACTOR_MASK UINT64_C(0x7FFFFFFFFFFF) /* below the actors reserved for strong keys */
+#define WRITERS_SPARE 64u                   /* entries that a restored row leaves for new writers */
 #define RENEWAL_ACTOR 2u /* of the tombstone of plan_renew, before it gets a new actor */
 
 static uint64_t replace_actor(uint64_t number, uint64_t actor)
@@ -252,25 +253,27 @@ static uint64_t plan_lost_ms(const struct restore_plan *plan, const struct crdt_
     return crdt_object_types(archive) & 1u << CRDT_COUNTER ? plan->kept_ms : 0;
 }
 
-/* A forgotten peer may return with the totals of an archived counter, which the row has never seen.
- * So they are added to what the restore replaces, if the row has space for them. */
-static void plan_replace_original(struct node *node, struct restore_plan *plan)
+/* A forgotten peer may return with the archived values, which the row has never seen. They would
+ * outlive a delete of the restored ones, and a counter would add them. So they are added to what
+ * the restore replaces. False: such a peer is awaited, and the row has no space for them. */
+static bool plan_replace_original(struct node *node, struct restore_plan *plan)
 {
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
     struct crdt_object *both = &node->object_c;
     struct writer out;
 
-    if (!(crdt_object_types(archive) & 1u << CRDT_COUNTER) ||
-        present->entry_count + 2 * archive->entry_count > OBJECT_ENTRIES_MAX / 2)
-        return;
+    if (plan->kept_ms == 0 && !(crdt_object_types(archive) & 1u << CRDT_COUNTER))
+        return true;
     crdt_object_copy(both, present);
-    if (crdt_object_merge(both, archive) != STATUS_OK)
-        return;
+    if (crdt_object_merge(both, archive) != STATUS_OK ||
+        both->entry_count + archive->entry_count > OBJECT_ENTRIES_MAX - WRITERS_SPARE)
+        return plan->kept_ms == 0;
     out = effects_writer(node->fx, crdt_object_size(both));
     if (crdt_object_encode(both, &out) != STATUS_OK)
         ensure_unreachable();
     plan->present = writer_done(&out);
     crdt_object_copy(present, both);
+    return true;
 }
 
 /* Returns whether an earlier attempt has replaced a counter. Another would discard its removal. */
@@ -299,7 +302,8 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     plan->step = RESTORE_WRITE;
     if (!plan->has_history && plan_is_repeated(present, archive, number))
         return STATUS_OK;
-    plan_replace_original(node, plan);
+    if (!plan_replace_original(node, plan))
+        return STATUS_TOO_LARGE;
     if (node_update_removal(node, &(struct op){0}, present, NULL, &removal) != STATUS_OK)
         ensure_unreachable(); /* there is no context */
     plan_keep_order(node);
@@ -371,6 +375,7 @@ static bool plan_keeps_dots(const struct restore_plan *plan, const struct crdt_o
                             const struct crdt_object *archive)
 {
     return present->entry_count == 0 && !plan->replace && plan_lost_ms(plan, archive) == 0 &&
+           !plan->is_moving &&
            (plan->epoch == 0 || crdt_stamp_ms(crdt_object_stamp_max(archive)) < plan->kept_ms) &&
            (!plan->has_history || crdt_object_types(archive) != 1u << CRDT_VALUE);
 }

@@ -196,6 +196,7 @@ struct restore_plan {
     uint64_t epoch;
     uint64_t kept_ms; /* no such event can hide the tombstone of an older write (node_gc_kept_ms) */
     uint64_t stamp;   /* not 0: a fresh timestamp, which a value needs to win by last writer wins */
+    bool is_moving;   /* even such a tombstone may be on its way from another partition */
     bool has_history; /* a row that is written becomes a new version */
     enum restore_step {
         RESTORE_WRITE, /* node->object_a is to be written */

@@ -123,7 +123,8 @@ TEST(test_a_retry_succeeds_although_the_field_has_another_type_by_then)
     struct op op = net_op(OP_UPDATE, "m", NULL), single = op;
 
     single.key = slice_of(PATH("m\0\4f\0\5"));
-    single.kv = (struct op_kv){.update = UPDATE_COUNTER, .body = ONE, .checks_field = true};
+    single.kv =
+        (struct op_kv){.update = UPDATE_COUNTER, .body = ONE, .field_check = FIELD_NOT_HIDDEN};
     single.idempotency = slice_text("single");
     assert_int_equal(net_do(net, 0, &single)->status, STATUS_OK);
     list_start(&counter);
@@ -142,4 +143,45 @@ TEST(test_a_retry_succeeds_although_the_field_has_another_type_by_then)
     assert_int_equal(net_do(net, 2, &single)->status, STATUS_TYPE);
     assert_int_equal(page(net, 0, "m", 0, SLICE_NONE)->numbers[0], 2);
     net_delete(net);
+}
+
+static void write_field(struct net *net, bool is_nested, enum value_type type)
+{
+    struct list_of list;
+
+    list_start(&list);
+    if (type == TYPE_TOMBSTONE)
+        list_add(&list, PATH("\4f\0"), type, SLICE_NONE);
+    else
+        list_field(&list, is_nested, type);
+    assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+}
+
+/* The backup has a register, and in half of the cases a counter that the register hides. */
+TEST(test_a_restore_does_not_hide_a_newer_field)
+{
+    static const enum value_type since[] = {TYPE_TOMBSTONE, TYPE_SET, TYPE_COUNTER, TYPE_FLAG};
+    static uint8_t backup[4096];
+
+    for (unsigned i = 0; i < 16; i++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = {.kind = OP_SCAN, .scan.is_onward = true};
+        enum value_type type = since[i % 4];
+        bool is_nested = i & 4;
+
+        if (i & 8)
+            write_field(net, is_nested, TYPE_COUNTER);
+        write_field(net, is_nested, TYPE_REGISTER);
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        memcpy(backup, net->packed, net->packed_size);
+        op = (struct op){.kind = OP_RESTORE, .restore.rows = slice_of(backup, net->packed_size)};
+        write_field(net, is_nested, TYPE_TOMBSTONE);
+        if (type != TYPE_TOMBSTONE)
+            write_field(net, is_nested, type);
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        assert_int_equal(page(net, 2, "m", 0, SLICE_NONE)->status, STATUS_OK);
+        assert_int_equal(net->reply.paths[net->reply.elements - 1][is_nested ? 7 : 3],
+                         type == TYPE_TOMBSTONE ? TYPE_REGISTER : type);
+        net_delete(net);
+    }
 }

@@ -166,6 +166,44 @@ TEST_ANEW(test_S8_a_restored_counter_is_not_added_to_its_original)
     }
 }
 
+TEST_ANEW(test_S8_a_value_that_was_restored_and_deleted_does_not_return_with_a_forgotten_peer)
+{
+    static const struct restore_plan plans[] = {{.replace = 1, .kept_ms = 1},
+                                                {.epoch = 1, .kept_ms = 1, .is_moving = true},
+                                                {.has_history = true, .kept_ms = 1}};
+    const struct crdt_value tombstone = {.kind = CRDT_TOMBSTONE};
+    static struct crdt_object original;
+
+    crdt_object_clear(&original);
+    add(&original, 7, 100, "a");
+    for (unsigned i = 0; i < 3; i++) {
+        crdt_object_clear(&node->object_a);
+        crdt_object_copy(&node->object_b, &original);
+        restore(plans[i]);
+        assert_string_equal(shown(), "a ");
+        assert_int_equal(crdt_object_write(&node->object_a, NULL, 8, 1u << 20, &tombstone),
+                         STATUS_OK);
+        assert_int_equal(crdt_object_merge(&node->object_a, &original), STATUS_OK);
+        assert_int_equal(crdt_object_live_count(&node->object_a), 0);
+    }
+}
+
+TEST_ANEW(test_S8_a_counter_with_too_many_writers_is_refused_while_a_peer_may_return)
+{
+    const struct crdt_value one = {
+        .kind = CRDT_COUNTER, .body = slice_of("\1\0", 2), .body_size = 2};
+    struct restore_plan plan = {.kept_ms = 1};
+    static uint8_t archived[8192];
+
+    for (unsigned actor = 1; actor <= 100; actor++) {
+        crdt_object_clear(&node->object_c);
+        assert_int_equal(crdt_object_write(&node->object_c, NULL, actor, 100, &one), STATUS_OK);
+        assert_int_equal(crdt_object_merge(&node->object_b, &node->object_c), STATUS_OK);
+    }
+    plan.archived = encoded(&node->object_b, writer_over(archived, sizeof(archived)));
+    assert_int_equal(node_restore_plan(node, &plan), STATUS_TOO_LARGE);
+}
+
 /* Replaces the total of an actor, whose series has an id of its own. */
 static void set_total(struct crdt_object *object, uint64_t actor, uint64_t stamp, uint8_t amount)
 {
