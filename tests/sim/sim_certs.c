@@ -1,6 +1,8 @@
 /* sim_certs.c: the plan of the profile `certs` (sim_acme.h), and its peers. Each drives its
  * certificates as host_certs.c does, and may crash after any response of the authority. Clients
  * add routes with `https`, and list the certificates. */
+#include <inttypes.h>
+
 #include "sim_acme.h"
 
 #define FILES_MAX (ACME_NAMES + 1)
@@ -49,6 +51,8 @@ static void certs_on_serve(void *context, const char *name, struct slice chain, 
     struct sim *sim = own->world->authority.sim;
     unsigned index = (unsigned)(name[0] - '0');
 
+    if (strcmp(name, "own.example") == 0)
+        return; /* certs_ask_own */
     if (chain.size == 0 || ACME_CRYPTO.inspect(chain, key, &facts) ||
         strcmp(facts.names[0], name) != 0 || facts.not_before_ms < own->served[index])
         sim_fail(sim, "C1: a peer serves \"%.*s\" for %s", (int)chain.size, chain.data, name);
@@ -314,6 +318,18 @@ static bool certs_visit(void *sim, const struct store_row *row)
     return true;
 }
 
+/* Step 0 adds a certificate of the user's own, and the others delete it. */
+static void certs_ask_own(struct front_client *client, uint32_t step)
+{
+    const struct sim *sim = client->front->sim;
+    char body[FRONT_TEXT_SIZE] = "";
+
+    front_add(body, "{\"chain\":\"own.example %" PRIx64 " %" PRIu64 "\",\"key\":\"k\"}",
+              hash_xxh64(0, "k", 1), sim_wall_ms(sim, &sim->nodes[client->peer]));
+    front_http(client, FRONT_ON(front_keep, step), step == 0 ? body : "",
+               step == 0 ? "POST /v1/certificates" : "DELETE /v1/certificates/own.example");
+}
+
 static void certs_audit(struct front_client *client)
 {
     struct sim *sim = client->front->sim;
@@ -334,6 +350,13 @@ static void certs_audit(struct front_client *client)
         sim_fail(sim, "C5: the list of certificates is %.150s", reply->body);
     for (uint32_t i = 0; i < sim->node_count; i++)
         sim_disk_each(&sim->nodes[i], STORE_OBJ, certs_visit, sim);
+    for (uint32_t step = 0; step < 3 && sim->plan.is_calm; step++) {
+        static const unsigned statuses[] = {200, 204, 404};
+
+        reply = front_await(client, certs_ask_own, step);
+        if (reply && reply->status != statuses[step])
+            sim_fail(sim, "C5: a request for the user's own certificate got %.150s", reply->body);
+    }
 }
 
 static const struct front_workload CERTS_HTTP = {"certs", FRONT_HTTP, sizeof(struct certs_world),

@@ -53,7 +53,9 @@ const struct dialog_step DIALOGS_CONSUL[] = {
         "'Check':{'Name':'c','ServiceID':'$ks','Status':'critical'}}",
         "200*"),
     ASK("GET /v1/health/service/$ks?passing&near=_agent", "200*|[]"),
+    ASK("PUT /v1/session/create|{'Node':'$k','NodeChecks':[]}", "200*'ID':'$2'*"),
     ASK("PUT /v1/catalog/deregister|{'Node':'$k'}", "200*"),
+    ASK("GET /v1/session/info/$2", "200*|[]"),
     ASK("GET /v1/agent/self", "200*'NodeName':*"),
     ASK("GET /v1/catalog/nodes", "200*'Node':'peer-*"),
     ASK("GET /v1/catalog/datacenters", "200*|['*']"),
@@ -159,6 +161,7 @@ const struct dialog_step DIALOGS_S3[] = {
 
     MARK(LOCAL), /* buckets */
     ASK("PUT /$k", "200*"),
+    ASK("HEAD /$k", "200*"),
     ASK("PUT /$k?cors=|<CORSConfiguration><CORSRule><AllowedOrigin>http://*.example</AllowedOrigin>"
         "<AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>",
         "200*"),

@@ -89,17 +89,11 @@ bool s3_create_bucket(struct s3_request *request)
 
 /* --- the others */
 
-static bool bucket_done(struct s3_request *request)
-{
-    (void)request;
-    return false;
-}
-
 /* The deletion has failed, perhaps because another client has written meanwhile. */
 static bool bucket_stays(struct s3_request *request)
 {
     return file_bucket_restore(&request->deletion) &&
-           s3_run(request, &request->deletion.collect.base.flow, bucket_done);
+           s3_run(request, &request->deletion.collect.base.flow, s3_done);
 }
 
 static bool bucket_deleted(struct s3_request *request)
@@ -160,12 +154,6 @@ bool s3_delete_bucket(struct s3_request *request)
         return s3_fail(request, S3_BucketNotEmpty,
                        "the bucket keeps history; the setting history=off discards it");
     return bucket_list_versions(request, bucket_clear);
-}
-
-bool s3_head_bucket(struct s3_request *request)
-{
-    (void)request;
-    return false;
 }
 
 /* A bucket is in whichever region the client has named. S3 spells us-east-1 as nothing. */

@@ -391,11 +391,14 @@ bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *t
 /* s3_cors_check adds the headers for the request's origin, and continues with `then`. */
 bool s3_cors_check(struct s3_request *request, s3_stage *then);
 
+/* The last stage of a request that has nothing left to do. */
+s3_stage s3_done;
+
 /* --- the operations */
-s3_stage s3_list_buckets, s3_create_bucket, s3_delete_bucket, s3_head_bucket, s3_get_location,
-    s3_get_versioning, s3_put_versioning, s3_put_cors, s3_get_cors, s3_delete_cors, s3_list_objects,
-    s3_put_object, s3_post_object, s3_get_object, s3_delete_object, s3_delete_objects, s3_copy,
-    s3_get_tags, s3_put_tags, s3_create_upload, s3_upload_part, s3_complete_upload, s3_abort_upload,
+s3_stage s3_list_buckets, s3_create_bucket, s3_delete_bucket, s3_get_location, s3_get_versioning,
+    s3_put_versioning, s3_put_cors, s3_get_cors, s3_delete_cors, s3_list_objects, s3_put_object,
+    s3_post_object, s3_get_object, s3_delete_object, s3_delete_objects, s3_copy, s3_get_tags,
+    s3_put_tags, s3_create_upload, s3_upload_part, s3_complete_upload, s3_abort_upload,
     s3_list_parts, s3_list_uploads;
 void s3_put_object_reply(struct s3_request *request, struct edge_answer *answer);
 void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer);

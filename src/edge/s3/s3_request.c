@@ -164,8 +164,7 @@ bool s3_has_bucket(struct s3_request *request)
            s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
 }
 
-/* The object is written, so a failure to free the null version that it replaces is not reported. */
-static bool request_tidied(struct s3_request *request)
+bool s3_done(struct s3_request *request)
 {
     (void)request;
     return false;
@@ -181,7 +180,8 @@ bool s3_write_done(struct s3_request *request)
         return false;
     if (!file_version_is_null(version))
         s3_version_header(request, S3_VERSION_ID, version, false);
-    return version->has_removed && s3_version_remove(request, true, request_tidied);
+    /* The object is written, so a failure to free the null version is not reported. */
+    return version->has_removed && s3_version_remove(request, true, s3_done);
 }
 
 /* --- the bucket */

@@ -29,7 +29,7 @@ static const struct s3_operation OPERATIONS[] = {
     {TARGET_BUCKET, EDGE_GET, "list-type", LIST " continuation-token start-after fetch-owner", 0,
      s3_list_objects, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "", LIST " marker", 0, s3_list_objects, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_HEAD, "", "", 0, s3_head_bucket, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_HEAD, "", "", 0, s3_done, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "", "", S3_WRITES | S3_NEW_BUCKET, s3_create_bucket, s3_reply_ok},
     {TARGET_BUCKET, EDGE_DELETE, "", "", S3_WRITES | S3_VERSIONS, s3_delete_bucket, s3_reply_empty},
     {TARGET_BUCKET, EDGE_POST, "delete", "", S3_WRITES | S3_VERSIONS, s3_delete_objects,

@@ -43,6 +43,11 @@ TEST(test_a_service_says_how_busy_it_is)
     assert_has(reply, "{\"id\":\"shop-1\",\"peer\":\"peer-1\",\"health\":\"passing\","
                       "\"draining\":false,\"open_requests\":3,\"requests_per_second\":120,"
                       "\"load\":40}");
+    char *text = edge_load_text(client.edge, slice_text("shop"), "above");
+
+    assert_has(text, "\"load\":51,");
+    assert_has(text, "\"above\"");
+    free(text);
     assert_true(client_ask(&client, "GET /v1/services/none/load", ""));
     client_reply(&client, &(struct result){.kind = OP_SERVICE});
     assert_has(client_take(&client), "\"load\":null,\"healthy\":0,");

@@ -176,6 +176,39 @@ TEST(test_a_query_that_reads_many_sessions_polls_less_often)
             answered(&(struct result){.kind = OP_GET, .value_count = 1, .values = &session}));
     assert_int_equal(consul.client.op.kind, OP_WATCH);
     assert_int_equal(consul.client.op.wait_ms, 2000);
+    assert_true(watched(WATCH_BEAT));
+    for (unsigned i = 0; i < 200; i++)
+        assert_true(
+            answered(&(struct result){.kind = OP_GET, .value_count = 1, .values = &session}));
+    assert_int_equal(consul.client.op.kind, OP_WATCH); /* no session has ended */
+}
+
+TEST(test_a_session_of_a_dead_peer_ends_only_once_the_death_is_confirmed)
+{
+    static struct table table = {.entry_count = 1};
+    struct result_value session = {.type = TYPE_TABLE};
+    uint8_t bytes[256];
+    struct writer out = writer_over(bytes, sizeof bytes);
+
+    table.entries[0].created = table.entries[0].changed = 1;
+    table.entries[0].version = 1;
+    table.entries[0].name = slice_text("record");
+    table.entries[0].value = slice_text("{\"session\":{\"NodeChecks\":[\"serfHealth\"]},"
+                                        "\"peer\":6148933456521300104,\"incarnation\":1}");
+    table_write(&table, &out);
+    session.body = writer_done(&out);
+    client_connect(&consul.client, LISTENER_CONSUL);
+    consul_meet(&consul, OTHER, false);
+    assert_true(client_ask(&consul.client,
+                           "GET /v1/session/info/00000000-0000-0000-0000-000000000001", ""));
+    assert_true(answered(&(struct result){.kind = OP_GET, .value_count = 1, .values = &session}));
+    assert_int_equal(consul.client.op.service.step, SERVICE_CONFIRM);
+    assert_true(answered(&(struct result){.kind = OP_SERVICE})); /* not known yet */
+    assert_int_equal(consul.client.op.kind, OP_SERVICE);
+    assert_true(answered(&(struct result){.kind = OP_SERVICE, .status = STATUS_MISSING}));
+    assert_int_equal(consul.client.op.kind, OP_UPDATE);
+    client_connect(&consul.client, LISTENER_CONSUL);
+    consul_meet(&consul, OTHER, true);
 }
 
 TEST_FILE(setup, teardown);

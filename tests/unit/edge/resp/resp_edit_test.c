@@ -114,3 +114,31 @@ TEST(test_ordinary_namespaces)
     redis_hears(&client, "$2\r\nbc\r\n");
     client_close(&client);
 }
+
+TEST(test_only_SET_takes_a_value_of_the_maximum_size)
+{
+    static const char *const commands[] = {"3\r\nSET", "6\r\nAPPEND"};
+    static char piece[4096];
+    char head[64];
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct client client;
+
+        redis_open_strong(&client);
+        client.edge->config.value_max = VALUE_SIZE_MAX;
+        (void)snprintf(head, sizeof head, "*3\r\n$%s\r\n$1\r\nk\r\n$%u\r\n", commands[i],
+                       VALUE_SIZE_MAX);
+        assert_false(client_send(&client, head));
+        for (size_t at = 0; at < VALUE_SIZE_MAX; at += sizeof piece) {
+            assert_int_equal(edge_conn_receive(client.conn, 0, slice_of(piece, sizeof piece)),
+                             STATUS_OK);
+            assert_false(redis_next(&client));
+        }
+        assert_int_equal(client_send(&client, "\r\n"), i == 0);
+        if (i == 0)
+            assert_int_equal(client.op.kv.body.size, VALUE_SIZE_MAX);
+        else
+            assert_has(client_take(&client), "exceeds the maximum size");
+        client_close(&client);
+    }
+}

@@ -174,3 +174,14 @@ TEST(test_a_peer_that_is_starting_replies_LOADING)
     assert_memory_equal(client_take(&client), "-LOADING ", 9);
     client_close(&client);
 }
+
+TEST(test_the_limit_of_namespaces_is_named)
+{
+    struct client client;
+
+    open_new(&client);
+    assert_true(redis_ask(&client, "SELECT 9"));
+    redis_reply(&client, &(struct result){.kind = OP_SPACE_PUT, .status = STATUS_FULL});
+    assert_has(client_take(&client), "-ERR the database cannot be created: at most 256");
+    client_close(&client);
+}

@@ -138,6 +138,7 @@ TEST(test_cluster_clients_see_one_shard_of_the_live_peers)
                " 10.0.0.1:7490@0 myself,master - 0 0 1 connected 0-16383\na001");
     has(ask(&client, "CLUSTER SHARDS"), "role", "replica");
     assert_has(ask(&client, "CLUSTER INFO"), "cluster_known_nodes:2\r\n");
+    assert_has(ask(&client, "CLUSTER MYID"), "$40\r\n0000000000000000");
     assert_string_equal(ask(&client, "CLUSTER KEYSLOT a{123456789}b"), ":12739\r\n"); /* 0x31C3 */
     assert_string_equal(ask(&client, "COMMAND GETKEYS ZUNIONSTORE to 1 from WEIGHTS 2"),
                         "*2\r\n$2\r\nto\r\n$4\r\nfrom\r\n");

@@ -1,5 +1,6 @@
 /* node_span_test.c: one listing of several cells: all keys, in byte order, each once. */
 #include "cell_net.h"
+#include "gc_net.h"
 
 TEST(test_N3_pages_of_all_cells)
 {
@@ -56,5 +57,35 @@ TEST(test_values_and_deletion_of_all_cells)
         assert_int_equal(net_do(net, i, &list)->status, STATUS_OK);
         assert_int_equal(net->reply.items, 0);
     }
+    net_delete(net);
+}
+
+TEST(test_N3_no_short_list_if_a_cell_fails_its_part)
+{
+    struct net *net = cell_net_parted();
+    struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .list.limit = 100};
+    ticket asked = net_ask(net, 0, &op);
+    unsigned failed = 0;
+
+    for (unsigned ms = 0; ms < 5000 && net->reply.ticket != asked; ms++) {
+        for (unsigned i = 1; i < 8; i++) {
+            struct node *node = net->peers[i].node;
+
+            for (uint32_t k = 0; k < node->tasks.capacity; k++) {
+                struct node_task *task = pool_at(&node->tasks, k);
+
+                if (task->id == 0 || task->kind != TASK_SPAN)
+                    continue;
+                node->fx = &net->fx;
+                node_task_fail(node, task, STATUS_MEMORY);
+                gc_flush(net, i);
+                failed++;
+            }
+        }
+        net_run(net, 1);
+    }
+    assert_true(failed > 0);
+    assert_int_equal(net->reply.ticket, asked);
+    assert_int_not_equal(net->reply.status, STATUS_OK);
     net_delete(net);
 }

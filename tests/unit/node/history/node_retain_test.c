@@ -181,3 +181,38 @@ TEST(test_a_write_behind_a_refused_one_is_refused_although_there_is_space)
     assert_false(stores(&net->peers[0], "refused"));
     net_delete(net);
 }
+
+static bool find_version(void *key, const struct store_row *row)
+{
+    return !store_key_is_version(row->key) || !buffer_append(key, row->key.data, row->key.size);
+}
+
+TEST(test_a_version_that_two_replicas_lack_is_read_from_the_third)
+{
+    const struct store_range all = {.family = STORE_OBJ, .rows_max = 100, .bytes_max = 100000};
+    struct net *net = history_net();
+    uint64_t time;
+
+    history_put(net, "strong", "k", "old");
+    time = history_moment(net);
+    history_put(net, "strong", "k", "new");
+    net_run(net, 1000);
+    for (unsigned i = 0; i < 2; i++) {
+        struct store store = store_memory_ports(net->peers[i].memory);
+        struct store_row drop = {.family = STORE_OBJ, .is_delete = true};
+        struct buffer key = {.max = STORE_KEY_SIZE_MAX};
+
+        assert_int_equal(store.scan(store.context, &all, find_version, &key), STATUS_OK);
+        drop.key = slice_of(key.data, key.size);
+        assert_int_equal(store.apply(store.context, &drop, 1), STATUS_OK);
+        node_cache_drop(net->peers[i].node, drop.key);
+        buffer_close(&key);
+    }
+    net->cut[0][2] = net->cut[2][0] = true;
+    assert_int_not_equal(history_do(net, OP_GET, "strong", "k", time)->status, STATUS_MISSING);
+    assert_int_not_equal(net->reply.status, STATUS_OK);
+    net->cut[0][2] = net->cut[2][0] = false;
+    net_run(net, 10000);
+    assert_string_equal(history_do(net, OP_GET, "strong", "k", time)->bodies[0], "old");
+    net_delete(net);
+}
