@@ -60,6 +60,13 @@ static uint64_t key_horizon(const struct node *node, const struct op *op)
     return own && node_policy_is_complete(own) ? own->horizon : UINT64_MAX;
 }
 
+/* Returns the number to compare with past->purged. Readers skip the versions below that, because a
+ * former replica that owns the key again may have some that the purge did not reach. */
+static uint64_t key_position(const struct version *version)
+{
+    return version->revision ? version->revision : version->sequence;
+}
+
 /* Scans the versions up to `time`, newest first, or continues the previous scan if that is 0. */
 static void key_scan(struct node *node, struct node_task *task, enum stage stage,
                      const uint64_t *time)
@@ -128,12 +135,32 @@ static bool key_take(struct node *node, struct node_task *task, const struct ver
     return false;
 }
 
+/* Returns the id at which a list continues, or that an OP_GET names. */
+static struct dot key_first(const struct op *op)
+{
+    struct dot from = op->kind == OP_VERSIONS       ? op->versions.from
+                      : op->kv.past == PAST_VERSION ? op->kv.version
+                                                    : (struct dot){0};
+
+    return from.actor == 0 && from.stamp == 0 ? (struct dot){0, VERSION_CURRENT} : from;
+}
+
 static void key_from_head(struct node *node, struct node_task *task, struct slice head)
 {
+    bool is_strong = node_space_is_strong(node, task->op.ns, task->op.key);
+    struct dot from = key_first(&task->op);
     struct version version;
 
-    if (!node_version_of(node, head, &version)) {
+    if (!node_version_of(node, head, &version) ||
+        crdt_object_decode(head, &node->object_b) != STATUS_OK) {
         node_task_fail(node, task, STATUS_CORRUPT);
+        return;
+    }
+    task->past->purged = crdt_object_last_purge(&node->object_b);
+    if (task->past->purged > key_position(&version))
+        task->past->purged = key_position(&version);
+    if (task->op.kind == OP_GET ? task->op.kv.past != PAST_AT : !is_strong) {
+        key_scan(node, task, STAGE_FIND, &from.stamp);
         return;
     }
     if (task->op.kind == OP_GET && node_history_is_far(node, version.time)) {
@@ -145,7 +172,7 @@ static void key_from_head(struct node *node, struct node_task *task, struct slic
             node_task_fail(node, task, STATUS_MISDATED);
         return;
     }
-    if (!node_space_is_strong(node, task->op.ns, task->op.key)) {
+    if (!is_strong) {
         if (version.time > task->op.at)
             key_scan(node, task, STAGE_MERGE, &task->op.at);
         else
@@ -239,7 +266,8 @@ static void key_merge(struct node *node, struct node_task *task, const struct re
     if (crdt_object_decode(blob_slice(task->object), merged) != STATUS_OK)
         ensure_unreachable();
     for (uint32_t i = 0; i < page->item_count; i++) {
-        if (!node_version_open(node, &page->items[i], state, &version) || version.until <= horizon)
+        if (!node_version_open(node, &page->items[i], state, &version) ||
+            version.until <= horizon || key_position(&version) < past->purged)
             continue;
         past->newest = past->newest ? past->newest : version.time;
         is_enough = page->has_all_replicas &&
@@ -280,7 +308,8 @@ static void key_find(struct node *node, struct node_task *task, const struct res
         if (!node_version_open(node, &page->items[i], &row, &version))
             continue;
         node_versions_note_writer(task, &row);
-        if (version.until <= horizon && version.until != VERSION_CURRENT)
+        if ((version.until <= horizon && version.until != VERSION_CURRENT) ||
+            key_position(&version) < task->past->purged)
             continue;
         if (task->op.kind == OP_GET && key_matches(node, &task->op, &version)) {
             key_finish(node, task, version.object);
@@ -336,16 +365,12 @@ void node_past_key_begin(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
     bool is_strong = node_space_is_strong(node, op->ns, op->key);
-    struct dot from = op->kind == OP_VERSIONS       ? op->versions.from
-                      : op->kv.past == PAST_VERSION ? op->kv.version
-                                                    : (struct dot){0};
+    struct dot from = key_first(op);
 
     blob_drop(&task->object);
-    if (from.actor == 0 && from.stamp == 0)
-        from.stamp = VERSION_CURRENT;
-    if (op->kind == OP_GET ? op->kv.past != PAST_AT : !is_strong) {
+    if (op->kind == OP_GET && op->kv.past == PAST_LAST_VALUE) {
         key_scan(node, task, STAGE_FIND, &from.stamp);
-    } else if (from.actor != 0) {
+    } else if (op->kind == OP_VERSIONS && is_strong && from.actor != 0) {
         task->past->wanted = from;
         key_scan(node, task, STAGE_FOLLOW, &from.stamp);
     } else if (is_strong && task->was_unreachable) {

@@ -78,6 +78,49 @@ TEST(test_a_purged_version_from_a_former_replica_is_recognized)
     net_delete(net);
 }
 
+/* Replaces the head of "k" in the store of the third peer. */
+static void put_back(struct net *net, const char *ns, struct slice head)
+{
+    struct store store = store_memory_ports(net->peers[2].memory);
+    struct store_row row = {.family = STORE_OBJ};
+    uint8_t key[STORE_KEY_SIZE_MAX];
+    struct blob *record;
+
+    row.key = node_row_key(net->peers[2].node, slice_text(ns), slice_text("k"), key);
+    record = store_record_write(STORE_OBJ, row.key, head);
+    row.value = blob_slice(record);
+    assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+    node_cache_drop(net->peers[2].node, row.key);
+    blob_drop(&record);
+}
+
+TEST(test_a_head_that_a_purge_has_missed_is_not_read)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct net *net = history_net();
+        const char *ns = HISTORY_SPACES[i];
+        struct op op = {.kind = OP_GET, .ns = slice_text(ns), .key = slice_text("k")};
+        struct version version;
+        struct blob *head;
+        uint64_t then;
+
+        history_put(net, ns, "k", "secret");
+        then = history_moment(net);
+        head = history_head(net, ns);
+        net->peers[0].node->fx = &net->fx;
+        assert_true(node_version_of(net->peers[0].node, blob_slice(head), &version));
+        op.kv = (struct op_kv){.past = PAST_VERSION, .version = {version.revision, version.time}};
+        assert_string_equal(net_do(net, 0, &op)->bodies[0], "secret");
+        assert_int_equal(history_do(net, OP_PURGE, ns, "k", 0)->status, STATUS_OK);
+        history_put(net, ns, "k", "again");
+        put_back(net, ns, blob_slice(head));
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_MISSING);
+        assert_int_equal(history_do(net, OP_GET, ns, "k", then)->status, STATUS_MISSING);
+        blob_drop(&head);
+        net_delete(net);
+    }
+}
+
 static uint64_t bytes_of_all(struct net *net)
 {
     const struct op op = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
