@@ -12,8 +12,7 @@
 #define TEXT_NAMES                                                                                 \
     "key substr substring replace printf format trim ltrim rtrim lower upper strftime"
 #define TAKES_TEXT                                                                                 \
-    "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat "   \
-    "printf format"
+    "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat"
 #define TAKES_NUMBERS                                                                              \
     "sum total avg variance variance_pop stddev stddev_pop median percentile abs round floor "     \
     "ceil ceiling trunc sign mod sqrt pow power exp ln log log2 log10"
@@ -145,6 +144,29 @@ static unsigned usage_time(const struct sql_token *other)
     return is_other ? USE_OTHER_TIME : 0;
 }
 
+/* Returns whether the argument that follows `comma` is one that printf formats with %s. */
+static bool usage_is_printed(const struct sql_token *comma)
+{
+    const struct sql_token *open = comma->open;
+    unsigned position = 0;
+    struct slice format;
+
+    if (!open || !sql_token_is(open - 1, "printf format") || open[1].kind != TOKEN_STRING)
+        return false;
+    for (const struct sql_token *token = open + 1; token <= comma; token++)
+        position += token->open == open && sql_token_is(token, ",");
+    format = open[1].name;
+    for (size_t at = 0; at < format.size; at++) {
+        if (format.data[at] != '%')
+            continue;
+        while (++at < format.size && strchr("-+ #!,.*0123456789l", format.data[at]))
+            position -= format.data[at] == '*';
+        if (at < format.size && format.data[at] != '%' && --position == 0)
+            return strchr("sqQwz", format.data[at]) != NULL;
+    }
+    return false;
+}
+
 /* Returns the implicit conversion of the operand that is between two tokens. */
 static unsigned usage_conversion(const struct sql_token *before, const struct sql_token *after)
 {
@@ -153,6 +175,8 @@ static unsigned usage_conversion(const struct sql_token *before, const struct sq
     if (sql_token_is(after + sql_token_is(after, "not"), "like glob") ||
         (sql_token_is(before, "|") && sql_token_is(before - 1, "|")) ||
         (sql_token_is(after, "|") && sql_token_is(after + 1, "|")))
+        return USE_CHARACTERS;
+    if (sql_token_is(before, ",") && sql_token_is(after, ", )") && usage_is_printed(before))
         return USE_CHARACTERS;
     if ((sql_token_is(before, ARITHMETIC) && !sql_token_is_star(before)) ||
         sql_token_is(after, ARITHMETIC))
@@ -291,7 +315,8 @@ static struct mention mention_at(const struct sql_token *name)
         uses |= USE_CHARACTERS;
     mention.is_consumed =
         sql_token_is(before, ARITHMETIC " as") || sql_token_is(after, ARITHMETIC " ( .") ||
-        (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg"));
+        (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg") &&
+         sql_token_is(after, ") as"));
     if (!mention.is_consumed)
         uses |= usage_comparison(after, 1) | usage_comparison(before, -1);
     if (uses == 0 && sql_token_is(before, "distinct") && sql_token_is(before - 1, "("))

@@ -583,6 +583,8 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT v FROM maps WHERE zip > 9 AND v IS NOT NULL ORDER BY key", "[['1.10'],['2']]"},
     /* Different strings stay different. */
     {"SELECT count(*) FROM maps GROUP BY v", "[[1],[1],[1]]"},
+    {"SELECT printf('%d%%%-4s', zip, v) FROM maps WHERE key = 'b'", "[['10%1.10']]"},
+    {"SELECT sum(zip > 9), sum(zip IN (9, 11)), sum(CAST(zip < 10 AS int)) FROM maps", "[[2,1,1]]"},
     {"SELECT v, count(*) FROM maps GROUP BY 1 ORDER BY 2", "[['1.1',1],['1.10',1],['2',1]]"},
     {"SELECT count(*) FROM (SELECT v AS w FROM maps GROUP BY w)", "[[3]]"},
     {"SELECT count(*) FROM (SELECT DISTINCT coalesce(v, '') FROM maps)", "[[3]]"},
