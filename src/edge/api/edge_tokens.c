@@ -164,6 +164,9 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
     if (call->op->tokens.prefix.size > 0 && call->op->tokens.scopes & ~(TOKEN_READ | TOKEN_WRITE))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "a token with a prefix may have only the scopes `read` and `write`");
+    if (tokens_lock_out(call) && edge_auth_is_pending(&call->edge->config))
+        return edge_call_fault(call, PROBLEM_NOT_READY,
+                               "the peer cannot create tokens until it has joined its cluster");
     if (tokens_lock_out(call))
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "the first token needs the scope admin, because all requests need a "

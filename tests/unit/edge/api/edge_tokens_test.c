@@ -159,3 +159,21 @@ TEST(test_the_last_admin_stays)
 }
 
 TEST_FILE(setup, teardown);
+
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+TEST(test_a_starting_peer_does_not_take_a_token_for_the_first)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    client.edge->config.joined = never;
+    assert_false(client_ask(&client, "POST /v1/tokens", "Content-Length: 30\r\n"));
+    assert_false(client_send(&client, "{\"name\":\"a\",\"scopes\":[\"read\"]}"));
+    assert_has(client_take(&client), "HTTP/1.1 503 ");
+    client_close(&client);
+}
