@@ -14,9 +14,10 @@
 #include "node_request_impl.h"
 #include "txn.h"
 
-#define TRY_US_MIN INSTANT_MS(50) /* an owner gets at least this long */
-#define ORDER_US INSTANT_MS(500)  /* the first owner of a key with one order gets no longer */
-#define LAST_US_MAX INSTANT_S(10) /* with more time left, a lost request would wait too long */
+#define TRY_US_MIN INSTANT_MS(50)  /* an owner gets at least this long */
+#define ORDER_US INSTANT_MS(500)   /* the first owner of a key with one order gets no longer */
+#define LAST_US_MAX INSTANT_S(10)  /* with more time left, a lost request would wait too long */
+#define DELETE_US_MAX INSTANT_S(4) /* the deletes of a flush have a minute, and a client waits */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
 #define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
@@ -56,6 +57,8 @@ static uint64_t forward_turn(const struct node_task *task, uint64_t left)
         return instant_min(ORDER_US + 2 * transfer, left - left / 4);
     if (op->kv.once.stamp != 0 && task->away.tries == 0 && third > ORDER_US)
         return ORDER_US;
+    if (op->kind == OP_DELETE && op->kv.once.stamp == 0)
+        third = instant_min(third, DELETE_US_MAX);
     return node_idempotency_may_repeat(op) && third < left ? third : left;
 }
 

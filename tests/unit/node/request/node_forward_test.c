@@ -135,6 +135,24 @@ TEST(test_a_write_does_not_fail_on_its_own_first_attempt)
     assert_int_equal(unknown, 1);
 }
 
+TEST(test_a_delete_with_a_long_timeout_fails_over_within_seconds)
+{
+    for (unsigned chosen = 0; chosen < 2; chosen++) {
+        struct net *net = net_formed(3, 2);
+        unsigned owner, edge = edge_of_two(net, chosen, &owner);
+        struct op op = net_op(OP_DELETE, "k", NULL);
+        ticket asked;
+
+        op.timeout_ms = 60000;
+        net->cut[edge][owner] = true;
+        asked = net_ask(net, edge, &op);
+        net_run(net, 5000);
+        assert_int_equal(net->reply.ticket, asked);
+        assert_int_equal(net->reply.status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_write_reports_that_it_was_repeated)
 {
     unsigned repeats = 0;
