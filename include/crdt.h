@@ -346,6 +346,10 @@ unsigned crdt_object_types(const struct crdt_object *object);
  * head: such sizes). */
 bool crdt_value_is_sound(const struct crdt_value *value, bool is_head);
 
+/* crdt_path_conflict compares the paths of two rows of a collection. If they give a field of a map
+ * different types, it returns the offset of those types, and otherwise 0. */
+size_t crdt_path_conflict(struct slice a, struct slice b);
+
 /* --- counters (crdt_counter.c). Each actor keeps its own running total. */
 
 #define CRDT_REMOVAL_SIZE(object)                                                                  \

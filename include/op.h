@@ -234,7 +234,7 @@ enum op_past {
 enum op_field_check {
     FIELD_UNCHECKED,
     FIELD_NOT_HIDDEN,  /* rows of a type that hides this one */
-    FIELD_NOT_HIDING,  /* rows that this one hides, if they were written within kv.field_times */
+    FIELD_NOT_HIDING,  /* rows that this one hides, if they are newer than kv.field_stamp */
     FIELD_REDIS_TYPES, /* rows that are neither counters nor registers */
 };
 
@@ -267,9 +267,7 @@ struct op_kv {
     struct dot version;   /* PAST_VERSION: the id in a struct result_version */
     uint64_t closes;      /* OP_GET between peers: as in the message */
     uint64_t evicts;      /* OP_DELETE: evicts the key, unless it has a later stamp; 0: no */
-    struct op_times {
-        uint64_t after, before;
-    } field_times; /* FIELD_NOT_HIDING: HLC timestamps */
+    uint64_t field_stamp; /* FIELD_NOT_HIDING */
     enum op_field_check field_check;
     enum op_past past;         /* OP_GET */
     enum update_kind update;   /* OP_UPDATE */

@@ -129,6 +129,8 @@ struct store {
  * collection at that key (docs/internals/types.md#collections): see keyname.h. */
 /* store_name_key returns the key in a row name, the part before the first zero byte. */
 struct slice store_name_key(struct slice name);
+/* store_name_path returns the part after that byte, which is empty if there is none. */
+struct slice store_name_path(struct slice name);
 /* store_name_is_element tells whether a row name has a path. */
 bool store_name_is_element(struct slice name);
 /* The first byte of the path of a retained version. Such rows follow all elements of their key. */

@@ -306,3 +306,13 @@ enum status crdt_object_update(struct crdt_object *object, const struct crdt_con
         type_live(seen, &plan, &value);
     return crdt_object_write(object, plan.observed, dot->actor, dot->stamp, &value);
 }
+
+size_t crdt_path_conflict(struct slice a, struct slice b)
+{
+    size_t size = a.size < b.size ? a.size : b.size, at = 0;
+
+    while (at < size && a.data[at] == b.data[at])
+        at++;
+    /* Names have no zero bytes, so only a type follows one. */
+    return at > 0 && at < size && a.data[0] == CRDT_MAP && a.data[at - 1] == 0 ? at : 0;
+}

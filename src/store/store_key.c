@@ -28,6 +28,13 @@ struct slice store_name_key(struct slice name)
     return !zero ? name : slice_of(name.data, (size_t)(zero - name.data));
 }
 
+struct slice store_name_path(struct slice name)
+{
+    size_t skip = store_name_key(name).size + 1;
+
+    return name.size > skip ? slice_of(name.data + skip, name.size - skip) : SLICE_NONE;
+}
+
 bool store_name_is_element(struct slice name)
 {
     return store_name_key(name).size < name.size;

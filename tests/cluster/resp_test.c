@@ -290,7 +290,7 @@ TEST(test_redis_and_http_agree_on_a_field_with_several_types)
     assert_string_equal(redis_ask(fd, "HSETNX mixed f a"), ":0\r\n");
     assert_non_null(
         strstr(redis_ask(fd, "HINCRBY mixed f 1"), "-WRONGTYPE The field holds a flag"));
-    assert_string_equal(redis_ask(fd, "HSET mixed f b"), ":0\r\n");
+    assert_string_equal(redis_ask(fd, "HSET mixed f b"), ":1\r\n");
     assert_string_equal(redis_ask(fd, "HGET mixed f"), "$1\r\nb\r\n");
     assert_string_equal(redis_ask(fd, "HLEN mixed"), ":1\r\n");
     update_field("{\"mvregister\":{\"set\":\"c\"}}");

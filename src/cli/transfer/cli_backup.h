@@ -172,6 +172,18 @@ void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli,
                        const json_t *header);
 void cli_seeded_close(struct cli_seeded *seeded);
 
+/* The map fields of an archive that have several types (cli_restore_hidden.c). */
+#define CLI_ROW_NAME_MAX (NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX)
+struct cli_hidden {
+    json_t *types; /* by NS/NAME up to the field's type: the type that is shown */
+    uint8_t last[CLI_ROW_NAME_MAX];
+    size_t last_size;
+};
+/* cli_hidden_note examines the next row that has a value. */
+void cli_hidden_note(struct cli_hidden *hidden, const struct row *row);
+/* cli_hidden_has returns whether another type hides a row. */
+bool cli_hidden_has(const struct cli_hidden *hidden, const struct row *row);
+
 /* The large files of an archive that is being restored (cli_restore_files.c). */
 struct cli_restored_files {
     const struct cli *cli;

@@ -34,6 +34,7 @@ struct restore {
     uint64_t selected, live; /* rows; of them those with a value */
     uint64_t deletions;      /* selected rows for which restore_is_deletion is true */
     struct cli_seeded seeded;
+    struct cli_hidden hidden;
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
     struct cli_restored_files files;
@@ -198,6 +199,8 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         cli_seeded_note(&restore->seeded, row, &object);
         if (restore->is_replacing)
             restore_warn_of_versioning(&row, &object);
+        else if (crdt_object_types(&object) != 0)
+            cli_hidden_note(&restore->hidden, &row);
         if (cli_large_body(row.object).size > 0)
             restore_note_large(restore, &row,
                                json_integer((json_int_t)crdt_order_revision(&object)));
@@ -386,7 +389,8 @@ static int restore_add(struct restore *restore, const struct row *row)
         return code;
     if (plan == PLAN_KEEP)
         restore_count_kept(restore, row);
-    if (is_wanted && plan != PLAN_SKIP && plan != PLAN_KEEP)
+    if (is_wanted && plan != PLAN_SKIP && plan != PLAN_KEEP &&
+        !cli_hidden_has(&restore->hidden, row))
         return restore_send(restore, row, is_large, plan);
     restore->done.rows++;
     restore->done.bytes += row_size(row);
@@ -553,6 +557,7 @@ int cli_restore(struct cli *cli)
 
     restore.namespaces = json_object();
     restore.large = json_object();
+    restore.hidden.types = json_object();
     cli_restored_files_open(&restore.files, cli);
     restore.kept_keys = json_array();
     buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
@@ -580,6 +585,7 @@ int cli_restore(struct cli *cli)
     buffer_close(&restore.markers);
     json_decref(restore.kept_keys);
     json_decref(restore.large);
+    json_decref(restore.hidden.types);
     cli_restored_files_close(&restore.files);
     json_decref(restore.namespaces);
     chain_close(&chain);

@@ -243,19 +243,24 @@ RESP_BUILD(resp_field_set)
     return resp_element(call, TYPE_MAP, call->part[0], FIELD_TEXT) ? RESP_OP : RESP_FAULT;
 }
 
-/* A new text may take the place of a number. */
+/* After it has created a text, HSET reads the number. If there is one, the field is new only if a
+ * flag was hiding that. */
 RESP_BUILD(resp_field_put)
 {
+    if (call->slot->resp.step == 2)
+        return resp_element(call, TYPE_MAP, call->part[0], TYPE_FLAG) ? RESP_OP : RESP_FAULT;
     return call->slot->resp.step > 0 ? hash_row(call, call->part[0]) : resp_field_set(call);
 }
 
 RESP_RENDER(resp_field_new)
 {
-    if (call->slot->resp.step == 0 && result->status == STATUS_OK && result->is_created)
+    unsigned step = call->slot->resp.step;
+
+    if (result->status == STATUS_OK && (step == 0 ? result->is_created : step == 1))
         return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return call->slot->resp.step > 0 ? resp_no_reply(call) : resp_refused(call, result);
-    call->slot->resp.number += result->status == STATUS_MISSING;
+        return step > 0 ? resp_no_reply(call) : resp_refused(call, result);
+    call->slot->resp.number += result->status == (step == 2 ? STATUS_OK : STATUS_MISSING);
     return RESP_DONE;
 }
 

@@ -153,6 +153,8 @@ bool node_restore_needs_root(struct node *node, const struct node_task *task,
                              const struct row *row);
 /* Reads the root of such an element. The task then starts again, or leaves the row alone. */
 void node_restore_check_root(struct node *node, struct node_task *child);
+/* Returns the timestamp of the archived row if its field must be checked before a write, or 0. */
+uint64_t node_restore_field_stamp(struct node *node, const struct node_task *child);
 /* Leaves a row of a map alone if it would hide a newer type of its field, or else writes it. */
 void node_restore_check_field(struct node *node, struct node_task *child);
 /* Returns true if a set or map is in the way, and the task starts again once that is deleted. */

@@ -35,25 +35,7 @@ static struct slice collect_last_path(const struct node_group *group)
     return read_slice(&in, size);
 }
 
-/* Returns whether a row hides the previous one, which has another type of the same field. A page
- * must not end between them. */
-static bool collect_hides(const struct node_group *group, struct slice path)
-{
-    struct slice last = group->row_count > 0 ? collect_last_path(group) : SLICE_NONE;
-    const uint8_t *zero;
-
-    for (size_t at = 0;
-         path.data[at] == CRDT_MAP && (zero = memchr(path.data + at, 0, path.size - at - 1));) {
-        at = (size_t)(zero - path.data) + 1;
-        if (last.size <= at || memcmp(last.data, path.data, at) != 0)
-            return false;
-        if (last.data[at] != path.data[at])
-            return true;
-    }
-    return false;
-}
-
-/* Nor may a page end within a nested set or map that is hidden. Returns whether the fields of the
+/* A page must not end within a nested set or map that is hidden. Returns whether the fields of the
  * row after the page are now checked for that. */
 static bool collect_checks(struct node_group *group)
 {
@@ -107,7 +89,8 @@ void node_collect_row(struct node *node, struct node_group *group, const struct 
     (void)crdt_object_expire(object, node_wall_ms(node));
     if (crdt_object_types(object) == 0)
         return;
-    is_hiding = collect_hides(group, path);
+    /* A page must not end between two types of a field. */
+    is_hiding = group->row_count > 0 && crdt_path_conflict(collect_last_path(group), path) > 0;
     group->last_row_at = group->rows.size;
     write_u16(&out, (uint16_t)path.size);
     write_u32(&out, (uint32_t)item->object.size);

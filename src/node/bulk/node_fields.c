@@ -39,12 +39,8 @@ static bool field_conflicts(const struct op_kv *checked, const struct crdt_objec
 {
     if (checked->field_check == FIELD_REDIS_TYPES)
         return type != CRDT_COUNTER && type != CRDT_REGISTER;
-    for (uint16_t i = 0; i < row->value_count; i++)
-        if (row->values[i].kind != CRDT_TOMBSTONE &&
-            row->values[i].stamp > checked->field_times.after &&
-            row->values[i].stamp < checked->field_times.before)
-            return true;
-    return checked->field_check == FIELD_NOT_HIDDEN;
+    return checked->field_check == FIELD_NOT_HIDDEN ||
+           crdt_object_stamp_max(row) > checked->field_stamp;
 }
 
 /* Reads a page of the scan `op`. TYPE: `found` is the path and type of a conflicting row.
@@ -77,13 +73,13 @@ static enum status field_page(struct node *node, const struct op *checked, const
                                                                          : STATUS_CORRUPT;
 }
 
-/* A sloppy write must succeed even if no owner can be read. */
-static bool fields_are_checked(struct node *node, const struct op *update)
+/* A sloppy write must succeed even if no owner can be read, so it is not checked. */
+static bool fields_are_sloppy(struct node *node, const struct op *request)
 {
-    struct op op = *update;
+    struct op op = *request;
 
     node_space_complete(node, &op);
-    return op.sloppy != SLOPPY_YES;
+    return op.sloppy == SLOPPY_YES;
 }
 
 static bool record_exists(struct node *node, struct slice record)
@@ -150,6 +146,8 @@ static void single_scan(struct node *node, struct node_task *task, const struct 
                     .key = store_name_key(task->op.key),
                     .scan = *scan};
 
+    if (fields_are_sloppy(node, &task->op))
+        op.consistency = CONSISTENCY_ONE;
     single_start(node, task, &op, single_scanned);
 }
 
@@ -180,7 +178,9 @@ static void single_scanned(struct node *node, struct node_task *child,
         return;
     if (status == STATUS_TYPE)
         task->object = blob_keep(scan.after);
-    if (outcome->status != STATUS_OK) {
+    if (outcome->status != STATUS_OK && fields_are_sloppy(node, &task->op)) {
+        node_task_pause_for(node, task, 0); /* a fallback replica may have the row */
+    } else if (outcome->status != STATUS_OK) {
         single_end(node, task, *outcome);
     } else if (status == STATUS_OK) {
         single_next(node, task, scan.prefix_size);
@@ -196,7 +196,7 @@ static void single_scanned(struct node *node, struct node_task *child,
 
 void node_field_check(struct node *node, struct node_task *task)
 {
-    if (!fields_are_checked(node, &task->op)) {
+    if (node_op_is_write(&task->op) && fields_are_sloppy(node, &task->op)) {
         node_task_begin(node, task);
         return;
     }
@@ -240,7 +240,7 @@ void node_fields_begin(struct node *node, struct node_group *group)
     struct reader in = reader_over(group->parent->op.kv.body);
     struct slice previous = SLICE_NONE;
 
-    if (!fields_are_checked(node, &group->parent->op))
+    if (fields_are_sloppy(node, &group->parent->op))
         return;
     while (reader_left(&in) > 0) {
         struct node_change change = node_change_read(&in);

@@ -46,19 +46,20 @@ struct row node_restore_row_at(const struct node_task *task, uint32_t offset)
 static bool restore_is_sound(struct node *node, struct node_task *task)
 {
     struct reader in = reader_over(task->op.restore.rows);
-    uint64_t newest = 0;
+    struct slice previous = SLICE_NONE;
     enum status status;
     struct row row;
 
     while ((status = row_read(&in, &row)) == STATUS_OK) {
         if (crdt_object_decode(row.object, &node->object_b) != STATUS_OK)
             return false;
-        uint64_t stamp = crdt_object_stamp_max(&node->object_b);
-
-        crdt_clock_observe(&node->clock, node->wall_ms, stamp);
-        newest = stamp > newest ? stamp : newest;
+        crdt_clock_observe(&node->clock, node->wall_ms, crdt_object_stamp_max(&node->object_b));
+        if (crdt_object_types(&node->object_b) == 0)
+            continue;
+        task->restore.has_hidden_rows |=
+            crdt_path_conflict(previous, store_name_path(row.name)) > 0;
+        previous = store_name_path(row.name);
     }
-    task->restore.since_backup = (struct op_times){newest, node_stamp(node)};
     return status == STATUS_END;
 }
 

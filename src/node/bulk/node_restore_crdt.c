@@ -89,8 +89,21 @@ void node_restore_check_root(struct node *node, struct node_task *child)
     root_send(node, child, OP_GET);
 }
 
-/* --- fields of maps. A field that was removed and written again may have another type now. The
- * archive may have several types for a field too, so only writes since the backup count. */
+/* --- fields of maps. A field that was removed and written again may have another type now. */
+
+/* The archive's own hidden rows must not count as newer ones. `gossamer restore` leaves them out.
+ */
+uint64_t node_restore_field_stamp(struct node *node, const struct node_task *child)
+{
+    const struct node_task *task = node_task_find(node, child->origin);
+
+    return task && !task->restore.has_hidden_rows && !child->op.restore.replace_id &&
+                   node_row_collection(child->op.key) == CRDT_MAP &&
+                   crdt_object_types(&node->object_a) == 0 &&
+                   crdt_object_types(&node->object_b) != 0
+               ? crdt_object_stamp_max(&node->object_b)
+               : 0;
+}
 
 static void field_checked(struct node *node, struct node_task *check,
                           const struct node_outcome *outcome)
@@ -101,7 +114,7 @@ static void field_checked(struct node *node, struct node_task *check,
     if (!child)
         return;
     if (outcome->status == STATUS_OK) {
-        child->row.checks_field = false;
+        child->row.field_stamp = 0;
         node_restore_row(node, child);
         return;
     }
@@ -111,21 +124,14 @@ static void field_checked(struct node *node, struct node_task *check,
 
 void node_restore_check_field(struct node *node, struct node_task *child)
 {
-    const struct node_task *task = node_task_find(node, child->origin);
     struct op op = {.kind = OP_GET,
                     .consistency = CONSISTENCY_QUORUM,
                     .sloppy = SLOPPY_NO,
                     .ns = child->op.ns,
                     .key = child->op.key,
-                    .kv.field_check = FIELD_NOT_HIDING};
-    struct node_task *check;
+                    .kv = {.field_check = FIELD_NOT_HIDING, .field_stamp = child->row.field_stamp}};
+    struct node_task *check = node_own_task(node, &op, child->deadline);
 
-    if (!task) {
-        node_restore_ended(node, child, STATUS_DEADLINE);
-        return;
-    }
-    op.kv.field_times = task->restore.since_backup;
-    check = node_own_task(node, &op, child->deadline);
     if (!check) {
         node_task_pause(node, child);
         return;

@@ -239,7 +239,7 @@ void node_restore_row(struct node *node, struct node_task *child)
         node_restore_check_root(node, child);
         return;
     }
-    if (is_decided && child->row.checks_field) {
+    if (is_decided && child->row.field_stamp != 0) {
         node_restore_check_field(node, child);
         return;
     }
@@ -346,8 +346,7 @@ static void restore_decide(struct node *node, struct node_task *child,
     if (child->row.first_stamp != 0 ? !node_restore_counter_repeats(node, child)
                                     : node_restore_deletes_collection(node, child))
         return;
-    child->row.checks_field = !plan.replace && is_live && crdt_object_types(present) == 0 &&
-                              node_row_collection(child->op.key) == CRDT_MAP;
+    child->row.field_stamp = node_restore_field_stamp(node, child);
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->row.read_stamp;

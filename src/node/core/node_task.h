@@ -272,16 +272,16 @@ struct node_task {
             struct task_idempotency idempotency;
             union { /* by op.kind; most need none */
                 struct {
-                    uint32_t used;                /* bytes of the body whose rows are begun */
-                    uint32_t open, rows;          /* in work, and durable */
-                    uint32_t known;               /* of these: changed nothing */
-                    uint32_t kept;                /* of those: differ from the archive */
-                    enum status status;           /* why the first row that failed did; OK: none */
-                    bool is_filling;              /* rows are being started */
-                    struct op_times since_backup; /* after its newest row, and before the request */
-                    bool is_at_elements;          /* the second pass over the body has begun */
-                    uint64_t rooted; /* the hash of a collection whose root is in place */
-                } restore;           /* OP_RESTORE */
+                    uint32_t used;        /* bytes of the body whose rows are begun */
+                    uint32_t open, rows;  /* in work, and durable */
+                    uint32_t known;       /* of these: changed nothing */
+                    uint32_t kept;        /* of those: differ from the archive */
+                    enum status status;   /* why the first row that failed did; OK: none */
+                    bool is_filling;      /* rows are being started */
+                    bool has_hidden_rows; /* the body has a field with several types */
+                    bool is_at_elements;  /* the second pass over the body has begun */
+                    uint64_t rooted;      /* the hash of a collection whose root is in place */
+                } restore;                /* OP_RESTORE */
                 struct {
                     uint32_t used;    /* bytes of `object` in use */
                     uint32_t last;    /* partition that is read with this page */
@@ -323,12 +323,12 @@ struct node_task {
             bool is_known;         /* TASK_ROW: the restore leaves the row alone */
             bool is_kept;          /* TASK_ROW: it does so although the archived row differs */
             bool needs_root;       /* TASK_ROW: an element whose root must be checked first */
-            bool checks_field;     /* TASK_ROW: a map's row whose field must be checked first */
             bool is_moving;        /* TASK_ROW: its namespace was changing partitions */
             bool is_unfenced;      /* TASK_ROW: the archived fencing token was refused */
             uint64_t carried_from; /* prefix of the row key it had */
             uint64_t read_stamp;   /* TASK_ROW: the HLC timestamp before its quorum read */
             uint64_t kept_ms;      /* TASK_ROW: node_gc_kept_ms at its owners */
+            uint64_t field_stamp;  /* TASK_ROW: of a map's row whose field must be checked first */
             uint64_t first_stamp;  /* TASK_ROW: the first of these, once it checks its write */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;

@@ -162,6 +162,31 @@ TEST(test_an_idempotency_key_of_another_cluster_is_reported_until_it_expires)
     }
 }
 
+TEST(test_hidden_types_of_a_field_are_sent_only_to_replace)
+{
+    uint8_t bytes[1000];
+    struct writer rows = writer_over(bytes, sizeof(bytes));
+    struct stub stub;
+    struct told told;
+
+    put_row(&rows, slice_of("a\0\4f\0\3m", 7), CRDT_VALUE, SLICE_NONE);
+    put_row(&rows, slice_of("a\0\4f\0\3n", 7), CRDT_VALUE, SLICE_NONE);
+    put_row(&rows, slice_of("a\0\4f\0\7", 6), CRDT_REGISTER, slice_text("v"));
+    put_row(&rows, slice_of("b\0\4f\0\3m", 7), CRDT_VALUE, SLICE_NONE);
+    put_row(&rows, slice_of("b\0\4f\0\7", 6), CRDT_TOMBSTONE, SLICE_NONE);
+    put_row(&rows, slice_of("c\0\4f\0\7", 6), CRDT_REGISTER, slice_text("v"));
+    archive_of(writer_done(&rows));
+    stub_restored = receive;
+    stub_open(&stub);
+    tool(&told, "restore", name, "--addr", stub.addr, NULL);
+    assert_string_equal(received_keys(), "a b b c ");
+    tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
+    assert_string_equal(received_keys(), "a a a b c b ");
+    stub_close(&stub);
+    stub_restored = NULL;
+    unlink(name);
+}
+
 TEST(test_one_key_or_prefix)
 {
     uint8_t bytes[1000];

@@ -22,7 +22,9 @@ TEST(test_set_and_get)
     assert_slice(client.op.kv.body, "v");
     assert_true(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .is_created = true}));
     assert_row(&client, TYPE_COUNTER); /* it is no new field if it was counted */
-    assert_false(redis_reply(&client, &(struct result){.kind = OP_GET}));
+    assert_true(redis_reply(&client, &(struct result){.kind = OP_GET}));
+    assert_row(&client, TYPE_FLAG);
+    assert_false(redis_reply(&client, &GONE));
     redis_hears(&client, ":0\r\n");
     assert_true(redis_ask(&client, "HSET h f v"));
     assert_true(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .is_created = true}));

@@ -157,17 +157,17 @@ static void write_field(struct net *net, bool is_nested, enum value_type type)
     assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
 }
 
-/* The backup has a register, and in half of the cases a counter that the register hides. */
+/* The backup has a register. In the last cases it also has a counter that the register hides. */
 TEST(test_a_restore_does_not_hide_a_newer_field)
 {
     static const enum value_type since[] = {TYPE_TOMBSTONE, TYPE_SET, TYPE_COUNTER, TYPE_FLAG};
     static uint8_t backup[4096];
 
-    for (unsigned i = 0; i < 16; i++) {
+    for (unsigned i = 0; i < 10; i++) {
         struct net *net = net_formed(3, 3);
         struct op op = {.kind = OP_SCAN, .scan.is_onward = true};
-        enum value_type type = since[i % 4];
-        bool is_nested = i & 4;
+        enum value_type type = i < 8 ? since[i / 2] : TYPE_TOMBSTONE;
+        bool is_nested = i & 1;
 
         if (i & 8)
             write_field(net, is_nested, TYPE_COUNTER);

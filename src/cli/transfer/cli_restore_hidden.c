@@ -1,0 +1,46 @@
+/* cli_restore_hidden.c: finds the rows of an archive that another type of their map field hides.
+ * A plain restore leaves them out, because the cluster could not tell them from rows that clients
+ * have written since the backup, and those it does not hide (docs/internals/types.md#collections).
+ */
+#include "cli_backup.h"
+#include "crdt.h"
+#include "rows.h"
+#include "store.h"
+
+/* Returns NS/NAME. */
+static struct slice hidden_name(const struct row *row, uint8_t buffer[CLI_ROW_NAME_MAX])
+{
+    struct writer out = writer_over(buffer, CLI_ROW_NAME_MAX);
+
+    write_slice(&out, row->ns);
+    write_u8(&out, '/');
+    write_slice(&out, row->name);
+    return writer_done(&out);
+}
+
+void cli_hidden_note(struct cli_hidden *hidden, const struct row *row)
+{
+    struct slice last = slice_of(hidden->last, hidden->last_size);
+    uint8_t buffer[CLI_ROW_NAME_MAX];
+    struct slice name = hidden_name(row, buffer), path = store_name_path(name);
+    size_t at = crdt_path_conflict(store_name_path(last), path);
+
+    if (at > 0 && slice_equal(store_name_key(last), store_name_key(name)))
+        (void)json_object_setn_new_nocheck(hidden->types, (const char *)name.data,
+                                           name.size - path.size + at, json_integer(path.data[at]));
+    memcpy(hidden->last, buffer, name.size);
+    hidden->last_size = name.size;
+}
+
+bool cli_hidden_has(const struct cli_hidden *hidden, const struct row *row)
+{
+    uint8_t buffer[CLI_ROW_NAME_MAX];
+    struct slice name = hidden_name(row, buffer);
+
+    for (size_t at = 1; json_object_size(hidden->types) > 0 && at < name.size; at++)
+        if (name.data[at - 1] == 0 &&
+            name.data[at] <
+                json_integer_value(json_object_getn(hidden->types, (const char *)name.data, at)))
+            return true;
+    return false;
+}
