@@ -331,6 +331,21 @@ static struct mention mention_at(const struct sql_token *name)
     return mention;
 }
 
+/* Returns whether the subquery that begins at the parenthesis `open` is a table. */
+static bool usage_is_table(const struct sql_token *open)
+{
+    const struct sql_token *token = open - 1;
+
+    if (!sql_token_is(token, ","))
+        return sql_token_is(token, "from join as materialized") &&
+               !sql_token_is(token - 1, "distinct");
+    while (token->depth > open->depth || (token->depth == open->depth && token->kind != TOKEN_END &&
+                                          !sql_token_is(token, "select from by values")))
+        token--;
+    return token->depth == open->depth && sql_token_is(token, "from") &&
+           !sql_token_is(token - 1, "distinct");
+}
+
 /* Returns the use of a value that no operator or function consumes. */
 static unsigned mention_in_clause(const struct mention *mention, const struct sql_token *clause)
 {
@@ -344,7 +359,7 @@ static unsigned mention_in_clause(const struct mention *mention, const struct sq
         return USE_ORDER;
     /* usage_of_results follows a result column, unless the subquery is an operand. */
     return is_term && sql_token_is(clause, "select") &&
-                   (!clause->open || sql_token_is(clause->open - 1, "from join as materialized ,"))
+                   (!clause->open || usage_is_table(clause->open))
                ? 0
                : USE_UNKNOWN;
 }
