@@ -14,6 +14,7 @@ struct node_copies {
     uint32_t spoken, live, lost; /* partitions: this peer speaks for; somebody does; nobody can */
     uint64_t copies, wanted;     /* of all partitions: those that are there, and all */
     uint8_t levels[(1u << PARTITION_BITS_MAX) / 4]; /* 2 bits: enum copies_level; 0: others' */
+    uint64_t own; /* this peer's live rows when `total` was known */
 };
 
 #endif

@@ -73,7 +73,8 @@ void node_copies_follow(struct node *node)
     *node->copies = (struct node_copies){.basis = basis,
                                          .asked = node->copies->asked,
                                          .known = node->copies->known,
-                                         .total = node->copies->total};
+                                         .total = node->copies->total,
+                                         .own = node->copies->own};
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
         if (place_is_ours(node->place, p))
             copies_look(node, p);
@@ -214,17 +215,20 @@ static struct node_copies_told copies_sum(struct node *node)
     return sum;
 }
 
-/* How many keys there are, when so many of them are counted. Until all have told again, and while
- * nobody can tell of some, it is what it was when all was known; if it never was, the rest is
- * estimated from what is counted. */
+/* Returns the number of keys, of which `counted` are counted. The last complete count is used if it
+ * is recent, or if partitions are lost and this peer's own keys suggest no change since. Otherwise
+ * the rest is estimated. */
 static uint64_t copies_total(struct node *node, uint64_t counted, uint32_t partitions,
                              struct copies_ratio ratio)
 {
     struct node_copies *copies = node->copies;
-    bool is_late = copies->lost == 0 && node->now - copies->known > KNOWN_US;
+    uint64_t own = node->keys - sync_dead_total(node->sync);
+    bool is_late =
+        (copies->lost == 0 || own != copies->own) && node->now - copies->known > KNOWN_US;
 
     if (partitions == copies->live && copies->lost == 0) {
         copies->total = counted;
+        copies->own = own;
         copies->known = node->now;
     } else if (copies->known == 0 || is_late || copies->total < counted) {
         return copies_scale(copies_scale(counted, partitions, copies->live), ratio.live,

@@ -1,5 +1,5 @@
 /* node_copies_test.c: how many keys have all their copies, through whichever peer. */
-#include "net.h"
+#include "gc_net.h"
 
 static const struct op cluster = {.kind = OP_CLUSTER};
 
@@ -130,5 +130,25 @@ TEST(test_copies_that_a_full_disk_has_refused_do_not_count)
     net_run(net, 30000);
     assert_int_equal(copies(net, 0).full, 40);
     assert_int_equal(net->reply.cluster.partitions_under, 0);
+    net_delete(net);
+}
+
+TEST(test_lost_keys_are_not_derived_from_an_old_total)
+{
+    struct net *net = net_formed(3, 1);
+    struct result_copies shown;
+
+    net_fill(net, 3, 300);
+    assert_int_equal(copies(net, 0).full, 300);
+    for (unsigned i = 30; i < 300; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        gc_delete(net, 0, key);
+    }
+    net_kill(net, 2);
+    net_run(net, NET_FOREVER);
+    shown = copies(net, 0);
+    assert_in_range(shown.none, 1, 30);
     net_delete(net);
 }
