@@ -81,22 +81,6 @@ void node_gc_unseen(struct node *node)
         node->gc->unseen++;
 }
 
-/* Peers compare ballots only where their rows differ. A new owner of a partition without rows would
- * never learn that it has begun anew. */
-static void anew_pass_on(struct node *node)
-{
-    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        struct place_owners owners;
-
-        if (sync_ballot(node->sync, p)->begun == 0 || !place_owns(node->place, p, node->self))
-            continue;
-        place_owners(node->place, p, &owners);
-        for (uint8_t i = 0; i < owners.count; i++)
-            if (!owners.peers[i].is_base && owners.peers[i].id8 != node->self)
-                node_gc_level_send(node, owners.peers[i].id8, p);
-    }
-}
-
 static void anew_write(struct node *node, const struct store_row *rows, uint32_t count)
 {
     struct node_write *write = node->is_read_only ? NULL : node_write_start(node, rows, count);
@@ -175,8 +159,6 @@ void node_gc_anew(struct node *node)
     uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : gone_time;
 
     node->gc->unseen = 0;
-    if (node_gc_is_awaiting(node))
-        anew_pass_on(node);
     for (uint32_t p = 0; time > 0 && p < place_partition_count(node->place); p++)
         if (sync_ballot(node->sync, p)->begun < time &&
             (anew_is_met(node, p, unseen) || (gone_time > 0 && anew_is_due(node, p))))

@@ -108,6 +108,32 @@ TEST(test_D4_a_joining_peer_learns_which_empty_partitions_were_lost)
     net_delete(net);
 }
 
+TEST(test_D4_a_peer_that_loses_its_disk_learns_which_empty_partitions_were_lost)
+{
+    struct net *net = net_formed(4, 2);
+    unsigned lost = 0;
+
+    for (unsigned i = 2; i < 4; i++)
+        net_kill(net, i);
+    net_run(net, 30000);
+    for (unsigned i = 2; i < 4; i++)
+        forget(net, 0, i, true, STATUS_OK);
+    net_run(net, 15000);
+    net_kill(net, 1);
+    store_memory_delete(net->peers[1].memory);
+    net->peers[1].memory = store_memory_new(64u << 20);
+    net_boot(net, 1);
+    net_run(net, 30000);
+    for (uint32_t p = 0; p < place_partition_count(net->peers[0].node->place); p++) {
+        uint64_t kept_ms = node_gc_kept_ms(net->peers[0].node, p);
+
+        assert_int_equal(node_gc_kept_ms(net->peers[1].node, p), kept_ms);
+        lost += kept_ms > 0;
+    }
+    assert_true(lost > 0);
+    net_delete(net);
+}
+
 /* Returns three peers with one replica and 20 keys. Peer 2 is dead. */
 static struct net *only_owner_dead(void)
 {
