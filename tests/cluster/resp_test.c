@@ -308,6 +308,25 @@ TEST(test_redis_and_http_agree_on_a_field_with_several_types)
     close(fd);
 }
 
+TEST(test_an_update_that_overflows_halfway_names_the_cause)
+{
+    const char *body =
+        "{\"map\":{\"update\":{\"a\":{\"counter\":{\"add\":1}},\"f\":{\"counter\":{\"add\":1}}}}}";
+    struct client_request request = {.method = "POST",
+                                     .path = "/v1/crdt/default/large",
+                                     .body = body,
+                                     .body_size = strlen(body)};
+    int fd = redis_connect(ports[1]);
+    struct client_reply reply;
+
+    assert_string_equal(redis_ask(fd, "HINCRBY large f 9223372036854775807"),
+                        ":9223372036854775807\r\n");
+    reply = client_ask(&cluster.peers[0].client, &request);
+    assert_int_equal(reply.status, 500);
+    assert_non_null(strstr(reply.body, "some elements were changed, and another was refused"));
+    close(fd);
+}
+
 /* A batch in one piece: each command sees what those before it did. */
 TEST(test_a_batch_is_as_one_after_the_other)
 {

@@ -1,7 +1,6 @@
 /* cli_restore_hidden.c: finds the rows of an archive that another type of their map field hides.
- * A plain restore leaves them out, because the cluster could not tell them from rows that clients
- * have written since the backup, and those it does not hide (docs/internals/types.md#collections).
- */
+ * A plain restore leaves them out. The cluster would mistake them for rows that clients have
+ * written since the backup, and keep them visible (docs/internals/types.md#collections). */
 #include "cli_backup.h"
 #include "crdt.h"
 #include "rows.h"

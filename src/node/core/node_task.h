@@ -329,7 +329,7 @@ struct node_task {
             uint64_t read_stamp;   /* TASK_ROW: the HLC timestamp before its quorum read */
             uint64_t kept_ms;      /* TASK_ROW: node_gc_kept_ms at its owners */
             uint64_t field_stamp;  /* TASK_ROW: of a map's row whose field must be checked first */
-            uint64_t first_stamp;  /* TASK_ROW: the first of these, once it checks its write */
+            uint64_t first_stamp;  /* TASK_ROW: the first read_stamp, once it checks its write */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;
         struct hash16 digest;  /* TASK_GET: the asker's copy */
