@@ -16,7 +16,7 @@ struct forget_risk {
     json_t *keys;         /* NS/KEY of those that may be stale, escaped as in a URL path */
     json_int_t degraded;  /* unavailable partitions */
     json_int_t ownerless; /* partitions without a readable replica */
-    json_int_t lost;      /* an estimate of their keys */
+    json_int_t lost;      /* an estimate of their keys; -1: there is none yet */
     json_int_t partitions;
     bool is_listed; /* `keys` is complete */
 };
@@ -87,6 +87,9 @@ static int risk_find(const struct cli *cli, struct forget_risk *risk)
     risk->degraded = json_integer_value(json_object_get(partitions, "unavailable"));
     risk->ownerless = json_integer_value(json_object_get(partitions, "ownerless"));
     risk->lost = json_integer_value(json_object_get(json_object_get(cluster, "keys"), "none"));
+    if (json_integer_value(json_object_get(json_object_get(cluster, "members"), "suspect")) > 0 &&
+        risk->ownerless > 0)
+        risk->lost = -1; /* the copies of suspected peers still count */
     json_decref(cluster);
     cli_reply_close(&reply);
     risk->is_listed = code == CLI_DONE && risk_list(cli, risk);
@@ -106,7 +109,12 @@ static void risk_warn(const struct forget_risk *risk)
     fputs("warning: acknowledged writes may be lost, in strong namespaces even if the unreachable "
           "peers return:\n",
           stderr);
-    if (risk->ownerless > 0)
+    if (risk->lost < 0)
+        fprintf(stderr,
+                "  lost: the keys of %lld of %lld partitions. Their number is unknown while peers "
+                "are suspected.\n",
+                (long long)risk->ownerless, (long long)risk->partitions);
+    else if (risk->ownerless > 0)
         fprintf(stderr,
                 "  lost: about %lld key%s (%lld of %lld partitions). No surviving peer knows their "
                 "names.\n",
@@ -140,10 +148,10 @@ static int forget_report_json(const struct forget_risk *risk, const struct cli_r
         reply ? json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL) : NULL;
 
     json = json ? json : json_object();
-    (void)json_object_update_new(json, json_pack("{s:I, s:I, s:O, s:b}", "lost_partitions",
-                                                 risk->ownerless, "lost_keys_about", risk->lost,
-                                                 "stale_keys", risk->keys, "stale_keys_complete",
-                                                 risk->is_listed));
+    (void)json_object_update_new(
+        json, json_pack("{s:I, s:o, s:O, s:b}", "lost_partitions", risk->ownerless,
+                        "lost_keys_about", risk->lost < 0 ? json_null() : json_integer(risk->lost),
+                        "stale_keys", risk->keys, "stale_keys_complete", risk->is_listed));
     return cli_put_json(json);
 }
 
