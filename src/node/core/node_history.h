@@ -103,6 +103,7 @@ struct past {
     struct dot wanted;    /* the next version of a strong key: its revision and its time */
     uint64_t low;         /* a search for `wanted` has found nothing useful up to this time */
     uint64_t purged;      /* crdt_object_last_purge of the head */
+    uint64_t erased;      /* the revision whose erasure a list has completed last */
     uint64_t newest;      /* the time of the first version that was merged */
     struct buffer rows, results, after;
     size_t at; /* in `rows` */

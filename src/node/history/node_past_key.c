@@ -17,7 +17,15 @@
 #define STEPS_LINEAR 3u /* before the first probe */
 #define GAP_PAUSE_US INSTANT_MS(50)
 
-enum stage { STAGE_HEAD, STAGE_CLOSE, STAGE_FOLLOW, STAGE_PROBE, STAGE_MERGE, STAGE_FIND };
+enum stage {
+    STAGE_HEAD,
+    STAGE_CLOSE,
+    STAGE_FOLLOW,
+    STAGE_PROBE,
+    STAGE_MERGE,
+    STAGE_FIND,
+    STAGE_ERASE
+};
 
 static node_task_done key_heard;
 
@@ -207,6 +215,19 @@ static void key_gap(struct node *node, struct node_task *task)
     node_task_pause_for(node, task, GAP_PAUSE_US);
 }
 
+/* A failed erasure may have reached only a minority. It is completed before a list omits the
+ * version, or the retry of an S3 delete would find nothing to do. */
+static void key_erase(struct node *node, struct node_task *task)
+{
+    struct op op = node_past_op(task, OP_PURGE);
+
+    op.at = 0;
+    op.purge.version = task->past->wanted;
+    task->past->erased = task->past->wanted.actor;
+    task->past->stage = STAGE_ERASE;
+    node_past_child(node, task, &op, key_heard, 0);
+}
+
 static void key_follow(struct node *node, struct node_task *task, const struct result_scan *page)
 {
     struct past *past = task->past;
@@ -222,6 +243,11 @@ static void key_follow(struct node *node, struct node_task *task, const struct r
         if (past->wanted.actor == 0 || version.revision != past->wanted.actor ||
             version.time != past->wanted.stamp)
             continue;
+        if (task->op.kind == OP_VERSIONS && version.is_erased && !version.is_purged &&
+            page->items[i].is_apart && past->erased != version.revision) {
+            key_erase(node, task);
+            return;
+        }
         if (!key_take(node, task, &version))
             return;
         has_moved = true;
@@ -345,6 +371,8 @@ static void key_heard(struct node *node, struct node_task *child,
         return;
     if (task->past->stage == STAGE_CLOSE)
         key_from_head(node, task, outcome->object);
+    else if (task->past->stage == STAGE_ERASE)
+        key_scan(node, task, STAGE_FOLLOW, &task->past->wanted.stamp);
     else if (!page)
         ensure_unreachable();
     else if (task->past->stage == STAGE_FOLLOW)

@@ -121,6 +121,36 @@ TEST(test_a_head_that_a_purge_has_missed_is_not_read)
     }
 }
 
+TEST(test_a_list_completes_an_erasure_that_only_one_replica_has)
+{
+    struct net *net = history_net();
+    struct op erase = {.kind = OP_PURGE, .ns = slice_text("strong"), .key = slice_text("k")};
+    struct op list = erase, read = erase;
+    struct version version;
+    struct blob *head;
+
+    history_put(net, "strong", "k", "old");
+    head = history_head(net, "strong");
+    net->peers[0].node->fx = &net->fx;
+    assert_true(node_version_of(net->peers[0].node, blob_slice(head), &version));
+    history_put(net, "strong", "k", "new");
+    erase.purge.version = (struct dot){version.revision, version.time};
+    net->peers[1].is_full = net->peers[2].is_full = true;
+    net->peers[1].commit = net->peers[2].commit = STATUS_NO_SPACE;
+    assert_int_not_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    net->peers[1].is_full = net->peers[2].is_full = false;
+    net->peers[1].commit = net->peers[2].commit = STATUS_OK;
+    list.kind = OP_VERSIONS;
+    list.versions.limit = 10;
+    assert_int_equal(net_do(net, 0, &list)->status, STATUS_OK);
+    net_kill(net, 0);
+    read.kind = OP_GET;
+    read.kv = (struct op_kv){.past = PAST_VERSION, .version = erase.purge.version};
+    assert_int_equal(net_do(net, 1, &read)->status, STATUS_MISSING);
+    blob_drop(&head);
+    net_delete(net);
+}
+
 static uint64_t bytes_of_all(struct net *net)
 {
     const struct op op = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
