@@ -4,7 +4,6 @@
 #include "cli_backup.h"
 #include "crdt.h"
 #include "rows.h"
-#include "store.h"
 
 /* Returns NS/NAME. */
 static struct slice hidden_name(const struct row *row, uint8_t buffer[CLI_ROW_NAME_MAX])
@@ -21,12 +20,15 @@ void cli_hidden_note(struct cli_hidden *hidden, const struct row *row)
 {
     struct slice last = slice_of(hidden->last, hidden->last_size);
     uint8_t buffer[CLI_ROW_NAME_MAX];
-    struct slice name = hidden_name(row, buffer), path = store_name_path(name);
-    size_t at = crdt_path_conflict(store_name_path(last), path);
+    struct slice name = hidden_name(row, buffer);
+    size_t path = cli_row_key(name).size + 1, at = 0;
 
-    if (at > 0 && slice_equal(store_name_key(last), store_name_key(name)))
-        (void)json_object_setn_new_nocheck(hidden->types, (const char *)name.data,
-                                           name.size - path.size + at, json_integer(path.data[at]));
+    if (name.size > path && slice_has_prefix(last, slice_of(name.data, path)))
+        at = crdt_path_conflict(slice_of(last.data + path, last.size - path),
+                                slice_of(name.data + path, name.size - path));
+    if (at > 0)
+        (void)json_object_setn_new_nocheck(hidden->types, (const char *)name.data, path + at,
+                                           json_integer(name.data[path + at]));
     memcpy(hidden->last, buffer, name.size);
     hidden->last_size = name.size;
 }
