@@ -548,6 +548,8 @@ struct node_write *node_write_next(struct node *node, uint64_t write_ticket, str
 /* Tells whether clients see several values of a key. Types of CRDT keep theirs apart as a matter of
  * course. */
 bool node_object_is_split(const struct crdt_object *object);
+/* Returns whether a key has several values in that sense, or values of several types. */
+bool node_object_has_conflict(const struct crdt_object *object);
 
 /* --- node_table.c */
 

@@ -111,7 +111,7 @@ static void write_note(struct node *node, struct node_write *write, const struct
     write->gone = crdt_object_gone(object);
     write->had_gone = task->old.gone;
     write->was_split = task->old.is_split;
-    write->is_split = node_object_is_split(object);
+    write->is_split = node_object_has_conflict(object);
     write->bytes = row_key.size + write->record->size;
     write->had_bytes = write->had_before ? row_key.size + STORE_RECORD_HEADER + task->old.size : 0;
     node->above->row_queued(node, write, row_key, object);
@@ -335,4 +335,10 @@ bool node_object_is_split(const struct crdt_object *object)
         count +=
             object->values[i].kind == CRDT_VALUE && !node_version_is_intact(&object->values[i]);
     return count > 1;
+}
+
+bool node_object_has_conflict(const struct crdt_object *object)
+{
+    return object->value_count > 1 &&
+           (node_object_is_split(object) || __builtin_popcount(crdt_object_types(object)) > 1);
 }

@@ -50,7 +50,7 @@ static enum status drop_row(struct node *node, const struct store_row *row,
     write->before = *before;
     write->was_dead = crdt_object_is_dead(&node->object_a, 0);
     write->had_gone = crdt_object_gone(&node->object_a);
-    write->was_split = node_object_is_split(&node->object_a);
+    write->was_split = node_object_has_conflict(&node->object_a);
     write->after = (struct hash16){{0}};
     write->bytes = write->had_bytes = row->key.size + row->value.size;
     node_actor_end(node, write->partition);

@@ -111,14 +111,14 @@ static void recount_row(struct node *node, const struct store_row *row)
         return;
     }
 
-    if (node_object_is_split(object))
+    if (node_object_has_conflict(object))
         node_conflicts_note(node, row->key, row->value);
     is_dead = crdt_object_is_dead(object, 0);
     recount_add(node, row->key,
                 &(struct node_counted){.fingerprint = crdt_object_fingerprint(
                                            node->founding.hash_seed, row->key, object),
                                        .is_dead = is_dead,
-                                       .is_split = node_object_is_split(object),
+                                       .is_split = node_object_has_conflict(object),
                                        .bytes = is_dead ? 0 : bytes,
                                        .gone = crdt_object_gone(object)});
     node_gc_note(node, node->recount->partition, object);

@@ -94,7 +94,7 @@ static void scrub_object(struct node *node, const struct store_row *row)
 {
     if (!node_row_decode(row, &node->object_a))
         node_row_quarantine(node, row->key);
-    else if (node_object_is_split(&node->object_a))
+    else if (node_object_has_conflict(&node->object_a))
         node_conflicts_note(node, row->key, row->value);
     else
         node->above->chunk_seen(node, row->key, &node->object_a);

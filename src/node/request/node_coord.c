@@ -99,7 +99,7 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     if (!is_found)
         crdt_object_clear(object);
     task->old.is_dead = is_found && crdt_object_is_dead(object, 0);
-    task->old.is_split = is_found && node_object_is_split(object);
+    task->old.is_split = is_found && node_object_has_conflict(object);
     task->old.is_root = crdt_object_types(object) & CRDT_ROOT_TYPES;
     task->old.revision = crdt_order_revision(object);
     task->old.gone = is_found ? crdt_object_gone(object) : 0;

@@ -209,13 +209,10 @@ static void replica_note_siblings(const struct node *node, struct node_task *tas
                                   const struct crdt_object *merged,
                                   const struct crdt_object *written)
 {
-    unsigned types;
-
     if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self)
         return;
-    types = crdt_object_types(merged);
-    task->has_siblings = node_object_is_split(merged) || (types & (types - 1)) != 0 ||
-                         merged->value_count > written->value_count;
+    task->has_siblings =
+        node_object_has_conflict(merged) || merged->value_count > written->value_count;
 }
 
 /* Writes the merge of the two objects. `is_known`: ours already includes theirs. */

@@ -134,3 +134,24 @@ TEST(test_there_are_more_than_have_names)
     assert_int_equal(shown(net).found.count, CONFLICTS_MAX);
     finish(net);
 }
+
+TEST(test_a_key_with_two_types_is_a_conflict)
+{
+    struct net *net = net_formed(2, 2);
+    struct op put = net_op(OP_PUT, "k", "v"), add = net_op(OP_UPDATE, "k", NULL);
+
+    add.kv = (struct op_kv){.update = UPDATE_COUNTER, .body = slice_of("\0\0\0\0\0\0\0\1", 8)};
+    put.consistency = add.consistency = CONSISTENCY_ONE;
+    net->cut[0][1] = net->cut[1][0] = true;
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &add)->status, STATUS_OK);
+    net->cut[0][1] = net->cut[1][0] = false;
+    net_run(net, 60000);
+    assert_int_equal(node_conflicts_count(net->peers[0].node), 1);
+    assert_int_equal(
+        net_do(net, 0, &(struct op){.kind = OP_DELETE, .ns = put.ns, .key = put.key})->status,
+        STATUS_OK);
+    assert_int_equal(node_conflicts_count(net->peers[0].node), 0);
+    net_delete(net);
+}
