@@ -339,6 +339,7 @@ bool node_object_is_split(const struct crdt_object *object)
 
 bool node_object_has_conflict(const struct crdt_object *object)
 {
-    return object->value_count > 1 &&
-           (node_object_is_split(object) || __builtin_popcount(crdt_object_types(object)) > 1);
+    unsigned types = crdt_object_types(object);
+
+    return (types & (types - 1)) != 0 || node_object_is_split(object);
 }
