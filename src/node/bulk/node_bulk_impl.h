@@ -108,7 +108,6 @@ void node_span_asked(struct node *node, uint64_t peer, const struct frame *frame
 /* node_sweep.c */
 bool node_group_after(struct node_group *group, struct slice path);
 bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit);
-struct slice node_group_path(const struct node_group *group, struct slice name);
 void node_group_scanned(struct node *node, const struct node_task *child,
                         const struct result *page);
 bool node_sweep_step(struct node *node, struct node_group *group);

@@ -75,7 +75,7 @@ void node_collect_checked(struct node_group *group)
 void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item)
 {
     struct crdt_object *object = &node->object_c;
-    struct slice path = node_group_path(group, item->key);
+    struct slice path = store_name_path(item->key);
     uint8_t head[6];
     struct writer out = writer_over(head, sizeof(head));
     bool is_hiding;

@@ -60,13 +60,6 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
 }
 
 /* The path in a row name of the group's collection. */
-struct slice node_group_path(const struct node_group *group, struct slice name)
-{
-    size_t skip = group->parent->op.key.size + 1;
-
-    return name.size > skip ? slice_of(name.data + skip, name.size - skip) : SLICE_NONE;
-}
-
 /* Keeps the names of rows to remove: with something live, or gone, but not yet at a quorum. */
 static void sweep_keep(struct node *node, struct node_group *group, const struct result_item *item)
 {
@@ -99,7 +92,7 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
     group->is_last = !page->scan.is_truncated;
     group->seen += page->scan.item_count;
     for (uint32_t i = 0; i < page->scan.item_count && !group->is_last_row; i++) {
-        struct slice path = node_group_path(group, page->scan.items[i].key);
+        struct slice path = store_name_path(page->scan.items[i].key);
 
         if (path.size == 0 || (path.data[0] != CRDT_SET && path.data[0] != CRDT_MAP))
             continue; /* a record beside the key (node_idempotency.c), no element */
@@ -117,7 +110,7 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
         uint64_t prefix;
 
         if (store_key_split(page->scan.next, &prefix, &ns, &name) != STATUS_OK ||
-            !node_group_after(group, node_group_path(group, name)))
+            !node_group_after(group, store_name_path(name)))
             group->sum.status = STATUS_CORRUPT;
     }
     group->is_last_row = false;
@@ -196,7 +189,7 @@ static bool sweep_keep_root(struct node *node, struct node_group *group, struct 
 {
     struct op op = node_group_op(group, OP_UPDATE);
 
-    op.kv.update = node_group_path(group, element).data[0];
+    op.kv.update = store_name_path(element).data[0];
     group->stage = GROUP_DONE;
     if (group->is_root_sent && !node_group_child(node, group, &op))
         group->stage = GROUP_SWEEP;

@@ -186,8 +186,8 @@ uint64_t node_expiry(const struct node *node, const struct op *op)
 
 uint8_t node_row_collection(struct slice name)
 {
-    size_t path = store_name_key(name).size + 1;
-    uint8_t type = name.size > path ? name.data[path] : 0;
+    struct slice path = store_name_path(name);
+    uint8_t type = path.size > 0 ? path.data[0] : 0;
 
     return type == CRDT_SET || type == CRDT_MAP ? type : 0;
 }
