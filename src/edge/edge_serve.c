@@ -326,7 +326,12 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
     else
         edge_conn_refuse(conn, conn->number, fault, fault->problem == PROBLEM_TOO_LARGE);
     serve_answered(conn, head, is_last);
-    return STEP_AGAIN;
+    if (verdict != VERDICT_FAULT || !call.token || conn->edge->wall_status != STATUS_INCOMPLETE)
+        return STEP_AGAIN;
+    /* This makes the node ask for the time. The op has no slot, so its result is ignored. */
+    http_conn(conn)->op = (struct op){.kind = OP_PAUSE};
+    conn->number = conn->ring.head - 1;
+    return STEP_OUT;
 }
 
 static enum edge_step serve_step_head(struct edge_conn *conn)

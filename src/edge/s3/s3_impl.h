@@ -290,6 +290,8 @@ void s3_xml_checksum(struct buffer *out, const struct file_write *write);
 void s3_xml_object(struct s3_request *request, const char *root);
 
 /* --- s3_signature.c */
+/* s3_knows_time fails a request that has an expiry, until the peer has checked its clock. */
+bool s3_knows_time(struct s3_request *request);
 /* s3_signature_read reads the signature of a request, and hashes what it covers. */
 bool s3_signature_read(struct s3_request *request, struct slice method, struct slice path);
 /* s3_credential_read reads ID/DATE/REGION/s3/aws4_request, after `time` has been set. */

@@ -85,6 +85,8 @@ static bool policy_holds(struct s3_request *request, json_t *policy)
             0 ||
         !date_read_utc(slice_text(expiration), &expires_ms) || json_array_size(conditions) == 0)
         return policy_malformed(request);
+    if (!s3_knows_time(request))
+        return false;
     if (expires_ms <= request->edge->wall_ms)
         return s3_fail(request, S3_AccessDenied, "the policy has expired");
     for (size_t i = 0; i < json_array_size(conditions); i++)

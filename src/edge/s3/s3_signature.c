@@ -202,6 +202,13 @@ static struct slice signature_part(struct slice parts, const char *name)
     return slice_text("");
 }
 
+bool s3_knows_time(struct s3_request *request)
+{
+    return request->edge->wall_status != STATUS_INCOMPLETE ||
+           s3_fail(request, S3_ServiceUnavailable,
+                   "the peer has not compared its clock with other peers yet");
+}
+
 /* Reads the time of signing, and checks it against the clock. */
 static bool signature_time(struct s3_request *request, bool is_presigned)
 {
@@ -218,6 +225,8 @@ static bool signature_time(struct s3_request *request, bool is_presigned)
     (void)snprintf(request->signature.time, sizeof request->signature.time,
                    "%.4s%.2s%.2sT%.2s%.2s%.2sZ", iso, iso + 5, iso + 8, iso + 11, iso + 14,
                    iso + 17);
+    if (is_presigned && !s3_knows_time(request))
+        return false;
     if (signed_ms > now_ms + SKEW_MS || (!is_presigned && signed_ms + SKEW_MS < now_ms))
         return s3_fail(request, S3_RequestTimeTooSkewed,
                        "the clocks of the client and the peer differ by more than 15 minutes");

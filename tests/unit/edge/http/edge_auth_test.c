@@ -113,6 +113,26 @@ TEST(test_an_unknown_token_may_be_valid_until_the_peer_has_joined)
     client_close(&client);
 }
 
+TEST(test_a_token_with_an_expiry_needs_a_checked_clock)
+{
+    struct tokens *tokens = tokens_new();
+    const char *lasting = token_make(tokens, 0, (struct token){.scopes = TOKEN_READ});
+    const char *expiring = token_make(
+        tokens, 1, (struct token){.scopes = TOKEN_READ, .expires_ms = CLIENT_WALL_MS + 1});
+    struct client client;
+
+    client_open_with(&client, NULL, tokens);
+    edge_set_wall_status(client.edge, STATUS_INCOMPLETE, 0);
+    assert_true(client_ask(&client, "GET /v1/kv/app/a", expiring));
+    assert_int_equal(client.op.kind, OP_PAUSE); /* which makes the node ask for the time */
+    assert_non_null(strstr(client_take(&client), "HTTP/1.1 503 "));
+    assert_true(client_ask(&client, "GET /v1/kv/app/a", lasting));
+    assert_int_equal(client.op.kind, OP_GET);
+    client_close(&client);
+    assert_string_equal(refusal(tokens, "GET /v1/kv/app/a", expiring), "");
+    tokens_delete(tokens);
+}
+
 TEST(test_H5_a_token_of_some_keys)
 {
     struct tokens *tokens = tokens_new();
