@@ -113,6 +113,9 @@ bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *
 bool file_value_is_file(struct slice meta);
 bool file_values_equal(const struct result_value *a, const struct result_value *b);
 
+/* file_meta_drop_version writes `meta` without the id of its version and the id that it removes. */
+void file_meta_drop_version(struct slice meta, struct writer *out);
+
 /* --- protection from other APIs (docs/internals/files.md#other-apis) */
 
 /* A manifest is stored as a TYPE_VALUE, but `types` in a result has this bit instead. */

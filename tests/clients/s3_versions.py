@@ -203,6 +203,22 @@ def test_a_restore_keeps_the_versions_of_other_apis(c):
         assert [c.read("replaced", "k", VersionId=name) for name in versions] == [b"2", b"1"]
 
 
+def test_a_restore_adds_a_version_and_replaces_none(c):
+    for bucket, status, monday in ("again", "Enabled", BIG), ("again-null", "Suspended", b"monday"):
+        set_versioning(c, bucket, status)
+        put(c, bucket, "k", monday)
+        c.tool("backup", c.folder / bucket, "--ns", bucket)
+        put(c, bucket, "k", b"tuesday")
+        set_versioning(c, bucket)
+        c.s3.delete_object(Bucket=bucket, Key="k")
+        before = [row[1] for row in listed(c, bucket) if not row[2]]
+        for _ in range(2):
+            c.tool("restore", c.folder / bucket)
+            after = [row[1] for row in listed(c, bucket) if not row[2]]
+            assert after[1:] == before
+            assert [c.read(bucket, "k", VersionId=name) for name in after[:2]] == [monday, b"tuesday"]
+
+
 def test_versioning_keeps_a_changed_number_of_replicas(c):
     def shown():
         return json.loads(c.api("/v1/namespaces/grown", peer=0)[2])

@@ -179,13 +179,25 @@ static void mask_set(json_t *file, uint64_t mask)
     (void)json_object_set_new(file, "mask", json_integer((json_int_t)mask));
 }
 
+/* Compares metadata without the version ids, which an earlier restore may have dropped. */
+static bool meta_is_same(struct slice a, struct slice b)
+{
+    uint8_t buffers[2][META_SIZE_MAX];
+    struct writer first = writer_over(buffers[0], META_SIZE_MAX);
+    struct writer second = writer_over(buffers[1], META_SIZE_MAX);
+
+    file_meta_drop_version(a, &first);
+    file_meta_drop_version(b, &second);
+    return slice_equal(writer_done(&first), writer_done(&second));
+}
+
 /* Returns whether `present` is this file under any mask, which then becomes the file's mask. */
 static bool plan_is_same(struct cli_restored_files *files, json_t *file,
                          const struct cli_file_row *saved, const struct cli_file_row *present)
 {
     struct row renamed;
 
-    if (present->kind != ROW_MANIFEST || !slice_equal(present->meta, saved->meta))
+    if (present->kind != ROW_MANIFEST || !meta_is_same(present->meta, saved->meta))
         return false;
     mask_set(file,
              bytes_load_u64(present->extents.data + 8) ^ bytes_load_u64(saved->extents.data + 8));

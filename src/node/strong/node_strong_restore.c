@@ -137,6 +137,22 @@ static void archived_keep_versioning(struct node *node, const struct op *op,
     value->body = writer_done(&out);
 }
 
+/* Makes a restored object a new S3 version, if the key has a history. With its old id, it would
+ * replace the version that has this id now. */
+static void archived_renew_version(struct node *node, const struct op *op,
+                                   const struct crdt_object *object, const struct crdt_order *order,
+                                   struct crdt_value *value)
+{
+    struct writer out;
+
+    if (order->revision <= 1 || value->meta.size == 0 || !node_history_is_set(node, op->ns) ||
+        (object->value_count > 0 && slice_equal(object->values[0].meta, value->meta)))
+        return;
+    out = effects_writer(node->fx, value->meta.size);
+    file_meta_drop_version(value->meta, &out);
+    value->meta = writer_done(&out);
+}
+
 enum status node_strong_restore(struct node *node, struct node_task *task,
                                 struct crdt_object *object, const struct crdt_order *order)
 {
@@ -165,6 +181,7 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
     if ((op->condition & CONDITION_MATCH) && order->revision != op->kv.archived.revision)
         return STATUS_PRECONDITION; /* a rollback has compared another revision */
     archived_keep_versioning(node, op, object, &value);
+    archived_renew_version(node, op, object, order, &value);
     status =
         value.kind == CRDT_TABLE ? archived_table(node, task, object, order, &value) : STATUS_OK;
     if (status != STATUS_OK)
