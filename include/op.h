@@ -267,6 +267,7 @@ struct op_kv {
     struct dot version;   /* PAST_VERSION: the id in a struct result_version */
     uint64_t closes;      /* OP_GET between peers: as in the message */
     uint64_t evicts;      /* OP_DELETE: evicts the key, unless it has a later stamp; 0: no */
+    uint64_t time;        /* OP_DELETE under a namespace lock: its time in the history; 0: now */
     uint64_t field_stamp; /* FIELD_NOT_HIDING */
     enum op_field_check field_check;
     enum op_past past;         /* OP_GET */

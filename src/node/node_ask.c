@@ -99,6 +99,8 @@ static void ask_write(struct node *node, struct node_task *task)
 
     if (op->kind == OP_DELETE && node_space_is_strong(node, op->ns, op->key))
         op->kv.is_multi_row = false; /* there are no collections */
+    if (op->kind == OP_DELETE && op->lock)
+        op->kv.time = node_nslock_time(node, op->lock);
     if ((slice_equal(op->ns, slice_text(FILES_NAMESPACE)) ||
          slice_equal(op->ns, slice_text(SESSIONS_NAMESPACE))) &&
         !node_all_have(node, FEATURE_FILES))

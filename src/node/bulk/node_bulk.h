@@ -82,6 +82,10 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 enum status node_nslock_check(const struct node *node, const struct op *op);
 /* Returns whether this peer still holds the lock `id`. */
 bool node_nslock_is_held(struct node *node, uint64_t id);
+/* Returns the value of op.kv.time for the deletions under the lock `id`. */
+uint64_t node_nslock_time(struct node *node, uint64_t id);
+/* Returns whether a lock would delay a client's scan of a namespace. */
+bool node_nslock_blocks_scan(struct node *node, struct slice ns);
 /* Sends new settings to the other members of a held lock. False: there are none. The frame's
  * `request` has the number of the member's lease. */
 bool node_nslock_propose(struct node *node, uint64_t id, const struct message *message);

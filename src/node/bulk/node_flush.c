@@ -260,7 +260,7 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
 {
     struct nslock_flush *flush = holder->flush;
     struct reader in = reader_over(slice_of(queue->keys.data, queue->keys.size));
-    struct op op = {.kind = OP_DELETE};
+    struct op op = {.kind = OP_DELETE, .kv.time = holder->time};
     bool is_urgent = queue == &flush->urgent;
     struct node_task *child;
     struct hash16 hash;

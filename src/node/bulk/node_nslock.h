@@ -73,6 +73,7 @@ struct nslock_holder {
     uint32_t peer_count;
     uint32_t poll;
     uint64_t layout; /* in which the members were last found to be a quorum */
+    uint64_t time;   /* of all its deletions in the history; 0: there is no history */
     instant began, polled_at, used_at;
     unsigned restarts;
     bool is_lost;                     /* a member has lost its lease, or a part of its log */
@@ -98,6 +99,9 @@ void node_nslock_wake(struct node *node, instant when);
 /* Removes the first namespace from `names`, and returns it. */
 struct slice node_nslock_next_name(struct slice *names);
 bool node_nslock_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key);
+/* Returns a time after `after`, and after all versions and reads of the scope that this peer knows
+ * of. Without any history, it returns `after`. */
+uint64_t node_nslock_next_time(struct node *node, const struct nslock_scope *scope, uint64_t after);
 /* Returns whether this peer has the lease of a flush that overlaps with `scope`. */
 bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope *scope);
 /* Returns whether this peer has the lease of an overlapping exclusive lock that goes first. */

@@ -65,6 +65,13 @@ bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8)
     return peer && peer->is_member;
 }
 
+uint64_t node_nslock_time(struct node *node, uint64_t id)
+{
+    const struct nslock_holder *holder = node_nslock_find(node, id);
+
+    return holder ? holder->time : 0;
+}
+
 bool node_nslock_is_held(struct node *node, uint64_t id)
 {
     const struct nslock_holder *holder = node_nslock_find(node, id);
@@ -186,6 +193,9 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
         node_snapshot_changed(node, holder, reply->keys);
     /* A peer that was late no longer needs to be fenced once it delays its own clients. */
     peer->is_member |= holder->phase == NSLOCK_WORKING && reply->is_drained;
+    if (holder->phase == NSLOCK_DRAINING && reply->time > holder->time &&
+        !node_history_is_far(node, reply->time))
+        holder->time = reply->time;
     peer->lease = reply->lease;
     peer->logged = reply->offset + reply->keys.size;
     peer->poll = reply->poll;
@@ -331,6 +341,8 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
         holder->asker = asker;
         if (op->kind == OP_ERASE) {
             holder->mode = NSLOCK_FLUSH;
+            /* The client may have written under the lock. */
+            holder->time = node_nslock_next_time(node, &holder->scope, holder->time);
             holder->flush = node_flush_new(node, holder->scope.names);
             holder->is_lost |= !holder->flush;
         } else {

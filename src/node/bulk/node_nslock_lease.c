@@ -91,13 +91,20 @@ static bool scope_overlaps(const struct nslock_scope *a, const struct nslock_sco
     return false;
 }
 
-/* Returns whether a request reads or writes a key of the scope. Waiting for a change does not. */
+uint64_t node_nslock_next_time(struct node *node, const struct nslock_scope *scope, uint64_t after)
+{
+    for (struct slice names = scope->names; node->history.on_count > 0 && names.size > 0;)
+        after = node_history_next_time(node, node_nslock_next_name(&names), after);
+    return after;
+}
+
 static bool lease_is_for_one_key(const struct op *op)
 {
     return op_is_kv(op) || op->kind == OP_COLLECTION || op->kind == OP_VERSIONS ||
            op->kind == OP_PURGE;
 }
 
+/* Returns whether a request reads or writes a key of the scope. Waiting for a change does not. */
 static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 {
     struct txn_part part;
@@ -105,6 +112,8 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 
     if (op->kind == OP_NSLOCK)
         return scope_overlaps(scope, &(struct nslock_scope){op->nslock.names, op->nslock.prefix});
+    if (op->kind == OP_SNAPSHOT)
+        return op->snapshot.step == SNAPSHOT_OPEN;
     if (op->kind == OP_SCAN)
         return op->ns.size == 0 || scope_has_name(scope->names, op->ns);
     if (op->kind == OP_LIST || op->kind == OP_ERASE)
@@ -222,6 +231,12 @@ static bool lease_delays(struct node *node, const struct op *op, enum nslock_mod
             return true;
     }
     return false;
+}
+
+bool node_nslock_blocks_scan(struct node *node, struct slice ns)
+{
+    return node->nslocks &&
+           lease_delays(node, &(struct op){.kind = OP_SCAN, .ns = ns}, NSLOCK_EXCLUSIVE);
 }
 
 static void lease_refuse(struct node *node, const struct op *op, ticket asker, enum status status)
@@ -349,11 +364,20 @@ bool node_nslock_fences(const struct node *node, uint64_t peer, const struct mes
                       : message->kind == MESSAGE_PUT_OBJ ? message->put_obj.ns
                       : message->kind == MESSAGE_PREPARE ? message->prepare.ns
                       : message->kind == MESSAGE_LIST    ? message->list.ns
+                      : message->kind == MESSAGE_SCAN    ? message->scan.ns
+                      : message->kind == MESSAGE_SQL_MAP ? message->sql_map.ns
                                                          : SLICE_NONE;
 
-    list_for_each (&node->nslocks->leases, link)
-        if (lease_fences(list_entry(link, struct nslock_lease, link), peer, ns))
+    list_for_each (&node->nslocks->leases, link) {
+        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+        struct slice names = lease->scope.names;
+
+        if (message->kind == MESSAGE_SCAN && message->scan.is_backup &&
+            message->scan.ns.size == 0 && names.size > 0)
+            ns = node_nslock_next_name(&names); /* it reads all namespaces */
+        if (lease_fences(lease, peer, ns))
             return true;
+    }
     return false;
 }
 
@@ -425,8 +449,9 @@ static bool lease_is_drained(struct node *node, const struct nslock_lease *lease
             return false;
         if (task->kind == TASK_PUT && task->started <= lease->fenced_at)
             return false; /* a fenced peer's write may still be on its way to the disk */
-        if (task->kind == TASK_CLIENT && !task->done && task->started <= lease->began &&
-            task->op.kind != OP_ERASE && scope_has_op(&lease->scope, &task->op))
+        if (task->kind == TASK_CLIENT && (!task->done || task->op.at != 0) &&
+            task->started <= lease->began && task->op.kind != OP_ERASE &&
+            scope_has_op(&lease->scope, &task->op))
             return false;
     }
     return true;
@@ -530,6 +555,8 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
                                                .saved = poll->saves ? (uint8_t)lease_save(node) : 0,
                                                .offset = lease->logged,
                                                .keys = slice_of(lease->log.data, lease->log.size)};
+    if (reply.nslocked.is_drained)
+        reply.nslocked.time = node_nslock_next_time(node, &lease->scope, 0);
     if (holder == node->self)
         node_nslock_replied(node, holder, &reply.nslocked);
     else

@@ -65,7 +65,8 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .meta = op->kv.meta,
                .body = op->kv.body,
                .ttl_ms = op->kv.ttl_ms,
-               .ends_ms = op->kv.expires_ms,
+               .ends_ms =
+                   op->kind == OP_DELETE && op->kv.ttl_ms == 0 ? op->kv.time : op->kv.expires_ms,
                .session = op->session,
                .idempotency = away_idempotency(node, op, to),
                .balance = op->balance,

@@ -37,6 +37,10 @@ static void serve_decode_shared(const struct message_op *asked, struct op *op)
                                   op->idempotency.size - sizeof(struct hash16));
         op->idempotency.size = sizeof(struct hash16);
     }
+    if (op->kind == OP_DELETE && op->kv.ttl_ms == 0) {
+        op->kv.time = asked->ends_ms;
+        op->kv.expires_ms = 0;
+    }
     if (op->kind != OP_DELETE)
         op->kv.update = (enum update_kind)asked->type;
     else if (asked->type == TYPE_BYTE_EMPTIED)

@@ -427,6 +427,10 @@ bool node_gathering_step(struct node *node, struct sql_run *run)
         run->failure.status = STATUS_CONFLICT; /* its partitions are no longer these */
         return false;
     }
+    if (node_nslock_blocks_scan(node, run->query->gather.ns)) {
+        node_sql_wake(node, node->now + PAUSE_US);
+        return false;
+    }
     if (gathering->open > 0)
         gathering_expire(node, run);
     if (gathering->stage == STAGE_INDEX)

@@ -3,7 +3,7 @@
  *
  * Times increase, and are above the floor of a quorum. A lock and a read of the past may close the
  * key up to a time, and the next version is then later. A transaction commits after all of its
- * keys are closed, and gives them one time. */
+ * keys are closed, and gives them one time. So does a deletion under a namespace lock. */
 #include "node_strong_impl.h"
 
 static uint64_t time_closed(const struct crdt_order *order)
@@ -85,6 +85,8 @@ void node_strong_date(struct node *node, struct node_task *round, const struct s
         order->previous = (struct dot){0};
         return;
     }
+    if (op->kind == OP_DELETE && base->by && op->kv.time != 0)
+        message.time = op->kv.time > time_closed(order) ? op->kv.time : time_closed(order) + 1;
     order->previous = base->revision > 1 ? (struct dot){base->revision, before} : (struct dot){0};
     order->time = message.time == 0       ? node_strong_next_time(node, round, order)
                   : message.time > before ? message.time

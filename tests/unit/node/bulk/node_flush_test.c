@@ -20,19 +20,30 @@ static const struct nslock_holder *flush_holder(const struct net *net)
     return list_entry(net->peers[0].node->nslocks->holders.next, struct nslock_holder, link);
 }
 
-/* Fills a namespace, and locks it at peer 0. Returns the request that flushes it. */
-static struct op flush_prepare(struct net *net)
+static void flush_fill(struct net *net)
 {
-    struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
     char key[16];
 
     for (unsigned i = 0; i < FLUSH_KEYS; i++) {
         snprintf(key, sizeof key, "k%04u", i);
         assert_int_equal(flush_do(net, 0, OP_PUT, key), STATUS_OK);
     }
+}
+
+/* Locks the namespace at peer 0, and returns the request that flushes it. */
+static struct op flush_lock(struct net *net)
+{
+    struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+
     assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
     erase.lock = net->reply.lock;
     return erase;
+}
+
+static struct op flush_prepare(struct net *net)
+{
+    flush_fill(net);
+    return flush_lock(net);
 }
 
 TEST(test_F15_clients_use_a_namespace_during_its_flush)
@@ -125,7 +136,74 @@ TEST(test_a_backup_waits_for_the_lock)
     assert_int_equal(net_do(net, 1, &scan)->status, STATUS_OK);
     assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
     assert_true(net_do(net, 1, &scan)->is_nslock);
+    scan = (struct op){.kind = OP_SNAPSHOT, .snapshot.id = 1, .timeout_ms = 200};
+    assert_true(net_do(net, 1, &scan)->is_nslock);
     net_delete(net);
+}
+
+TEST(test_F15_a_query_waits_for_a_flush)
+{
+    struct net *net = strong_net(3);
+    struct op erase = flush_prepare(net);
+    struct op count = {.kind = OP_SQL,
+                       .sql.body = slice_text("{\"sql\":\"SELECT count(*) FROM " LOCKS "\"}")};
+
+    (void)net_ask(net, 0, &erase);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1999"), STATUS_MISSING);
+    assert_int_equal(net_do(net, 1, &count)->status, STATUS_OK);
+    assert_string_equal(net->reply.bodies[0], "[0]\n");
+    net_delete(net);
+}
+
+static const char *const PAST_KEYS[] = {"k0000", "k0001", "k0900", "k1998"};
+
+/* Checks that each time since `from` shows all of these keys or none, and that both cases occur. */
+static void assert_past_is_whole(struct net *net, uint64_t from)
+{
+    uint64_t until = net->peers[0].node->wall_ms + 2;
+    unsigned seen = 0;
+
+    net_run(net, 3000);
+    for (uint64_t ms = from; ms <= until; ms++) {
+        struct op get = {.kind = OP_GET, .ns = slice_text(LOCKS), .at = op_time_of(ms)};
+        unsigned found = 0;
+
+        for (unsigned i = 0; i < 4; i++) {
+            get.key = slice_text(PAST_KEYS[i]);
+            found += net_do(net, i % 3, &get)->status == STATUS_OK;
+        }
+        seen |= 1u << found;
+    }
+    assert_int_equal(seen, 1u << 0 | 1u << 4);
+}
+
+TEST(test_Y3_deletions_under_a_lock_have_one_time)
+{
+    for (unsigned is_flush = 0; is_flush < 2; is_flush++) {
+        struct net *net = strong_net(3);
+        struct op history = {
+            .kind = OP_SPACE_PUT,
+            .ns = slice_text(LOCKS),
+            .space = {.is_patch = true, .has_history = true, .history_ms = 3600000}};
+        struct op erase, drop = strong_op(OP_DELETE, NULL);
+        uint64_t from;
+
+        assert_int_equal(net_do(net, 0, &history)->status, STATUS_OK);
+        net_run(net, 12000);
+        flush_fill(net);
+        net_run(net, 10);
+        from = net->peers[0].node->wall_ms - 5;
+        erase = flush_lock(net);
+        drop.lock = erase.lock;
+        for (unsigned i = 0; !is_flush && i < 4; i++) {
+            drop.key = slice_text(PAST_KEYS[i]);
+            assert_int_equal(net_do(net, 0, &drop)->status, STATUS_OK);
+            net_run(net, 10);
+        }
+        assert_true(!is_flush || net_do(net, 0, &erase)->status == STATUS_OK);
+        assert_past_is_whole(net, from);
+        net_delete(net);
+    }
 }
 
 TEST(test_a_delayed_request_ends_at_its_timeout)
