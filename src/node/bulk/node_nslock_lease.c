@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node_nslock.h"
+#include "rows.h"
 #include "txn.h"
 
 #define LEASE_CLEAN_MAX (1u << 18)  /* keys that a member remembers */
@@ -104,6 +105,16 @@ static bool lease_is_for_one_key(const struct op *op)
            op->kind == OP_PURGE;
 }
 
+static bool scope_has_row(const struct nslock_scope *scope, struct slice rows)
+{
+    struct row row;
+
+    for (struct reader in = reader_over(rows); row_read(&in, &row) == STATUS_OK;)
+        if (node_nslock_has_key(scope, row.ns, row.name))
+            return true;
+    return false;
+}
+
 /* Returns whether a request reads or writes a key of the scope. Waiting for a change does not. */
 static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 {
@@ -114,6 +125,8 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
         return scope_overlaps(scope, &(struct nslock_scope){op->nslock.names, op->nslock.prefix});
     if (op->kind == OP_SNAPSHOT)
         return op->snapshot.step == SNAPSHOT_OPEN;
+    if (op->kind == OP_RESTORE)
+        return scope_has_row(scope, op->restore.rows);
     if (op->kind == OP_SCAN)
         return op->ns.size == 0 || scope_has_name(scope->names, op->ns);
     if (op->kind == OP_LIST || op->kind == OP_ERASE)

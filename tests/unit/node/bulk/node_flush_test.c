@@ -1,5 +1,6 @@
 /* node_flush_test.c: requests during a lazy flush. */
 #include "bulk/node_nslock.h"
+#include "rows.h"
 #include "strong/strong_net.h"
 
 #define FLUSH_KEYS 2000u
@@ -138,6 +139,20 @@ TEST(test_a_backup_waits_for_the_lock)
     assert_true(net_do(net, 1, &scan)->is_nslock);
     scan = (struct op){.kind = OP_SNAPSHOT, .snapshot.id = 1, .timeout_ms = 200};
     assert_true(net_do(net, 1, &scan)->is_nslock);
+    net_delete(net);
+}
+
+TEST(test_a_restore_waits_for_the_lock)
+{
+    struct net *net = strong_net(3);
+    uint8_t buffer[64];
+    struct writer rows = writer_over(buffer, sizeof buffer);
+    struct op restore = {.kind = OP_RESTORE, .timeout_ms = 200};
+
+    row_write(&rows, &(struct row){slice_text(LOCKS), slice_text("k"), slice_text("not decoded")});
+    restore.restore.rows = writer_done(&rows);
+    assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
+    assert_true(net_do(net, 1, &restore)->is_nslock);
     net_delete(net);
 }
 
