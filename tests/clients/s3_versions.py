@@ -216,7 +216,8 @@ def test_a_restore_adds_a_version_and_replaces_none(c):
             c.tool("restore", c.folder / bucket)
             after = [row[1] for row in listed(c, bucket) if not row[2]]
             assert after[1:] == before
-            assert [c.read(bucket, "k", VersionId=name) for name in after[:2]] == [monday, b"tuesday"]
+            assert c.read(bucket, "k", VersionId=after[0]) == monday
+            assert c.read(bucket, "k", VersionId=after[1]) == b"tuesday"
 
 
 def test_versioning_keeps_a_changed_number_of_replicas(c):

@@ -101,6 +101,8 @@ bool resp_may(struct resp_call *call)
     const struct token *token;
     unsigned scopes = resp_scopes(call->conn, &token);
 
+    if (token && token->expires_ms != 0 && command->scope != SCOPE_NONE && !resp_knows_time(call))
+        return false;
     if (scopes == TOKEN_ALL)
         return true;
     if (scopes == 0)

@@ -204,7 +204,7 @@ static struct slice signature_part(struct slice parts, const char *name)
 
 bool s3_knows_time(struct s3_request *request)
 {
-    return request->edge->wall_status != STATUS_INCOMPLETE ||
+    return request->edge->wall_status == STATUS_OK ||
            s3_fail(request, S3_ServiceUnavailable,
                    "the peer has not compared its clock with other peers yet");
 }

@@ -132,10 +132,7 @@ enum status node_invite_shown(struct node *node, struct node_link *link, uint64_
     link->state = LINK_READY;
     link->is_retired = true;
     heap_set(&node->timers, &link->timer.in_timers, node->now + INVITE_ANSWER_US);
-    if (shown->expires <= node_wall_ms(node))
-        invite_answer(node, link, STATUS_INVITE_OLD);
-    else
-        invite_ask(node, link, OP_GET, (uint16_t)(id8 % shown->uses));
+    invite_ask(node, link, OP_GET, (uint16_t)(id8 % shown->uses));
     return STATUS_OK;
 }
 

@@ -126,6 +126,9 @@ TEST(test_a_token_with_an_expiry_needs_a_checked_clock)
     assert_true(client_ask(&client, "GET /v1/kv/app/a", expiring));
     assert_int_equal(client.op.kind, OP_PAUSE); /* which makes the node ask for the time */
     assert_non_null(strstr(client_take(&client), "HTTP/1.1 503 "));
+    edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
+    assert_false(client_ask(&client, "GET /v1/kv/app/a", expiring));
+    assert_non_null(strstr(client_take(&client), "HTTP/1.1 503 "));
     assert_true(client_ask(&client, "GET /v1/kv/app/a", lasting));
     assert_int_equal(client.op.kind, OP_GET);
     client_close(&client);

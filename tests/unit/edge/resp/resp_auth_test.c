@@ -129,3 +129,22 @@ TEST(test_a_read_only_token_creates_no_database)
     client_close(&client);
     tokens_delete(tokens);
 }
+
+TEST(test_a_token_with_an_expiry_needs_a_confirmed_clock)
+{
+    struct token token = {.scopes = TOKEN_READ, .expires_ms = CLIENT_WALL_MS + 60000};
+    struct tokens *tokens = tokens_new();
+    struct client client;
+
+    token_hash(slice_text(SECRET), token.hash);
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    redis_open_with(&client, ADMIN, tokens);
+    assert_false(redis_ask(&client, "AUTH " SECRET));
+    edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
+    assert_false(redis_ask(&client, "GET k"));
+    assert_non_null(strstr(client_take(&client), "clock"));
+    edge_set_wall_status(client.edge, STATUS_OK, 0);
+    assert_true(redis_ask(&client, "GET k"));
+    client_close(&client);
+    tokens_delete(tokens);
+}
