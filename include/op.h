@@ -230,7 +230,8 @@ enum op_past {
     PAST_LAST_VALUE, /* the newest that has a value, for a row that is written only once */
 };
 
-/* The operation on one row of a map fails with TYPE if its field has certain other rows. */
+/* The operation on one row of a map fails with TYPE if its field has certain other rows.
+ * With FIELD_REDIS_TYPES, the removal of a whole field removes only those rows. */
 enum op_field_check {
     FIELD_UNCHECKED,
     FIELD_NOT_HIDDEN,  /* rows of a type that hides this one */

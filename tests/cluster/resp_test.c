@@ -296,7 +296,7 @@ TEST(test_redis_and_http_agree_on_a_field_with_several_types)
     update_field("{\"mvregister\":{\"set\":\"c\"}}");
     assert_string_equal(redis_ask(fd, "HEXISTS mixed f"), ":0\r\n");
     assert_non_null(strstr(redis_ask(fd, "HSET mixed f d"), "-WRONGTYPE "));
-    assert_string_equal(redis_ask(fd, "HDEL mixed f"), ":1\r\n");
+    assert_string_equal(redis_ask(fd, "HDEL mixed f"), ":0\r\n"); /* as for HEXISTS */
     update_field("{\"set\":{\"add\":[\"x\",\"y\",\"z\"]}}");
     assert_string_equal(redis_ask(fd, "HGET mixed f"), "$-1\r\n");
     assert_string_equal(redis_ask(fd, "HSET mixed f e g h"), ":2\r\n");

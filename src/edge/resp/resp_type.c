@@ -390,25 +390,42 @@ RESP_RENDER(resp_field_sum)
 /* A text may hide a number, and concurrent commands may each remove one of the two rows. So HDEL
  * reads the text, removes the number, and then removes the text. The number counts only if there
  * was no text. The slot's `number` holds these flags until the last step. */
-enum { FIELD_HAD_TEXT = 1, FIELD_LOST_NUMBER = 2 };
+enum { FIELD_HAD_TEXT = 1, FIELD_LOST_NUMBER = 2, FIELD_IS_HIDDEN = 4 };
+
+/* Before that, it removes the rows of other types, after it has read the field. If they hide the
+ * text and the number, it removes all rows at once, and does not count the field. */
+#define FIELD_STEP_OTHERS (FIELD_STEP_WHOLE + 1)
 
 RESP_BUILD(resp_field_del)
 {
     unsigned step = call->slot->resp.step;
 
-    if (step > 0) {
-        call->op->kind = OP_UPDATE;
-        call->op->kv.update = UPDATE_REMOVE;
-        call->op->kv.is_multi_row = step == FIELD_STEP_WHOLE;
-        call->op->kv.returns_value = step != FIELD_STEP_WHOLE;
-    } else {
+    if (step == 0 || step == FIELD_STEP_WHOLE)
+        return resp_field_get(call);
+    call->op->kind = OP_UPDATE;
+    call->op->kv.update = UPDATE_REMOVE;
+    call->op->kv.is_multi_row = step == FIELD_STEP_OTHERS;
+    call->op->kv.returns_value = step != FIELD_STEP_OTHERS;
+    if (step == FIELD_STEP_OTHERS && call->slot->resp.number != FIELD_IS_HIDDEN)
         call->op->kv.field_check = FIELD_REDIS_TYPES;
-    }
-    if (step == FIELD_STEP_WHOLE)
+    if (step == FIELD_STEP_OTHERS)
         return hash_whole(call, true, &call->op->kv.body);
     return resp_element(call, TYPE_MAP, call->part[0], step == 1 ? FIELD_NUMBER : FIELD_TEXT)
                ? RESP_OP
                : RESP_FAULT;
+}
+
+/* Handles the result of FIELD_STEP_WHOLE in HDEL. */
+static enum resp_verdict hash_read_for_removal(struct resp_call *call, const struct result *result)
+{
+    struct result_element row;
+
+    if (hash_find(call, result, &row) == RESP_FAULT)
+        return RESP_FAULT;
+    call->slot->resp.number = row.types == 0                 ? FIELD_IS_HIDDEN
+                              : row.types & 1u << FIELD_TEXT ? FIELD_HAD_TEXT
+                                                             : 0;
+    return RESP_OP;
 }
 
 RESP_RENDER(resp_field_gone)
@@ -416,6 +433,8 @@ RESP_RENDER(resp_field_gone)
     int64_t flags = call->slot->resp.number;
     bool has_removed = result->total > 0 && !result->is_created;
 
+    if (call->slot->resp.step == FIELD_STEP_WHOLE)
+        return hash_read_for_removal(call, result);
     if (hash_needs_whole(call, result))
         return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
@@ -428,7 +447,11 @@ RESP_RENDER(resp_field_gone)
         call->slot->resp.number |= has_removed ? FIELD_LOST_NUMBER : 0;
         return RESP_OP;
     }
+    if (call->slot->resp.step == FIELD_STEP_OTHERS && flags != FIELD_IS_HIDDEN) {
+        call->slot->resp.step = 0; /* it continues with step 1 */
+        return RESP_OP;
+    }
     call->slot->resp.number =
-        has_removed || flags == FIELD_LOST_NUMBER || call->slot->resp.step == FIELD_STEP_WHOLE;
+        flags != FIELD_IS_HIDDEN && (has_removed || flags == FIELD_LOST_NUMBER);
     return RESP_DONE;
 }

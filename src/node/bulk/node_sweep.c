@@ -60,6 +60,16 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
 }
 
 /* The path in a row name of the group's collection. */
+/* Returns whether the removal of a field leaves a row to the Redis command that has requested it.
+ */
+static bool sweep_spares(const struct node_group *group, struct slice path)
+{
+    return group->parent->op.kind == OP_UPDATE &&
+           group->parent->op.kv.field_check == FIELD_REDIS_TYPES &&
+           path.size == group->prefix.size + 1 &&
+           (path.data[path.size - 1] == CRDT_COUNTER || path.data[path.size - 1] == CRDT_REGISTER);
+}
+
 /* Keeps the names of rows to remove: with something live, or gone, but not yet at a quorum. */
 static void sweep_keep(struct node *node, struct node_group *group, const struct result_item *item)
 {
@@ -102,7 +112,7 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
             group->is_last = group->is_last_row = true;
         else if (group->stage == GROUP_PAGE)
             node_collect_row(node, group, &page->scan.items[i]);
-        else
+        else if (!sweep_spares(group, path))
             sweep_keep(node, group, &page->scan.items[i]);
     }
     if (!group->is_last) {

@@ -105,3 +105,33 @@ TEST(test_a_field_goes_with_both_rows)
         client_close(&client);
     }
 }
+
+TEST(test_a_field_with_other_types_counts_only_by_its_text)
+{
+    for (unsigned is_text = 0; is_text < 2; is_text++) {
+        const struct result_element row = {.path = slice_of(is_text ? "\4f\0\7" : "\4f\0\6", 4),
+                                           .types = 1u << (is_text ? TYPE_REGISTER : TYPE_FLAG)};
+        const struct result removed = {.kind = OP_UPDATE, .total = 3}, absent = {.kind = OP_UPDATE};
+        struct client client;
+
+        redis_open(&client);
+        assert_true(redis_ask(&client, "HDEL h f"));
+        assert_true(redis_reply(&client, &(struct result){.kind = OP_GET,
+                                                          .status = STATUS_TYPE,
+                                                          .field = slice_of("\4f\0\6", 4)}));
+        assert_true(redis_reply(&client, &(struct result){.kind = OP_COLLECTION,
+                                                          .types = 1u << TYPE_MAP,
+                                                          .elements = &row,
+                                                          .element_count = 1}));
+        assert_true(client.op.kv.is_multi_row);
+        assert_int_equal(client.op.kv.field_check, is_text ? FIELD_REDIS_TYPES : FIELD_UNCHECKED);
+        assert_int_equal(redis_reply(&client, &removed), is_text);
+        if (is_text) {
+            assert_true(redis_reply(&client, &absent));
+            assert_row(&client, TYPE_REGISTER);
+            assert_false(redis_reply(&client, &absent)); /* another HDEL was faster */
+        }
+        redis_hears(&client, ":0\r\n");
+        client_close(&client);
+    }
+}

@@ -52,6 +52,28 @@ TEST(test_a_write_that_another_type_would_hide_is_refused)
     net_delete(net);
 }
 
+TEST(test_a_removal_for_redis_leaves_the_register)
+{
+    struct net *net = net_formed(3, 3);
+    struct op removal = net_op(OP_UPDATE, "m", NULL), flag = net_op(OP_GET, "m", NULL);
+    struct list_of list;
+
+    for (unsigned i = 0; i < 2; i++) {
+        list_start(&list);
+        list_field(&list, false, i == 0 ? TYPE_FLAG : TYPE_REGISTER);
+        assert_int_equal(update(net, 0, "m", &list, SLICE_NONE)->status, STATUS_OK);
+    }
+    list_start(&list);
+    list_add(&list, PATH("\4f\0"), TYPE_TOMBSTONE, SLICE_NONE);
+    removal.kv = (struct op_kv){
+        .is_multi_row = true, .field_check = FIELD_REDIS_TYPES, .body = writer_done(&list.out)};
+    assert_int_equal(net_do(net, 1, &removal)->status, STATUS_OK);
+    flag.key = slice_of("m\0\4f\0\6", 6);
+    assert_int_equal(net_do(net, 2, &flag)->status, STATUS_MISSING);
+    assert_int_equal(page(net, 2, "m", 0, SLICE_NONE)->elements, 1);
+    net_delete(net);
+}
+
 TEST(test_a_page_does_not_end_with_a_hidden_counter)
 {
     struct net *net = net_formed(3, 3);
