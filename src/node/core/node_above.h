@@ -30,6 +30,9 @@ struct node_above {
     /* Returns whether the transaction that has locked a row may still be running. */
     bool (*is_txn_live)(struct node *node, const struct crdt_object *locked);
 
+    /* Returns whether this peer still holds a namespace lock: bulk/node_nslock_holder.c */
+    bool (*holds_nslock)(struct node *node, uint64_t id);
+
     /* The search for orphaned chunks of large values: chunk/node_chunk_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);
     void (*chunks_scan)(struct node *node, const struct store_row *rows, uint32_t count,

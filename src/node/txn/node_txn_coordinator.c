@@ -111,6 +111,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     task->txn = txn->number;
     txn->client = task;
     txn->writer = task->op.writer;
+    txn->nslock = task->op.lock;
     txn->is_delete = task->op.kv.txn.is_drop;
     txn->is_optional = task->op.kv.txn.is_optional;
     if (task->op.wait_ms) {
@@ -383,6 +384,10 @@ static void txn_locks_done(struct node *node, struct node_txn *txn)
 {
     bool is_committed = txn->is_repeated && txn->status == STATUS_OK;
 
+    /* Other clients may have written the keys since the namespace lock was lost. */
+    if (txn->status == STATUS_OK && !is_committed && txn->nslock &&
+        !node->above->holds_nslock(node, txn->nslock))
+        txn->status = STATUS_UNREACHABLE;
     /* Its client gets the result after the unlocks, so that its own writes do not wait for them. */
     if (txn->is_optional &&
         (txn->status == STATUS_CONFLICT || (txn->status == STATUS_OK && txn->has_conflict))) {

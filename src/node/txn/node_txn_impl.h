@@ -61,6 +61,7 @@ struct node_txn {
     uint64_t name_floor; /* its next name must have a later timestamp */
     uint64_t wall_ms;
     uint64_t time;   /* of the commit, if a key has history; otherwise 0 */
+    uint64_t nslock; /* op.lock: the namespace lock under which it runs */
     uint32_t writer; /* as in struct op */
     struct blob *request;
     bool is_running;     /* txn_run is on the stack */

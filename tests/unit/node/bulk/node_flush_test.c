@@ -1,7 +1,7 @@
 /* node_flush_test.c: requests during a lazy flush. */
 #include "bulk/node_nslock.h"
 #include "rows.h"
-#include "strong/strong_net.h"
+#include "strong/script_net.h"
 
 #define FLUSH_KEYS 2000u
 
@@ -126,6 +126,27 @@ TEST(test_F15_a_deletion_under_the_lock_ends_with_a_pause)
     memset(net->cut, 0, sizeof(net->cut));
     net_run(net, 10000);
     assert_int_equal(flush_do(net, 1, OP_GET, "k"), STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_F15_a_transaction_aborts_when_its_lock_is_lost)
+{
+    struct net *net = strong_net(3);
+    struct op txn = script_op(SCRIPT_NONE);
+    struct writer out = writer_over(script_room, sizeof(script_room));
+    struct buffer steps = {.max = 1000};
+
+    script_put_add(&steps, "a", "1");
+    script_put_part(&out, "a", &steps);
+    buffer_close(&steps);
+    txn.kv.body = writer_done(&out);
+    txn.lock = net_do(net, 0, &FLUSH_LOCK)->lock;
+    (void)net_ask(net, 0, &txn);
+    net->peers[0].sleeps_until = net->now + INSTANT_S(6);
+    net_run(net, 5000);
+    assert_int_equal(flush_do(net, 1, OP_GET, "b"), STATUS_MISSING); /* the lease has expired */
+    net_run(net, 10000);
+    assert_int_equal(flush_do(net, 1, OP_GET, "a"), STATUS_MISSING);
     net_delete(net);
 }
 
