@@ -377,6 +377,18 @@ static bool gc_is_newer(const struct node *node, const struct gc_round *round)
            crdt_object_stamp_max(&node->object_a) <= node->clock.last; /* no clock far ahead */
 }
 
+/* Returns whether the row in object_a retains a version from before that drop. This peer may have
+ * missed its purge, and retained it when the key was written again. */
+static bool gc_retains_older(struct node *node, const struct gc_round *round, struct slice row_key)
+{
+    const struct crdt_value *value = node->object_a.values;
+
+    return store_key_is_version(row_key) && node->object_a.value_count > 0 &&
+           node_version_is_intact(value) && value->body.size > 0 &&
+           (crdt_object_decode(value->body, &node->object_c) != STATUS_OK ||
+            crdt_object_stamp_min(&node->object_c) <= round->ballot.stamp);
+}
+
 static void gc_row_older(struct node *node, struct gc_round *round, const struct store_row *row)
 {
     struct gc_item *item = &round->items[round->item_count];
@@ -388,7 +400,7 @@ static void gc_row_older(struct node *node, struct gc_round *round, const struct
     }
     if (!node_gc_decode(node, row))
         crdt_object_clear(&node->object_a);
-    if (gc_is_newer(node, round))
+    if (gc_is_newer(node, round) && !gc_retains_older(node, round, row->key))
         return;
     if (gc_item_fill(node, round, item, row))
         round->item_count++;

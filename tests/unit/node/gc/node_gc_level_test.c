@@ -244,6 +244,31 @@ TEST(test_D1_a_purge_leaves_what_was_written_since)
     net_delete(net);
 }
 
+TEST(test_Y8_a_lagging_replica_drops_the_old_version_that_it_has_retained)
+{
+    struct net *net = gc_formed(3);
+    struct op history = {.kind = OP_SPACE_PUT,
+                         .ns = slice_text("n"),
+                         .space = {.history_ms = 3600000, .has_history = true}};
+    struct op get = net_op(OP_GET, "k0", NULL);
+    struct node *node = net->peers[2].node;
+    uint64_t drop;
+
+    assert_int_equal(net_do(net, 0, &history)->status, STATUS_OK);
+    net_run(net, 12000);
+    drop = node->clock.last - crdt_stamp_of(500);
+    get.at = op_time_of(crdt_stamp_ms(drop));
+    hand_copy(net, 2, 0, drop); /* the others have purged and collected it */
+    hand_copy(net, 2, 0, node->clock.last);
+    node_lack_all(node);
+    tell_drop(net, 2, gc_partition(net, "k0"), 3, drop);
+    assert_int_equal(net->traces[TRACE_GC_PURGED], 1);
+    net_run(net, 20000);
+    assert_int_equal(net_value(net, 2, "k0")->status, STATUS_OK);
+    assert_int_equal(net_do(net, 2, &get)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
 /* The page shows a row as it was before a commit. Dropping it would corrupt the partition's counts.
  */
 TEST(test_a_purge_reads_a_row_again_that_was_written_meanwhile)
