@@ -21,11 +21,11 @@ static const struct nslock_holder *flush_holder(const struct net *net)
     return list_entry(net->peers[0].node->nslocks->holders.next, struct nslock_holder, link);
 }
 
-static void flush_fill(struct net *net)
+static void flush_fill(struct net *net, unsigned count)
 {
     char key[16];
 
-    for (unsigned i = 0; i < FLUSH_KEYS; i++) {
+    for (unsigned i = 0; i < count; i++) {
         snprintf(key, sizeof key, "k%04u", i);
         assert_int_equal(flush_do(net, 0, OP_PUT, key), STATUS_OK);
     }
@@ -43,7 +43,7 @@ static struct op flush_lock(struct net *net)
 
 static struct op flush_prepare(struct net *net)
 {
-    flush_fill(net);
+    flush_fill(net, FLUSH_KEYS);
     return flush_lock(net);
 }
 
@@ -180,18 +180,20 @@ TEST(test_a_restore_waits_for_the_lock)
 TEST(test_F15_a_query_waits_for_a_flush)
 {
     struct net *net = strong_net(3);
-    struct op erase = flush_prepare(net);
-    struct op count = {.kind = OP_SQL,
-                       .sql.body = slice_text("{\"sql\":\"SELECT count(*) FROM " LOCKS "\"}")};
+    struct op erase,
+        count = {.kind = OP_SQL,
+                 .sql.body = slice_text("{\"sql\":\"SELECT count(*) FROM " LOCKS "\"}")};
 
+    flush_fill(net, 600);
+    erase = flush_lock(net);
     (void)net_ask(net, 0, &erase);
-    assert_int_equal(flush_do(net, 1, OP_GET, "k1999"), STATUS_MISSING);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k0599"), STATUS_MISSING);
     assert_int_equal(net_do(net, 1, &count)->status, STATUS_OK);
     assert_string_equal(net->reply.bodies[0], "[0]\n");
     net_delete(net);
 }
 
-static const char *const PAST_KEYS[] = {"k0000", "k0001", "k0900", "k1998"};
+static const char *const PAST_KEYS[] = {"k0000", "k0001", "k0150", "k0299"};
 
 /* Checks that each time since `from` shows all of these keys or none, and that both cases occur. */
 static void assert_past_is_whole(struct net *net, uint64_t from)
@@ -226,8 +228,9 @@ TEST(test_Y3_deletions_under_a_lock_have_one_time)
 
         assert_int_equal(net_do(net, 0, &history)->status, STATUS_OK);
         net_run(net, 12000);
-        flush_fill(net);
+        flush_fill(net, 300);
         net_run(net, 10);
+        assert_int_equal(flush_do(net, 0, OP_GET, "k0299"), STATUS_OK); /* wall_ms is current now */
         from = net->peers[0].node->wall_ms - 5;
         erase = flush_lock(net);
         drop.lock = erase.lock;
