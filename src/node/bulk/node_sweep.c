@@ -60,8 +60,7 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
 }
 
 /* The path in a row name of the group's collection. */
-/* Returns whether the removal of a field leaves a row to the Redis command that has requested it.
- */
+/* Returns whether the removal of a field leaves a row for HDEL to remove and count. */
 static bool sweep_spares(const struct node_group *group, struct slice path)
 {
     return group->parent->op.kind == OP_UPDATE &&

@@ -167,9 +167,9 @@ void node_invite_counted(struct node *node, struct node_task *task,
         return; /* it has gone: who comes back has its seat */
     shown = seal_stream_ticket(link->stream);
     guest = hash_node_id(seal_stream_peer_key(link->stream));
+    /* The expiry is checked after the read, which waits until this peer has checked its clock. */
     if (is_read && shown->expires <= node_wall_ms(node))
-        status =
-            STATUS_INVITE_OLD; /* the read may have waited for this peer to correct its clock */
+        status = STATUS_INVITE_OLD;
     if (is_read && status == STATUS_OK)
         status = invite_holder(node, outcome->object, &guest);
     if (is_read && status == STATUS_MISSING) {
