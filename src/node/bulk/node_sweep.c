@@ -59,7 +59,6 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
     return node_group_child(node, group, &op);
 }
 
-/* The path in a row name of the group's collection. */
 /* Returns whether the removal of a field leaves a row for HDEL to remove and count. */
 static bool sweep_spares(const struct node_group *group, struct slice path)
 {
