@@ -294,6 +294,8 @@ enum resp_verdict resp_batched(struct resp_call *call, const struct result *resu
 /* resp_group_open creates resp->group for up to `capacity` commands in the namespace `ns`, which is
  * borrowed; false: call->fault. resp_group_close frees it. */
 bool resp_group_open(struct resp_call *call, struct slice ns, uint32_t capacity);
+/* resp_group_select sets the namespace of the commands that are added next. */
+void resp_group_select(struct resp *resp, struct slice ns);
 void resp_group_close(struct resp *resp);
 /* resp_group_add copies a single-key command into the group; false: call->fault. */
 bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t count);

@@ -1,12 +1,13 @@
 /* resp_flush.c: FLUSHDB and FLUSHALL. The strong ones among their databases are locked (OP_NSLOCK),
- * so that no other client sees them while they are emptied, one after the other:
+ * so that no other client sees them while they are emptied:
  *
  *   CHECK that those outside the token are empty --> LOCK --> strong --> unlock --> eventual
  *
  *   LIST --strong, up to 10,000 keys--> TXN deletes all atomically --no lock--> LIST, for new keys
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
- * Under the lock, ERASE empties all strong databases while their clients continue (node_flush.c).
+ * Under the lock, all strong databases are listed first, and one TXN or one ERASE empties them, so
+ * the history shows one time. Their clients continue during an ERASE (node_flush.c).
  * It also replaces TXN for ASYNC, for a bucket with settings, for large values, and after a
  * transaction was refused. Without the lock, TXN runs without a record in the last two cases
  * (txn.h). Keys that are written after the reply stay. */
@@ -34,7 +35,8 @@ struct resp_flush {
     bool is_drop;       /* TXN: without a record */
     bool has_deleted;   /* an error may leave a partial result */
     unsigned txns;      /* that this database has had */
-    uint32_t listed;    /* keys of all databases under the lock, for which clients have waited */
+    uint32_t listed;    /* keys for the transaction under the lock */
+    uint64_t bytes;     /* of their values */
     unsigned at, count; /* the present database, and how many there are */
     struct {
         char ns[NS_SIZE_MAX + 1];
@@ -83,6 +85,10 @@ static bool flush_advance(struct resp_call *call, struct resp_flush *flush, unsi
 {
     while (at < flush->count && flush->databases[at].pass != flush->pass)
         at++;
+    if (at >= flush->count && flush->listed > 0) {
+        flush->phase = FLUSH_TXN;
+        return true;
+    }
     flush->txns = 0;
     flush->at = at < flush->count ? at : 0;
     if (at < flush->count && call->resp->atomic.lock &&
@@ -177,21 +183,25 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
 
 /* --- one database */
 
-/* Prepares the transaction that deletes the listed keys. False: there can be none. */
+/* Adds the listed keys to the transaction that deletes them. False: there can be none. */
 static bool flush_group(struct resp_call *call, struct resp_flush *flush,
                         const struct result *result)
 {
     struct slice ns = flush_ns(flush);
-    uint64_t bytes = 0;
-    bool is_good;
+    bool is_locked = call->resp->atomic.lock != 0, is_good;
+    uint64_t bytes = flush->bytes;
 
     for (uint32_t i = 0; i < result->list.item_count; i++)
         bytes += result->list.items[i].value.size;
     flush->is_drop = bytes > RESP_DELETE_TXN_BYTES;
-    flush->listed += call->resp->atomic.lock ? result->list.item_count : 0;
-    is_good = !result->list.is_truncated && !(flush->is_drop && call->resp->atomic.lock) &&
+    is_good = !result->list.is_truncated && !(flush->is_drop && is_locked) &&
               edge_is_strong(call->conn->edge, ns) &&
-              resp_group_open(call, ns, result->list.item_count);
+              (flush->listed > 0 || resp_group_open(call, ns, TXN_PARTS_MAX));
+    if (is_good && is_locked) {
+        resp_group_select(call->resp, ns);
+        flush->listed += result->list.item_count;
+        flush->bytes = bytes;
+    }
     for (uint32_t i = 0; is_good && i < result->list.item_count; i++) {
         uint8_t buffer[KEY_SIZE_MAX];
         const struct slice args[] = {slice_text("del"),
@@ -204,7 +214,7 @@ static bool flush_group(struct resp_call *call, struct resp_flush *flush,
     return is_good;
 }
 
-/* DONE: the database is flushed. */
+/* DONE: the database is flushed, or its keys are in the transaction under the lock. */
 static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *flush,
                                     const struct result *result)
 {
@@ -245,7 +255,7 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         return resp_fault(call, PROBLEM_FORBIDDEN,
                           "this token does not cover all databases that have keys: use FLUSHDB");
     flush->phase = flush_group(call, flush, result) ? FLUSH_TXN : FLUSH_ERASE;
-    return RESP_OP;
+    return flush->phase == FLUSH_TXN && call->resp->atomic.lock ? RESP_DONE : RESP_OP;
 }
 
 RESP_BUILD(resp_flush)
@@ -301,17 +311,19 @@ static enum resp_verdict flush_lock_hear(struct resp_call *call, struct resp_flu
 RESP_RENDER(resp_flushed)
 {
     struct resp_flush *flush = call->slot->asked_for;
-    bool is_lock = flush->phase == FLUSH_LOCK;
+    bool is_lock = flush->phase == FLUSH_LOCK, is_deleting = flush->phase > FLUSH_LIST;
     enum resp_verdict verdict;
 
-    flush->has_deleted |= flush->phase > FLUSH_LIST;
+    flush->has_deleted |= is_deleting;
     verdict = is_lock ? flush_lock_hear(call, flush, result) : flush_hear(call, flush, result);
     if (verdict == RESP_FAULT && flush->has_deleted)
         return resp_atomic_partly(call, result);
     if (verdict != RESP_DONE)
         return verdict;
-    if (flush->phase == FLUSH_ERASE && call->resp->atomic.lock)
+    if (is_deleting && call->resp->atomic.lock) {
         flush->at = flush->count; /* the other databases are empty too, or have new keys */
+        flush->listed = 0;
+    }
     if (flush_advance(call, flush, is_lock ? 0 : flush->at + 1))
         return RESP_OP;
     EDGE_PUT(call->out, "+OK\r\n");

@@ -10,13 +10,14 @@
 #include "txn.h"
 
 struct group_entry {
+    struct slice ns;    /* borrowed */
     struct blob *key;   /* owned; the row name */
     struct buffer step; /* the command, as edit.h encodes it */
     uint32_t index;     /* in the order in which the commands were added */
 };
 
 struct resp_group {
-    struct slice ns; /* borrowed */
+    struct slice ns; /* borrowed; of the next entries */
     uint32_t count, capacity;
     uint32_t keys;                /* distinct ones; known after resp_group_ask */
     struct slice *replies;        /* owned; by index, pointing into the result */
@@ -37,6 +38,11 @@ bool resp_group_open(struct resp_call *call, struct slice ns, uint32_t capacity)
     group->capacity = capacity;
     call->resp->group = group;
     return true;
+}
+
+void resp_group_select(struct resp *resp, struct slice ns)
+{
+    resp->group->ns = ns;
 }
 
 void resp_group_close(struct resp *resp)
@@ -64,7 +70,7 @@ static struct buffer *group_push(struct resp_call *call, struct slice key)
     ensure(group->count < group->capacity);
     if (!resp_key_name(call, key, &name))
         return NULL;
-    *entry = (struct group_entry){.key = blob_copy(name), .index = group->count};
+    *entry = (struct group_entry){.ns = group->ns, .key = blob_copy(name), .index = group->count};
     if (!entry->key) {
         (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         return NULL;
@@ -98,10 +104,17 @@ bool resp_group_require_absent(struct resp_call *call, struct slice key)
     return false;
 }
 
+static int group_compare_keys(const struct group_entry *x, const struct group_entry *y)
+{
+    int order = slice_compare(x->ns, y->ns);
+
+    return order != 0 ? order : slice_compare(blob_slice(x->key), blob_slice(y->key));
+}
+
 static int group_order(const void *a, const void *b)
 {
     const struct group_entry *x = a, *y = b;
-    int order = slice_compare(blob_slice(x->key), blob_slice(y->key));
+    int order = group_compare_keys(x, y);
 
     return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
 }
@@ -112,7 +125,7 @@ static uint32_t group_key_end(const struct resp_group *group, uint32_t first)
     uint32_t end = first + 1;
 
     while (end < group->count &&
-           slice_equal(blob_slice(group->entries[end].key), blob_slice(group->entries[first].key)))
+           group_compare_keys(&group->entries[end], &group->entries[first]) == 0)
         end++;
     return end;
 }
@@ -129,8 +142,9 @@ static bool group_put_steps(const struct resp_group *group, uint32_t first, stru
 static bool group_put_part(const struct resp_call *call, uint32_t first, struct buffer *text)
 {
     const struct resp_group *group = call->resp->group;
-    struct txn_part part = {
-        .ns = group->ns, .key = blob_slice(group->entries[first].key), .type = UPDATE_EDIT};
+    struct txn_part part = {.ns = group->entries[first].ns,
+                            .key = blob_slice(group->entries[first].key),
+                            .type = UPDATE_EDIT};
     uint8_t *at = NULL;
     struct buffer steps;
 

@@ -190,6 +190,37 @@ static bool flush_db1_is_strong(void *context, struct slice ns)
     return client_is_ordered(context, ns) || slice_equal(ns, slice_text("db1"));
 }
 
+TEST(test_Y3_flushall_deletes_from_all_strong_databases_at_once)
+{
+    const struct result_item large = {.key = slice_text("a"), .value.size = 600000};
+    const struct result heavy = {.kind = OP_LIST, .list.item_count = 1, .list.items = &large};
+
+    for (unsigned is_large = 0; is_large < 2; is_large++) {
+        struct client client;
+        struct txn_part part;
+        struct reader in;
+
+        redis_open_strong(&client);
+        client.edge->config.ordered = flush_db1_is_strong;
+        assert_true(redis_ask(&client, "FLUSHALL"));
+        assert_true(redis_reply(&client, &LOCKED));
+        for (unsigned i = 0; i < 2; i++) {
+            assert_int_equal(client.op.kind, OP_LIST);
+            assert_true(redis_reply(&client, is_large ? &heavy : &LISTED));
+        }
+        assert_int_equal(client.op.kind, is_large ? OP_ERASE : OP_UPDATE);
+        in = reader_over(is_large ? SLICE_NONE : client.op.kv.body);
+        for (unsigned i = 0; i < 4 && !is_large; i++) {
+            assert_true(txn_part_take(&in, &part));
+            assert_slice(part.ns, i < 2 ? "db1" : "strong");
+            assert_slice(part.key, i % 2 ? "b" : "a");
+        }
+        assert_true(redis_reply(&client, &(struct result){.kind = client.op.kind}));
+        assert_true(client.op.kind == OP_NSLOCK && client.op.lock == 7);
+        client_close(&client);
+    }
+}
+
 TEST(test_flushall_notices_a_database_that_becomes_strong)
 {
     for (unsigned is_after_lock = 0; is_after_lock < 2; is_after_lock++) {
