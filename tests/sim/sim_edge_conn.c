@@ -124,6 +124,8 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
     if (!*edge && front->has_dialogs)
         (void)snprintf(name, sizeof(name), "peer-%u", peer->index);
     if (!*edge) {
+        /* The workloads of `all` draw the same numbers, but their front ends need distinct ids. */
+        uint64_t salt = strcmp(front->sim->plan.profile, "all") == 0 ? front->sim->now : 0;
         struct edge_config config = {.name = label_make(slice_text(name)),
                                      .value_max = VALUE_SIZE_DEFAULT,
                                      .tokens = node_tokens(peer->node),
@@ -144,7 +146,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .files = front->files_config,
                                      .certs =
                                          front->certs_of ? front->certs_of(front->sim, peer) : NULL,
-                                     .seed = prng_next(&front->rng),
+                                     .seed = prng_next(&front->rng) ^ salt,
                                      .metrics = {&front->net->metrics[peer->index]}};
 
         if (front->has_dialogs) {
