@@ -115,6 +115,10 @@ bool file_values_equal(const struct result_value *a, const struct result_value *
 
 /* file_meta_drop_version writes `meta` without the id of its version and the id that it removes. */
 void file_meta_drop_version(struct slice meta, struct writer *out);
+/* file_meta_copy writes the metadata for a copy of a value of `size` bytes that is made at
+ * `wall_ms`. It omits what belongs to the key, such as a lock or a version id. `meta` may come
+ * from a client, so it also omits invalid fields and the description of a manifest. */
+void file_meta_copy(struct slice meta, uint64_t size, uint64_t wall_ms, struct writer *out);
 
 /* --- protection from other APIs (docs/internals/files.md#other-apis) */
 

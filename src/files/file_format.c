@@ -119,10 +119,27 @@ bool file_is_inlined(struct slice attributes)
     return attributes.size + TAG_SIZE + INFO_SIZE_MAX + CORE_META <= META_SIZE_MAX;
 }
 
+static void info_write(struct writer *to, const struct file_info *info)
+{
+    const struct file_version *version = &info->version;
+
+    write_u8(to, META_DESCRIPTION);
+    write_u16(to,
+              (uint16_t)(INFO_SIZE + (0u + version->has_id + version->has_removed) * FILE_ID_SIZE));
+    write_u64(to, info->size);
+    write_u64(to, info->modified_ms);
+    write_bytes(to, info->md5, FILE_MD5_SIZE);
+    write_u16(to, info->parts);
+    write_u8(to, (info->is_chunked ? INFO_CHUNKED : 0) | (info->is_plain ? INFO_PLAIN : 0) |
+                     (version->has_id ? INFO_ID : 0) | (version->has_removed ? INFO_REMOVED : 0) |
+                     (version->is_void ? INFO_VOID : 0));
+    write_bytes(to, version->id, version->has_id ? FILE_ID_SIZE : 0);
+    write_bytes(to, version->removed, version->has_removed ? FILE_ID_SIZE : 0);
+}
+
 struct slice file_meta_encode(struct buffer *out, const struct file_info *info,
                               struct slice attributes)
 {
-    const struct file_version *version = &info->version;
     struct writer to;
 
     out->size = 0;
@@ -135,18 +152,7 @@ struct slice file_meta_encode(struct buffer *out, const struct file_info *info,
     } else {
         write_slice(&to, attributes);
     }
-    write_u8(&to, META_DESCRIPTION);
-    write_u16(&to,
-              (uint16_t)(INFO_SIZE + (0u + version->has_id + version->has_removed) * FILE_ID_SIZE));
-    write_u64(&to, info->size);
-    write_u64(&to, info->modified_ms);
-    write_bytes(&to, info->md5, FILE_MD5_SIZE);
-    write_u16(&to, info->parts);
-    write_u8(&to, (info->is_chunked ? INFO_CHUNKED : 0) | (info->is_plain ? INFO_PLAIN : 0) |
-                      (version->has_id ? INFO_ID : 0) | (version->has_removed ? INFO_REMOVED : 0) |
-                      (version->is_void ? INFO_VOID : 0));
-    write_bytes(&to, version->id, version->has_id ? FILE_ID_SIZE : 0);
-    write_bytes(&to, version->removed, version->has_removed ? FILE_ID_SIZE : 0);
+    info_write(&to, info);
     ensure(!to.is_full);
     out->size = to.size;
     return buffer_slice(out);
@@ -186,6 +192,41 @@ void file_meta_drop_version(struct slice meta, struct writer *out)
         write_bytes(out, text.data, is_info ? INFO_SIZE - 1 : text.size);
         if (is_info)
             write_u8(out, (uint8_t)(text.data[INFO_SIZE - 1] & ~(INFO_ID | INFO_REMOVED)));
+    }
+}
+
+static bool attribute_is_copied(uint8_t tag, struct slice text)
+{
+    const uint8_t *colon = tag == META_USER ? memchr(text.data, ':', text.size) : NULL;
+
+    if (tag == META_USER &&
+        !(colon && field_is_token(slice_of(text.data, (size_t)(colon - text.data)))))
+        return false;
+    if ((tag >= META_CONTENT_TYPE && tag <= META_USER) || tag == FILE_TAGS)
+        return field_is_value(text);
+    /* The lines of these two are checked when they are sent. */
+    return tag == FILE_HEADERS || tag == FILE_CHECKSUM ||
+           (tag == META_FLAGS && text.size == sizeof(uint64_t));
+}
+
+void file_meta_copy(struct slice meta, uint64_t size, uint64_t wall_ms, struct writer *out)
+{
+    for (struct reader in = reader_over(meta); reader_left(&in) > 0;) {
+        size_t start = in.at;
+        uint8_t tag = read_u8(&in);
+        struct slice text = read_slice(&in, read_u16(&in));
+        struct file_info info;
+
+        if (in.is_bad)
+            return;
+        if (attribute_is_copied(tag, text)) {
+            write_bytes(out, meta.data + start, in.at - start);
+        } else if (tag == META_DESCRIPTION && info_read(text, &info) && !info.is_chunked &&
+                   info.size == size) {
+            info.modified_ms = wall_ms;
+            info.version = (struct file_version){0};
+            info_write(out, &info);
+        }
     }
 }
 

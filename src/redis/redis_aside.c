@@ -24,13 +24,14 @@ struct redis_aside *redis_aside_read(struct redis_call *call, struct slice dump,
                                      enum redis_type type, enum redis_type other)
 {
     struct redis_aside *aside = aside_new(call);
-    enum redis_type found = dump.size > 0 ? redis_dumped(call, &dump) : type;
+    enum redis_type found;
 
+    aside->value = dump.size > 0 ? redis_dumped(call, dump) : (struct redis_value){.type = type};
+    found = aside->value.type;
     if (found == REDIS_NONE) {
         reply_error(call, "ERR the payload was not produced by DUMP");
         return NULL;
     }
-    aside->value = (struct redis_value){.type = found, .body = dump};
     if (found != other && !redis_is(&aside->call, type))
         return NULL;
     return redis_open(&aside->call, found, &aside->parts) ? aside : NULL;

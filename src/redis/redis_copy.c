@@ -22,6 +22,7 @@ struct redis_copy {
     size_t first_size;         /* of the value when it was copied */
     int64_t first_number;      /* that value, if it is an integer */
     bool was_number;
+    bool is_in_place; /* it is the copied string, and no command has replaced its metadata */
 };
 
 static void *copy_allocate(void *context, size_t size)
@@ -63,6 +64,7 @@ static void copy_collect(struct redis_copy *copy)
     copy->blocks = NULL;
     copy->size = 0;
     copy->value.body = copy_bytes(copy, copy->value.body);
+    copy->value.meta = copy_bytes(copy, copy->value.meta);
     copy->size_max = 2 * copy->size + GARBAGE_MAX;
     copy_free(old);
 }
@@ -84,8 +86,7 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
         (struct redis_call){.edit = &copy->edit, .value = &copy->value, .reply = &copy->reply};
     buffer_init(&copy->reply, VALUE_SIZE_MAX);
     if (dump.size > 0) {
-        copy->value.type = redis_dumped(&copy->call, &dump);
-        copy->value.body = dump;
+        copy->value = redis_dumped(&copy->call, dump);
         copy->value.expires = expires;
         if (copy->value.type == REDIS_NONE) {
             redis_copy_delete(copy);
@@ -93,10 +94,9 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
         }
     }
     if (copy->value.type == REDIS_STRING) {
-        /* A dump has no metadata. This stub shows whether the commands would have kept it. */
-        copy->value.meta = slice_text("kept");
-        copy->first_size = dump.size;
-        copy->was_number = redis_integer(dump, &copy->first_number);
+        copy->is_in_place = true; /* a dump lacks a part of the metadata */
+        copy->first_size = copy->value.body.size;
+        copy->was_number = redis_integer(copy->value.body, &copy->first_number);
     }
     copy_collect(copy);
     return copy;
@@ -106,16 +106,20 @@ bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *re
 {
     struct reader in = reader_over(step);
     struct edit_step command = edit_take(&in);
+    const uint8_t *meta;
     size_t before;
 
     if (copy->size > copy->size_max)
         copy_collect(copy);
     before = copy->size;
+    meta = copy->value.meta.data; /* not NULL after copy_collect */
     copy->reply.size = 0;
     copy->call.is_resp3 = (command.flags & EDIT_RESP3) != 0;
     redis_call_read(&copy->call, copy_bytes(copy, command.text));
     *work = redis_call_measure(&copy->call);
     *work += (copy->size - before) / 64;
+    copy->is_in_place &= copy->value.meta.data == meta;
+    copy->edit.has_checksums |= copy->value.meta.size > 0; /* it was in a dump of that format */
     *reply = slice_of(copy->reply.data, copy->reply.size);
     return !copy->call.is_too_long;
 }
@@ -153,21 +157,17 @@ bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *st
                            SLICE_NONE,
                            slice_text("replace"),
                            slice_text("absttl")};
-    struct buffer dump;
     bool is_good;
 
-    if (copy->value.meta.size > 0)
+    if (copy->is_in_place)
         return copy_put_in_place(copy, key, steps);
     steps->size = 0;
     if (copy->value.type == REDIS_NONE)
         return redis_step_put(steps, EDIT_CALL, false, (struct slice[]){slice_text("del"), key}, 2);
+    redis_shut(&copy->call);
+    args[3] = redis_dump(&copy->call, &copy->value);
+    is_good = redis_step_put(steps, EDIT_CALL, false, args, 6);
     copy_collect(copy);
-    buffer_init(&dump, VALUE_SIZE_MAX);
-    is_good = buffer_append(&dump, (uint8_t[]){'G', '1', (uint8_t)copy->value.type}, 3) &&
-              buffer_append(&dump, copy->value.body.data, copy->value.body.size);
-    args[3] = slice_of(dump.data, dump.size);
-    is_good = is_good && redis_step_put(steps, EDIT_CALL, false, args, 6);
-    buffer_close(&dump);
     if (!is_good || copy->value.expires || !copy->edit.default_expiry)
         return is_good;
     args[0] = slice_text("persist"); /* RESTORE has applied the TTL of the namespace */

@@ -228,22 +228,6 @@ static struct redis_value edit_value(const struct crdt_object *object, uint64_t 
     return found;
 }
 
-/* Returns the metadata of a value that has been made from `old`. */
-static struct slice edit_kept_meta(const struct crdt_value *old, const struct redis_value *made)
-{
-    struct reader in = reader_over(made->meta);
-
-    if (made->meta.size == 0 || made->meta.data != old->meta.data ||
-        slice_equal(made->body, old->body))
-        return made->meta;
-    while (reader_left(&in) > 0 && !in.is_bad) {
-        if (read_u8(&in) == META_DESCRIPTION)
-            return slice_of(made->meta.data, in.at - 1);
-        (void)read_slice(&in, read_u16(&in));
-    }
-    return made->meta;
-}
-
 static enum status edit_write(struct crdt_object *object, const struct dot *dot,
                               const struct edit_work *work)
 {
@@ -253,7 +237,7 @@ static enum status edit_write(struct crdt_object *object, const struct dot *dot,
 
     if (made->type != REDIS_NONE)
         value = (struct crdt_value){.kind = made->type == REDIS_STRING ? CRDT_VALUE : CRDT_REDIS,
-                                    .meta = edit_kept_meta(object->values, made),
+                                    .meta = made->meta,
                                     .body = made->body,
                                     .body_size = (uint32_t)made->body.size,
                                     .expires = made->expires};

@@ -1,6 +1,7 @@
 /* redis_key.c: commands about a key of any type. */
 #include <stdio.h>
 
+#include "files.h"
 #include "hash.h"
 #include "redis_room.h"
 
@@ -147,38 +148,61 @@ void redis_cmd_pexpiretime(struct redis_call *call)
 /* --- serialized values, which other clusters can restore, but Redis cannot:
  *
  *   "G1" | enum redis_type | body
- *   "G2" | enum redis_type | body | u64 hash of all earlier bytes */
+ *   "G2" | enum redis_type | body | u64 hash of all earlier bytes
+ *   "G2" | DUMP_WITH_META | size u16 | metadata | string | u64 hash of all earlier bytes */
 
 #define DUMP_SIZE 3u
+#define DUMP_WITH_META (0x80u | REDIS_STRING)
+#define DUMP_META_MAX (META_SIZE_MAX - 64u) /* the core may add a lock and a creation index */
 
 bool redis_dump_has_checksum(struct slice dump)
 {
     return dump.size >= DUMP_SIZE + sizeof(uint64_t) && slice_has_prefix(dump, slice_text("G2"));
 }
 
+/* Returns the metadata that a copy of a value gets at `wall_ms`. */
+static struct slice key_copied_meta(const struct redis_call *call, const struct redis_value *value,
+                                    uint64_t wall_ms)
+{
+    struct writer out;
+
+    if (value->meta.size == 0 || value->type != REDIS_STRING)
+        return SLICE_NONE;
+    out = writer_over(redis_room(call, value->meta.size), value->meta.size);
+    file_meta_copy(value->meta, value->body.size, wall_ms, &out);
+    return writer_done(&out);
+}
+
+struct slice redis_dump(const struct redis_call *call, const struct redis_value *value)
+{
+    bool is_new = call->edit->has_checksums;
+    struct slice meta = is_new ? key_copied_meta(call, value, 0) : SLICE_NONE;
+    size_t size = DUMP_SIZE + 2 + meta.size + value->body.size + sizeof(uint64_t);
+    struct writer out = writer_over(redis_room(call, size), size);
+
+    write_slice(&out, slice_text(is_new ? "G2" : "G1"));
+    write_u8(&out, (uint8_t)(meta.size > 0 ? DUMP_WITH_META : value->type));
+    if (meta.size > 0)
+        write_u16(&out, (uint16_t)meta.size);
+    write_slice(&out, meta);
+    write_slice(&out, value->body);
+    if (is_new)
+        write_u64(&out, hash_xxh64(0, out.data, out.size));
+    return writer_done(&out);
+}
+
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
 {
-    struct slice body = redis_body(call, value);
-    struct writer out;
-    size_t size;
+    struct redis_value whole = {
+        .type = value->type, .meta = value->meta, .body = redis_body(call, value)};
 
-    if (value->type == REDIS_NONE) {
+    if (whole.type == REDIS_NONE)
         reply_null(call);
-        return;
-    }
-    if (value->type != REDIS_STRING &&
-        redis_inline_chunks(call->edit, &body, VALUE_SIZE_MAX) == STATUS_TOO_LARGE) {
+    else if (whole.type != REDIS_STRING &&
+             redis_inline_chunks(call->edit, &whole.body, VALUE_SIZE_MAX) == STATUS_TOO_LARGE)
         reply_error(call, "ERR the value is too large to read at once: the limit is 8 MiB");
-        return;
-    }
-    size = DUMP_SIZE + body.size + sizeof(uint64_t);
-    out = writer_over(redis_room(call, size), size);
-    write_slice(&out, slice_text(call->edit->has_checksums ? "G2" : "G1"));
-    write_u8(&out, (uint8_t)value->type);
-    write_slice(&out, body);
-    if (call->edit->has_checksums)
-        write_u64(&out, hash_xxh64(0, out.data, out.size));
-    reply_bulk(call, writer_done(&out));
+    else
+        reply_bulk(call, redis_dump(call, &whole));
 }
 
 void redis_cmd_dump(struct redis_call *call)
@@ -218,27 +242,36 @@ static bool key_restore_options(struct redis_call *call, bool *replaces, bool *i
     return true;
 }
 
-enum redis_type redis_dumped(const struct redis_call *call, struct slice *bytes)
+struct redis_value redis_dumped(const struct redis_call *call, struct slice dump)
 {
-    bool is_valid = bytes->size >= DUMP_SIZE && slice_has_prefix(*bytes, slice_text("G1"));
-    enum redis_type type = REDIS_NONE;
+    bool is_valid = dump.size >= DUMP_SIZE && slice_has_prefix(dump, slice_text("G1"));
+    struct redis_value value = {.type = REDIS_NONE};
+    struct reader in;
+    uint8_t type;
 
-    if (redis_dump_has_checksum(*bytes)) {
-        bytes->size -= sizeof(uint64_t);
-        is_valid =
-            bytes_load_u64(bytes->data + bytes->size) == hash_xxh64(0, bytes->data, bytes->size);
+    if (redis_dump_has_checksum(dump)) {
+        dump.size -= sizeof(uint64_t);
+        is_valid = bytes_load_u64(dump.data + dump.size) == hash_xxh64(0, dump.data, dump.size);
     }
-    if (is_valid && bytes->data[2] < REDIS_TYPES)
-        type = (enum redis_type)bytes->data[2];
-    *bytes = slice_of(bytes->data + DUMP_SIZE, type ? bytes->size - DUMP_SIZE : 0);
-    return type != REDIS_NONE && redis_is_sound(call, type, *bytes) ? type : REDIS_NONE;
+    in = reader_over(dump);
+    (void)read_u16(&in);
+    type = read_u8(&in);
+    if (type == DUMP_WITH_META) {
+        value.meta = read_slice(&in, read_u16(&in));
+        type = REDIS_STRING;
+    }
+    value.body = read_slice(&in, reader_left(&in));
+    if (is_valid && !in.is_bad && value.meta.size <= DUMP_META_MAX && type != REDIS_NONE &&
+        type < REDIS_TYPES && redis_is_sound(call, (enum redis_type)type, value.body))
+        value.type = (enum redis_type)type;
+    value.meta = key_copied_meta(call, &value, call->edit->wall_ms);
+    return value;
 }
 
 void redis_cmd_restore(struct redis_call *call)
 {
-    struct slice bytes = call->args[3];
+    struct redis_value dumped = redis_dumped(call, call->args[3]);
     bool replaces = false, is_time = false;
-    enum redis_type type = redis_dumped(call, &bytes);
     int64_t ttl;
 
     if (!key_restore_options(call, &replaces, &is_time))
@@ -251,11 +284,12 @@ void redis_cmd_restore(struct redis_call *call)
         return;
     if (ttl < 0) {
         reply_error(call, "ERR Invalid TTL value, must be >= 0");
-    } else if (type == REDIS_NONE) {
+    } else if (dumped.type == REDIS_NONE) {
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
     } else {
         redis_drop(call);
-        redis_put(call, type, bytes);
+        redis_put(call, dumped.type, dumped.body);
+        call->value->meta = dumped.meta;
         if (ttl > 0)
             redis_until(call, is_time ? (uint64_t)ttl : redis_end(call, ttl));
         reply_text(call, "+OK\r\n");

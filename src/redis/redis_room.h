@@ -189,10 +189,11 @@ void redis_pages_write(const struct redis_parts *parts, struct writer *out);
 bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts);
 
 /* --- redis_key.c */
-/* redis_tell_dump replies a value as DUMP does, redis_dumped takes its bytes out of what DUMP gave;
- * NONE: it is something else. */
+/* redis_dump serializes a value that is encoded and has no chunks. redis_tell_dump replies with any
+ * value as DUMP does. redis_dumped parses such a payload; the type is NONE if it is invalid. */
+struct slice redis_dump(const struct redis_call *call, const struct redis_value *value);
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value);
-enum redis_type redis_dumped(const struct redis_call *call, struct slice *bytes);
+struct redis_value redis_dumped(const struct redis_call *call, struct slice dump);
 bool redis_dump_has_checksum(struct slice dump);
 
 /* --- redis_aside.c: values beside that of the key */

@@ -8,12 +8,24 @@
  * It is taken apart for the first command that looks into it, and put together behind the last: a
  * step costs what it changes, however many there are. */
 #include "ensure.h"
+#include "op.h"
 #include "redis_stream.h"
 #include "redis_zset.h"
 
 void *redis_room(const struct redis_call *call, size_t size)
 {
     return call->edit->alloc(call->edit->context, size);
+}
+
+/* Returns the part of the metadata that still holds after the body has changed. */
+static struct slice value_kept_meta(struct slice meta)
+{
+    for (struct reader in = reader_over(meta); reader_left(&in) > 0 && !in.is_bad;) {
+        if (read_u8(&in) == META_DESCRIPTION)
+            return slice_of(meta.data, in.at - 1);
+        (void)read_slice(&in, read_u16(&in));
+    }
+    return meta;
 }
 
 void redis_put(struct redis_call *call, enum redis_type type, struct slice body)
@@ -23,6 +35,8 @@ void redis_put(struct redis_call *call, enum redis_type type, struct slice body)
     if (value->type == REDIS_NONE) {
         value->meta = SLICE_NONE;
         value->expires = call->edit->default_expiry;
+    } else if (value->meta.size > 0 && !slice_equal(body, value->body)) {
+        value->meta = value_kept_meta(value->meta);
     }
     value->type = type;
     value->body = body;

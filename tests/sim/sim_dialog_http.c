@@ -125,6 +125,10 @@ const struct dialog_step DIALOGS_HTTP[] = {
     ASK("POST " REDIS "z|{'do':[['ZADD','1.5','a']]}", "20*{'results':[1]}"),
     ASK("GET /v1/crdt/$s/$kz", "200*'a'*1.5*"),
     ASK("POST " REDIS "|{'do':[['FLUSHALL']]}", "400*"),
+    ASK("PUT /v1/kv/$s/$km\nContent-Type: a/b|1", "20*"),
+    ASK("POST " REDIS "m|{'do':[['DUMP']]}", "200*{'b64':'$1'}*"),
+    ASK("POST " REDIS "n|{'do':[['RESTORE','0',{'b64':'$1'}]]}", "20*"),
+    ASK("GET /v1/kv/$s/$kn", "200*Content-Type: a/b\r*|1"),
     ASK("POST /v1/batch|{'ops':[{'op':'put','ns':'$n','key':'$kb','data':'1'},"
         "{'op':'get','ns':'$n','key':'$kb'},{'op':'delete','ns':'$n','key':'$kb'}]}",
         "200*'results':[*"),

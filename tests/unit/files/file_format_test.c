@@ -101,3 +101,38 @@ TEST(test_a_write_in_the_first_millisecond_of_versioning_is_a_version)
     assert_true(file_version_is_null(&before.version));
     assert_false(file_version_is_null(&first.version));
 }
+
+static struct slice copied(struct slice meta, uint64_t size)
+{
+    static uint8_t bytes[256];
+    struct writer out = writer_over(bytes, sizeof bytes);
+
+    file_meta_copy(meta, size, 77, &out);
+    return writer_done(&out);
+}
+
+TEST(test_a_copy_gets_no_lock_no_version_and_no_invalid_field)
+{
+    static const char fields[] = "\1\0\3a/b"
+                                 "\2\0\4x\r\ny"
+                                 "\4\0\4a: b"
+                                 "\4\0\3a b"
+                                 "\20\0\1x"
+                                 "\21\0\4lock"
+                                 "\5\0\01012345678"
+                                 "\3\0\11short";
+    struct file_info info = {.size = 5, .modified_ms = 1, .md5 = {9}, .version.has_id = true};
+    struct result_value value = {.size = 5};
+    struct buffer meta;
+
+    ASSERT_BYTES(copied(slice_of(fields, sizeof fields - 1), 5), "\1\0\3a/b\4\0\4a: b");
+    buffer_init(&meta, 256);
+    assert_int_equal(copied(file_meta_encode(&meta, &info, SLICE_NONE), 6).size, 0);
+    value.meta = copied(buffer_slice(&meta), 5);
+    (void)file_info_decode(&value, &info);
+    assert_true(!info.is_plain && info.modified_ms == 77 && info.md5[0] == 9);
+    assert_false(info.version.has_id);
+    info.is_chunked = true;
+    assert_false(file_value_is_manifest(copied(file_meta_encode(&meta, &info, SLICE_NONE), 5)));
+    buffer_close(&meta);
+}

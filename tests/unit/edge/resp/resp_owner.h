@@ -18,9 +18,10 @@ struct owner {
         struct crdt_object object;
     } * keys[OWNER_KEYS]; /* by hash */
     uint64_t stamp;
-    instant now;     /* when it answers */
-    unsigned ops;    /* that commands have cost */
-    unsigned pauses; /* of scripts; they do not count as ops */
+    instant now;      /* when it answers */
+    unsigned ops;     /* that commands have cost */
+    unsigned pauses;  /* of scripts; they do not count as ops */
+    bool is_upgraded; /* no peer runs 0.1.0 */
     size_t used;
     uint8_t room[64u << 20]; /* what values point into */
 };
@@ -74,6 +75,7 @@ static inline struct slice owner_edit(struct owner *owner, struct crdt_object *o
 {
     struct redis_edit edit = {.wall_ms = owner->client.conn->edge->wall_ms,
                               .seed = 1,
+                              .has_checksums = owner->is_upgraded,
                               .alloc = owner_room,
                               .context = owner};
     struct dot dot = {CRDT_SHOWN_ACTOR, ++owner->stamp};

@@ -96,3 +96,36 @@ TEST(test_many_writes_keep_metadata_and_expiry_as_few_do)
         owner_close(owner);
     }
 }
+
+TEST(test_a_value_keeps_its_metadata_under_another_name)
+{
+#define TYPE "\1\0\3a/b"
+#define FILE_INFO "\17\0\43\0\0\0\0\0\0\0\1timetime0123456789abcdef\0\0\0"
+#define MANY(command) "for~i=1,5000~do~c(" command ")~end~"
+    static const char meta[] = TYPE FILE_INFO;
+    static const struct {
+        const char *command;
+        size_t kept; /* bytes of the metadata */
+    } ROWS[] = {
+        {"RENAME a b", sizeof meta - 1},
+        {"COPY a b", sizeof meta - 1},
+        {EVAL "c('append','a','2')~c('rename','a','b') 0", sizeof TYPE - 1},
+        {EVAL "c('rename','a','b')~c('append','b','2') 0", sizeof TYPE - 1},
+        {EVAL "c('set','a','1')~c('rename','a','b') 0", 0},
+        {EVAL MANY("'del','t'") "c('rename','a','t')~c('rename','t','b') 0", sizeof meta - 1},
+        {EVAL "c('set','b',0)~" MANY("'incr','b'") "c('rename','a','b') 0", sizeof meta - 1},
+        {EVAL MANY("'incr','a'") "c('rename','a','b') 0", sizeof TYPE - 1}};
+
+    for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {
+        struct owner *owner = owner_open();
+        struct slice *kept = &owner_object(owner, slice_text("b"))->values->meta;
+
+        owner->is_upgraded = true;
+        owner_says(owner, "SET a 1", "+OK\r\n");
+        owner_object(owner, slice_text("a"))->values->meta = slice_of(meta, sizeof meta - 1);
+        assert_true(owner_ask(owner, ROWS[i].command)[0] != '-');
+        assert_int_equal(kept->size, ROWS[i].kept);
+        assert_true(kept->size == 0 || memcmp(kept->data, TYPE, sizeof TYPE - 1) == 0);
+        owner_close(owner);
+    }
+}
