@@ -340,17 +340,22 @@ void node_nslock_cancel(struct node *node, ticket asker)
 
 /* --- other peers, and stored rows */
 
-static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct slice ns)
+/* Returns whether the lease is exclusive, and `peer` is not among its members. */
+static bool lease_excludes(const struct nslock_lease *lease, uint64_t peer)
 {
     struct reader in = reader_over(blob_slice(lease->members));
 
-    if (lease->mode < NSLOCK_EXCLUSIVE || reader_left(&in) == 0 ||
-        !scope_has_name(lease->scope.names, ns))
+    if (lease->mode < NSLOCK_EXCLUSIVE || reader_left(&in) == 0)
         return false;
     while (reader_left(&in) >= 8)
         if (read_u64(&in) == peer)
             return false;
     return true;
+}
+
+static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct slice ns)
+{
+    return lease_excludes(lease, peer) && scope_has_name(lease->scope.names, ns);
 }
 
 /* Returns whether this lock and one that goes first fence each other's holders. Neither could
@@ -380,15 +385,12 @@ bool node_nslock_fences(const struct node *node, uint64_t peer, const struct mes
                       : message->kind == MESSAGE_SCAN    ? message->scan.ns
                       : message->kind == MESSAGE_SQL_MAP ? message->sql_map.ns
                                                          : SLICE_NONE;
+    bool reads_all = message->kind == MESSAGE_SCAN && message->scan.is_backup && ns.size == 0;
 
     list_for_each (&node->nslocks->leases, link) {
         const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
-        struct slice names = lease->scope.names;
 
-        if (message->kind == MESSAGE_SCAN && message->scan.is_backup &&
-            message->scan.ns.size == 0 && names.size > 0)
-            ns = node_nslock_next_name(&names); /* it reads all namespaces */
-        if (lease_fences(lease, peer, ns))
+        if (reads_all ? lease_excludes(lease, peer) : lease_fences(lease, peer, ns))
             return true;
     }
     return false;

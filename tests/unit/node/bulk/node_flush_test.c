@@ -163,6 +163,24 @@ TEST(test_a_backup_waits_for_the_lock)
     net_delete(net);
 }
 
+TEST(test_a_peer_without_the_lease_can_neither_scan_nor_query)
+{
+    struct net *net = strong_net(3);
+    struct message scan = {.kind = MESSAGE_SCAN, .scan.is_backup = true};
+    const struct message map = {.kind = MESSAGE_SQL_MAP, .sql_map.ns = slice_text(LOCKS)};
+    const struct node *member = net->peers[1].node;
+    uint64_t holder = net->peers[0].node->self, outsider = net->peers[2].node->self;
+
+    net->is_silent = net->cut[0][2] = net->cut[2][0] = true;
+    assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
+    assert_true(node_nslock_fences(member, outsider, &scan));
+    assert_true(node_nslock_fences(member, outsider, &map));
+    assert_false(node_nslock_fences(member, holder, &scan));
+    scan.scan.ns = slice_text("other");
+    assert_false(node_nslock_fences(member, outsider, &scan));
+    net_delete(net);
+}
+
 TEST(test_a_restore_waits_for_the_lock)
 {
     struct net *net = strong_net(3);
