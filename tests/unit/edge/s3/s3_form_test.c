@@ -54,7 +54,8 @@ static bool is_strong(void *context, struct slice ns)
 }
 
 /* Sends a form one byte at a time, and checks the reply. Returns whether the file was written. */
-static bool post(const char *policy, const char *signature, bool has_key, const char *expected)
+static bool post(const char *policy, const char *signature, bool has_key, enum status clock,
+                 const char *expected)
 {
     const struct result_value key = {.body = slice_text("{\"secret_access_key\":\"secret\"}")};
     const struct result_space space = {0};
@@ -75,6 +76,7 @@ static bool post(const char *policy, const char *signature, bool has_key, const 
     client.edge->config.ordered = is_strong;
     client_connect(&client, LISTENER_S3);
     assert_false(client_ask(&client, "POST /strong", fields));
+    edge_set_wall_status(client.edge, clock, 0);
     for (int i = 0;
          i < size && edge_conn_receive(client.conn, 0, slice_of(form + i, 1)) == STATUS_OK; i++)
         while (edge_conn_next(client.conn, &client.op, &client.slot)) {
@@ -100,7 +102,9 @@ TEST(test_a_form_is_written_only_with_a_known_key_and_a_valid_policy)
     const char *signature = "1b125030b12033d83df0f199d99234902ee41a836544869c94e3ac736f7c01ab";
     const char *of_empty = "531ce099c1dbdb39e4c54fa7156c798ff0826aeb30ce685b5ff9553eb05041f6";
 
-    assert_true(post(POLICY, signature, true, "HTTP/1.1 204 "));
-    assert_false(post(POLICY, signature, false, "<Code>InvalidAccessKeyId</Code>"));
-    assert_false(post("e30=", of_empty, true, "<Code>InvalidPolicyDocument</Code>"));
+    assert_true(post(POLICY, signature, true, STATUS_OK, "HTTP/1.1 204 "));
+    assert_false(
+        post(POLICY, signature, true, STATUS_UNREACHABLE, "<Code>ServiceUnavailable</Code>"));
+    assert_false(post(POLICY, signature, false, STATUS_OK, "<Code>InvalidAccessKeyId</Code>"));
+    assert_false(post("e30=", of_empty, true, STATUS_OK, "<Code>InvalidPolicyDocument</Code>"));
 }

@@ -122,6 +122,26 @@ TEST(test_an_old_invite_is_worth_nothing)
     net_delete(net);
 }
 
+TEST(test_a_member_that_restarts_with_a_slow_clock_refuses_an_expired_invite)
+{
+    struct net *net = invite_net();
+    char text[SEAL_INVITE_TEXT_MAX];
+
+    invite(net, 0, 5000, 1, text);
+    net_kill(net, 0);
+    net_run(net, 5000);
+    net->wall_ahead_ms[0] = 0 - UINT64_C(3600000);
+    net->cut[3][1] = net->cut[1][3] = net->cut[3][2] = net->cut[2][3] = true;
+    net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
+    net_boot(net, 0);
+    guest_begins(net, 3, text);
+    net_run(net, 500);
+    net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = false;
+    net_run(net, 20000);
+    assert_is_refused(net, 3, STATUS_INVITE_OLD);
+    net_delete(net);
+}
+
 TEST(test_guests_at_once_share_the_uses)
 {
     for (uint32_t uses = 1; uses <= 2; uses++) {
