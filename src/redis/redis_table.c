@@ -31,7 +31,7 @@ static int table_compare(const void *name, const void *command)
                               ((const struct redis_command *)command)->name);
 }
 
-static const struct redis_command *table_find(struct slice name)
+static const struct redis_command *table_command(struct slice name)
 {
     return bsearch(&name, COMMANDS, sizeof COMMANDS / sizeof *COMMANDS, sizeof *COMMANDS,
                    table_compare);
@@ -46,12 +46,12 @@ const char *redis_command_name(unsigned number)
 
 void redis_command_count(struct slice name, uint32_t counts[RESP_COMMANDS_MAX])
 {
-    counts[table_find(name) - COMMANDS]++;
+    counts[table_command(name) - COMMANDS]++;
 }
 
 unsigned redis_key_at(struct slice name)
 {
-    const struct redis_command *command = table_find(name);
+    const struct redis_command *command = table_command(name);
 
     return command ? command->key : 0;
 }
@@ -104,7 +104,7 @@ bool redis_call_is_sound(struct slice text)
 
 bool redis_writes(struct slice name)
 {
-    const struct redis_command *command = table_find(name);
+    const struct redis_command *command = table_command(name);
 
     return command && command->writes;
 }
@@ -130,7 +130,7 @@ void redis_call_read(struct redis_call *call, struct slice text)
 
 void redis_call_make(struct redis_call *call)
 {
-    const struct redis_command *command = table_find(call->args[0]);
+    const struct redis_command *command = table_command(call->args[0]);
 
     call->changes += command && command->writes;
     call->value->was_absent |= call->value->type == REDIS_NONE;
