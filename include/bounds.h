@@ -18,6 +18,7 @@
                                        */
 #define VALUE_SIZE_DEFAULT (1u << 20) /* bytes; http.value_max */
 #define META_SIZE_MAX 4096     /* bytes of encoded metadata: 2 KiB of the user's, types, framing */
+#define META_GIVEN_MAX 3840    /* of those in a write; the core adds locks and the state of Paxos */
 #define CONTEXT_SIZE_MAX 2048  /* bytes of a context token as text */
 #define SIBLINGS_MAX 64        /* a write that would add one more is refused */
 #define OBJECT_ENTRIES_MAX 255 /* actors in one object; counts are one byte in a row */

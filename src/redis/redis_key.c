@@ -153,7 +153,6 @@ void redis_cmd_pexpiretime(struct redis_call *call)
 
 #define DUMP_SIZE 3u
 #define DUMP_WITH_META (0x80u | REDIS_STRING)
-#define DUMP_META_MAX (META_SIZE_MAX - 64u) /* the core may add a lock and a creation index */
 
 bool redis_dump_has_checksum(struct slice dump)
 {
@@ -245,23 +244,24 @@ static bool key_restore_options(struct redis_call *call, bool *replaces, bool *i
 struct redis_value redis_dumped(const struct redis_call *call, struct slice dump)
 {
     bool is_valid = dump.size >= DUMP_SIZE && slice_has_prefix(dump, slice_text("G1"));
+    bool has_checksum = redis_dump_has_checksum(dump);
     struct redis_value value = {.type = REDIS_NONE};
     struct reader in;
     uint8_t type;
 
-    if (redis_dump_has_checksum(dump)) {
+    if (has_checksum) {
         dump.size -= sizeof(uint64_t);
         is_valid = bytes_load_u64(dump.data + dump.size) == hash_xxh64(0, dump.data, dump.size);
     }
     in = reader_over(dump);
     (void)read_u16(&in);
     type = read_u8(&in);
-    if (type == DUMP_WITH_META) {
+    if (type == DUMP_WITH_META && has_checksum) {
         value.meta = read_slice(&in, read_u16(&in));
         type = REDIS_STRING;
     }
     value.body = read_slice(&in, reader_left(&in));
-    if (is_valid && !in.is_bad && value.meta.size <= DUMP_META_MAX && type != REDIS_NONE &&
+    if (is_valid && !in.is_bad && value.meta.size <= META_GIVEN_MAX && type != REDIS_NONE &&
         type < REDIS_TYPES && redis_is_sound(call, (enum redis_type)type, value.body))
         value.type = (enum redis_type)type;
     value.meta = key_copied_meta(call, &value, call->edit->wall_ms);

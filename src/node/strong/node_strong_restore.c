@@ -4,9 +4,6 @@
 #include "node_strong_impl.h"
 #include "table.h"
 
-/* No client can write more metadata. A row needs the rest for its Paxos state. */
-#define RESTORED_META_MAX (META_SIZE_MAX - 256u)
-
 /* A table without entries counts as absent: its row only remains for watchers. So does one with
  * only the entry named by a zero byte, which the etcd listener writes on any first request. */
 static bool archived_is_absent(const struct crdt_object *object)
@@ -171,7 +168,7 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
         return STATUS_BAD;
     task->coord.is_created = false;
     archived_adopt_lock(node, op, object, &value);
-    if (value.meta.size > op->kv.meta.size && value.meta.size > RESTORED_META_MAX)
+    if (value.meta.size > op->kv.meta.size && value.meta.size > META_GIVEN_MAX)
         return STATUS_BAD;
     refusal = archived_refusal(op, &value, object, order);
     if (refusal) {

@@ -1,4 +1,5 @@
 /* redis_key_test.c: commands about a key of any type. */
+#include "hash.h"
 #include "redis_call.h"
 
 TEST(test_ends)
@@ -177,4 +178,32 @@ TEST(test_object)
         SAYS(line, ":1");
     }
     SAYS("OBJECT ENCODING k", "$8 skiplist");
+}
+
+/* Restores a string whose metadata is one content type, of `size` bytes with its framing. */
+static const char *restore_with_meta(size_t size, bool has_checksum)
+{
+    static uint8_t bytes[2 * META_SIZE_MAX];
+    struct writer out = writer_over(bytes, sizeof bytes);
+
+    write_slice(&out, slice_text(has_checksum ? "G2\x86" : "G1\x86"));
+    write_u16(&out, (uint16_t)size);
+    write_u8(&out, 1);
+    write_u16(&out, (uint16_t)(size - 3));
+    for (size_t i = 3; i <= size; i++)
+        write_u8(&out, 'a');
+    if (has_checksum)
+        write_u64(&out, hash_xxh64(0, out.data, out.size));
+    call_new();
+    return call_bytes((struct slice[]){slice_text("restore"), slice_text("k"), slice_text("0"),
+                                       writer_done(&out)},
+                      4);
+}
+
+TEST(test_restore_takes_only_metadata_that_fits_and_has_a_checksum)
+{
+    assert_string_equal(restore_with_meta(META_GIVEN_MAX, true), "+OK");
+    SAYS("get k", "$1 a");
+    assert_true(restore_with_meta(META_GIVEN_MAX + 1, true)[0] == '-');
+    assert_true(restore_with_meta(10, false)[0] == '-');
 }
