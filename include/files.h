@@ -131,6 +131,8 @@ bool file_value_is_manifest(struct slice meta);
 bool file_steps_are_own(struct slice steps);
 /* file_key_is_setting returns whether a key holds a setting of its bucket. */
 bool file_key_is_setting(struct slice key);
+/* file_key_is_internal returns whether a key is a setting, a chunk or a marker. */
+bool file_key_is_internal(struct slice key);
 /* file_put_permanently exempts an OP_PUT from the TTL of its namespace. */
 void file_put_permanently(struct op *op);
 

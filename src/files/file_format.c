@@ -19,8 +19,7 @@
 #define INFO_REMOVED 8u
 #define INFO_VOID 16u
 #define INFO_SIZE_MAX (INFO_SIZE + 2 * FILE_ID_SIZE)
-#define TAG_SIZE 3u    /* bytes before the text of a tag */
-#define CORE_META 256u /* bytes of metadata that the core may add */
+#define TAG_SIZE 3u /* bytes before the text of a tag */
 #define PART_PREFIX "p/"
 #define PART_DIGITS 5u
 
@@ -116,7 +115,7 @@ bool manifest_decode(struct slice bytes, struct manifest *manifest)
 
 bool file_is_inlined(struct slice attributes)
 {
-    return attributes.size + TAG_SIZE + INFO_SIZE_MAX + CORE_META <= META_SIZE_MAX;
+    return attributes.size + TAG_SIZE + INFO_SIZE_MAX <= META_GIVEN_MAX;
 }
 
 static void info_write(struct writer *to, const struct file_info *info)
@@ -407,6 +406,15 @@ bool file_key_extent(struct slice key, uint8_t id[FILE_ID_SIZE])
 {
     return key.size >= FILE_MARKER_SIZE && slice_has_prefix(key, slice_text(FILE_RESERVED)) &&
            key_read_id(key.data + sizeof FILE_RESERVED - 1, id);
+}
+
+bool file_key_is_internal(struct slice key)
+{
+    uint8_t id[FILE_ID_SIZE];
+
+    return file_key_is_setting(key) ||
+           (file_key_extent(key, id) &&
+            (key.size == FILE_MARKER_SIZE || key.size == FILE_MARKER_SIZE + 8));
 }
 
 void file_key_rename(uint8_t *key, const uint8_t id[FILE_ID_SIZE])

@@ -56,6 +56,9 @@ static void flush_add(struct resp_call *call, struct resp_flush *flush, struct s
     struct op op = {.kind = OP_ERASE, .ns = ns};
     struct resp_call probe = *call;
 
+    for (unsigned i = 0; i < flush->count; i++)
+        if (slice_equal(ns, slice_text(flush->databases[i].ns)))
+            return; /* it is the selected one, or resp.namespace is a name such as db1 */
     probe.op = &op;
     memcpy(flush->databases[flush->count].ns, ns.data, ns.size);
     flush->databases[flush->count++].pass = resp_reaches(&probe) ? PASS_EVENTUAL : PASS_UNCOVERED;
@@ -119,12 +122,9 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
     edge_audit_target(call->conn, is_all ? SLICE_NONE : selected);
     for (unsigned number = 0; is_all && number <= RESP_DATABASE_LAST; number++) {
         char name[16];
-        struct slice ns;
 
         (void)snprintf(name, sizeof name, "db%u", number);
-        ns = slice_text(number == 0 ? call->conn->edge->config.resp_ns : name);
-        if (!slice_equal(ns, selected))
-            flush_add(call, flush, ns);
+        flush_add(call, flush, slice_text(number == 0 ? call->conn->edge->config.resp_ns : name));
     }
     (void)flush_add_strong(call, flush);
     return flush_advance(call, flush, 0);
@@ -208,10 +208,22 @@ static bool flush_group(struct resp_call *call, struct resp_flush *flush,
                                      keyname_key(result->list.items[i].key, buffer)};
         struct slice name;
 
-        is_good = resp_key_name(call, args[1], &name) && !file_key_is_setting(name) &&
+        is_good = resp_key_name(call, args[1], &name) && !file_key_is_internal(name) &&
                   slice_equal(name, result->list.items[i].key) && resp_group_add(call, args, 2);
     }
     return is_good;
+}
+
+/* Only an empty database can become strong. If that was after the lock, its keys are newer than the
+ * flush. Without a lock, this peer may just have been late to learn of it, and now takes one. */
+static enum resp_verdict flush_became_strong(const struct resp_call *call, struct resp_flush *flush)
+{
+    if (flush->strong[0] != 0)
+        return RESP_DONE;
+    (void)flush_add_strong(call, flush);
+    flush->pass = PASS_STRONG;
+    flush->phase = FLUSH_LOCK;
+    return RESP_OP;
 }
 
 /* DONE: the database is flushed, or its keys are in the transaction under the lock. */
@@ -244,9 +256,8 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
     }
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    /* Only an empty database can become strong, so its keys were written during this command. */
     if (flush->pass == PASS_EVENTUAL && edge_is_strong(call->conn->edge, flush_ns(flush)))
-        return RESP_DONE;
+        return flush_became_strong(call, flush);
     if (flush->phase == FLUSH_PAGES)
         return flush_page_hear(call, result);
     if (flush->phase == FLUSH_ERASE || (result->list.item_count == 0 && !result->list.is_truncated))

@@ -221,6 +221,18 @@ TEST(test_Y3_flushall_deletes_from_all_strong_databases_at_once)
     }
 }
 
+TEST(test_F15_flushall_names_no_namespace_twice)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    client.edge->config.ordered = flush_db1_is_strong;
+    client.edge->config.resp_ns = "db1";
+    assert_true(redis_ask(&client, "FLUSHALL ASYNC"));
+    assert_slice(client.op.nslock.names, "strong db1");
+    client_close(&client);
+}
+
 TEST(test_flushall_notices_a_database_that_becomes_strong)
 {
     for (unsigned is_after_lock = 0; is_after_lock < 2; is_after_lock++) {
@@ -246,6 +258,24 @@ TEST(test_flushall_notices_a_database_that_becomes_strong)
         assert_int_equal(client.op.kind, is_after_lock ? OP_LIST : OP_ERASE);
         client_close(&client);
     }
+}
+
+TEST(test_a_peer_that_learns_late_of_a_strong_database_still_flushes_it)
+{
+    struct client client;
+
+    redis_open(&client);
+    client.edge->config.resp_ns = "db1";
+    client_connect(&client, LISTENER_RESP);
+    assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_slice(client.op.ns, "db1");
+    client.edge->config.ordered = flush_db1_is_strong;
+    assert_true(redis_reply(&client, &LISTED));
+    assert_slice(client.op.nslock.names, "db1");
+    assert_true(redis_reply(&client, &LOCKED));
+    assert_true(redis_reply(&client, &LISTED));
+    assert_int_equal(txn_count(client.op.kv.body), 2);
+    client_close(&client);
 }
 
 TEST(test_a_flush_that_fails_half_way_says_so)
