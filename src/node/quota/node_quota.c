@@ -233,7 +233,7 @@ uint64_t node_quota_data(const struct crdt_object *object)
 
 /* Idempotency records do not count, because a client can neither delete nor evict them. */
 enum status node_quota_admits(struct node *node, const struct node_task *task,
-                              const struct crdt_object *object, uint64_t data)
+                              const struct crdt_object *object, uint64_t data, uint64_t grown)
 {
     struct node_quota *quota = node_quota_of(node, task->op.ns);
     size_t name = HASH_PREFIX_SIZE + task->op.ns.size + 1 + task->op.key.size + STORE_RECORD_HEADER;
@@ -250,9 +250,11 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
         data = data_after >= data ? 0 : data;
     }
     /* A small value can take fewer bytes than the tombstone that it replaces. It still counts. */
-    if (data_after > data && after < before + (data_after - data))
-        after = before + (data_after - data);
-    if (data_after > data && !quota_fits(node, quota, after - before))
+    if (data_after > data && data_after - data > grown)
+        grown = data_after - data;
+    if (grown > 0 && after < before + grown)
+        after = before + grown;
+    if (grown > 0 && !quota_fits(node, quota, after - before))
         return STATUS_QUOTA;
     /* Until the sum is made again: others hear of it then. */
     quota->used = quota->used + after > before ? quota->used + after - before : 0;

@@ -78,10 +78,10 @@ void node_quota_show(const struct node *node, struct slice ns, struct result *re
 /* node_quota_data tells how much clients have put into an object: it grows with what they add, and
  * not with the clocks around it. */
 uint64_t node_quota_data(const struct crdt_object *object);
-/* node_quota_admits is asked by whoever coordinates a write, when `object` is what it makes of a
- * row that held `data`. OK; QUOTA: it adds something, and there is no room for it. */
+/* Checks a write that makes `object` of a row that held `data`. The value grows by at least `grown`
+ * bytes, which may be in chunks outside the row. QUOTA: it adds data, and that does not fit. */
 enum status node_quota_admits(struct node *node, const struct node_task *task,
-                              const struct crdt_object *object, uint64_t data);
+                              const struct crdt_object *object, uint64_t data, uint64_t grown);
 
 /* --- node_quota_count.c */
 

@@ -147,7 +147,7 @@ static enum status coord_change(struct node *node, struct node_task *task,
 
     if (status == STATUS_OK && node->history.on_count > 0)
         status = node_history_date(node, task->op.ns, object, before);
-    return status == STATUS_OK ? node_quota_admits(node, task, object, data) : status;
+    return status == STATUS_OK ? node_quota_admits(node, task, object, data, 0) : status;
 }
 
 /* Keeps the new state with the task: a retry sends the same bytes under the same dot. */

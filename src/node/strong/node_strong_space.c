@@ -35,6 +35,18 @@ static bool space_adds_data(const struct node *node, const struct crdt_object *b
            !(slice_equal(new->body, old->body) && slice_equal(new->meta, old->meta));
 }
 
+/* Returns by how many bytes a collection with chunks has grown. */
+static uint64_t space_chunked_growth(const struct node *node, const struct crdt_object *before,
+                                     const struct crdt_object *after)
+{
+    const struct crdt_value *new = after->values;
+    uint64_t old = before->value_count > 0 ? space_weight(node, before->values) : 0;
+
+    if (new->kind != node->value_type->kind || !node->value_type->has_chunks(new->body))
+        return 0;
+    return space_weight(node, new) > old ? space_weight(node, new) - old : 0;
+}
+
 /* Returns whether a row only records a removal: that of a file, whose content is in another
  * namespace, or that of a Consul lock, which starts a lock delay (consul_lease.c). */
 static bool space_is_exempt(const struct op *op)
@@ -84,7 +96,8 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
     /* Removing an element of a large collection makes its root longer. That is not growth. */
     if (node->quotas)
         status =
-            node_quota_admits(node, task, after, adds_data ? node_quota_data(before) : UINT64_MAX);
+            node_quota_admits(node, task, after, adds_data ? node_quota_data(before) : UINT64_MAX,
+                              adds_data ? space_chunked_growth(node, before, after) : 0);
     task->coord.adds_data |= adds_data && status == STATUS_OK;
     return status;
 }
