@@ -21,6 +21,11 @@ struct slice file_list_skip(struct file_list *list, struct slice prefix)
     return slice_of(list->position, KEY_SIZE_MAX);
 }
 
+bool file_list_has_path(struct slice key)
+{
+    return memchr(key.data, 1, key.size) == NULL;
+}
+
 bool file_list_admits(struct file_list *list)
 {
     list->is_truncated = list->count == list->limit;
@@ -61,6 +66,11 @@ static bool list_after(struct file_list *list, struct slice path)
     return true;
 }
 
+static bool list_is_file(const struct result_item *item)
+{
+    return item->value.type == TYPE_VALUE && file_list_has_path(item->key);
+}
+
 static bool list_files(struct flow *flow, const struct result *result)
 {
     struct file_list *list = (struct file_list *)flow;
@@ -72,8 +82,7 @@ static bool list_files(struct flow *flow, const struct result *result)
         struct slice folder = file_list_fold(list, item[i].key);
         struct file_info info;
 
-        if (item[i].value.type != TYPE_VALUE ||
-            (folder.size > 0 && slice_equal(folder, list->last)))
+        if (!list_is_file(&item[i]) || (folder.size > 0 && slice_equal(folder, list->last)))
             continue;
         if (!file_list_admits(list))
             return false;
@@ -84,7 +93,7 @@ static bool list_files(struct flow *flow, const struct result *result)
     if (!result->list.is_truncated || result->list.item_count == 0)
         return false;
     item += result->list.item_count - 1;
-    if (item->value.type == TYPE_VALUE)
+    if (list_is_file(item))
         return list_after(list, item->key);
     flow->op.list.after = file_list_keep(list->position, item->key); /* its folder may have files */
     return true;

@@ -96,7 +96,7 @@ static bool versions_next(struct file_version_list *versions)
         in.at = versions->keys_at;
         base->path = read_slice(&in, read_u16(&in));
         versions->keys_at = in.at;
-        if (versions_passed(list).size == 0)
+        if (versions_passed(list).size == 0 && file_list_has_path(base->path))
             return file_history_read(base, versions_read, &versions->entries);
     }
     if (versions->is_last_page)

@@ -236,7 +236,8 @@ def test_sync_continues_after_a_damaged_file(c):
         old = c.keys("damaged")
         c.api(f"/v1/files/damaged/{path}", "PUT", LARGE[:2 * MIB])
         new = [item["key"] for item in c.keys("damaged") if item not in old]
-        assert c.api("/v1/kv/damaged/" + new[chunk], "DELETE")[0] == 204
+        assert c.api("/v1/kv/damaged/" + new[chunk], "DELETE")[0] == 409
+        assert c.api("/v1/kv/damaged?confirm=damaged&prefix=" + new[chunk], "DELETE")[0] < 300
     c.api("/v1/files/damaged/c", "PUT", b"intact")
     folder = c.folder / "damaged"
     done = c.tool("file", "sync", "--download", "damaged", folder, "-o", "json", code=8)
@@ -379,7 +380,7 @@ def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
     assert len(c.keys("undo")) == 6
     assert b"is intact" in c.tool("backup", "--verify", backup).stdout
 
-    c.api("/v1/kv/undo/" + c.keys("undo")[0]["key"], "DELETE")
+    c.api("/v1/kv/undo?confirm=undo&prefix=" + c.keys("undo")[0]["key"], "DELETE")
     assert b"incomplete: undo/" in c.tool("backup", c.folder / "incomplete", "--ns", "undo",
                                           code=8).stderr
     assert b"incomplete in the backup: undo/" in c.tool(
@@ -702,6 +703,40 @@ def test_redis_refuses_a_large_file(c):
     assert c.read("edited", "f") == LARGE[:2 * MIB]
     assert c.command("FLUSHDB") == b"+OK"
     assert not c.keys("edited")
+
+
+def test_no_client_changes_a_chunk(c):
+    c.api("/v1/files/whole/f", "PUT", LARGE[:2 * MIB])
+    chunk = c.keys("whole")[0]["key"]
+    key = urllib.parse.unquote(chunk)
+
+    def command(*words):
+        bulks = "".join(f"\r\n${len(word)}\r\n{word}" for word in words)
+        return c.command(f"*{len(words)}{bulks}", "whole")
+
+    for words in (("DEL", key), ("DEL", "a", key), ("SET", key, "x"), ("EXPIRE", key, "1"),
+                  ("RENAME", key, "a"), ("EVAL", "return redis.call('DEL', ARGV[1])", "0", key)):
+        assert b"WRONGTYPE" in command(*words), words
+    assert command("STRLEN", key) == b":%d" % MIB
+    assert [c.api(f"/v1/kv/whole/{chunk}", method)[0] for method in ("PUT", "DELETE")] == [409, 409]
+    assert c.read("whole", "f") == LARGE[:2 * MIB]
+
+
+def test_a_key_that_cannot_be_a_path_is_not_listed(c):
+    c.s3.create_bucket(Bucket="paths")
+    c.s3.put_bucket_versioning(Bucket="paths", VersioningConfiguration={"Status": "Enabled"})
+    for key in ("a%00b", "a%01b", "b"):
+        assert c.api(f"/v1/kv/paths/{key}", "PUT", b"x")[0] < 300
+    for size in (1, 1000):
+        listed = c.s3.list_objects_v2(Bucket="paths", MaxKeys=size)["Contents"]
+        listed += c.s3.list_object_versions(Bucket="paths", MaxKeys=size)["Versions"]
+        assert [item["Key"] for item in listed] == ["b", "b"]
+
+
+def test_the_chunks_of_a_list_count_toward_the_quota(c):
+    c.tool("namespaces", "set", "tight", "conflict=strong", "quota_bytes=20000")
+    assert c.command("RPUSH l" + (" " + "x" * 500) * 100, "tight").startswith(b"-OOM")
+    assert c.command("RPUSH l" + (" " + "x" * 500) * 20, "tight") == b":20"
 
 
 def test_the_routes_and_commands_for_keys_refuse_a_large_file(c):

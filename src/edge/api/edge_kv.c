@@ -40,7 +40,8 @@ bool edge_kv_target(struct edge_call *call)
         return false;
     call->op->ns = slot->ns;
     call->op->key = slot->key;
-    return true;
+    return (call->head->method & EDGE_SAFE) ||
+           edge_key_is_writable(call->edge, slot->ns, slot->key, call->fault);
 }
 
 bool edge_kv_context(struct edge_call *call)

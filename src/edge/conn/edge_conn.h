@@ -262,6 +262,9 @@ void edge_audit_close(struct edge *edge);
 /* --- edge_peer.c: what protocols need to know about this peer and its cluster */
 /* edge_is_strong returns whether the keys of a namespace are linearizable. */
 bool edge_is_strong(const struct edge *edge, struct slice ns);
+/* edge_key_is_writable returns whether a client may write or delete a key. False: `fault`. */
+bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
+                          struct edge_fault *fault);
 /* edge_setting_text returns the first value of a setting of the daemon, or an empty slice. A reload
  * invalidates it, unless the setting takes effect only at the next start. */
 struct slice edge_setting_text(const struct edge *edge, const char *key);

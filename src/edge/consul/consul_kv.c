@@ -112,6 +112,9 @@ static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
     }
     if (kind == OP_PUT && !edge_key_check(call->fault, key))
         return NULL; /* listings could not show its name */
+    if (kind != OP_GET && !ask->is_recursive &&
+        !edge_key_is_writable(call->edge, ask->keys.read.ns, key, call->fault))
+        return NULL;
     ask->keys.read.key = key;
     ask->keys.write = (struct op){.kind = kind, .ns = ask->keys.read.ns, .key = key};
     call->slot->kind = kind;
