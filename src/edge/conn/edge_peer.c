@@ -1,11 +1,24 @@
 /* edge_peer.c: the settings of this peer, and the listeners of other peers. Each peer advertises
  * its listeners in member tags, such as `etcd=http://0.0.0.0:2379`. */
 #include "edge_conn.h"
+#include "files.h"
 #include "hash.h"
 
 bool edge_is_strong(const struct edge *edge, struct slice ns)
 {
     return edge->config.ordered && edge->config.ordered(edge->config.context, ns);
+}
+
+bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
+                          struct edge_fault *fault)
+{
+    if (!file_key_is_internal(key) || !edge_is_strong(edge, ns))
+        return true;
+    edge_fault_set(fault, PROBLEM_TYPE_MISMATCH,
+                   "The key holds a part of a large file, or a setting of its bucket: use "
+                   "/v1/files, S3 or `gossamer file`",
+                   NULL);
+    return false;
 }
 
 struct slice edge_setting_text(const struct edge *edge, const char *key)

@@ -3,7 +3,6 @@
 #include "edge_http.h"
 #include "ensure.h"
 #include "field.h"
-#include "files.h"
 #include "hash.h"
 #include "keyname.h"
 
@@ -89,18 +88,6 @@ bool edge_path_key(struct edge_call *call, struct slice raw, struct slice *key)
         return false;
     }
     return edge_call_key(call, key);
-}
-
-bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
-                          struct edge_fault *fault)
-{
-    if (!file_key_is_internal(key) || !edge_is_strong(edge, ns))
-        return true;
-    edge_fault_set(fault, PROBLEM_TYPE_MISMATCH,
-                   "The key holds a part of a large file, or a setting of its bucket: use "
-                   "/v1/files, S3 or `gossamer file`",
-                   NULL);
-    return false;
 }
 
 struct slice edge_consul_ns(const struct edge *edge)
