@@ -170,6 +170,39 @@ static int backup_create(struct backup *backup, const json_t *header)
                     "%s", backup->writer.archive.trouble);
 }
 
+static void backup_path(const struct backup *backup, const char *next, char path[CLI_URL_MAX])
+{
+    const struct cli *cli = backup->cli;
+    struct writer out = writer_over(path, CLI_URL_MAX - 1);
+
+    write_slice(&out, slice_text("/v1/backup?timeout=30s"));
+    write_slice(&out, slice_text(backup->snapshot.query));
+    if (cli->options[OPTION_NS]) {
+        write_slice(&out, slice_text("&ns="));
+        cli_escape(&out, slice_text(cli->options[OPTION_NS]), false);
+    }
+    if (next[0]) {
+        write_slice(&out, slice_text("&after="));
+        cli_escape(&out, slice_text(next), false);
+    }
+    path[out.size] = 0;
+}
+
+/* The peer lists the settings from its own copy, which is outdated if it was cut off. It can read a
+ * page only once it agrees with other replicas on the layout, which includes the strong namespaces.
+ */
+static int backup_await_layout(const struct backup *backup)
+{
+    char path[CLI_URL_MAX];
+    struct cli_reply reply;
+    int code;
+
+    backup_path(backup, "", path);
+    code = cli_backup_ask(backup->cli, path, &reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
 /* Writes the header, and sets `spaces` to the cluster's namespaces. The snapshot is opened only
  * after the ancestors of an incremental backup were read, which may take long. */
 static int backup_begin(struct backup *backup, json_t **spaces)
@@ -181,6 +214,8 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 
     if (code == CLI_DONE)
         code = backup_create(backup, header);
+    if (code == CLI_DONE)
+        code = backup_await_layout(backup);
     if (code == CLI_DONE)
         *spaces = cli_settings_list(backup->cli, &code);
     if (code == CLI_DONE && cli_settings_have_strong(backup->cli, *spaces))
@@ -201,24 +236,6 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 }
 
 /* --- the rows */
-
-static void backup_path(const struct backup *backup, const char *next, char path[CLI_URL_MAX])
-{
-    const struct cli *cli = backup->cli;
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/backup?timeout=30s"));
-    write_slice(&out, slice_text(backup->snapshot.query));
-    if (cli->options[OPTION_NS]) {
-        write_slice(&out, slice_text("&ns="));
-        cli_escape(&out, slice_text(cli->options[OPTION_NS]), false);
-    }
-    if (next[0]) {
-        write_slice(&out, slice_text("&after="));
-        cli_escape(&out, slice_text(next), false);
-    }
-    path[out.size] = 0;
-}
 
 static int backup_rows(struct backup *backup)
 {

@@ -24,8 +24,17 @@
 #define FLUSH_DATABASES (RESP_DATABASE_LAST + 2) /* the numbered ones, and one selected by name */
 
 enum flush_pass { PASS_UNCOVERED, PASS_STRONG, PASS_EVENTUAL };
-/* FLUSH_LOCK also unlocks. */
-enum flush_phase { FLUSH_CHECK, FLUSH_LOCK, FLUSH_LIST, FLUSH_TXN, FLUSH_ERASE, FLUSH_PAGES };
+/* FLUSH_SYNC is a listing that succeeds only if a quorum agrees on which databases are strong.
+ * FLUSH_LOCK also unlocks. */
+enum flush_phase {
+    FLUSH_SYNC,
+    FLUSH_CHECK,
+    FLUSH_LOCK,
+    FLUSH_LIST,
+    FLUSH_TXN,
+    FLUSH_ERASE,
+    FLUSH_PAGES
+};
 
 struct resp_flush {
     enum flush_pass pass;
@@ -126,7 +135,10 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
         (void)snprintf(name, sizeof name, "db%u", number);
         flush_add(call, flush, slice_text(number == 0 ? call->conn->edge->config.resp_ns : name));
     }
-    (void)flush_add_strong(call, flush);
+    if (flush_add_strong(call, flush))
+        for (flush->at = 0; flush->at < flush->count; flush->at++)
+            if (flush->databases[flush->at].pass == PASS_EVENTUAL)
+                return true; /* in FLUSH_SYNC */
     return flush_advance(call, flush, 0);
 }
 
@@ -256,6 +268,10 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
     }
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
+    if (flush->phase == FLUSH_SYNC) {
+        (void)flush_add_strong(call, flush);
+        return flush_advance(call, flush, 0) ? RESP_OP : RESP_DONE;
+    }
     if (flush->pass == PASS_EVENTUAL && edge_is_strong(call->conn->edge, flush_ns(flush)))
         return flush_became_strong(call, flush);
     if (flush->phase == FLUSH_PAGES)
@@ -291,8 +307,10 @@ RESP_BUILD(resp_flush)
         call->op->nslock.names = slice_text(flush->strong + 1);
     } else if (flush->phase == FLUSH_TXN) {
         call->op->kv.txn.is_drop = flush->is_drop;
-    } else if (flush->phase == FLUSH_LIST || flush->phase == FLUSH_CHECK) {
+    } else if (flush->phase <= FLUSH_LIST) {
         call->op->kind = OP_LIST;
+        if (flush->phase == FLUSH_SYNC)
+            call->op->consistency = CONSISTENCY_QUORUM;
         call->op->list.limit = flush->pass == PASS_STRONG ? TXN_PARTS_MAX - flush->listed : 1;
     } else if (flush->phase == FLUSH_ERASE) {
         call->op->kind = OP_ERASE;

@@ -108,6 +108,7 @@ TEST(test_a_cluster_of_cells_refuses_what_needs_the_lock)
     redis_open_strong(&client);
     for (unsigned i = 0; i < 4; i++) {
         assert_true(redis_ask(&client, commands[i]));
+        assert_true(i != 1 || redis_reply(&client, &EMPTY));
         assert_false(redis_reply(
             &client, &(struct result){.kind = client.op.kind, .status = STATUS_NO_ORDER}));
         assert_has(client_take(&client), "cells: use SCAN, and DEL with at most 10,000 keys\r\n");
@@ -168,6 +169,7 @@ TEST(test_flushall_covers_every_database)
 
     redis_open_strong(&client);
     assert_true(redis_ask(&client, "FLUSHALL"));
+    assert_true(redis_reply(&client, &EMPTY));
     assert_true(redis_reply(&client, &LOCKED));
     assert_slice(client.op.ns, "strong");
     assert_true(redis_reply(&client, &EMPTY));
@@ -203,6 +205,7 @@ TEST(test_Y3_flushall_deletes_from_all_strong_databases_at_once)
         redis_open_strong(&client);
         client.edge->config.ordered = flush_db1_is_strong;
         assert_true(redis_ask(&client, "FLUSHALL"));
+        assert_true(redis_reply(&client, &EMPTY));
         assert_true(redis_reply(&client, &LOCKED));
         for (unsigned i = 0; i < 2; i++) {
             assert_int_equal(client.op.kind, OP_LIST);
@@ -229,6 +232,7 @@ TEST(test_F15_flushall_names_no_namespace_twice)
     client.edge->config.ordered = flush_db1_is_strong;
     client.edge->config.resp_ns = "db1";
     assert_true(redis_ask(&client, "FLUSHALL ASYNC"));
+    assert_true(redis_reply(&client, &EMPTY));
     assert_slice(client.op.nslock.names, "strong db1");
     client_close(&client);
 }
@@ -240,6 +244,7 @@ TEST(test_flushall_notices_a_database_that_becomes_strong)
 
         redis_open_strong(&client);
         assert_true(redis_ask(&client, "FLUSHALL ASYNC"));
+        assert_true(redis_reply(&client, &EMPTY));
         if (is_after_lock)
             assert_true(redis_reply(&client, &LOCKED));
         client.edge->config.ordered = flush_db1_is_strong;
@@ -275,6 +280,19 @@ TEST(test_a_peer_that_learns_late_of_a_strong_database_still_flushes_it)
     assert_true(redis_reply(&client, &LOCKED));
     assert_true(redis_reply(&client, &LISTED));
     assert_int_equal(txn_count(client.op.kv.body), 2);
+    client_close(&client);
+}
+
+TEST(test_flushall_confirms_which_databases_are_strong_before_it_locks)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "FLUSHALL ASYNC"));
+    assert_true(client.op.kind == OP_LIST && client.op.consistency == CONSISTENCY_QUORUM);
+    client.edge->config.ordered = flush_db1_is_strong;
+    assert_true(redis_reply(&client, &LISTED));
+    assert_slice(client.op.nslock.names, "strong db1");
     client_close(&client);
 }
 
