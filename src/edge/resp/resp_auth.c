@@ -43,11 +43,18 @@ bool resp_show(struct edge_conn *conn, struct slice text)
     return true;
 }
 
+/* Returns whether the peer can tell that the token has not expired. False: call->fault. */
+static bool auth_knows_expiry(struct resp_call *call, const struct token *token)
+{
+    return !token || token->expires_ms == 0 || resp_knows_time(call);
+}
+
 bool resp_may_also(struct resp_call *call, enum edge_scope scope)
 {
     const struct token *token;
 
-    return edge_auth_permits(scope, resp_scopes(call->conn, &token), call->fault);
+    return edge_auth_permits(scope, resp_scopes(call->conn, &token), call->fault) &&
+           (scope != SCOPE_ADMIN || auth_knows_expiry(call, token));
 }
 
 bool resp_may_hear(const struct edge_conn *conn)
@@ -85,7 +92,8 @@ bool resp_may_for_all(struct resp_call *call, enum edge_scope scope)
 {
     const struct token *token;
 
-    if (!edge_auth_permits(scope, resp_scopes(call->conn, &token), call->fault))
+    if (!edge_auth_permits(scope, resp_scopes(call->conn, &token), call->fault) ||
+        !auth_knows_expiry(call, token))
         return false;
     if (!token || token->prefix_size == 0)
         return true;
@@ -101,7 +109,7 @@ bool resp_may(struct resp_call *call)
     const struct token *token;
     unsigned scopes = resp_scopes(call->conn, &token);
 
-    if (token && token->expires_ms != 0 && command->scope != SCOPE_NONE && !resp_knows_time(call))
+    if (command->scope != SCOPE_NONE && !auth_knows_expiry(call, token))
         return false;
     if (scopes == TOKEN_ALL)
         return true;

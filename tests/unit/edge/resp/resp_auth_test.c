@@ -132,7 +132,7 @@ TEST(test_a_read_only_token_creates_no_database)
 
 TEST(test_a_token_with_an_expiry_needs_a_confirmed_clock)
 {
-    struct token token = {.scopes = TOKEN_READ, .expires_ms = CLIENT_WALL_MS + 60000};
+    struct token token = {.scopes = TOKEN_ALL, .expires_ms = CLIENT_WALL_MS + 60000};
     struct tokens *tokens = tokens_new();
     struct client client;
 
@@ -142,6 +142,10 @@ TEST(test_a_token_with_an_expiry_needs_a_confirmed_clock)
     assert_false(redis_ask(&client, "AUTH " SECRET));
     edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
     assert_false(redis_ask(&client, "GET k"));
+    assert_non_null(strstr(client_take(&client), "clock"));
+    assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
+    assert_non_null(strstr(client_take(&client), "clock"));
+    assert_false(redis_ask(&client, "CLIENT KILL ID 99"));
     assert_non_null(strstr(client_take(&client), "clock"));
     edge_set_wall_status(client.edge, STATUS_OK, 0);
     assert_true(redis_ask(&client, "GET k"));
