@@ -62,6 +62,8 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
     if (!task)
         return STATUS_OVERLOAD;
     *node->erase = (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
+    if (op_key_prefix(op).size == 0 && node_is_ordered(node, op->ns))
+        node->erase->pass = ERASE_EARLY;
     erase_name(node->erase, op);
     task->ticket = asker;
     task->is_cancelled = !op->awaits_job;
@@ -254,6 +256,10 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op = node_group_op(group, OP_LIST);
     op.list.prefix = group->parent->op.erase.prefix;
     op.list.after = slice_of(group->after.data, group->after.size);
+    if (node->erase->pass == ERASE_LATE)
+        op.list.prefix = slice_text(LATE_PREFIX);
+    else if (node->erase->pass == ERASE_EARLY && group->after.size == 0)
+        op.list.after = slice_text(LATE_END);
     op.list.limit = ERASE_PAGE;
     op.list.cursor.stamp = 1; /* nobody will watch from here */
     group->is_asked = node_group_child(node, group, &op);
@@ -313,12 +319,16 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     erase->done = group->oks;
     if (erase->is_cancelled) {
         erase_end(node, group, JOB_CANCELLED);
-    } else if (is_good && group->is_last) {
+    } else if (is_good && group->is_last && erase->pass != ERASE_EARLY) {
         erase_end(node, group, JOB_DONE);
     } else if (erase_is_vain(group->sum.status) || node->now - erase->moved >= ERASE_PATIENCE_US) {
         erase_end(node, group, JOB_FAILED);
     } else {
         erase_turn(group, is_good);
+        if (is_good && group->is_last) {
+            erase->pass = ERASE_LATE;
+            group->after.size = 0;
+        }
         heap_set(&node->timers, &parent->timer.in_timers, erase->is_paused ? INSTANT_NEVER : next);
     }
     return true;

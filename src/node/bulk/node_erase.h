@@ -17,6 +17,7 @@ struct node_erase {
     bool is_paused;            /* nothing new is begun */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
+    enum { ERASE_ALL, ERASE_EARLY, ERASE_LATE } pass; /* see LATE_PREFIX */
 };
 
 /* Deletions that begin when the present one has ended (node_erase_wait.c). */

@@ -28,6 +28,7 @@ struct nslock_flush {
     struct slice names;  /* the namespaces that are not completely listed */
     struct buffer after; /* the last key that was listed in the first of them */
     bool is_listing;
+    bool is_late; /* the walk is in its second pass, over the keys with LATE_PREFIX */
     struct flush_queue listed;
     struct flush_queue urgent; /* wanted keys, and deletions to repeat */
     struct map deleting;       /* the digests of the keys in `urgent` or in flight */
@@ -103,10 +104,10 @@ void node_flush_free(struct nslock_flush *flush)
     free(flush);
 }
 
-/* Returns whether every old key is deleted, or in `deleting`. */
+/* Returns whether every old key of this pass is deleted. */
 static bool flush_is_walked(const struct nslock_flush *flush)
 {
-    return flush->names.size == 0 && flush->listed.keys.size == 0;
+    return flush->names.size == 0 && flush->listed.keys.size == 0 && flush->deleting.count == 0;
 }
 
 /* Returns whether the walk has passed a key, which is then deleted or in `deleting`. */
@@ -116,6 +117,8 @@ static bool flush_has_passed(const struct nslock_flush *flush, struct slice ns, 
     struct nslock_scope later = {.names = flush->names};
     struct slice next_ns, next_key;
 
+    if (slice_has_prefix(key, slice_text(LATE_PREFIX)) != flush->is_late)
+        return flush->is_late;
     in.at = flush->listed.at;
     if (flush_take(&in, &next_ns, &next_key) && slice_equal(ns, next_ns))
         return slice_compare(key, next_key) < 0;
@@ -243,8 +246,10 @@ static void flush_list(struct node *node, struct nslock_holder *holder)
     struct slice names = flush->names;
     struct op op = {.kind = OP_LIST,
                     .ns = node_nslock_next_name(&names),
-                    .list = {.prefix = holder->scope.prefix,
-                             .after = slice_of(flush->after.data, flush->after.size),
+                    .list = {.prefix = slice_text(flush->is_late ? LATE_PREFIX : ""),
+                             .after = flush->is_late || flush->after.size > 0
+                                          ? slice_of(flush->after.data, flush->after.size)
+                                          : slice_text(LATE_END),
                              .cursor.stamp = 1, /* no watch continues from here */
                              .limit = FLUSH_PAGE}};
     struct node_task *child = flush_child(node, holder, op, false);
@@ -301,6 +306,10 @@ enum status node_flush_step(struct node *node, struct nslock_holder *holder)
 
     flush_delete(node, holder, &flush->urgent);
     flush_delete(node, holder, &flush->listed);
+    if (!flush->is_late && flush_is_walked(flush)) {
+        flush->is_late = true;
+        flush->names = holder->scope.names;
+    }
     if (flush->names.size > 0 && flush->listed.keys.size == 0 && !flush->is_listing &&
         node->now >= flush->retry_at)
         flush_list(node, holder);
@@ -311,5 +320,5 @@ enum status node_flush_step(struct node *node, struct nslock_holder *holder)
     flush->clean.size = 0;
     if (node->now < flush->retry_at)
         node_nslock_wake(node, flush->retry_at);
-    return flush_is_walked(flush) && flush->deleting.count == 0 ? STATUS_OK : STATUS_INCOMPLETE;
+    return flush_is_walked(flush) ? STATUS_OK : STATUS_INCOMPLETE;
 }

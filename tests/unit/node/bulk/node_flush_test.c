@@ -67,6 +67,56 @@ TEST(test_F15_clients_use_a_namespace_during_its_flush)
     net_delete(net);
 }
 
+/* Returns how many keys with this prefix a listing shows. */
+static unsigned flush_count(struct net *net, const char *prefix)
+{
+    struct op list = {.kind = OP_LIST, .ns = slice_text(LOCKS), .list.prefix = slice_text(prefix)};
+
+    assert_int_equal(net_do(net, 1, &list)->status, STATUS_OK);
+    return net->reply.items;
+}
+
+TEST(test_an_interrupted_deletion_of_a_bucket_leaves_the_chunks_of_its_files)
+{
+    for (unsigned is_locked = 0; is_locked < 2; is_locked++) {
+        struct net *net = strong_net(3);
+        struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+
+        assert_int_equal(flush_do(net, 0, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
+        flush_fill(net, FLUSH_KEYS);
+        erase = is_locked ? flush_lock(net) : erase;
+        (void)net_ask(net, 0, &erase);
+        net_run(net, 20);
+        net_kill(net, 0);
+        net_run(net, 10000);
+        assert_int_equal(flush_count(net, "k0000"), 0);
+        assert_int_equal(flush_count(net, "k1999"), 1);
+        assert_int_equal(flush_count(net, FILE_RESERVED), 1);
+
+        net_boot(net, 0);
+        net_run(net, 10000);
+        erase = is_locked ? flush_lock(net) : erase;
+        assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+        net_run(net, 5000);
+        assert_int_equal(flush_count(net, ""), 0);
+        net_delete(net);
+    }
+}
+
+TEST(test_F15_a_chunk_that_is_written_during_a_flush_stays)
+{
+    struct net *net = strong_net(3);
+    struct op erase = flush_prepare(net);
+
+    (void)net_ask(net, 0, &erase);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1999"), STATUS_MISSING);
+    assert_int_equal(flush_do(net, 2, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
+    assert_false(flush_holder(net)->is_flushed);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, ""), 1);
+    net_delete(net);
+}
+
 /* The write under the lock stands for one at a member whose lease has expired. */
 TEST(test_F15_a_flush_deletes_no_key_twice)
 {
