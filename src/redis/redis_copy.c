@@ -5,7 +5,8 @@
 #include "ensure.h"
 #include "redis_room.h"
 
-#define GARBAGE_MAX (8u << 20) /* bytes that commands may leave, beyond twice the value */
+#define GARBAGE_MAX (8u << 20)    /* bytes that commands may leave, beyond twice the value */
+#define KEPT_STEPS_MAX (4u << 20) /* bytes of the writes before the copy, and the final value */
 
 struct copy_block {
     struct copy_block *next;
@@ -22,6 +23,7 @@ struct redis_copy {
     size_t first_size;         /* of the value when it was copied */
     int64_t first_number;      /* that value, if it is an integer */
     bool was_number;
+    bool keeps_steps; /* the writes before the copy may have deleted a string, and its lock */
     bool is_in_place; /* it is the copied string, and no command has replaced its metadata */
 };
 
@@ -94,7 +96,7 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
         }
     }
     if (copy->value.type == REDIS_STRING) {
-        copy->is_in_place = true; /* a dump lacks a part of the metadata */
+        copy->keeps_steps = copy->is_in_place = true; /* a dump lacks a part of the metadata */
         copy->first_size = copy->value.body.size;
         copy->was_number = redis_integer(copy->value.body, &copy->first_number);
     }
@@ -157,16 +159,21 @@ bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *st
                            SLICE_NONE,
                            slice_text("replace"),
                            slice_text("absttl")};
+    const struct slice del[] = {slice_text("del"), key};
     bool is_good;
 
     if (copy->is_in_place)
         return copy_put_in_place(copy, key, steps);
-    steps->size = 0;
-    if (copy->value.type == REDIS_NONE)
-        return redis_step_put(steps, EDIT_CALL, false, (struct slice[]){slice_text("del"), key}, 2);
     redis_shut(&copy->call);
+    copy->keeps_steps &=
+        !copy->value.was_absent && steps->size + copy->value.body.size <= KEPT_STEPS_MAX;
+    steps->size = copy->keeps_steps ? steps->size : 0;
+    if (copy->value.type == REDIS_NONE)
+        return redis_step_put(steps, EDIT_CALL, false, del, 2);
     args[3] = redis_dump(&copy->call, &copy->value);
-    is_good = redis_step_put(steps, EDIT_CALL, false, args, 6);
+    /* Unlike REPLACE, a deletion ends Consul's lock and CreateIndex. */
+    is_good = (!copy->value.was_absent || redis_step_put(steps, EDIT_CALL, false, del, 2)) &&
+              redis_step_put(steps, EDIT_CALL, false, args, 6);
     copy_collect(copy);
     if (!is_good || copy->value.expires || !copy->edit.default_expiry)
         return is_good;

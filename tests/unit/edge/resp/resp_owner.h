@@ -22,6 +22,7 @@ struct owner {
     unsigned ops;     /* that commands have cost */
     unsigned pauses;  /* of scripts; they do not count as ops */
     bool is_upgraded; /* no peer runs 0.1.0 */
+    bool was_absent;  /* the latest steps have created their key, or created it again */
     size_t used;
     uint8_t room[64u << 20]; /* what values point into */
 };
@@ -75,6 +76,7 @@ static inline struct slice owner_edit(struct owner *owner, struct crdt_object *o
 {
     struct redis_edit edit = {.wall_ms = owner->client.conn->edge->wall_ms,
                               .seed = 1,
+                              .was_absent = &owner->was_absent,
                               .has_checksums = owner->is_upgraded,
                               .alloc = owner_room,
                               .context = owner};

@@ -129,3 +129,21 @@ TEST(test_a_value_keeps_its_metadata_under_another_name)
         owner_close(owner);
     }
 }
+
+TEST(test_many_writes_do_not_hide_a_deletion)
+{
+    static const char *const SCRIPTS[] = {
+        EVAL MANY("'set','k',i") "return~1 0",
+        EVAL "c('del','k')~" MANY("'set','k',i") "return~1 0",
+        EVAL MANY("'incr','k'") "c('del','k')~c('set','k',5000)~return~1 0"};
+
+    for (size_t i = 0; i < sizeof SCRIPTS / sizeof SCRIPTS[0]; i++) {
+        struct owner *owner = owner_open();
+
+        owner_says(owner, "SET k 1", "+OK\r\n");
+        owner_says(owner, SCRIPTS[i], ":1\r\n");
+        assert_int_equal(owner->was_absent, i > 0);
+        owner_says(owner, "GET k", "$4\r\n5000\r\n");
+        owner_close(owner);
+    }
+}
