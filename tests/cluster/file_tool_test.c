@@ -94,7 +94,7 @@ TEST(test_sync_stays_in_its_directory)
     expect("curl -sf -XPUT -d new $FILES/binary/a && curl -sf -XPUT -d new "
            "${FILES%files}kv/binary/%01 && gossamer file sync --download "
            "binary b",
-           8, "1 skipped");
+           0, "1 downloaded, 0 deleted, 0 unchanged, 0 skipped");
     expect("echo $(ls -A outside) $(cat outside/d inside/good)", 0, "d old new\n");
     expect("gossamer file sync inside odd --delete", 8,
            "0 uploaded, 2 deleted, 1 unchanged, 2 skipped");

@@ -5,12 +5,6 @@
 #include "node_bulk.h"
 #include "rows.h"
 
-/* The names of the chunks of files begin with this byte, so they sort before all paths. A deletion
- * of a whole bucket leaves them for a second pass. If it stops halfway, the remaining files are
- * then intact. */
-#define LATE_PREFIX "\1"
-#define LATE_END "\1\xff"
-
 /* node_collect.c */
 void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item);
 bool node_collect_step(struct node *node, struct node_group *group);

@@ -256,10 +256,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op = node_group_op(group, OP_LIST);
     op.list.prefix = group->parent->op.erase.prefix;
     op.list.after = slice_of(group->after.data, group->after.size);
-    if (node->erase->pass == ERASE_LATE)
-        op.list.prefix = slice_text(LATE_PREFIX);
-    else if (node->erase->pass == ERASE_EARLY && group->after.size == 0)
-        op.list.after = slice_text(LATE_END);
+    erase_pass_limit(node->erase->pass, &op.list);
     op.list.limit = ERASE_PAGE;
     op.list.cursor.stamp = 1; /* nobody will watch from here */
     group->is_asked = node_group_child(node, group, &op);

@@ -5,6 +5,21 @@
 #include "blob.h"
 #include "op.h"
 
+/* The names of the chunks of files begin with ERASE_LATE_PREFIX, so they sort before all paths. A
+ * deletion of a whole bucket leaves them for a second pass. If it stops halfway, the remaining
+ * files are then intact. A deletion by prefix has only one pass. */
+#define ERASE_LATE_PREFIX "\1"
+enum erase_pass { ERASE_ONLY, ERASE_EARLY, ERASE_LATE };
+
+/* Limits a listing to the keys of a pass. */
+static inline void erase_pass_limit(enum erase_pass pass, struct op_list *list)
+{
+    if (pass == ERASE_LATE)
+        list->prefix = slice_text(ERASE_LATE_PREFIX);
+    else if (pass == ERASE_EARLY && list->after.size == 0)
+        list->after = slice_text(ERASE_LATE_PREFIX "\xff");
+}
+
 #define ERASE_WAITING_MAX 16 /* sets and maps that were too large for a request, beside the job */
 
 struct node_erase {
@@ -17,7 +32,7 @@ struct node_erase {
     bool is_paused;            /* nothing new is begun */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
-    enum { ERASE_ALL, ERASE_EARLY, ERASE_LATE } pass; /* see LATE_PREFIX */
+    enum erase_pass pass;
 };
 
 /* Deletions that begin when the present one has ended (node_erase_wait.c). */

@@ -28,7 +28,7 @@ struct nslock_flush {
     struct slice names;  /* the namespaces that are not completely listed */
     struct buffer after; /* the last key that was listed in the first of them */
     bool is_listing;
-    bool is_late; /* the walk is in its second pass, over the keys with LATE_PREFIX */
+    enum erase_pass pass;
     struct flush_queue listed;
     struct flush_queue urgent; /* wanted keys, and deletions to repeat */
     struct map deleting;       /* the digests of the keys in `urgent` or in flight */
@@ -75,13 +75,14 @@ struct slice node_flush_digest(const struct node *node, struct slice ns, struct 
     return slice_of(digest->bytes, sizeof(digest->bytes));
 }
 
-struct nslock_flush *node_flush_new(struct node *node, struct slice names)
+struct nslock_flush *node_flush_new(struct node *node, const struct nslock_scope *scope)
 {
     struct nslock_flush *flush = calloc(1, sizeof(*flush));
 
     if (!flush)
         return NULL;
-    flush->names = names;
+    flush->names = scope->names;
+    flush->pass = scope->prefix.size == 0 ? ERASE_EARLY : ERASE_ONLY;
     buffer_init(&flush->after, KEY_SIZE_MAX);
     buffer_init(&flush->listed.keys, FLUSH_BYTES_MAX);
     buffer_init(&flush->urgent.keys, FLUSH_BYTES_MAX);
@@ -117,8 +118,9 @@ static bool flush_has_passed(const struct nslock_flush *flush, struct slice ns, 
     struct nslock_scope later = {.names = flush->names};
     struct slice next_ns, next_key;
 
-    if (slice_has_prefix(key, slice_text(LATE_PREFIX)) != flush->is_late)
-        return flush->is_late;
+    if (flush->pass ==
+        (slice_has_prefix(key, slice_text(ERASE_LATE_PREFIX)) ? ERASE_EARLY : ERASE_LATE))
+        return flush->pass == ERASE_LATE; /* the key belongs to the other pass */
     in.at = flush->listed.at;
     if (flush_take(&in, &next_ns, &next_key) && slice_equal(ns, next_ns))
         return slice_compare(key, next_key) < 0;
@@ -246,14 +248,14 @@ static void flush_list(struct node *node, struct nslock_holder *holder)
     struct slice names = flush->names;
     struct op op = {.kind = OP_LIST,
                     .ns = node_nslock_next_name(&names),
-                    .list = {.prefix = slice_text(flush->is_late ? LATE_PREFIX : ""),
-                             .after = flush->is_late || flush->after.size > 0
-                                          ? slice_of(flush->after.data, flush->after.size)
-                                          : slice_text(LATE_END),
+                    .list = {.prefix = holder->scope.prefix,
+                             .after = slice_of(flush->after.data, flush->after.size),
                              .cursor.stamp = 1, /* no watch continues from here */
                              .limit = FLUSH_PAGE}};
-    struct node_task *child = flush_child(node, holder, op, false);
+    struct node_task *child;
 
+    erase_pass_limit(flush->pass, &op.list);
+    child = flush_child(node, holder, op, false);
     flush->is_listing = child != NULL;
     if (child)
         node_task_begin(node, child);
@@ -306,8 +308,8 @@ enum status node_flush_step(struct node *node, struct nslock_holder *holder)
 
     flush_delete(node, holder, &flush->urgent);
     flush_delete(node, holder, &flush->listed);
-    if (!flush->is_late && flush_is_walked(flush)) {
-        flush->is_late = true;
+    if (flush->pass == ERASE_EARLY && flush_is_walked(flush)) {
+        flush->pass = ERASE_LATE;
         flush->names = holder->scope.names;
     }
     if (flush->names.size > 0 && flush->listed.keys.size == 0 && !flush->is_listing &&

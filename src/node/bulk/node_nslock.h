@@ -133,7 +133,7 @@ bool node_flush_append(struct buffer *keys, struct slice ns, struct slice key);
 /* Returns the name under which a flush remembers a key. It is stored in `digest`. */
 struct slice node_flush_digest(const struct node *node, struct slice ns, struct slice key,
                                struct hash16 *digest);
-struct nslock_flush *node_flush_new(struct node *node, struct slice names);
+struct nslock_flush *node_flush_new(struct node *node, const struct nslock_scope *scope);
 void node_flush_free(struct nslock_flush *flush);
 /* Handles a member's request for clean keys. */
 void node_flush_wanted(struct node *node, struct nslock_holder *holder, struct slice keys);

@@ -343,7 +343,7 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
             holder->mode = NSLOCK_FLUSH;
             /* The client may have written under the lock. */
             holder->time = node_nslock_next_time(node, &holder->scope, holder->time);
-            holder->flush = node_flush_new(node, holder->scope.names);
+            holder->flush = node_flush_new(node, &holder->scope);
             holder->is_lost |= !holder->flush;
         } else {
             holder->phase = NSLOCK_VALIDATING;
