@@ -296,6 +296,17 @@ TEST(test_rtt_uses_tls)
 }
 
 /* Two requests in HTTP/2, since both sides can. */
+TEST(test_curl_speaks_http_1_0)
+{
+    static char url[64], ca[SCRATCH_SIZE + 32], log[256];
+    char *const argv[] = {"curl", "-sSf", "--http1.0", "--cacert", ca, url, NULL};
+
+    (void)snprintf(url, sizeof url, "https://127.0.0.1:%u/livez", peer->http);
+    (void)snprintf(ca, sizeof ca, "%s", file("first.crt"));
+    (void)snprintf(log, sizeof log, "%s/curl-1.0.log", cluster.directory);
+    assert_int_equal(proc_wait(proc_start(argv, log), 20000), 0);
+}
+
 TEST(test_curl_speaks_http2)
 {
     static char url[64], ca[SCRATCH_SIZE + 32], log[256];

@@ -22,7 +22,8 @@
 
 /* ALPN protocol lists in wire format, the preferred protocol first. */
 #define HOST_ALPN_HTTP "\x02h2" HOST_ALPN_HTTP1
-#define HOST_ALPN_HTTP1 "\x08http/1.1"
+#define HOST_ALPN_HTTP1 HOST_ALPN_HTTP11 "\x08http/1.0"
+#define HOST_ALPN_HTTP11 "\x08http/1.1"
 #define HOST_ALPN_NONE "" /* the client's offer is ignored */
 
 /* The files of a certificate. With a NULL key, the key is looked for beside the certificate. With

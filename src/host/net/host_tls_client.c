@@ -164,7 +164,7 @@ SSL *host_tls_client_begin(struct host_tls_client *client, const struct host_tls
     ssl = context ? SSL_new(context) : NULL;
     if (!context && peer->ca.size > 0)
         fault = "the CA bundle is not a list of valid PEM certificates";
-    else if (!ssl || !client_offer(ssl, peer->is_http2 ? alpn_http2 : HOST_ALPN_HTTP1))
+    else if (!ssl || !client_offer(ssl, peer->is_http2 ? alpn_http2 : HOST_ALPN_HTTP11))
         fault = "OpenSSL could not create a connection";
     else if (!client_expect_name(ssl, peer->name))
         fault = "the name to verify is not a host name or an IP address";
