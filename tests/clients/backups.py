@@ -180,7 +180,7 @@ def test_a_snapshot_has_the_collections_and_files_of_its_moment(a, b):
         return {item["key"] for item in json.loads(a.api("GET", "/v1/kv/moment"))["items"]}
 
     def change(_, path):
-        if path.startswith("/v1/backup") and pending and pending.pop():
+        if "snapshot=" in path and pending and pending.pop():
             old = chunks() - {"changed"}
             a.redis("HSET", "changed", "late", "1")
             a.redis("HSET", "late", *fields)
@@ -212,7 +212,7 @@ def test_a_snapshot_ends_with_its_backup_and_frees_its_rows(a, _):
         def observe(method, path):
             if method == "PUT":
                 snapshots.append(path)
-            return on_page.pop()() if path.startswith("/v1/backup") and on_page else None
+            return on_page.pop()() if "snapshot=" in path and on_page else None
 
         def overwrite():
             before = stored_rows(peer)
@@ -349,7 +349,7 @@ def test_a_backup_with_an_incomplete_file_deletes_nothing(a, _):
     a.api("PUT", "/v1/files/holed/f", bytes(MIB + 1))
     a.tool("backup", folder, "--ns", "holed")
     chunk = json.loads(a.api("GET", "/v1/kv/holed"))["items"][0]["key"]
-    a.api("DELETE", f"/v1/kv/holed/{chunk}")
+    a.api("DELETE", f"/v1/kv/holed?confirm=holed&await=true&prefix={chunk}")
     a.tool("backup", folder, "--ns", "holed", "--keep", "1", code=8)
     assert a.kinds(folder) == "1f 2f"
 

@@ -199,7 +199,7 @@ def back_up(bank, fault, is_early, series):
     entry = others[0] if is_early else entry
 
     def interfere(_, path):
-        if path.startswith("/v1/backup"):
+        if "snapshot=" in path:
             pages.append(path)
             if len(pages) <= 2:
                 bank.await_transfers()
