@@ -113,8 +113,9 @@ bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *
 bool file_value_is_file(struct slice meta);
 bool file_values_equal(const struct result_value *a, const struct result_value *b);
 
-/* file_meta_drop_version writes `meta` without the id of its version and the id that it removes. */
-void file_meta_drop_version(struct slice meta, struct writer *out);
+/* file_meta_drop_version writes `meta` without the id of its version and the id that it removes.
+ * A `modified_ms` other than 0 replaces the modification time. */
+void file_meta_drop_version(struct slice meta, uint64_t modified_ms, struct writer *out);
 /* file_meta_copy writes the metadata for a copy of a value of `size` bytes that is made at
  * `wall_ms`. It omits what belongs to the key, such as a lock or a version id. `meta` may come
  * from a client, so it also omits invalid fields and the description of a manifest. */

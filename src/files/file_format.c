@@ -179,18 +179,21 @@ static bool info_read(struct slice bytes, struct file_info *info)
     return !in.is_bad;
 }
 
-void file_meta_drop_version(struct slice meta, struct writer *out)
+void file_meta_drop_version(struct slice meta, uint64_t modified_ms, struct writer *out)
 {
     for (struct reader in = reader_over(meta); reader_left(&in) > 0 && !in.is_bad;) {
+        size_t start = in.at;
         uint8_t tag = read_u8(&in);
         struct slice text = read_slice(&in, read_u16(&in));
-        bool is_info = tag == META_DESCRIPTION && text.size > INFO_SIZE;
+        struct file_info info;
 
-        write_u8(out, tag);
-        write_u16(out, (uint16_t)(is_info ? INFO_SIZE : text.size));
-        write_bytes(out, text.data, is_info ? INFO_SIZE - 1 : text.size);
-        if (is_info)
-            write_u8(out, (uint8_t)(text.data[INFO_SIZE - 1] & ~(INFO_ID | INFO_REMOVED)));
+        if (tag != META_DESCRIPTION || !info_read(text, &info)) {
+            write_bytes(out, meta.data + start, in.at - start);
+            continue;
+        }
+        info.version.has_id = info.version.has_removed = false;
+        info.modified_ms = modified_ms ? modified_ms : info.modified_ms;
+        info_write(out, &info);
     }
 }
 

@@ -237,7 +237,8 @@ def test_sync_continues_after_a_damaged_file(c):
         c.api(f"/v1/files/damaged/{path}", "PUT", LARGE[:2 * MIB])
         new = [item["key"] for item in c.keys("damaged") if item not in old]
         assert c.api("/v1/kv/damaged/" + new[chunk], "DELETE")[0] == 409
-        assert c.api("/v1/kv/damaged?confirm=damaged&prefix=" + new[chunk], "DELETE")[0] < 300
+        assert c.api("/v1/kv/damaged?confirm=damaged&await=true&prefix=" + new[chunk],
+                     "DELETE")[0] < 300
     c.api("/v1/files/damaged/c", "PUT", b"intact")
     folder = c.folder / "damaged"
     done = c.tool("file", "sync", "--download", "damaged", folder, "-o", "json", code=8)
@@ -380,7 +381,7 @@ def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
     assert len(c.keys("undo")) == 6
     assert b"is intact" in c.tool("backup", "--verify", backup).stdout
 
-    c.api("/v1/kv/undo?confirm=undo&prefix=" + c.keys("undo")[0]["key"], "DELETE")
+    c.api("/v1/kv/undo?confirm=undo&await=true&prefix=" + c.keys("undo")[0]["key"], "DELETE")
     assert b"incomplete: undo/" in c.tool("backup", c.folder / "incomplete", "--ns", "undo",
                                           code=8).stderr
     assert b"incomplete in the backup: undo/" in c.tool(
@@ -731,6 +732,22 @@ def test_a_key_that_cannot_be_a_path_is_not_listed(c):
         listed = c.s3.list_objects_v2(Bucket="paths", MaxKeys=size)["Contents"]
         listed += c.s3.list_object_versions(Bucket="paths", MaxKeys=size)["Versions"]
         assert [item["Key"] for item in listed] == ["b", "b"]
+
+
+def test_a_replacing_restore_modifies_what_it_overwrites(c):
+    paths = ["/v1/files/dated/small", "/v1/files/dated/large", "/v1/kv/dated-keys/k"]
+    for path in paths:
+        c.api(path, "PUT", LARGE[:2 * MIB] if "large" in path else b"good")
+    for ns in ("dated", "dated-keys"):
+        c.tool("backup", c.folder / ns, "--ns", ns)
+    for path in paths:
+        c.api(path, "PUT", b"bad")
+    dates = [c.api(path)[1]["Last-Modified"] for path in paths]
+    wait_until("a second has passed", lambda: c.api("/v1/kv/now/k", "PUT", b"")
+               and c.api("/v1/kv/now/k")[1]["Last-Modified"] not in dates)
+    for ns in ("dated", "dated-keys"):
+        c.tool("restore", c.folder / ns, "--replace", "--yes")
+    assert [c.api(path, If_Modified_Since=date)[0] for path, date in zip(paths, dates)] == [200] * 3
 
 
 def test_the_chunks_of_a_list_count_toward_the_quota(c):

@@ -398,7 +398,8 @@ static int restore_add(struct restore *restore, const struct row *row)
     return CLI_DONE;
 }
 
-/* Sends the deletions of a block in requests of their own, so that the replies count them. */
+/* Sends the deletions of a block in requests of their own, so that the replies count them. A plain
+ * restore keeps the elements of a collection in their order. */
 static int restore_block(struct restore *restore, struct slice rows)
 {
     struct buffer deletions = {.max = SIZE_MAX};
@@ -410,7 +411,8 @@ static int restore_block(struct restore *restore, struct slice rows)
     while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK) {
         if (restore->has_sent_markers && restore_is_marker(&row))
             continue;
-        if (!restore->is_replacing || !restore_is_deletion(&row))
+        if (!restore_is_deletion(&row) ||
+            (!restore->is_replacing && cli_row_key(row.name).size < row.name.size))
             code = restore_add(restore, &row);
         else if (!cli_rows_append(&deletions, &row))
             code = cli_fail(CLI_FAILURE, NULL, "out of memory");

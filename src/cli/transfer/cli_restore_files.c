@@ -179,15 +179,16 @@ static void mask_set(json_t *file, uint64_t mask)
     (void)json_object_set_new(file, "mask", json_integer((json_int_t)mask));
 }
 
-/* Compares metadata without the version ids, which an earlier restore may have dropped. */
+/* Compares metadata without the version ids and the time, which an earlier restore may have
+ * changed. */
 static bool meta_is_same(struct slice a, struct slice b)
 {
     uint8_t buffers[2][META_SIZE_MAX];
     struct writer first = writer_over(buffers[0], META_SIZE_MAX);
     struct writer second = writer_over(buffers[1], META_SIZE_MAX);
 
-    file_meta_drop_version(a, &first);
-    file_meta_drop_version(b, &second);
+    file_meta_drop_version(a, 1, &first);
+    file_meta_drop_version(b, 1, &second);
     return slice_equal(writer_done(&first), writer_done(&second));
 }
 

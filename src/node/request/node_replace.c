@@ -287,6 +287,16 @@ static bool plan_is_repeated(const struct crdt_object *present, const struct crd
     return crdt_object_has_removal(present) && plan_is_same(present, archive);
 }
 
+/* Returns the timestamp of a value that overwrites one from `newest`. With --replace it is not
+ * before the present, or If-Modified-Since would confirm a copy of the overwritten value. */
+static uint64_t plan_stamp_after(struct node *node, const struct restore_plan *plan,
+                                 uint64_t newest)
+{
+    uint64_t now = plan->replace ? crdt_stamp_of(node_wall_ms(node)) : 0;
+
+    return now > newest ? now : newest + 1;
+}
+
 /* Writes the archived values under new actors. The row may have discarded those of an earlier
  * restore with the same number; the next number is tried then. Retained versions remember discarded
  * dots that the row has pruned, so with history the number also depends on a count of restores. */
@@ -309,7 +319,7 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     plan_keep_order(node);
     /* A concurrent copy of a replaced value is discarded only for a newer value (crdt_copy.c). */
     if (crdt_object_types(present) == 1u << CRDT_VALUE && !plan_is_same(present, archive))
-        stamp = crdt_object_stamp_max(present) + 1;
+        stamp = plan_stamp_after(node, plan, crdt_object_stamp_max(present));
     if (stamp > plan_newest(archive) && archive->value_count == 1 &&
         archive->values[0].kind == CRDT_VALUE)
         archive->values[0].stamp = stamp;

@@ -134,19 +134,29 @@ static void archived_keep_versioning(struct node *node, const struct op *op,
     value->body = writer_done(&out);
 }
 
+/* Returns whether `--replace` overwrites a newer value or deletion. */
+static bool archived_undoes(const struct op *op, const struct crdt_order *order)
+{
+    return op->kv.archived.replaces && (uint8_t)op->kv.archived.type != CRDT_TABLE &&
+           crdt_order_origin(order) > op->kv.archived.revision;
+}
+
 /* Makes a restored object a new S3 version, if the key has a history. With its old id, it would
- * replace the version that has this id now. */
+ * replace the version that has this id now. One that replaces a newer object is modified now, or a
+ * cache would take its copy of that object for current. */
 static void archived_renew_version(struct node *node, const struct op *op,
                                    const struct crdt_object *object, const struct crdt_order *order,
                                    struct crdt_value *value)
 {
+    bool undoes = archived_undoes(op, order);
     struct writer out;
 
-    if (order->revision <= 1 || value->meta.size == 0 || !node_history_is_set(node, op->ns) ||
+    if (order->revision <= 1 || value->meta.size == 0 ||
+        !(undoes || node_history_is_set(node, op->ns)) ||
         (object->value_count > 0 && slice_equal(object->values[0].meta, value->meta)))
         return;
     out = effects_writer(node->fx, value->meta.size);
-    file_meta_drop_version(value->meta, &out);
+    file_meta_drop_version(value->meta, undoes ? node_wall_ms(node) : 0, &out);
     value->meta = writer_done(&out);
 }
 
@@ -187,7 +197,11 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
         return STATUS_NO_SPACE;
     status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, revision, &value);
     task->coord.adds_data = task->coord.is_created = status == STATUS_OK;
-    bytes_store_u64(answer + CRDT_RESTORED_SIZE, op->kv.archived.revision);
+    /* A value that has replaced a newer one counts as newer still. Otherwise a plain restore would
+     * bring the replaced one back. */
+    bytes_store_u64(answer + CRDT_RESTORED_SIZE, archived_undoes(op, order)
+                                                     ? crdt_order_origin(order) + 1
+                                                     : op->kv.archived.revision);
     node_task_answer(task, slice_of(answer, sizeof(answer)), revision);
     return status;
 }

@@ -339,6 +339,27 @@ TEST(test_strong_keys_are_replaced)
 }
 
 /* Its row stays for watchers, who must not mistake the archived events for what happened. */
+TEST(test_a_plain_restore_does_not_undo_a_replacement)
+{
+    for (unsigned is_deleted = 0; is_deleted < 2; is_deleted++) {
+        struct op replace = {.kind = OP_RESTORE, .restore.replace_id = 7};
+        struct net *net = strong_net(3);
+        uint8_t older[1000];
+
+        assert_int_equal(strong_do(net, 0, OP_PUT, "good")->status, STATUS_OK);
+        take(net, 0, LOCKS, 0);
+        replace.restore.rows = slice_of(memcpy(older, archive, archive_size), archive_size);
+        assert_int_equal(
+            strong_do(net, 1, is_deleted ? OP_DELETE : OP_PUT, is_deleted ? NULL : "bad")->status,
+            STATUS_OK);
+        take(net, 0, LOCKS, 0);
+        assert_int_equal(net_do(net, 2, &replace)->status, STATUS_OK);
+        assert_int_equal(restore(net, 2, archive_size)->number, !is_deleted);
+        assert_string_equal(strong_do(net, 0, OP_GET, NULL)->bodies[0], "good");
+        net_delete(net);
+    }
+}
+
 TEST(test_an_emptied_table_comes_back_without_its_events)
 {
     const struct table_op clear = {.kind = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
