@@ -189,8 +189,7 @@ static void backup_path(const struct backup *backup, const char *next, char path
 }
 
 /* The peer lists the settings from its own copy, which is outdated if it was cut off. It can read a
- * page only once it agrees with other replicas on the layout, which includes the strong namespaces.
- */
+ * page only once it agrees with other replicas on the layout, and so on which keys are strong. */
 static int backup_await_layout(const struct backup *backup)
 {
     char path[CLI_URL_MAX];

@@ -43,7 +43,7 @@ bool resp_show(struct edge_conn *conn, struct slice text)
     return true;
 }
 
-/* Returns whether the peer can tell that the token has not expired. False: call->fault. */
+/* Returns whether the peer can check the expiry of the token. False: call->fault. */
 static bool auth_knows_expiry(struct resp_call *call, const struct token *token)
 {
     return !token || token->expires_ms == 0 || resp_knows_time(call);

@@ -7,8 +7,8 @@
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
  * Under the lock, all strong databases are listed first, and one TXN or one ERASE empties them, so
- * the history shows one time. Their clients continue during an ERASE (node_flush.c).
- * It also replaces TXN for ASYNC, for a bucket with settings, for large values, and after a
+ * the history shows one time. Their clients continue during an ERASE (node_flush.c). ERASE also
+ * replaces TXN for ASYNC, for a bucket with chunks or settings, for large values, and after a
  * transaction was refused. Without the lock, TXN runs without a record in the last two cases
  * (txn.h). Keys that are written after the reply stay. */
 #include <stdlib.h>
