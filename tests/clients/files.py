@@ -747,7 +747,8 @@ def test_a_replacing_restore_modifies_what_it_overwrites(c):
                and c.api("/v1/kv/now/k")[1]["Last-Modified"] not in dates)
     for ns in ("dated", "dated-keys"):
         c.tool("restore", c.folder / ns, "--replace", "--yes")
-    assert [c.api(path, If_Modified_Since=date)[0] for path, date in zip(paths, dates)] == [200] * 3
+    for path, date in zip(paths, dates, strict=True):
+        assert c.api(path, If_Modified_Since=date)[0] == 200, path
 
 
 def test_the_chunks_of_a_list_count_toward_the_quota(c):
