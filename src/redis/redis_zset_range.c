@@ -262,6 +262,8 @@ static bool range_options(struct redis_call *call, struct range_options *has)
     }
     if (has->by == BY_ANYTHING)
         has->by = BY_RANK;
+    if (has->by == BY_RANK)
+        has->offset = 0; /* Redis accepts LIMIT with the count -1, and ignores it */
     if (has->limit != -1 && has->by == BY_RANK)
         why = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or "
               "BYLEX";

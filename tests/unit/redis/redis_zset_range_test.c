@@ -17,6 +17,7 @@ TEST(test_by_rank)
     SAYS("ZRANGE z -9 0 WITHSCORES", "*2 $1 a $1 1");
     SAYS("ZRANGE z 0 1 REV", "*2 $1 e $1 d");
     SAYS("ZREVRANGE z 1 2 WITHSCORES", "*4 $1 d $1 4 $1 c $1 3");
+    SAYS("ZRANGE z 0 1 LIMIT 1 -1", "*2 $1 a $1 b");
     SAYS("ZRANGE z 0 -1 LIMIT 0 1",
          "-ERR syntax error, LIMIT is only supported in combination with "
          "either BYSCORE or BYLEX");
