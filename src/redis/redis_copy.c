@@ -150,6 +150,27 @@ static bool copy_put_in_place(const struct redis_copy *copy, struct slice key, s
     return redis_step_put(steps, EDIT_CALL, false, args, copy->value.expires ? 3 : 2);
 }
 
+/* Returns whether steps delete an existing string, by running them on a scratch copy. */
+static bool copy_is_deleted_by(const struct redis_copy *copy, const struct buffer *steps)
+{
+    struct redis_copy *scratch = redis_copy_new(SLICE_NONE, 0, copy->edit.wall_ms, 0);
+    struct reader in = reader_over(slice_of(steps->data, steps->size));
+    struct slice reply;
+    uint64_t work;
+    bool was_absent;
+
+    ensure(scratch);
+    scratch->value = (struct redis_value){.type = REDIS_STRING, .body = slice_text("0")};
+    for (size_t at = 0; reader_left(&in) > 0 && !scratch->value.was_absent; at = in.at) {
+        (void)edit_take(&in);
+        if (!redis_copy_run(scratch, slice_of(steps->data + at, in.at - at), &reply, &work))
+            break;
+    }
+    was_absent = scratch->value.was_absent;
+    redis_copy_delete(scratch);
+    return was_absent;
+}
+
 bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *steps)
 {
     uint8_t digits[REDIS_NUMBER_ROOM];
@@ -165,8 +186,11 @@ bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *st
     if (copy->is_in_place)
         return copy_put_in_place(copy, key, steps);
     redis_shut(&copy->call);
-    copy->keeps_steps &=
-        !copy->value.was_absent && steps->size + copy->value.body.size <= KEPT_STEPS_MAX;
+    copy->keeps_steps &= !copy->value.was_absent;
+    if (copy->keeps_steps && steps->size + copy->value.body.size > KEPT_STEPS_MAX) {
+        copy->keeps_steps = false;
+        copy->value.was_absent = copy_is_deleted_by(copy, steps);
+    }
     steps->size = copy->keeps_steps ? steps->size : 0;
     if (copy->value.type == REDIS_NONE)
         return redis_step_put(steps, EDIT_CALL, false, del, 2);

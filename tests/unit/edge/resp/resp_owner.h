@@ -89,7 +89,7 @@ static inline struct slice owner_edit(struct owner *owner, struct crdt_object *o
     memcpy(copy, steps.data, steps.size); /* values lie in it */
     edit.steps = slice_of(copy, steps.size);
     assert_true(redis_steps_are_valid(edit.steps));
-    buffer_init(&answers, 1u << 20);
+    buffer_init(&answers, VALUE_SIZE_MAX);
     status = redis_edit(object, &dot, &edit, &answers);
     assert_true(status == STATUS_OK || status == STATUS_NOT_MODIFIED);
     copy = owner_room(owner, answers.size + 1);

@@ -130,10 +130,13 @@ TEST(test_a_value_keeps_its_metadata_under_another_name)
     }
 }
 
+#define LARGE "c('set','k',2)~c('set','k',string.rep('x',4300000))~"
+
 TEST(test_many_writes_do_not_hide_a_deletion)
 {
     static const char *const SCRIPTS[] = {
-        EVAL MANY("'set','k',i") "return~1 0",
+        EVAL MANY("'set','k',i") "return~1 0", EVAL LARGE "c('set','k',5000)~return~1 0",
+        EVAL "c('del','k')~" LARGE "c('set','k',5000)~return~1 0",
         EVAL "c('del','k')~" MANY("'set','k',i") "return~1 0",
         EVAL MANY("'incr','k'") "c('del','k')~c('set','k',5000)~return~1 0"};
 
@@ -142,7 +145,7 @@ TEST(test_many_writes_do_not_hide_a_deletion)
 
         owner_says(owner, "SET k 1", "+OK\r\n");
         owner_says(owner, SCRIPTS[i], ":1\r\n");
-        assert_int_equal(owner->was_absent, i > 0);
+        assert_int_equal(owner->was_absent, i > 1);
         owner_says(owner, "GET k", "$4\r\n5000\r\n");
         owner_close(owner);
     }
