@@ -1,6 +1,7 @@
 /* file_list.c: lists files, multipart uploads and parts. Replicas read the value of each key that
  * they list. So a listing begins after the chunks, which sort first, and jumps over each folder. */
 #include "files_impl.h"
+#include "keyname.h"
 
 #define PAGE_MIN 16u /* keys of the first page, and of a page after a jump */
 #define PAGE_MAX 1000u
@@ -19,11 +20,6 @@ struct slice file_list_skip(struct file_list *list, struct slice prefix)
 
     memset(list->position + size, 0xff, KEY_SIZE_MAX - size);
     return slice_of(list->position, KEY_SIZE_MAX);
-}
-
-bool file_list_has_path(struct slice key)
-{
-    return memchr(key.data, 1, key.size) == NULL;
 }
 
 bool file_list_admits(struct file_list *list)
@@ -68,7 +64,7 @@ static bool list_after(struct file_list *list, struct slice path)
 
 static bool list_is_file(const struct result_item *item)
 {
-    return item->value.type == TYPE_VALUE && file_list_has_path(item->key);
+    return item->value.type == TYPE_VALUE && keyname_is_key(item->key);
 }
 
 static bool list_files(struct flow *flow, const struct result *result)

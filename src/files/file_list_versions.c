@@ -1,6 +1,7 @@
 /* file_list_versions.c: lists the versions of files. It lists the keys, including deleted ones, and
  * reads the history of each. A folder appears if one of its keys has a version. */
 #include "files_impl.h"
+#include "keyname.h"
 
 #define KEYS_MAX 200u /* of one page */
 #define ANY_TIME 1u   /* with is_raw, a listing then includes the tombstones that history keeps */
@@ -96,7 +97,7 @@ static bool versions_next(struct file_version_list *versions)
         in.at = versions->keys_at;
         base->path = read_slice(&in, read_u16(&in));
         versions->keys_at = in.at;
-        if (versions_passed(list).size == 0 && file_list_has_path(base->path))
+        if (versions_passed(list).size == 0 && keyname_is_key(base->path))
             return file_history_read(base, versions_read, &versions->entries);
     }
     if (versions->is_last_page)

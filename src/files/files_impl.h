@@ -142,8 +142,6 @@ struct slice file_list_keep(uint8_t buffer[KEY_SIZE_MAX], struct slice key);
 struct slice file_list_skip(struct file_list *list, struct slice prefix);
 /* file_list_admits counts one more visit, or returns false if the listing is full. */
 bool file_list_admits(struct file_list *list);
-/* Returns whether a row name can be a path. It cannot if its key has the byte 0 or 1. */
-bool file_list_has_path(struct slice key);
 
 /* --- file_history.c. A buffer of entries holds an array of struct file_entry, newest first. */
 /* file_version_resolve gives a value without a stored id the null id, or one made of its revision.

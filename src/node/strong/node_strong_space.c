@@ -40,11 +40,12 @@ static uint64_t space_chunked_growth(const struct node *node, const struct crdt_
                                      const struct crdt_object *after)
 {
     const struct crdt_value *new = after->values;
-    uint64_t old = before->value_count > 0 ? space_weight(node, before->values) : 0;
+    uint64_t old = before->value_count > 0 ? space_weight(node, before->values) : 0, weight;
 
     if (new->kind != node->value_type->kind || !node->value_type->has_chunks(new->body))
         return 0;
-    return space_weight(node, new) > old ? space_weight(node, new) - old : 0;
+    weight = space_weight(node, new);
+    return weight > old ? weight - old : 0;
 }
 
 /* Returns whether a row only records a removal: that of a file, whose content is in another
