@@ -720,6 +720,8 @@ def test_no_client_changes_a_chunk(c):
         assert b"WRONGTYPE" in command(*words), words
     assert command("STRLEN", key) == b":%d" % MIB
     assert [c.api(f"/v1/kv/whole/{chunk}", method)[0] for method in ("PUT", "DELETE")] == [409, 409]
+    txn = json.dumps({"then": [{"delete": key.replace("\0", "\1\1")}]}).encode()
+    assert b"control characters" in c.api("/v1/txn/whole", "POST", txn)[2]
     assert c.read("whole", "f") == LARGE[:2 * MIB]
 
 
