@@ -364,7 +364,7 @@ def test_two_backups_at_once_leave_no_broken_one(a, _):
         pending = [backup]
 
         def before(_, path):
-            if path == "/v1/namespaces" and pending:
+            if path.startswith("/v1/namespaces") and pending:
                 a.tool(*pending.pop())
         with relay(a.http, before) as port:
             return a.tool(*backup, *words, port=port, code=code)

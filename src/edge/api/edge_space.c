@@ -32,9 +32,11 @@ static bool space_name(struct edge_call *call)
 enum edge_verdict edge_space_list(struct edge_call *call)
 {
     int sizes = edge_query_choice(call, "sizes", "false true");
+    int consistency = edge_query_choice(call, "consistency", "one quorum");
 
     call->op->space.with_sizes = call->slot->is_verbose = sizes == 1;
-    return sizes == -2 ? VERDICT_FAULT : space_op(call, OP_SPACE_LIST);
+    call->op->consistency = consistency == 1 ? CONSISTENCY_QUORUM : CONSISTENCY_DEFAULT;
+    return sizes == -2 || consistency == -2 ? VERDICT_FAULT : space_op(call, OP_SPACE_LIST);
 }
 
 enum edge_verdict edge_space_get(struct edge_call *call)
