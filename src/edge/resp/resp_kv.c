@@ -75,7 +75,8 @@ static enum resp_verdict resp_key_is_busy(struct resp_call *call)
 
 enum resp_verdict resp_refused(struct resp_call *call, const struct result *result)
 {
-    if (result->status == STATUS_TYPE)
+    if (result->status == STATUS_TYPE ||
+        (result->status == STATUS_ONE_ORDER && call->slot->resp.is_typed))
         return resp_other_type(call, result);
     if (result->status == STATUS_ONE_ORDER)
         return resp_fault(call, PROBLEM_ONE_ORDER, "'", call->command->name,

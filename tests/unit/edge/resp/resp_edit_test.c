@@ -60,6 +60,11 @@ TEST(test_keys_that_hold_counters)
     assert_int_equal(client.op.kind, OP_GET);
     assert_false(redis_reply(&client, &(struct result){.status = STATUS_MISSING}));
     redis_hears(&client, "$-1\r\n");
+    assert_true(redis_ask(&client, "SADD k v"));
+    assert_true(redis_reply(&client, &counter));
+    assert_false(
+        redis_reply(&client, &(struct result){.kind = OP_UPDATE, .status = STATUS_ONE_ORDER}));
+    assert_memory_equal(client_take(&client), "-WRONGTYPE ", 11);
     assert_true(redis_ask(&client, "APPEND k v"));
     assert_false(redis_reply(&client, &counter));
     assert_memory_equal(client_take(&client), "-WRONGTYPE ", 11);
