@@ -298,6 +298,12 @@ static void erase_turn(struct node_group *group, bool is_good)
     group->sum = (struct node_outcome){.is_repeat = !is_good};
 }
 
+static bool erase_has_next_pass(const struct node_erase *erase)
+{
+    return erase->pass == ERASE_EARLY ||
+           (erase->pass == ERASE_LATE && erase->done > erase->done_before);
+}
+
 /* Nothing of the page is in work any more. False: the group is of another kind. */
 bool node_erase_rests(struct node *node, struct node_group *group)
 {
@@ -316,14 +322,15 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     erase->done = group->oks;
     if (erase->is_cancelled) {
         erase_end(node, group, JOB_CANCELLED);
-    } else if (is_good && group->is_last && erase->pass != ERASE_EARLY) {
+    } else if (is_good && group->is_last && !erase_has_next_pass(erase)) {
         erase_end(node, group, JOB_DONE);
     } else if (erase_is_vain(group->sum.status) || node->now - erase->moved >= ERASE_PATIENCE_US) {
         erase_end(node, group, JOB_FAILED);
     } else {
         erase_turn(group, is_good);
         if (is_good && group->is_last) {
-            erase->pass = ERASE_LATE;
+            erase->pass++;
+            erase->done_before = erase->done;
             group->after.size = 0;
         }
         heap_set(&node->timers, &parent->timer.in_timers, erase->is_paused ? INSTANT_NEVER : next);

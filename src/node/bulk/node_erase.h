@@ -7,16 +7,17 @@
 
 /* The names of the chunks of files begin with ERASE_LATE_PREFIX, so they sort before all paths. A
  * deletion of a whole bucket leaves them for a second pass. If it stops halfway, the remaining
- * files are then intact. A deletion by prefix has only one pass. */
+ * files are then intact. Without a lock, the second pass also deletes the chunks of files that were
+ * uploaded meanwhile, so a third one deletes those files. A deletion by prefix has one pass. */
 #define ERASE_LATE_PREFIX "\1"
-enum erase_pass { ERASE_ONLY, ERASE_EARLY, ERASE_LATE };
+enum erase_pass { ERASE_ONLY, ERASE_EARLY, ERASE_LATE, ERASE_FINAL };
 
 /* Limits a listing to the keys of a pass. */
 static inline void erase_pass_limit(enum erase_pass pass, struct op_list *list)
 {
     if (pass == ERASE_LATE)
         list->prefix = slice_text(ERASE_LATE_PREFIX);
-    else if (pass == ERASE_EARLY && list->after.size == 0)
+    else if (pass != ERASE_ONLY && list->after.size == 0)
         list->after = slice_text(ERASE_LATE_PREFIX "\xff");
 }
 
@@ -33,6 +34,7 @@ struct node_erase {
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
     enum erase_pass pass;
+    uint64_t done_before; /* keys that earlier passes have deleted */
 };
 
 /* Deletions that begin when the present one has ended (node_erase_wait.c). */

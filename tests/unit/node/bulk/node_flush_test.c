@@ -103,6 +103,22 @@ TEST(test_an_interrupted_deletion_of_a_bucket_leaves_the_chunks_of_its_files)
     }
 }
 
+TEST(test_a_file_that_is_uploaded_during_a_deletion_does_not_outlive_its_chunks)
+{
+    struct net *net = strong_net(3);
+
+    flush_fill(net, FLUSH_KEYS);
+    assert_int_equal(
+        net_do(net, 0, &(struct op){.kind = OP_ERASE, .ns = slice_text(LOCKS)})->status, STATUS_OK);
+    net_run(net, 200);
+    assert_int_equal(flush_do(net, 1, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
+    assert_int_equal(flush_do(net, 1, OP_PUT, "a"), STATUS_OK);
+    assert_int_equal(flush_count(net, "k1999"), 1);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, ""), 0);
+    net_delete(net);
+}
+
 TEST(test_F15_a_chunk_that_is_written_during_a_flush_stays)
 {
     struct net *net = strong_net(3);
