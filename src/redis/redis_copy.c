@@ -150,8 +150,9 @@ static bool copy_put_in_place(const struct redis_copy *copy, struct slice key, s
     return redis_step_put(steps, EDIT_CALL, false, args, copy->value.expires ? 3 : 2);
 }
 
-/* Returns whether steps delete an existing string, by running them on a scratch copy. */
-static bool copy_is_deleted_by(const struct redis_copy *copy, const struct buffer *steps)
+/* Returns whether steps delete a string with this expiry, by running them on a scratch copy. */
+static bool copy_is_deleted_by(const struct redis_copy *copy, const struct buffer *steps,
+                               uint64_t expires)
 {
     struct redis_copy *scratch = redis_copy_new(SLICE_NONE, 0, copy->edit.wall_ms, 0);
     struct reader in = reader_over(slice_of(steps->data, steps->size));
@@ -160,7 +161,8 @@ static bool copy_is_deleted_by(const struct redis_copy *copy, const struct buffe
     bool was_absent;
 
     ensure(scratch);
-    scratch->value = (struct redis_value){.type = REDIS_STRING, .body = slice_text("0")};
+    scratch->value =
+        (struct redis_value){.type = REDIS_STRING, .body = slice_text("0"), .expires = expires};
     for (size_t at = 0; reader_left(&in) > 0 && !scratch->value.was_absent; at = in.at) {
         (void)edit_take(&in);
         if (!redis_copy_run(scratch, slice_of(steps->data + at, in.at - at), &reply, &work))
@@ -188,8 +190,12 @@ bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *st
     redis_shut(&copy->call);
     copy->keeps_steps &= !copy->value.was_absent;
     if (copy->keeps_steps && steps->size + copy->value.body.size > KEPT_STEPS_MAX) {
+        bool is_deleted = copy_is_deleted_by(copy, steps, 0);
+
+        if (is_deleted != copy_is_deleted_by(copy, steps, copy->edit.wall_ms + 1))
+            return false; /* only the owner knows whether the key had a TTL */
         copy->keeps_steps = false;
-        copy->value.was_absent = copy_is_deleted_by(copy, steps);
+        copy->value.was_absent = is_deleted;
     }
     steps->size = copy->keeps_steps ? steps->size : 0;
     if (copy->value.type == REDIS_NONE)

@@ -135,7 +135,10 @@ TEST(test_a_value_keeps_its_metadata_under_another_name)
 TEST(test_many_writes_do_not_hide_a_deletion)
 {
     static const char *const SCRIPTS[] = {
-        EVAL MANY("'set','k',i") "return~1 0", EVAL LARGE "c('set','k',5000)~return~1 0",
+        EVAL MANY("'set','k',i") "return~1 0",
+        EVAL "c('expire','k',-1,'xx')~" LARGE "c('set','k',5000)~return~1 0",
+        EVAL "c('expire','k',-1,'nx')~" LARGE "c('set','k',5000)~return~1 0",
+        EVAL LARGE "c('set','k',5000)~return~1 0",
         EVAL "c('del','k')~" LARGE "c('set','k',5000)~return~1 0",
         EVAL "c('del','k')~" MANY("'set','k',i") "return~1 0",
         EVAL MANY("'incr','k'") "c('del','k')~c('set','k',5000)~return~1 0"};
@@ -143,9 +146,9 @@ TEST(test_many_writes_do_not_hide_a_deletion)
     for (size_t i = 0; i < sizeof SCRIPTS / sizeof SCRIPTS[0]; i++) {
         struct owner *owner = owner_open();
 
-        owner_says(owner, "SET k 1", "+OK\r\n");
+        owner_says(owner, "SET k 1 EX 100", "+OK\r\n");
         owner_says(owner, SCRIPTS[i], ":1\r\n");
-        assert_int_equal(owner->was_absent, i > 1);
+        assert_int_equal(owner->was_absent, i == 1 || i > 3);
         owner_says(owner, "GET k", "$4\r\n5000\r\n");
         owner_close(owner);
     }
