@@ -188,6 +188,20 @@ static void backup_path(const struct backup *backup, const char *next, char path
     path[out.size] = 0;
 }
 
+/* An older peer lists the settings from its own copy, which is outdated if it was cut off. It can
+ * read a page only once it agrees with other replicas on which keys are strong. */
+static int backup_await_layout(const struct backup *backup)
+{
+    char path[CLI_URL_MAX];
+    struct cli_reply reply;
+    int code;
+
+    backup_path(backup, "", path);
+    code = cli_backup_ask(backup->cli, path, &reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
 /* Writes the header, and sets `spaces` to the cluster's namespaces. The snapshot is opened only
  * after the ancestors of an incremental backup were read, which may take long. */
 static int backup_begin(struct backup *backup, json_t **spaces)
@@ -199,6 +213,8 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 
     if (code == CLI_DONE)
         code = backup_create(backup, header);
+    if (code == CLI_DONE && !json_object_get(header, "founding_id"))
+        code = backup_await_layout(backup);
     if (code == CLI_DONE)
         *spaces = cli_settings_list(backup->cli, &code);
     if (code == CLI_DONE && cli_settings_have_strong(backup->cli, *spaces))
