@@ -798,6 +798,15 @@ def test_an_export_skips_a_large_file_and_its_chunks(c):
     assert b"skipped: large" in done.stderr
 
 
+def test_a_redis_copy_skips_a_large_file_and_its_chunks(c):
+    c.api("/v1/files/copied/large", "PUT", LARGE[:2 * MIB])
+    c.api("/v1/files/copied/small", "PUT", b"text")
+    done = c.tool("redis", "copy", *(f"redis://127.0.0.1:{c.redis}/{ns}"
+                                     for ns in ("copied", "copied-to")), code=8)
+    assert [item["key"] for item in c.keys("copied-to")] == ["small"]
+    assert b"large" in done.stderr
+
+
 def test_sql_neither_reads_chunks_nor_omits_a_file_that_has_them(c):
     c.tool("namespaces", "set", "queried", "conflict=strong", "history=1h")
     c.tool("index", "add", "queried", "city")

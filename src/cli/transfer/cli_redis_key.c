@@ -9,7 +9,9 @@
  * key anew; after any other what was written of it is deleted. */
 #include "bounds.h"
 #include "cli_redis.h"
+#include "files.h"
 #include "hash.h"
+#include "keyname.h"
 
 #include <stdlib.h>
 #include <sys/random.h>
@@ -485,6 +487,15 @@ static bool keys_round(struct copy *copy, struct copy_key *keys, size_t count)
     return is_open;
 }
 
+/* Returns whether a key holds a chunk of a large file, or a setting of a bucket. */
+static bool key_is_internal(struct slice key)
+{
+    uint8_t buffer[KEY_SIZE_MAX];
+    struct slice name;
+
+    return keyname_of(key, buffer, &name) && file_key_is_internal(name);
+}
+
 bool cli_redis_keys(struct copy *copy, const redisReply *names)
 {
     struct copy_key *keys = calloc(names->elements + 1, sizeof *keys);
@@ -494,7 +505,9 @@ bool cli_redis_keys(struct copy *copy, const redisReply *names)
     for (size_t i = 0; i < names->elements && !copy->is_same; i++) {
         keys[i].name = keys[i].to = slice_of(names->element[i]->str, names->element[i]->len);
         keys[i].items = ITEMS;
-        if (!copy->is_apart)
+        if (key_is_internal(keys[i].name))
+            keys[i].stage = STAGE_OVER;
+        else if (!copy->is_apart)
             key_probe(copy, &keys[i]);
     }
     while (copy->is_apart && keys_round(copy, keys, names->elements))
