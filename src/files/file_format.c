@@ -411,13 +411,19 @@ bool file_key_extent(struct slice key, uint8_t id[FILE_ID_SIZE])
            key_read_id(key.data + sizeof FILE_RESERVED - 1, id);
 }
 
+bool file_key_is_marker(struct slice key)
+{
+    uint8_t id[FILE_ID_SIZE];
+
+    return key.size == FILE_MARKER_SIZE && file_key_extent(key, id);
+}
+
 bool file_key_is_internal(struct slice key)
 {
     uint8_t id[FILE_ID_SIZE];
 
-    return file_key_is_setting(key) ||
-           (file_key_extent(key, id) &&
-            (key.size == FILE_MARKER_SIZE || key.size == FILE_MARKER_SIZE + 8));
+    return file_key_is_setting(key) || file_key_is_marker(key) ||
+           (key.size == FILE_MARKER_SIZE + 8 && file_key_extent(key, id));
 }
 
 void file_key_rename(uint8_t *key, const uint8_t id[FILE_ID_SIZE])

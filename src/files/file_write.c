@@ -182,6 +182,9 @@ static bool write_next(struct file_write *write)
 void file_write_start(struct file_write *write)
 {
     file_write_begin(write);
+    /* The chunks of a part must sort after its upload's marker, even if this clock is behind. */
+    if (write->part > 0 && memcmp(write->id, write->upload, FILE_ID_SIZE) < 0)
+        bytes_store_u64(write->id, bytes_load_u64(write->upload) + 1);
     write->kind = WRITE_CONTENT;
     write->chunk.max = write->base.config.chunk_size;
     write->wants_content = true;

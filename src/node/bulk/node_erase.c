@@ -10,6 +10,7 @@
  *
  * Nothing is kept on disk. What is deleted is not listed again, so whoever asks again after a
  * crash, here or elsewhere, goes on where it ended. Keys written meanwhile may go or stay. */
+#include "files.h"
 #include "node_bulk_impl.h"
 
 #define ERASE_PAGE 256u                  /* keys of a turn */
@@ -234,7 +235,8 @@ bool node_erase_step(struct node *node, struct node_group *group)
     group->parent->deadline = node->now + ERASE_KEY_US;
     in.at = group->name_at;
     if (node->erase->is_cancelled || node->erase->is_paused || group->open >= ERASE_OPEN_MAX ||
-        (reader_left(&in) == 0 && group->is_asked))
+        (reader_left(&in) == 0 && group->is_asked) ||
+        (node->erase->follows_marker && (group->open > 0 || group->sum.status != STATUS_OK)))
         return false;
     if (group->is_asked) {
         erase_next(node, &in, &op);
@@ -243,6 +245,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
         op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
         if (!node_value_survives_flush(node, op.ns, op.key) && !node_group_child(node, group, &op))
             return false;
+        node->erase->follows_marker = file_key_is_marker(op.key);
         group->name_at = in.at;
         return true;
     }

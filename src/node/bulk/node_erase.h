@@ -33,6 +33,8 @@ struct node_erase {
     bool is_paused;            /* nothing new is begun */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
+    bool
+        follows_marker; /* the last deletion is that of an upload's marker, and must finish first */
     enum erase_pass pass;
     uint64_t done_before; /* keys that earlier passes have deleted */
 };

@@ -8,6 +8,7 @@
  * once. So no client sees an old value, and no new value is deleted. */
 #include <stdlib.h>
 
+#include "files.h"
 #include "node_nslock.h"
 
 #define FLUSH_PAGE 512u             /* keys; listing them reads their values */
@@ -34,6 +35,7 @@ struct nslock_flush {
     struct map deleting;       /* the digests of the keys in `urgent` or in flight */
     struct map wanted;         /* those that members have requested */
     struct buffer clean;       /* digests to announce */
+    struct hash16 marker;      /* the digest of the last upload marker that the walk has reached */
     instant retry_at;
     unsigned retries;
     enum status status; /* the first fatal error */
@@ -276,6 +278,8 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
     in.at = queue->at;
     (void)flush_take(&in, &op.ns, &op.key);
     digest = node_flush_digest(node, op.ns, op.key, &hash);
+    if (!is_urgent && file_key_is_marker(op.key))
+        flush->marker = hash;
     if (!is_urgent &&
         (map_get(&flush->wanted, digest) || node_value_survives_flush(node, op.ns, op.key))) {
         queue->at = in.at;
@@ -288,12 +292,20 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
     }
 }
 
+/* Returns whether the walk must wait for the deletion of a marker (see file_key_is_marker). */
+static bool flush_awaits_marker(struct nslock_flush *flush, const struct flush_queue *queue)
+{
+    return queue == &flush->listed &&
+           map_get(&flush->deleting, slice_of(flush->marker.bytes, sizeof(flush->marker.bytes)));
+}
+
 static void flush_delete(struct node *node, struct nslock_holder *holder, struct flush_queue *queue)
 {
     struct buffer *keys = &queue->keys;
 
     while (queue->at < keys->size && queue->open < FLUSH_OPEN_MAX &&
-           node->now >= holder->flush->retry_at && holder->flush->status == STATUS_OK)
+           node->now >= holder->flush->retry_at && holder->flush->status == STATUS_OK &&
+           !flush_awaits_marker(holder->flush, queue))
         flush_delete_next(node, holder, queue);
     if (queue->at > keys->size / 2) {
         memmove(keys->data, keys->data + queue->at, keys->size - queue->at);

@@ -103,6 +103,36 @@ TEST(test_an_interrupted_deletion_of_a_bucket_leaves_the_chunks_of_its_files)
     }
 }
 
+#define MARKER FILE_RESERVED "0123456789abcdef0123456789abcdef/"
+
+/* An upload that still has its marker after an interruption can commit. */
+TEST(test_a_chunk_is_deleted_only_after_the_marker_of_its_upload)
+{
+    for (unsigned is_locked = 0; is_locked < 2; is_locked++) {
+        unsigned between = 0;
+
+        for (unsigned ms = 0; ms < 15; ms++) {
+            struct net *net = strong_net(3);
+            struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+            bool has_marker, has_chunk;
+
+            assert_int_equal(flush_do(net, 0, OP_PUT, MARKER "00000000"), STATUS_OK);
+            assert_int_equal(flush_do(net, 0, OP_PUT, MARKER), STATUS_OK);
+            erase = is_locked ? flush_lock(net) : erase;
+            (void)net_ask(net, 0, &erase);
+            net_run(net, ms);
+            net_kill(net, 0);
+            net_run(net, 10000);
+            has_marker = flush_do(net, 1, OP_GET, MARKER) == STATUS_OK;
+            has_chunk = flush_do(net, 1, OP_GET, MARKER "00000000") == STATUS_OK;
+            assert_true(has_chunk || !has_marker);
+            between += has_chunk && !has_marker;
+            net_delete(net);
+        }
+        assert_true(between > 0);
+    }
+}
+
 TEST(test_a_file_that_is_uploaded_during_a_deletion_does_not_outlive_its_chunks)
 {
     struct net *net = strong_net(3);
