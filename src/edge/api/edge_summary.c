@@ -73,8 +73,7 @@ static void edge_warn_parted(json_t *warnings, const struct result_cluster *c)
     edge_warn(
         warnings, true, "network-partition", text,
         "check whether the other peers are running, and start them if not. If they are running, "
-        "repair the network and do not remove any peer: the cluster recovers automatically. If "
-        "they are lost for good, read `gossamer forget --help`");
+        "repair the network and do not remove any peer: the cluster recovers automatically");
 }
 
 /* Names the peer whose wall clock is wrong, and how far. */
