@@ -145,7 +145,8 @@ static inline void stub_spaces(int fd, const char *method, const char *path, con
             "{\"namespaces\":[{\"namespace\":\"app\",\"set\":[\"ttl\"],\"keys\":2,\"bytes\":9},"
             "{\"namespace\":\"n\",\"set\":[],\"keys\":1234,\"bytes\":56789}],"
             "\"counting\":true,\"peers_silent\":0}");
-    else if (strcmp(path, "/v1/namespaces") == 0)
+    else if (strcmp(path, "/v1/namespaces") == 0 ||
+             strcmp(path, "/v1/namespaces?consistency=quorum") == 0)
         stub_json(
             fd, "200 OK", /* at the first look */
             stub_lists++ > 0
