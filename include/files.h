@@ -135,6 +135,8 @@ bool file_key_is_setting(struct slice key);
 /* file_key_is_marker returns whether a key is the marker of an upload. It sorts before the upload's
  * chunks, and must be deleted before them, or the upload could commit without them. */
 bool file_key_is_marker(struct slice key);
+/* file_key_is_chunk returns whether a key holds a part of the content of a large file. */
+bool file_key_is_chunk(struct slice key);
 /* file_key_is_internal returns whether a key is a setting, a chunk or a marker. */
 bool file_key_is_internal(struct slice key);
 /* file_put_permanently exempts an OP_PUT from the TTL of its namespace. */

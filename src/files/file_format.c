@@ -418,12 +418,16 @@ bool file_key_is_marker(struct slice key)
     return key.size == FILE_MARKER_SIZE && file_key_extent(key, id);
 }
 
-bool file_key_is_internal(struct slice key)
+bool file_key_is_chunk(struct slice key)
 {
     uint8_t id[FILE_ID_SIZE];
 
-    return file_key_is_setting(key) || file_key_is_marker(key) ||
-           (key.size == FILE_MARKER_SIZE + 8 && file_key_extent(key, id));
+    return key.size == FILE_MARKER_SIZE + 8 && file_key_extent(key, id);
+}
+
+bool file_key_is_internal(struct slice key)
+{
+    return file_key_is_setting(key) || file_key_is_marker(key) || file_key_is_chunk(key);
 }
 
 void file_key_rename(uint8_t *key, const uint8_t id[FILE_ID_SIZE])

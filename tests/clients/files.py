@@ -386,8 +386,8 @@ def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
                                           code=8).stderr
     assert b"incomplete in the backup: undo/" in c.tool(
         "backup", "--verify", c.folder / "incomplete", code=8).stderr
-    c.api("/v1/kv/undo?confirm=undo", "DELETE")
-    wait_until("the bucket is empty", lambda: not c.keys("undo"))
+    c.api("/v1/kv/undo?confirm=undo&await=true", "DELETE")
+    assert not c.keys("undo")
     c.tool("restore", c.folder / "incomplete", code=8)
     assert len(c.keys("undo")) == 3
 
@@ -424,8 +424,8 @@ def test_a_backup_without_a_snapshot_has_whole_files_although_they_change(c):
     with c.relay(change) as port:
         c.tool("backup", c.folder / "moving", "--ns", "moving", port=port)
     assert len(versions[paths[0]]) == 2
-    c.api("/v1/kv/moving?confirm=moving", "DELETE")
-    wait_until("the bucket is empty", lambda: not c.keys("moving"))
+    c.api("/v1/kv/moving?confirm=moving&await=true", "DELETE")
+    assert not c.keys("moving")
     c.tool("restore", c.folder / "moving")
     assert all(c.api(path)[2] in versions[path] for path in paths)
 
@@ -495,8 +495,8 @@ def test_a_restore_fails_if_its_bucket_is_emptied_and_the_next_one_repairs_the_f
     def restore(is_due):
         def empty(request, body):
             if is_due(request, body):
-                c.api("/v1/kv/wiped?confirm=wiped", "DELETE")
-                wait_until("the bucket is empty", lambda: not c.keys("wiped"))
+                c.api("/v1/kv/wiped?confirm=wiped&await=true", "DELETE")
+                assert not c.keys("wiped")
         with c.relay(empty) as port:
             return c.tool("restore", backup, port=port, code=1).stderr
 
@@ -651,8 +651,8 @@ def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
         # A listing may show a write that only one replica has. A read completes that write.
         wait_until("a quorum has it", lambda: all(
             c.api("/v1/kv/emptied/" + item["key"], "HEAD")[0] == 200 for item in c.keys("emptied")))
-        c.api("/v1/kv/emptied?confirm=emptied", "DELETE")
-        wait_until("the bucket is empty", lambda: not c.keys("emptied"))
+        c.api("/v1/kv/emptied?confirm=emptied&await=true", "DELETE")
+        assert not c.keys("emptied")
         yield b"end"
     assert c.api("/v1/files/emptied/g", "PUT", content())[0] == 408
     refused("NoSuchUpload", c.s3.complete_multipart_upload, **at, MultipartUpload={"Parts": [part]})

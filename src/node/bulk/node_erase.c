@@ -18,7 +18,7 @@
 #define ERASE_OPEN_MAX 16u               /* keys in work at once */
 #define ERASE_AGAIN_US INSTANT_S(1)      /* after a page of which one failed */
 #define ERASE_KEY_US INSTANT_S(60)       /* for one key; a large set takes several tries */
-#define ERASE_HEAD_SIZE 34u              /* before a key: two dots and its length */
+#define ERASE_HEAD_SIZE 35u              /* before a key: a flag, two dots and its length */
 #define ERASE_PATIENCE_US INSTANT_S(600) /* without any progress */
 
 static bool erase_is_same(struct node *node, const struct op *op)
@@ -130,8 +130,8 @@ void node_erase_pause(struct node *node, bool is_paused)
 
 /* --- the group */
 
-/* A page of the listing has come: its keys wait in `names`, each behind the dots of its only value
- * and of that value's original; the last one begins at `at`. */
+/* Stores the keys of a listed page in `names`. Each follows a flag for large files, and the dots of
+ * its only value and of that value's original. The last key begins at `at`. */
 void node_erase_listed(struct node_group *group, const struct quorum_output *done)
 {
     for (uint32_t i = 0; i < done->item_count; i++) {
@@ -141,6 +141,7 @@ void node_erase_listed(struct node_group *group, const struct quorum_output *don
         uint8_t head[ERASE_HEAD_SIZE];
         struct writer out = writer_over(head, sizeof(head));
 
+        write_u8(&out, file_value_is_manifest(item->winner.meta));
         write_u64(&out, item->winner.actor);
         write_u64(&out, is_one ? item->winner.stamp : 0);
         write_u64(&out, original.actor);
@@ -225,6 +226,21 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     return true;
 }
 
+/* Returns whether a key must wait for the markers before it (see file_key_is_marker). */
+static bool erase_awaits_markers(const struct node_erase *erase, const struct node_group *group,
+                                 struct slice key)
+{
+    return erase->follows_marker && !file_key_is_marker(key) &&
+           (group->open > 0 || group->sum.status != STATUS_OK);
+}
+
+static bool erase_spares(const struct node *node, const struct op *op, bool is_large_file)
+{
+    return node_value_survives_flush(node, op->ns, op->key) ||
+           (node->erase->pass == ERASE_MARKERS && !file_key_is_marker(op->key)) ||
+           (node->erase->pass == ERASE_FILES && !is_large_file);
+}
+
 /* Starts what can be started of the present page; false: nothing can. */
 bool node_erase_step(struct node *node, struct node_group *group)
 {
@@ -235,15 +251,17 @@ bool node_erase_step(struct node *node, struct node_group *group)
     group->parent->deadline = node->now + ERASE_KEY_US;
     in.at = group->name_at;
     if (node->erase->is_cancelled || node->erase->is_paused || group->open >= ERASE_OPEN_MAX ||
-        (reader_left(&in) == 0 && group->is_asked) ||
-        (node->erase->follows_marker && (group->open > 0 || group->sum.status != STATUS_OK)))
+        (reader_left(&in) == 0 && group->is_asked))
         return false;
     if (group->is_asked) {
+        bool is_large_file = read_u8(&in);
+
         erase_next(node, &in, &op);
         op.kv.only_type = group->parent->op.erase.only_type;
         op.kv.returns_value = group->parent->op.erase.returns_value;
         op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
-        if (!node_value_survives_flush(node, op.ns, op.key) && !node_group_child(node, group, &op))
+        if (erase_awaits_markers(node->erase, group, op.key) ||
+            (!erase_spares(node, &op, is_large_file) && !node_group_child(node, group, &op)))
             return false;
         node->erase->follows_marker = file_key_is_marker(op.key);
         group->name_at = in.at;
@@ -303,7 +321,7 @@ static void erase_turn(struct node_group *group, bool is_good)
 
 static bool erase_has_next_pass(const struct node_erase *erase)
 {
-    return erase->pass == ERASE_EARLY ||
+    return erase->pass == ERASE_EARLY || erase->pass == ERASE_MARKERS ||
            (erase->pass == ERASE_LATE && erase->done > erase->done_before);
 }
 

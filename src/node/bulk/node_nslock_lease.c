@@ -3,6 +3,7 @@
  * finish undisturbed, and a delayed request that starts has its whole default timeout. */
 #include <stdlib.h>
 
+#include "files.h"
 #include "node_nslock.h"
 #include "rows.h"
 #include "txn.h"
@@ -178,6 +179,8 @@ static bool lease_wants_op(struct node *node, struct nslock_lease *lease, const 
 
     if (!lease_is_for_one_key(op))
         return false;
+    if (op->kind == OP_GET && op->at == 0 && file_key_is_chunk(op->key))
+        return true; /* a download must not have the chunk deleted before its file */
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
         return lease_wants_key(node, lease, op->ns, store_name_key(op->key));
     in = reader_over(op->kv.body);

@@ -1,5 +1,6 @@
 /* node_flush_test.c: requests during a lazy flush. */
 #include "bulk/node_nslock.h"
+#include "files.h"
 #include "rows.h"
 #include "strong/script_net.h"
 
@@ -133,19 +134,63 @@ TEST(test_a_chunk_is_deleted_only_after_the_marker_of_its_upload)
     }
 }
 
+TEST(test_a_download_does_not_make_a_flush_delete_its_chunk_early)
+{
+    struct net *net = strong_net(3);
+    struct op erase;
+
+    assert_int_equal(flush_do(net, 0, OP_PUT, MARKER "00000000"), STATUS_OK);
+    erase = flush_prepare(net);
+    (void)net_ask(net, 0, &erase);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1998"), STATUS_MISSING);
+    assert_int_equal(flush_do(net, 1, OP_GET, MARKER "00000000"), STATUS_OK);
+    net_kill(net, 0);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, "k1999"), 1);
+    assert_int_equal(flush_count(net, MARKER), 1);
+    net_delete(net);
+}
+
+TEST(test_a_marker_that_is_written_behind_a_deletion_does_not_outlive_it)
+{
+    struct net *net = strong_net(3);
+    char key[FILE_KEY_SIZE];
+
+    for (unsigned i = 0; i < 600; i++) {
+        snprintf(key, sizeof key, FILE_RESERVED "1%031x/00000000", i);
+        assert_int_equal(flush_do(net, 0, OP_PUT, key), STATUS_OK);
+    }
+    assert_int_equal(
+        net_do(net, 0, &(struct op){.kind = OP_ERASE, .ns = slice_text(LOCKS)})->status, STATUS_OK);
+    while (net->peers[0].node->erase->done == 0)
+        net_run(net, 1);
+    assert_int_equal(flush_do(net, 1, OP_PUT, MARKER), STATUS_OK);
+    assert_int_equal(flush_count(net, key), 1);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, ""), 0);
+    net_delete(net);
+}
+
 TEST(test_a_file_that_is_uploaded_during_a_deletion_does_not_outlive_its_chunks)
 {
     struct net *net = strong_net(3);
+    struct op file = strong_op(OP_PUT, "manifest");
+    const uint8_t meta[] = {META_DESCRIPTION, 0, 35, [37] = 1}; /* ends with the flag "chunked" */
 
+    file.key = slice_text("a");
+    file.kv.meta = slice_of(meta, sizeof meta);
+    assert_true(file_value_is_manifest(file.kv.meta));
     flush_fill(net, FLUSH_KEYS);
     assert_int_equal(
         net_do(net, 0, &(struct op){.kind = OP_ERASE, .ns = slice_text(LOCKS)})->status, STATUS_OK);
     net_run(net, 200);
     assert_int_equal(flush_do(net, 1, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
-    assert_int_equal(flush_do(net, 1, OP_PUT, "a"), STATUS_OK);
+    assert_int_equal(net_do(net, 1, &file)->status, STATUS_OK);
+    assert_int_equal(flush_do(net, 1, OP_PUT, "b"), STATUS_OK);
     assert_int_equal(flush_count(net, "k1999"), 1);
     net_run(net, 10000);
-    assert_int_equal(flush_count(net, ""), 0);
+    assert_int_equal(flush_count(net, ""), 1);
+    assert_int_equal(flush_count(net, "b"), 1);
     net_delete(net);
 }
 
