@@ -167,7 +167,10 @@ static void copy_all(struct copy *copy, struct cli_bar *bar, char why[COPY_WHY_S
 {
     char cursor[COPY_ID_SIZE] = "0";
     unsigned long done = 0;
+    redisReply *info = cli_redis_ask(copy->old, why, "INFO server");
 
+    copy->is_from_peer = info && info->str && strstr(info->str, "gossamer_version:");
+    freeReplyObject(info);
     do {
         unsigned tries = 0;
         redisReply *page;

@@ -505,7 +505,7 @@ bool cli_redis_keys(struct copy *copy, const redisReply *names)
     for (size_t i = 0; i < names->elements && !copy->is_same; i++) {
         keys[i].name = keys[i].to = slice_of(names->element[i]->str, names->element[i]->len);
         keys[i].items = ITEMS;
-        if (key_is_internal(keys[i].name))
+        if (copy->is_from_peer && key_is_internal(keys[i].name))
             keys[i].stage = STAGE_OVER;
         else if (!copy->is_apart)
             key_probe(copy, &keys[i]);
