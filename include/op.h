@@ -318,6 +318,7 @@ struct op_list {
     bool marks_empty; /* a set or map without elements is listed as a tombstone */
     bool is_raw;      /* with op.at: the heads, with `is_apart` for those that must be read */
     bool is_count;    /* a snapshot only counts the keys, and has no limit */
+    bool with_locked; /* also list absent keys that a transaction has locked, and may create */
 };
 #define LIST_SNAPSHOT_MAX 100000u
 

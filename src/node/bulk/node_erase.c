@@ -130,8 +130,8 @@ void node_erase_pause(struct node *node, bool is_paused)
 
 /* --- the group */
 
-/* Stores the keys of a listed page in `names`. Each follows a flag for large files, and the dots of
- * its only value and of that value's original. The last key begins at `at`. */
+/* Stores the keys of a listed page in `names`. Each follows a flag that it may be a large file, and
+ * the dots of its only value and of that value's original. The last key begins at `at`. */
 void node_erase_listed(struct node_group *group, const struct quorum_output *done)
 {
     for (uint32_t i = 0; i < done->item_count; i++) {
@@ -141,7 +141,7 @@ void node_erase_listed(struct node_group *group, const struct quorum_output *don
         uint8_t head[ERASE_HEAD_SIZE];
         struct writer out = writer_over(head, sizeof(head));
 
-        write_u8(&out, file_value_is_manifest(item->winner.meta));
+        write_u8(&out, item->is_unsettled || file_value_is_manifest(item->winner.meta));
         write_u64(&out, item->winner.actor);
         write_u64(&out, is_one ? item->winner.stamp : 0);
         write_u64(&out, original.actor);
@@ -234,11 +234,11 @@ static bool erase_awaits_markers(const struct node_erase *erase, const struct no
            (group->open > 0 || group->sum.status != STATUS_OK);
 }
 
-static bool erase_spares(const struct node *node, const struct op *op, bool is_large_file)
+static bool erase_spares(const struct node *node, const struct op *op, bool may_be_file)
 {
     return node_value_survives_flush(node, op->ns, op->key) ||
            (node->erase->pass == ERASE_MARKERS && !file_key_is_marker(op->key)) ||
-           (node->erase->pass == ERASE_FILES && !is_large_file);
+           (node->erase->pass == ERASE_FILES && !may_be_file);
 }
 
 /* Starts what can be started of the present page; false: nothing can. */
@@ -254,14 +254,14 @@ bool node_erase_step(struct node *node, struct node_group *group)
         (reader_left(&in) == 0 && group->is_asked))
         return false;
     if (group->is_asked) {
-        bool is_large_file = read_u8(&in);
+        bool may_be_file = read_u8(&in);
 
         erase_next(node, &in, &op);
         op.kv.only_type = group->parent->op.erase.only_type;
         op.kv.returns_value = group->parent->op.erase.returns_value;
         op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
         if (erase_awaits_markers(node->erase, group, op.key) ||
-            (!erase_spares(node, &op, is_large_file) && !node_group_child(node, group, &op)))
+            (!erase_spares(node, &op, may_be_file) && !node_group_child(node, group, &op)))
             return false;
         node->erase->follows_marker = file_key_is_marker(op.key);
         group->name_at = in.at;
@@ -279,7 +279,8 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op.list.after = slice_of(group->after.data, group->after.size);
     erase_pass_limit(node->erase->pass, &op.list);
     op.list.limit = ERASE_PAGE;
-    op.list.cursor.stamp = 1; /* nobody will watch from here */
+    op.list.with_locked = true; /* the transaction may have committed */
+    op.list.cursor.stamp = 1;   /* nobody will watch from here */
     group->is_asked = node_group_child(node, group, &op);
     return false;
 }

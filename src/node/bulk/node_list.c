@@ -121,6 +121,7 @@ void node_list_begin(struct node *node, struct node_task *task)
                                           .at = task->op.at,
                                           .is_lww =
                                               node_space_is_lww(node, task->op.ns, SLICE_NONE),
+                                          .with_locked = list->with_locked,
                                           .is_packed = task->kind == TASK_SPAN,
                                           .limit = list->limit ? list->limit : LIST_LIMIT_DEFAULT};
     enum status status;

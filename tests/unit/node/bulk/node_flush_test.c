@@ -291,6 +291,31 @@ TEST(test_F15_a_transaction_aborts_when_its_lock_is_lost)
     net_delete(net);
 }
 
+TEST(test_a_deletion_finds_the_keys_of_a_transaction_whose_coordinator_has_died)
+{
+    for (unsigned ms = 0; ms < 25; ms++) {
+        struct net *net = strong_net(3);
+        struct op txn = script_op(SCRIPT_NONE);
+        struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+        struct writer out = writer_over(script_room, sizeof(script_room));
+        struct buffer steps = {.max = 1000};
+
+        script_put_add(&steps, "a", "1");
+        script_put_part(&out, "a", &steps);
+        script_put_part(&out, "b", &steps);
+        buffer_close(&steps);
+        txn.kv.body = writer_done(&out);
+        (void)net_ask(net, 2, &txn);
+        net_run(net, ms);
+        net_kill(net, 2);
+        assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+        net_run(net, 10000);
+        assert_int_equal(flush_do(net, 1, OP_GET, "a"), STATUS_MISSING);
+        assert_int_equal(flush_do(net, 1, OP_GET, "b"), STATUS_MISSING);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_backup_waits_for_the_lock)
 {
     struct net *net = strong_net(3);
