@@ -145,7 +145,7 @@ const char *cli_near_name(const char *word, json_t *names, char hint[CLI_HINT_MA
     }
     json_object_foreach(names, name, value)
     {
-        if (shown++ < CENSUS_HINT_MAX)
+        if (name[0] != '_' && shown++ < CENSUS_HINT_MAX)
             size += (size_t)snprintf(hint + size, CLI_HINT_MAX - size, "%s%.64s",
                                      size ? ", " : "these namespaces have keys: ", name);
     }
