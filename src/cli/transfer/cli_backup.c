@@ -188,8 +188,8 @@ static void backup_path(const struct backup *backup, const char *next, char path
     path[out.size] = 0;
 }
 
-/* An older peer lists the settings from its own copy, which is outdated if it was cut off. It can
- * read a page only once it agrees with other replicas on which keys are strong. */
+/* In a cluster with older peers, a peer may list the settings from its own copy, which is outdated
+ * if it was cut off. It can read a page only once it has reconnected and received the changes. */
 static int backup_await_layout(const struct backup *backup)
 {
     char path[CLI_URL_MAX];
@@ -213,7 +213,7 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 
     if (code == CLI_DONE)
         code = backup_create(backup, header);
-    if (code == CLI_DONE && !json_object_get(header, "founding_id"))
+    if (code == CLI_DONE)
         code = backup_await_layout(backup);
     if (code == CLI_DONE)
         *spaces = cli_settings_list(backup->cli, &code);

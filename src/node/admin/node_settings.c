@@ -10,7 +10,8 @@
  *
  * All this runs under the namespace lock. Otherwise a key could be written after the check, and
  * two such changes at different peers could undo each other. For the second reason, every patch
- * takes the lock, and merges its settings with the stored ones only then. */
+ * takes the lock, and merges its settings with the stored ones only then. If an older peer or cells
+ * rule out the lock, the second listing still shows that a quorum has received the patch. */
 #include "node_admin_impl.h"
 #include "bulk/node_bulk.h"
 #include "history/node_history.h"
@@ -384,7 +385,8 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
         task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
         status = space_store(node, op, is_empty);
     }
-    if (status != STATUS_OK || op->space.is_dry_run || !(op->lock || space_is_ordered(op))) {
+    if (status != STATUS_OK || op->space.is_dry_run ||
+        !(op->lock || op->space.is_patch || space_is_ordered(op))) {
         space_end(node, task, status);
         return;
     }
