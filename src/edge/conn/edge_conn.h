@@ -262,6 +262,9 @@ void edge_audit_close(struct edge *edge);
 /* --- edge_peer.c: what protocols need to know about this peer and its cluster */
 /* edge_is_strong returns whether the keys of a namespace are linearizable. */
 bool edge_is_strong(const struct edge *edge, struct slice ns);
+#define RESP_DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
+/* edge_database_number returns N for the namespace dbN of a Redis database, and otherwise 0. */
+unsigned edge_database_number(struct slice ns);
 /* edge_key_is_writable returns whether a client may write or delete a key. False: `fault`. */
 bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
                           struct edge_fault *fault);

@@ -1,5 +1,7 @@
 /* edge_peer.c: the settings of this peer, and the listeners of other peers. Each peer advertises
  * its listeners in member tags, such as `etcd=http://0.0.0.0:2379`. */
+#include <stdio.h>
+
 #include "edge_conn.h"
 #include "files.h"
 #include "hash.h"
@@ -7,6 +9,18 @@
 bool edge_is_strong(const struct edge *edge, struct slice ns)
 {
     return edge->config.ordered && edge->config.ordered(edge->config.context, ns);
+}
+
+unsigned edge_database_number(struct slice ns)
+{
+    for (unsigned number = 1; number <= RESP_DATABASE_LAST; number++) {
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "db%u", number);
+        if (slice_equal(slice_text(name), ns))
+            return number;
+    }
+    return 0;
 }
 
 bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,

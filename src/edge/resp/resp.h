@@ -261,8 +261,7 @@ void resp_scripts_close(struct edge *edge);
 /* resp_slow_close forgets the commands that took long. */
 void resp_slow_close(struct edge *edge);
 
-#define RESP_DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
-#define REPLY_ROOM 64u        /* bytes of a usual reply without its value */
+#define REPLY_ROOM 64u /* bytes of a usual reply without its value */
 /* Ends the error of a write that is not atomic and has failed after its first change. */
 #define RESP_PARTLY_DONE " (the command may have been carried out in part)"
 

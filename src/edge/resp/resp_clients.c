@@ -26,19 +26,6 @@ static const char *clients_address(const struct address *address, char text[ADDR
     return text;
 }
 
-/* The number that the client has selected, or 0 for a namespace with another name. */
-static unsigned clients_database(const struct resp *resp)
-{
-    for (unsigned number = 1; number <= RESP_DATABASE_LAST; number++) {
-        char name[16];
-
-        (void)snprintf(name, sizeof name, "db%u", number);
-        if (slice_equal(slice_text(name), slice_of(resp->ns, resp->ns_size)))
-            return number;
-    }
-    return 0;
-}
-
 /* Writes the flags of a client, with the letters of Redis. */
 static void clients_put_flags(struct edge_out *out, const struct resp *resp)
 {
@@ -113,7 +100,7 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     clients_put_number(out, " idle=", (int64_t)((now - resp->base.since) / INSTANT_S(1)));
     EDGE_PUT(out, " flags=");
     clients_put_flags(out, resp);
-    clients_put_number(out, " db=", clients_database(resp));
+    clients_put_number(out, " db=", edge_database_number(slice_of(resp->ns, resp->ns_size)));
     EDGE_PUT(out, " ns=");
     edge_put(out, resp->ns, resp->ns_size);
     clients_put_number(out, " sub=", resp->listens - resp->patterns);

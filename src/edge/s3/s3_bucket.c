@@ -145,11 +145,25 @@ static bool bucket_clear(struct s3_request *request)
     return s3_run(request, &request->deletion.collect.base.flow, bucket_cleared);
 }
 
+/* Returns whether Redis or Consul clients rely on the namespace being strong. */
+static bool bucket_serves_clients(const struct edge *edge, struct slice ns)
+{
+    const struct edge_config *config = &edge->config;
+
+    return (config->awaited &&
+            (edge_database_number(ns) > 0 || slice_equal(ns, slice_text(config->resp_ns)))) ||
+           (config->has_consul && slice_equal(ns, edge_consul_ns(edge)));
+}
+
 /* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
 bool s3_delete_bucket(struct s3_request *request)
 {
     if (request->access.bucket[0])
         return s3_fail(request, S3_AccessDenied, "an access key for one bucket cannot delete it");
+    if (bucket_serves_clients(request->edge, request->bucket))
+        return s3_fail(request, S3_AccessDenied,
+                       "this namespace belongs to Redis or Consul clients; only `gossamer "
+                       "namespaces delete` deletes it");
     if (!s3_is_versioned(request) && request->versioning.has_history)
         return s3_fail(request, S3_BucketNotEmpty,
                        "the bucket keeps history; the setting history=off discards it");
