@@ -4,7 +4,7 @@
  *
  *   the file or part       is replaced, if it is unchanged
  *   the flow's record      is deleted, if it exists; so an abandoned upload cannot commit
- *   the marker             likewise; it is gone if all keys of the bucket have been deleted
+ *   the marker             likewise; it is gone if the bucket has been flushed
  *   a garbage record       is created for the extents of the old value
  *   the multipart record   gets a new revision from a part, and is closed by the complete file
  *   the fence              must be unchanged, if the write replaces a version that is deleted */

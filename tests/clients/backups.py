@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from daemons import BUILD, daemon, free_port, wait_until
+from damage import lose_chunk
 
 TOOL = Path(os.environ.get("TOOL", BUILD / "gossamer")).resolve()
 KEYS = int(os.environ.get("KEYS", "2000"))
@@ -349,7 +350,7 @@ def test_a_backup_with_an_incomplete_file_deletes_nothing(a, _):
     a.api("PUT", "/v1/files/holed/f", bytes(MIB + 1))
     a.tool("backup", folder, "--ns", "holed")
     chunk = json.loads(a.api("GET", "/v1/kv/holed"))["items"][0]["key"]
-    a.api("DELETE", f"/v1/kv/holed?confirm=holed&await=true&prefix={chunk}")
+    lose_chunk(a.http, "holed", chunk)
     a.tool("backup", folder, "--ns", "holed", "--keep", "1", code=8)
     assert a.kinds(folder) == "1f 2f"
 

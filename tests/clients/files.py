@@ -26,6 +26,7 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
 from daemons import BUILD, daemon, free_port, wait_until
+from damage import lose_chunk
 
 MIB = 1 << 20
 LARGE = random.Random(1).randbytes(5 * MIB + 123)
@@ -238,7 +239,8 @@ def test_sync_continues_after_a_damaged_file(c):
         new = [item["key"] for item in c.keys("damaged") if item not in old]
         assert c.api("/v1/kv/damaged/" + new[chunk], "DELETE")[0] == 409
         assert c.api("/v1/kv/damaged?confirm=damaged&await=true&prefix=" + new[chunk],
-                     "DELETE")[0] < 300
+                     "DELETE")[0] == 409
+        lose_chunk(c.peers[0].http, "damaged", new[chunk])
     c.api("/v1/files/damaged/c", "PUT", b"intact")
     folder = c.folder / "damaged"
     done = c.tool("file", "sync", "--download", "damaged", folder, "-o", "json", code=8)
@@ -381,12 +383,12 @@ def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
     assert len(c.keys("undo")) == 6
     assert b"is intact" in c.tool("backup", "--verify", backup).stdout
 
-    c.api("/v1/kv/undo?confirm=undo&await=true&prefix=" + c.keys("undo")[0]["key"], "DELETE")
+    lose_chunk(c.peers[0].http, "undo", c.keys("undo")[0]["key"])
     assert b"incomplete: undo/" in c.tool("backup", c.folder / "incomplete", "--ns", "undo",
                                           code=8).stderr
     assert b"incomplete in the backup: undo/" in c.tool(
         "backup", "--verify", c.folder / "incomplete", code=8).stderr
-    c.api("/v1/kv/undo?confirm=undo&await=true", "DELETE")
+    assert c.command("FLUSHDB", "undo") == b"+OK"
     assert not c.keys("undo")
     c.tool("restore", c.folder / "incomplete", code=8)
     assert len(c.keys("undo")) == 3
@@ -424,7 +426,7 @@ def test_a_backup_without_a_snapshot_has_whole_files_although_they_change(c):
     with c.relay(change) as port:
         c.tool("backup", c.folder / "moving", "--ns", "moving", port=port)
     assert len(versions[paths[0]]) == 2
-    c.api("/v1/kv/moving?confirm=moving&await=true", "DELETE")
+    assert c.command("FLUSHDB", "moving") == b"+OK"
     assert not c.keys("moving")
     c.tool("restore", c.folder / "moving")
     assert all(c.api(path)[2] in versions[path] for path in paths)
@@ -495,7 +497,7 @@ def test_a_restore_fails_if_its_bucket_is_emptied_and_the_next_one_repairs_the_f
     def restore(is_due):
         def empty(request, body):
             if is_due(request, body):
-                c.api("/v1/kv/wiped?confirm=wiped&await=true", "DELETE")
+                assert c.command("FLUSHDB", "wiped") == b"+OK"
                 assert not c.keys("wiped")
         with c.relay(empty) as port:
             return c.tool("restore", backup, port=port, code=1).stderr
@@ -639,7 +641,7 @@ def test_metrics_count_transfers_and_collected_chunks(c):
                lambda: c.metric("file_chunks_collected_total") >= collected + 6)
 
 
-def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
+def test_an_upload_fails_if_its_bucket_is_flushed_meanwhile(c):
     c.s3.create_bucket(Bucket="emptied")
     at = {"Bucket": "emptied", "Key": "f"}
     at["UploadId"] = c.s3.create_multipart_upload(**at)["UploadId"]
@@ -651,7 +653,7 @@ def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
         # A listing may show a write that only one replica has. A read completes that write.
         wait_until("a quorum has it", lambda: all(
             c.api("/v1/kv/emptied/" + item["key"], "HEAD")[0] == 200 for item in c.keys("emptied")))
-        c.api("/v1/kv/emptied?confirm=emptied&await=true", "DELETE")
+        assert c.command("FLUSHDB", "emptied") == b"+OK"
         assert not c.keys("emptied")
         yield b"end"
     assert c.api("/v1/files/emptied/g", "PUT", content())[0] == 408
@@ -788,6 +790,40 @@ def test_deletions_by_prefix_free_the_chunks_of_large_files(c):
     assert c.api("/v1/kv/pruned?confirm=pruned&prefix=waited/&await=true", "DELETE")[0] == 200
     wait_until("one file and its chunks are left", lambda: len(c.keys("pruned")) == 3)
     assert c.read("pruned", "kept") == LARGE[:2 * MIB]
+
+
+def test_uploads_survive_a_deletion_of_all_keys_of_their_bucket(c):
+    c.api("/v1/files/cleared/old", "PUT", LARGE[:2 * MIB])
+    at = {"Bucket": "cleared", "Key": "parts"}
+    at["UploadId"] = c.s3.create_multipart_upload(**at)["UploadId"]
+    part = {"PartNumber": 1, "ETag": c.s3.upload_part(**at, PartNumber=1, Body=b"x")["ETag"]}
+
+    def content():
+        yield LARGE[:MIB + 1]
+        wait_until("a chunk is stored", lambda: len(c.keys("cleared")) == 7)
+        assert c.api("/v1/kv/cleared?confirm=cleared&await=true", "DELETE")[0] == 200
+        yield b"end"
+    assert c.api("/v1/files/cleared/new", "PUT", content())[0] == 201
+    c.s3.complete_multipart_upload(**at, MultipartUpload={"Parts": [part]})
+    wait_until("the old file's chunks are deleted", lambda: len(c.keys("cleared")) == 5)
+    assert c.read("cleared", "new") == LARGE[:MIB + 1] + b"end"
+    assert c.read("cleared", "parts") == b"x"
+
+
+def test_delete_bucket_spares_the_namespaces_of_redis_and_consul(c):
+    port = free_port()
+    (folder := c.folder / "alone").mkdir()
+    with ready_daemon(folder, "peer", f"s3.listen=127.0.0.1:{port}", "resp.conflict=strong",
+                      "resp.namespace=redis", f"consul.listen=127.0.0.1:{free_port()}") as peer:
+        fetch(f"http://127.0.0.1:{peer.http}/v1/s3/keys/all", "PUT",
+              json.dumps({"name": "all", "secret_access_key": SECRET}).encode())
+        s3 = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="anywhere",
+                          aws_access_key_id="all", aws_secret_access_key=SECRET)
+        for name in "redis", "db7", "consul-kv":
+            s3.create_bucket(Bucket=name)
+            assert "Redis or Consul" in refused("AccessDenied", s3.delete_bucket, Bucket=name)
+        s3.create_bucket(Bucket="db16")
+        s3.delete_bucket(Bucket="db16")
 
 
 def test_an_export_skips_a_large_file_and_its_chunks(c):

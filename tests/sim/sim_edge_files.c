@@ -1,6 +1,6 @@
 /* sim_edge_files.c: the workloads of the profile `files`. Clients upload, replace, download and
  * delete the same few files through /v1/files and through S3, which also uploads in parts and
- * copies. Chunks are tiny, so that a file has many.
+ * copies. They also empty the bucket. Chunks are tiny, so that a file has many.
  *
  *   V1  a download returns the bytes of one version that was sent for the path, and not refused
  *   V2  no version was acknowledged in between that version and the start of the download
@@ -318,6 +318,27 @@ static void files_copy(struct front_client *client, uint32_t path)
                (struct files_request){.method = "PUT", .path = path, .source = FILES_BUCKET "/f4"});
 }
 
+static void files_on_emptied(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    struct files_state *state = files_state(client);
+
+    for (uint32_t path = 0; path <= FIXED_PATH && reply->status == 200; path++)
+        state->versions[tag + path].acked = ++client->front->ticks;
+    state->fixed = 0;
+}
+
+/* Deletes all keys of the bucket with a job, while the other clients upload. */
+static void files_empty(struct front_client *client)
+{
+    uint32_t first = files_add(client, 0, 0);
+
+    for (uint32_t path = 1; path <= FIXED_PATH; path++)
+        (void)files_add(client, path, 0);
+    front_http(client, FRONT_ON(files_on_emptied, first), "",
+               "DELETE /v1/kv/" FILES_BUCKET "?confirm=" FILES_BUCKET "&await=true");
+}
+
 /* --- multipart uploads. After any error, the client leaves the upload to the collector. */
 
 static uint32_t upload_part_of(enum upload_step step)
@@ -398,6 +419,8 @@ static void files_next(struct front_client *client)
     else if (draw < 5)
         files_read(client, path, draw < 2 ? (uint32_t)prng_below(rng, 2 * FILES_CHUNK_SIZE) : 0,
                    false);
+    else if (draw == 5 && client->index == 0 && files_state(client)->count % 3 == 0)
+        files_empty(client);
     else if (draw == 5)
         files_delete(client, path);
     else if (draw == 6 && is_s3)
@@ -437,7 +460,6 @@ static void files_audit(struct front_client *client)
             return;
     if (!front_await(client, audit_delete_by_prefix, 0))
         return;
-    sim_samples(sim, sim->now + INSTANT_S(1)); /* its record is written in the background */
     if (!files_has_grace(sim))
         return; /* a chunk may arrive after an early collector has finished */
     files_wait_for_collectors(sim);

@@ -318,6 +318,8 @@ enum edge_verdict edge_kv_erase(struct edge_call *call)
     if (edge_query_get(call, "prefix", &op->erase.prefix) && op->erase.prefix.size &&
         !edge_call_key(call, &op->erase.prefix))
         return VERDICT_FAULT;
+    if (!edge_key_is_writable(call->edge, op->ns, op->erase.prefix, call->fault))
+        return VERDICT_FAULT;
     if (edge_query_get(call, "confirm", &confirm) && slice_equal(confirm, op->ns))
         return VERDICT_OP;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,

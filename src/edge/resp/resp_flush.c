@@ -185,7 +185,7 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
             uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
             if (file_key_is_setting(key))
-                continue; /* the bucket may have history (node_value_survives_flush) */
+                continue; /* the bucket may have history (node_value_survives_erase) */
             if (!buffer_append(text, size, 2) || !buffer_append(text, key.data, key.size))
                 return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         }

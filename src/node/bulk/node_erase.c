@@ -9,8 +9,10 @@
  * there is another it waits (node_erase_wait.c).
  *
  * Nothing is kept on disk. What is deleted is not listed again, so whoever asks again after a
- * crash, here or elsewhere, goes on where it ended. Keys written meanwhile may go or stay. */
-#include "files.h"
+ * crash, here or elsewhere, goes on where it ended. Keys written meanwhile may go or stay.
+ *
+ * The job deletes files, but leaves their chunks to the collector. It holds no lock, so it cannot
+ * tell the chunks of a deleted file from those of a newer upload. */
 #include "node_bulk_impl.h"
 
 #define ERASE_PAGE 256u                  /* keys of a turn */
@@ -18,7 +20,7 @@
 #define ERASE_OPEN_MAX 16u               /* keys in work at once */
 #define ERASE_AGAIN_US INSTANT_S(1)      /* after a page of which one failed */
 #define ERASE_KEY_US INSTANT_S(60)       /* for one key; a large set takes several tries */
-#define ERASE_HEAD_SIZE 35u              /* before a key: a flag, two dots and its length */
+#define ERASE_HEAD_SIZE 34u              /* before a key: two dots and its length */
 #define ERASE_PATIENCE_US INSTANT_S(600) /* without any progress */
 
 static bool erase_is_same(struct node *node, const struct op *op)
@@ -63,8 +65,6 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
     if (!task)
         return STATUS_OVERLOAD;
     *node->erase = (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
-    if (op_key_prefix(op).size == 0 && node_is_ordered(node, op->ns))
-        node->erase->pass = ERASE_EARLY;
     erase_name(node->erase, op);
     task->ticket = asker;
     task->is_cancelled = !op->awaits_job;
@@ -130,8 +130,8 @@ void node_erase_pause(struct node *node, bool is_paused)
 
 /* --- the group */
 
-/* Stores the keys of a listed page in `names`. Each follows a flag that it may be a large file, and
- * the dots of its only value and of that value's original. The last key begins at `at`. */
+/* Stores the keys of a listed page in `names`. Each follows the dots of its only value and of that
+ * value's original. The last key begins at `at`. */
 void node_erase_listed(struct node_group *group, const struct quorum_output *done)
 {
     for (uint32_t i = 0; i < done->item_count; i++) {
@@ -141,7 +141,6 @@ void node_erase_listed(struct node_group *group, const struct quorum_output *don
         uint8_t head[ERASE_HEAD_SIZE];
         struct writer out = writer_over(head, sizeof(head));
 
-        write_u8(&out, item->is_unsettled || file_value_is_manifest(item->winner.meta));
         write_u64(&out, item->winner.actor);
         write_u64(&out, is_one ? item->winner.stamp : 0);
         write_u64(&out, original.actor);
@@ -226,21 +225,6 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     return true;
 }
 
-/* Returns whether a key must wait for the markers before it (see file_key_is_marker). */
-static bool erase_awaits_markers(const struct node_erase *erase, const struct node_group *group,
-                                 struct slice key)
-{
-    return erase->follows_marker && !file_key_is_marker(key) &&
-           (group->open > 0 || group->sum.status != STATUS_OK);
-}
-
-static bool erase_spares(const struct node *node, const struct op *op, bool may_be_file)
-{
-    return node_value_survives_flush(node, op->ns, op->key) ||
-           (node->erase->pass == ERASE_MARKERS && !file_key_is_marker(op->key)) ||
-           (node->erase->pass == ERASE_FILES && !may_be_file);
-}
-
 /* Starts what can be started of the present page; false: nothing can. */
 bool node_erase_step(struct node *node, struct node_group *group)
 {
@@ -254,16 +238,13 @@ bool node_erase_step(struct node *node, struct node_group *group)
         (reader_left(&in) == 0 && group->is_asked))
         return false;
     if (group->is_asked) {
-        bool may_be_file = read_u8(&in);
-
         erase_next(node, &in, &op);
         op.kv.only_type = group->parent->op.erase.only_type;
         op.kv.returns_value = group->parent->op.erase.returns_value;
         op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
-        if (erase_awaits_markers(node->erase, group, op.key) ||
-            (!erase_spares(node, &op, may_be_file) && !node_group_child(node, group, &op)))
+        if (!node_value_survives_erase(node, op.ns, op.key, false) &&
+            !node_group_child(node, group, &op))
             return false;
-        node->erase->follows_marker = file_key_is_marker(op.key);
         group->name_at = in.at;
         return true;
     }
@@ -277,7 +258,6 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op = node_group_op(group, OP_LIST);
     op.list.prefix = group->parent->op.erase.prefix;
     op.list.after = slice_of(group->after.data, group->after.size);
-    erase_pass_limit(node->erase->pass, &op.list);
     op.list.limit = ERASE_PAGE;
     op.list.with_locked = true; /* the transaction may have committed */
     op.list.cursor.stamp = 1;   /* nobody will watch from here */
@@ -320,12 +300,6 @@ static void erase_turn(struct node_group *group, bool is_good)
     group->sum = (struct node_outcome){.is_repeat = !is_good};
 }
 
-static bool erase_has_next_pass(const struct node_erase *erase)
-{
-    return erase->pass == ERASE_EARLY || erase->pass == ERASE_MARKERS ||
-           (erase->pass == ERASE_LATE && erase->done > erase->done_before);
-}
-
 /* Nothing of the page is in work any more. False: the group is of another kind. */
 bool node_erase_rests(struct node *node, struct node_group *group)
 {
@@ -344,17 +318,12 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     erase->done = group->oks;
     if (erase->is_cancelled) {
         erase_end(node, group, JOB_CANCELLED);
-    } else if (is_good && group->is_last && !erase_has_next_pass(erase)) {
+    } else if (is_good && group->is_last) {
         erase_end(node, group, JOB_DONE);
     } else if (erase_is_vain(group->sum.status) || node->now - erase->moved >= ERASE_PATIENCE_US) {
         erase_end(node, group, JOB_FAILED);
     } else {
         erase_turn(group, is_good);
-        if (is_good && group->is_last) {
-            erase->pass++;
-            erase->done_before = erase->done;
-            group->after.size = 0;
-        }
         heap_set(&node->timers, &parent->timer.in_timers, erase->is_paused ? INSTANT_NEVER : next);
     }
     return true;

@@ -5,23 +5,6 @@
 #include "blob.h"
 #include "op.h"
 
-/* The names of the chunks of files begin with ERASE_LATE_PREFIX, so they sort before all paths. A
- * deletion of a whole bucket leaves them for a second pass. If it stops halfway, the remaining
- * files are then intact. Without a lock, the second pass also deletes chunks of newer uploads. Two
- * more passes therefore delete the markers, so that those uploads cannot commit, and then the large
- * files. A deletion by prefix has only one pass. */
-#define ERASE_LATE_PREFIX "\1"
-enum erase_pass { ERASE_ONLY, ERASE_EARLY, ERASE_LATE, ERASE_MARKERS, ERASE_FILES };
-
-/* Limits a listing to the keys of a pass. */
-static inline void erase_pass_limit(enum erase_pass pass, struct op_list *list)
-{
-    if (pass == ERASE_LATE || pass == ERASE_MARKERS)
-        list->prefix = slice_text(ERASE_LATE_PREFIX);
-    else if (pass != ERASE_ONLY && list->after.size == 0)
-        list->after = slice_text(ERASE_LATE_PREFIX "\xff");
-}
-
 #define ERASE_WAITING_MAX 16 /* sets and maps that were too large for a request, beside the job */
 
 struct node_erase {
@@ -34,9 +17,6 @@ struct node_erase {
     bool is_paused;            /* nothing new is begun */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
-    bool follows_marker; /* the latest deletion is that of an upload's marker */
-    enum erase_pass pass;
-    uint64_t done_before; /* keys that earlier passes have deleted */
 };
 
 /* Deletions that begin when the present one has ended (node_erase_wait.c). */

@@ -19,6 +19,12 @@
 #define FLUSH_RETRY_US INSTANT_MS(100)
 #define FLUSH_RETRIES_MAX 50u /* pauses for one page */
 
+/* The names of the chunks of files begin with this, so they sort before all paths. A flush of whole
+ * namespaces leaves them for a second pass, so that a failure leaves no file without its chunks. A
+ * flush of a prefix has only one pass, and leaves chunks to the collector. */
+#define FLUSH_LATE_PREFIX "\1"
+enum flush_pass { FLUSH_ONLY, FLUSH_EARLY, FLUSH_LATE };
+
 struct flush_queue {
     struct buffer keys; /* as written by node_flush_append */
     size_t at;          /* the next one */
@@ -29,7 +35,7 @@ struct nslock_flush {
     struct slice names;  /* the namespaces that are not completely listed */
     struct buffer after; /* the last key that was listed in the first of them */
     bool is_listing;
-    enum erase_pass pass;
+    enum flush_pass pass;
     struct flush_queue listed;
     struct flush_queue urgent; /* wanted keys, and deletions to repeat */
     struct map deleting;       /* the digests of the keys in `urgent` or in flight */
@@ -84,7 +90,7 @@ struct nslock_flush *node_flush_new(struct node *node, const struct nslock_scope
     if (!flush)
         return NULL;
     flush->names = scope->names;
-    flush->pass = scope->prefix.size == 0 ? ERASE_EARLY : ERASE_ONLY;
+    flush->pass = scope->prefix.size == 0 ? FLUSH_EARLY : FLUSH_ONLY;
     buffer_init(&flush->after, KEY_SIZE_MAX);
     buffer_init(&flush->listed.keys, FLUSH_BYTES_MAX);
     buffer_init(&flush->urgent.keys, FLUSH_BYTES_MAX);
@@ -121,14 +127,20 @@ static bool flush_has_passed(const struct nslock_flush *flush, struct slice ns, 
     struct slice next_ns, next_key;
 
     if (flush->pass ==
-        (slice_has_prefix(key, slice_text(ERASE_LATE_PREFIX)) ? ERASE_EARLY : ERASE_LATE))
-        return flush->pass == ERASE_LATE; /* the key belongs to the other pass */
+        (slice_has_prefix(key, slice_text(FLUSH_LATE_PREFIX)) ? FLUSH_EARLY : FLUSH_LATE))
+        return flush->pass == FLUSH_LATE; /* the key belongs to the other pass */
     in.at = flush->listed.at;
     if (flush_take(&in, &next_ns, &next_key) && slice_equal(ns, next_ns))
         return slice_compare(key, next_key) < 0;
     if (flush->after.size > 0 && slice_equal(ns, node_nslock_next_name(&later.names)))
         return slice_compare(key, slice_of(flush->after.data, flush->after.size)) <= 0;
     return !node_nslock_has_key(&later, ns, key);
+}
+
+static bool flush_spares(const struct node *node, const struct nslock_flush *flush, struct slice ns,
+                         struct slice key)
+{
+    return node_value_survives_erase(node, ns, key, flush->pass != FLUSH_ONLY);
 }
 
 /* Queues an announcement. If there is no space for it, the member will repeat its request. */
@@ -149,7 +161,7 @@ void node_flush_wanted(struct node *node, struct nslock_holder *holder, struct s
         bool is_deleting = map_get(&flush->deleting, digest);
 
         if (!is_deleting && (flush_has_passed(flush, ns, key) || map_get(&flush->wanted, digest) ||
-                             node_value_survives_flush(node, ns, key))) {
+                             flush_spares(node, flush, ns, key))) {
             flush_announce(flush, digest);
         } else if (flush->urgent.keys.size < FLUSH_BYTES_MAX / 2 &&
                    map_put(&flush->wanted, digest, flush) == STATUS_OK && !is_deleting &&
@@ -256,7 +268,10 @@ static void flush_list(struct node *node, struct nslock_holder *holder)
                              .limit = FLUSH_PAGE}};
     struct node_task *child;
 
-    erase_pass_limit(flush->pass, &op.list);
+    if (flush->pass == FLUSH_LATE)
+        op.list.prefix = slice_text(FLUSH_LATE_PREFIX);
+    else if (flush->pass == FLUSH_EARLY && op.list.after.size == 0)
+        op.list.after = slice_text(FLUSH_LATE_PREFIX "\xff");
     child = flush_child(node, holder, op, false);
     flush->is_listing = child != NULL;
     if (child)
@@ -281,7 +296,7 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
     if (!is_urgent && file_key_is_marker(op.key))
         flush->marker = hash;
     if (!is_urgent &&
-        (map_get(&flush->wanted, digest) || node_value_survives_flush(node, op.ns, op.key))) {
+        (map_get(&flush->wanted, digest) || flush_spares(node, flush, op.ns, op.key))) {
         queue->at = in.at;
     } else if ((child = flush_child(node, holder, op, is_urgent))) {
         if (map_put(&flush->deleting, digest, flush) != STATUS_OK)
@@ -320,8 +335,8 @@ enum status node_flush_step(struct node *node, struct nslock_holder *holder)
 
     flush_delete(node, holder, &flush->urgent);
     flush_delete(node, holder, &flush->listed);
-    if (flush->pass == ERASE_EARLY && flush_is_walked(flush)) {
-        flush->pass = ERASE_LATE;
+    if (flush->pass == FLUSH_EARLY && flush_is_walked(flush)) {
+        flush->pass = FLUSH_LATE;
         flush->names = holder->scope.names;
     }
     if (flush->names.size > 0 && flush->listed.keys.size == 0 && !flush->is_listing &&

@@ -100,10 +100,12 @@ struct task_coord {
     struct dot next;     /* the version that a round gives this change; timestamp 0: no round */
     enum status verdict; /* the result, which is final when a quorum has accepted that version */
     uint64_t handover, handover_layout; /* the version from which the entry peer may propose */
-    bool is_quiet;        /* the change keeps the revision, as a lock or a lease renewal does */
-    bool is_dry_run;      /* a transaction only tries the change */
-    bool adds_data;       /* the change needs free disk space (node_strong_space.c) */
-    uint64_t accept_id;   /* of the accept phase for which it awaits all replicas */
+    bool is_quiet;      /* the change keeps the revision, as a lock or a lease renewal does */
+    bool is_dry_run;    /* a transaction only tries the change */
+    bool adds_data;     /* the change needs free disk space (node_strong_space.c) */
+    uint32_t recorded;  /* a bulk delete: a hash of the key of the garbage record that is stored */
+    instant record_at;  /* from then on, it may write that record (node_strong_file.c) */
+    uint64_t accept_id; /* of the accept phase for which it awaits all replicas */
     instant parked_until; /* it waits for a change of the key until then; 0: it does not */
     struct task_wait {
         uint64_t ticket;   /* as in struct txn_ticket */

@@ -49,9 +49,12 @@ bool node_value_is_manifest(const struct crdt_object *object)
            value->actor == CRDT_SHOWN_ACTOR && file_value_is_manifest(value->meta);
 }
 
-bool node_value_survives_flush(const struct node *node, struct slice ns, struct slice key)
+bool node_value_survives_erase(const struct node *node, struct slice ns, struct slice key,
+                               bool with_chunks)
 {
-    return file_key_is_setting(key) && node_history_is_set(node, ns);
+    if (file_key_is_setting(key))
+        return node_history_is_set(node, ns);
+    return !with_chunks && file_key_is_internal(key) && node_is_ordered(node, ns);
 }
 
 enum status node_value_apply(const struct node *node, struct crdt_object *object,

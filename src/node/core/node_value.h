@@ -14,9 +14,11 @@ struct slice node_value_body(const struct node *node, const struct crdt_object *
 bool node_value_has_chunks(const struct node *node, const struct crdt_object *object);
 /* Returns whether an object is a strong key that holds the manifest of a large file. */
 bool node_value_is_manifest(const struct crdt_object *object);
-/* Returns whether a key stays when all keys of its namespace are deleted. A bucket with history
- * keeps its settings, because its versions need them and a rollback does not restore them. */
-bool node_value_survives_flush(const struct node *node, struct slice ns, struct slice key);
+/* Returns whether an OP_ERASE spares a key. A bucket with history keeps its settings, because its
+ * versions need them and a rollback does not restore them. Chunks and markers stay unless
+ * `with_chunks`, which is safe only if all keys of the bucket are deleted under a lock. */
+bool node_value_survives_erase(const struct node *node, struct slice ns, struct slice key,
+                               bool with_chunks);
 /* Applies steps through the value type. To all but those of files.h, a manifest has another type.
  */
 enum status node_value_apply(const struct node *node, struct crdt_object *object,

@@ -55,10 +55,10 @@ static enum status apply_change(struct node *node, struct node_task *task,
     struct slice context = task->op.kv.context;
     enum status status = apply_check_context(node, &task->op, object);
 
-    if (status == STATUS_OK)
-        status = node_strong_file_admits(node, &task->op, object);
     if (status != STATUS_OK)
         return status;
+    if (!node_strong_file_admits(&task->op, object))
+        return STATUS_TYPE;
     if (task->op.kind == OP_DELETE && !node_op_is_purge(&task->op) &&
         crdt_object_is_dead(object, node_wall_ms(node)))
         return node_condition_holds(&task->op, node_seen(node, &task->op, object))
@@ -345,7 +345,7 @@ void node_strong_unpark(struct node_task *round)
         list_push_back(&round->round.waiting, link);
 }
 
-/* Returns the next waiting task that no lock blocks. Blocked tasks are set aside. */
+/* Returns the next waiting task that nothing blocks. Blocked tasks are set aside. */
 static struct node_task *apply_next(struct node *node, struct node_task *round,
                                     const struct crdt_order *order)
 {
@@ -356,9 +356,10 @@ static struct node_task *apply_next(struct node *node, struct node_task *round,
     while ((link = list_pop_front(&round->round.waiting))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 
-        if (!node_participant_blocks(node, task, &node->object_b, order))
+        if (node_participant_blocks(node, task, &node->object_b, order))
+            node_strong_note_waiter(node, round);
+        else if (!node_strong_file_blocks(node, task, &node->object_b))
             return task;
-        node_strong_note_waiter(node, round);
         list_push_back(&round->round.blocked, link);
     }
     return NULL;

@@ -4,42 +4,53 @@
 #include "node_strong_impl.h"
 
 #define RECORD_TIMEOUT_US INSTANT_S(60)
+#define RECORD_AGAIN_US INSTANT_S(1) /* until a delete that still waits writes its record again */
 
-static void file_record_written(struct node *node, struct node_task *task,
-                                const struct node_outcome *outcome)
+/* Only flushes and deletions by prefix send no condition (see edge_protect_locks). */
+static bool file_is_bulk_delete(const struct op *op)
 {
-    (void)outcome;
-    node_task_end(node, task);
+    return op->kind == OP_DELETE && op->condition == 0 && op->kv.context.size == 0 &&
+           op->kv.only_type == 0 && op->kv.fence.stamp == 0 && !node_op_is_purge(op);
 }
 
-/* Hands the chunks of a manifest to the collector, which spares them if the delete fails. */
-static enum status file_release(struct node *node, const struct op *deletion, struct slice manifest)
+bool node_strong_file_admits(const struct op *op, const struct crdt_object *object)
+{
+    return !node_value_is_manifest(object) || node_op_is_edit(op) || node_op_is_purge(op) ||
+           !node_condition_holds(op, object) || file_is_bulk_delete(op);
+}
+
+static void file_record_written(struct node *node, struct node_task *record,
+                                const struct node_outcome *outcome)
+{
+    struct node_task *deletion = node_task_find(node, record->parent);
+
+    if (deletion && outcome->status == STATUS_OK)
+        deletion->coord.recorded = record->part;
+    node_task_end(node, record);
+}
+
+bool node_strong_file_blocks(struct node *node, struct node_task *task,
+                             const struct crdt_object *object)
 {
     struct buffer value = {.max = SIZE_MAX};
     uint8_t key[FILE_KEY_SIZE];
-    struct node_task *task;
+    struct node_task *record;
     struct op put;
+    uint32_t name;
 
-    if (!file_garbage_put(&put, deletion, manifest, key, &value))
-        return STATUS_OK;
-    task = node_own_task(node, &put, node->now + RECORD_TIMEOUT_US);
+    if (!node_task_runs(task) || !file_is_bulk_delete(&task->op) ||
+        !node_value_is_manifest(object) ||
+        !file_garbage_put(&put, &task->op, object->values[0].body, key, &value))
+        return false;
+    name =
+        (uint32_t)bytes_load_u64(hash_sip128(node->founding.hash_seed, key, put.key.size).bytes) |
+        1;
+    if (task->coord.recorded != name && node->now >= task->coord.record_at &&
+        (record = node_own_task(node, &put, node->now + RECORD_TIMEOUT_US))) {
+        task->coord.record_at = node->now + RECORD_AGAIN_US;
+        node_task_child(record, file_record_written, task->id, name);
+        node_task_pause_for(node, record, 0); /* it must not run inside the proposer */
+    }
     buffer_close(&value);
-    if (!task)
-        return STATUS_OVERLOAD;
-    node_task_child(task, file_record_written, 0, 0);
-    node_task_pause_for(node, task, 0); /* it must not run inside the proposer */
-    return STATUS_OK;
-}
-
-enum status node_strong_file_admits(struct node *node, const struct op *op,
-                                    const struct crdt_object *object)
-{
-    /* Only flushes and deletions by prefix send no condition (see edge_protect_locks). */
-    bool is_bulk = op->kind == OP_DELETE && op->condition == 0 && op->kv.context.size == 0 &&
-                   op->kv.only_type == 0 && op->kv.fence.stamp == 0;
-
-    if (!node_value_is_manifest(object) || node_op_is_edit(op) || node_op_is_purge(op) ||
-        !node_condition_holds(op, object))
-        return STATUS_OK;
-    return is_bulk ? file_release(node, op, object->values[0].body) : STATUS_TYPE;
+    return task->coord.recorded != name;
 }

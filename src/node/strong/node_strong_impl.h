@@ -167,10 +167,12 @@ void node_leases_elapsed(struct node *node, const struct node_task *task, struct
 
 /* --- node_strong_file.c */
 
-/* Returns TYPE if a plain write would replace a manifest, and so leave its chunks behind. A delete
- * that is part of a flush is admitted, and a garbage record is written beside it. */
-enum status node_strong_file_admits(struct node *node, const struct op *op,
-                                    const struct crdt_object *object);
+/* Returns false if a plain write would replace a manifest, and so leave its chunks behind. */
+bool node_strong_file_admits(const struct op *op, const struct crdt_object *object);
+/* Returns whether a bulk delete of a manifest must wait for its garbage record, which this function
+ * writes. The collector spares the chunks if the delete then fails. */
+bool node_strong_file_blocks(struct node *node, struct node_task *task,
+                             const struct crdt_object *object);
 
 /* --- node_strong_space.c */
 

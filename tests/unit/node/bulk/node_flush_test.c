@@ -77,31 +77,28 @@ static unsigned flush_count(struct net *net, const char *prefix)
     return net->reply.items;
 }
 
-TEST(test_an_interrupted_deletion_of_a_bucket_leaves_the_chunks_of_its_files)
+TEST(test_an_interrupted_flush_of_a_bucket_leaves_the_chunks_of_its_files)
 {
-    for (unsigned is_locked = 0; is_locked < 2; is_locked++) {
-        struct net *net = strong_net(3);
-        struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+    struct net *net = strong_net(3);
+    struct op erase;
 
-        assert_int_equal(flush_do(net, 0, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
-        flush_fill(net, FLUSH_KEYS);
-        erase = is_locked ? flush_lock(net) : erase;
-        (void)net_ask(net, 0, &erase);
-        net_run(net, 20);
-        net_kill(net, 0);
-        net_run(net, 10000);
-        assert_int_equal(flush_count(net, "k0000"), 0);
-        assert_int_equal(flush_count(net, "k1999"), 1);
-        assert_int_equal(flush_count(net, FILE_RESERVED), 1);
+    assert_int_equal(flush_do(net, 0, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
+    erase = flush_prepare(net);
+    (void)net_ask(net, 0, &erase);
+    net_run(net, 20);
+    net_kill(net, 0);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, "k0000"), 0);
+    assert_int_equal(flush_count(net, "k1999"), 1);
+    assert_int_equal(flush_count(net, FILE_RESERVED), 1);
 
-        net_boot(net, 0);
-        net_run(net, 10000);
-        erase = is_locked ? flush_lock(net) : erase;
-        assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
-        net_run(net, 5000);
-        assert_int_equal(flush_count(net, ""), 0);
-        net_delete(net);
-    }
+    net_boot(net, 0);
+    net_run(net, 10000);
+    erase = flush_lock(net);
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(flush_count(net, ""), 0);
+    net_delete(net);
 }
 
 #define MARKER FILE_RESERVED "0123456789abcdef0123456789abcdef/"
@@ -109,29 +106,27 @@ TEST(test_an_interrupted_deletion_of_a_bucket_leaves_the_chunks_of_its_files)
 /* An upload that still has its marker after an interruption can commit. */
 TEST(test_a_chunk_is_deleted_only_after_the_marker_of_its_upload)
 {
-    for (unsigned is_locked = 0; is_locked < 2; is_locked++) {
-        unsigned between = 0;
+    unsigned between = 0;
 
-        for (unsigned ms = 0; ms < 15; ms++) {
-            struct net *net = strong_net(3);
-            struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
-            bool has_marker, has_chunk;
+    for (unsigned ms = 0; ms < 15; ms++) {
+        struct net *net = strong_net(3);
+        struct op erase;
+        bool has_marker, has_chunk;
 
-            assert_int_equal(flush_do(net, 0, OP_PUT, MARKER "00000000"), STATUS_OK);
-            assert_int_equal(flush_do(net, 0, OP_PUT, MARKER), STATUS_OK);
-            erase = is_locked ? flush_lock(net) : erase;
-            (void)net_ask(net, 0, &erase);
-            net_run(net, ms);
-            net_kill(net, 0);
-            net_run(net, 10000);
-            has_marker = flush_do(net, 1, OP_GET, MARKER) == STATUS_OK;
-            has_chunk = flush_do(net, 1, OP_GET, MARKER "00000000") == STATUS_OK;
-            assert_true(has_chunk || !has_marker);
-            between += has_chunk && !has_marker;
-            net_delete(net);
-        }
-        assert_true(between > 0);
+        assert_int_equal(flush_do(net, 0, OP_PUT, MARKER "00000000"), STATUS_OK);
+        assert_int_equal(flush_do(net, 0, OP_PUT, MARKER), STATUS_OK);
+        erase = flush_lock(net);
+        (void)net_ask(net, 0, &erase);
+        net_run(net, ms);
+        net_kill(net, 0);
+        net_run(net, 10000);
+        has_marker = flush_do(net, 1, OP_GET, MARKER) == STATUS_OK;
+        has_chunk = flush_do(net, 1, OP_GET, MARKER "00000000") == STATUS_OK;
+        assert_true(has_chunk || !has_marker);
+        between += has_chunk && !has_marker;
+        net_delete(net);
     }
+    assert_true(between > 0);
 }
 
 TEST(test_a_download_does_not_make_a_flush_delete_its_chunk_early)
@@ -151,47 +146,24 @@ TEST(test_a_download_does_not_make_a_flush_delete_its_chunk_early)
     net_delete(net);
 }
 
-TEST(test_a_marker_that_is_written_behind_a_deletion_does_not_outlive_it)
+TEST(test_only_a_flush_of_the_whole_bucket_deletes_chunks)
 {
-    struct net *net = strong_net(3);
-    char key[FILE_KEY_SIZE];
+    for (unsigned run = 0; run < 4; run++) {
+        struct net *net = strong_net(3);
+        struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+        struct op lock = FLUSH_LOCK;
+        bool is_locked = run & 1, is_whole = run & 2;
 
-    for (unsigned i = 0; i < 600; i++) {
-        snprintf(key, sizeof key, FILE_RESERVED "1%031x/00000000", i);
-        assert_int_equal(flush_do(net, 0, OP_PUT, key), STATUS_OK);
+        assert_int_equal(flush_do(net, 0, OP_PUT, MARKER), STATUS_OK);
+        assert_int_equal(flush_do(net, 0, OP_PUT, MARKER "00000000"), STATUS_OK);
+        assert_int_equal(flush_do(net, 0, OP_PUT, FILE_RESERVED "notes"), STATUS_OK);
+        lock.nslock.prefix = erase.erase.prefix = slice_text(is_whole ? "" : FILE_RESERVED);
+        erase.lock = is_locked ? net_do(net, 0, &lock)->lock : 0;
+        assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+        net_run(net, 5000);
+        assert_int_equal(flush_count(net, ""), is_locked && is_whole ? 0 : 2);
+        net_delete(net);
     }
-    assert_int_equal(
-        net_do(net, 0, &(struct op){.kind = OP_ERASE, .ns = slice_text(LOCKS)})->status, STATUS_OK);
-    while (net->peers[0].node->erase->done == 0)
-        net_run(net, 1);
-    assert_int_equal(flush_do(net, 1, OP_PUT, MARKER), STATUS_OK);
-    assert_int_equal(flush_count(net, key), 1);
-    net_run(net, 10000);
-    assert_int_equal(flush_count(net, ""), 0);
-    net_delete(net);
-}
-
-TEST(test_a_file_that_is_uploaded_during_a_deletion_does_not_outlive_its_chunks)
-{
-    struct net *net = strong_net(3);
-    struct op file = strong_op(OP_PUT, "manifest");
-    const uint8_t meta[] = {META_DESCRIPTION, 0, 35, [37] = 1}; /* ends with the flag "chunked" */
-
-    file.key = slice_text("a");
-    file.kv.meta = slice_of(meta, sizeof meta);
-    assert_true(file_value_is_manifest(file.kv.meta));
-    flush_fill(net, FLUSH_KEYS);
-    assert_int_equal(
-        net_do(net, 0, &(struct op){.kind = OP_ERASE, .ns = slice_text(LOCKS)})->status, STATUS_OK);
-    net_run(net, 200);
-    assert_int_equal(flush_do(net, 1, OP_PUT, FILE_RESERVED "chunk"), STATUS_OK);
-    assert_int_equal(net_do(net, 1, &file)->status, STATUS_OK);
-    assert_int_equal(flush_do(net, 1, OP_PUT, "b"), STATUS_OK);
-    assert_int_equal(flush_count(net, "k1999"), 1);
-    net_run(net, 10000);
-    assert_int_equal(flush_count(net, ""), 1);
-    assert_int_equal(flush_count(net, "b"), 1);
-    net_delete(net);
 }
 
 TEST(test_F15_a_chunk_that_is_written_during_a_flush_stays)
