@@ -54,9 +54,9 @@ peer_dir() { printf '%s/peer-%s' "$RUN" "$1"; }
 http_port() { printf '%s' $((PORT_BASE + $1)); }
 mesh_port() { printf '%s' $((PORT_BASE + 1000 + $1)); }
 resp_port() { printf '%s' $((PORT_BASE + 2000 + $1)); }
-# is_taken PORT: whether the kernel lists it as a local one, but for connections that are over.
+# is_taken PORT: whether a socket has this local port. The closed connections of a peer do not count.
 is_taken() {
-    grep -qE "^ *[0-9]+: [0-9A-F]+:$(printf '%04X' "$1") [0-9A-F]+:[0-9A-F]+ 0[^6]" \
+    grep -qE "^ *[0-9]+: [0-9A-F]+:$(printf '%04X' "$1") [0-9A-F]+:[0-9A-F]+ 0[^456]" \
         /proc/net/tcp /proc/net/tcp6 /proc/net/udp /proc/net/udp6 2>/dev/null
 }
 # service_port PORT: 0, any free one, where the port is that of another cluster, or of the usual one.
