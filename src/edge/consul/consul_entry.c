@@ -3,6 +3,7 @@
  * 64 bits for Flags. */
 #include "consul_impl.h"
 
+#include "files.h"
 #include "keyname.h"
 
 #define REVISION_LOW_BITS 16u /* of a revision, below the millisecond of its ballot */
@@ -36,6 +37,12 @@ uint64_t consul_missing_index(uint64_t known, uint64_t deleted)
 }
 
 /* --- metadata */
+
+bool consul_item_is_key(const struct result_item *item)
+{
+    return item->value.type == TYPE_VALUE && !file_value_is_manifest(item->value.meta) &&
+           !file_key_is_internal(item->key);
+}
 
 const struct result_value *consul_value_of(const struct result *result)
 {

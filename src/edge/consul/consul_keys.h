@@ -168,6 +168,8 @@ static inline bool consul_lock_has_failed(const struct result *result)
 }
 
 /* --- consul_entry.c */
+/* consul_item_is_key returns whether a listed key is a plain value, and no part of a large file. */
+bool consul_item_is_key(const struct result_item *item);
 /* consul_value_of returns the plain value that a read has found, or NULL. */
 const struct result_value *consul_value_of(const struct result *result);
 /* consul_kv_index returns the ModifyIndex of a value, consul_revision_index that of a revision. */

@@ -12,7 +12,6 @@
  * After the first pass, the sessions that hold any of the keys are checked (consul_holder.c). */
 #include "consul_impl.h"
 
-#include "files.h"
 #include "hash.h"
 
 #define REPEATS_MAX 3u  /* passes before the lock is taken */
@@ -137,13 +136,13 @@ static bool list_gather(struct http_slot *slot, struct consul_ask *ask, const st
         /* A small value has no body if its key was deleted before the value was read. */
         bool lacks_body = !ask->is_keys && item->value.body.size != item->value.size;
 
-        if (item->value.type != TYPE_VALUE || file_value_is_manifest(item->value.meta))
+        if (!consul_item_is_key(item))
             ask->keys.listed++;
         else if (!lacks_body)
             list_take(slot, ask, item->key, &item->value);
         ask->keys.last_size = item->key.size <= KEY_SIZE_MAX ? item->key.size : 0;
         memcpy(ask->keys.last, item->key.data, ask->keys.last_size);
-        if (item->value.type == TYPE_VALUE && lacks_body && item->value.size > WATCH_VALUE_MAX)
+        if (consul_item_is_key(item) && lacks_body && item->value.size > WATCH_VALUE_MAX)
             return true;
     }
     return false;

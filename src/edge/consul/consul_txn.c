@@ -12,7 +12,6 @@
 
 #include "consul_txn.h"
 #include "edit.h"
-#include "files.h"
 
 #define RETRY_US INSTANT_S(5) /* no attempt starts later */
 
@@ -428,8 +427,7 @@ static bool txn_listed(struct flow *flow, const struct result *result)
     for (uint32_t i = 0; i < result->list.item_count; i++) {
         const struct result_item *item = &result->list.items[i];
 
-        if (item->value.type == TYPE_VALUE && !file_value_is_manifest(item->value.meta) &&
-            !txn_insert(flow, item->key))
+        if (consul_item_is_key(item) && !txn_insert(flow, item->key))
             return false;
         if (result->list.is_truncated && item->key.size <= KEY_SIZE_MAX)
             memcpy(keys->last, item->key.data, keys->last_size = item->key.size);

@@ -152,7 +152,7 @@ static bool bucket_serves_clients(const struct edge *edge, struct slice ns)
 
     return (config->awaited &&
             (edge_database_number(ns) > 0 || slice_equal(ns, slice_text(config->resp_ns)))) ||
-           (config->has_consul && slice_equal(ns, edge_consul_ns(edge)));
+           slice_equal(ns, slice_text(config->consul_ns ? config->consul_ns : CONSUL_KV_NS));
 }
 
 /* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
