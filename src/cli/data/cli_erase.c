@@ -105,15 +105,25 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
     return code;
 }
 
+/* Replaces `job` by its current state. All deletions at a peer have the same id. */
 static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *reply)
 {
     char path[CLI_URL_MAX], room[32];
+    json_t *before = *job;
+    bool is_same;
+    int code;
 
-    (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli_text(*job, "id", room));
-    json_decref(*job);
+    (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli_text(before, "id", room));
     *job = NULL;
     cli_reply_close(reply);
-    return cli_get_json(cli, path, job, reply);
+    code = cli_get_json(cli, path, job, reply);
+    is_same = json_equal(json_object_get(*job, "prefix"), json_object_get(before, "prefix"));
+    json_decref(before);
+    if (code == CLI_DONE && is_same)
+        return CLI_DONE;
+    return cli_fail(CLI_PARTIAL, "run the same command again to continue",
+                    "lost track of the job%s, so keys may remain",
+                    code == CLI_DONE ? " because the peer has started another one" : "");
 }
 
 static bool erase_is(const json_t *job, const char *state)

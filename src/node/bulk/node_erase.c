@@ -59,8 +59,12 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
         return STATUS_NOT_READY;
     if (op->consistency == CONSISTENCY_ONE && node_space_is_strong(node, op->ns, op->key))
         return STATUS_ONE_ORDER; /* as each of its deletes would be told */
-    if (node->erase->task)
-        return erase_is_same(node, op) ? STATUS_OK : STATUS_CONFLICT;
+    if (node->erase->task && !erase_is_same(node, op))
+        return STATUS_CONFLICT;
+    if (node->erase->task) {
+        node->erase->is_repeated = true; /* keys may have been written behind it */
+        return STATUS_OK;
+    }
     task = node_task_for(node, TASK_CLIENT, op);
     if (!task)
         return STATUS_OVERLOAD;
@@ -318,12 +322,16 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     erase->done = group->oks;
     if (erase->is_cancelled) {
         erase_end(node, group, JOB_CANCELLED);
-    } else if (is_good && group->is_last) {
+    } else if (is_good && group->is_last && !erase->is_repeated) {
         erase_end(node, group, JOB_DONE);
     } else if (erase_is_vain(group->sum.status) || node->now - erase->moved >= ERASE_PATIENCE_US) {
         erase_end(node, group, JOB_FAILED);
     } else {
         erase_turn(group, is_good);
+        if (is_good && group->is_last) {
+            erase->is_repeated = false;
+            group->after.size = 0;
+        }
         heap_set(&node->timers, &parent->timer.in_timers, erase->is_paused ? INSTANT_NEVER : next);
     }
     return true;

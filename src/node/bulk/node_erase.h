@@ -15,6 +15,7 @@ struct node_erase {
     uint64_t done;             /* keys */
     bool is_cancelled;         /* it ends with what is in work */
     bool is_paused;            /* nothing new is begun */
+    bool is_repeated;          /* it was requested again, so it must start over at the end */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
 };

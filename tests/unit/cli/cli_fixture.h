@@ -186,10 +186,11 @@ static inline bool stub_moves(int fd, const char *path, const char *body)
                 : "{\"jobs\":[{\"id\":\"join-peer-4\",\"state\":\"running\",\"of\":\"peer-4\","
                   "\"done\":3145728,\"total\":null,\"rate\":1536,\"eta_s\":null,"
                   "\"partitions\":{\"done\":3,\"total\":12}}],\"peers_silent\":0}");
-    else if (strcmp(path, "/v1/jobs/delete-peer-1") == 0) /* the second one fails */
+    else if (strcmp(path, "/v1/jobs/delete-peer-1") == 0) /* done, failed, and another job */
         stub_json(fd, "200 OK",
-                  ++stub_polls == 1 ? "{\"state\":\"done\",\"unit\":\"keys\",\"done\":1234}"
-                                    : "{\"state\":\"failed\",\"unit\":\"keys\",\"done\":5}");
+                  ++stub_polls == 1 ? "{\"state\":\"done\",\"prefix\":\"a\",\"done\":1234}"
+                  : stub_polls == 2 ? "{\"state\":\"failed\",\"prefix\":\"a\",\"done\":5}"
+                                    : "{\"state\":\"done\",\"prefix\":\"b\",\"done\":0}");
     else if (strcmp(path, "/v1/ring/preview?add=1&weight=p%3A2") == 0 ||
              strcmp(path, "/v1/ring/preview?remove=peer-6") == 0)
         stub_json(
@@ -372,7 +373,7 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
     else if (strcmp(path, "/v1/kv/app?confirm=app&prefix=img%2F") == 0 ||
              strcmp(path, "/v1/kv/full?confirm=full&prefix=") == 0)
         stub_json(fd, "202 Accepted",
-                  "{\"id\":\"delete-peer-1\",\"state\":\"running\",\"done\":0}");
+                  "{\"id\":\"delete-peer-1\",\"state\":\"running\",\"prefix\":\"a\",\"done\":0}");
     else if (strncmp(path, "/v1/kv/app?", 11) == 0)
         stub_json(fd, "200 OK",
                   strstr(path, "next=") ? "{\"items\":[{\"key\":\"b\",\"size\":2}],\"next\":null}"

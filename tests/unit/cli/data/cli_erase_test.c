@@ -15,6 +15,9 @@ TEST(test_a_prefix)
     tool(&told, "kv", "del", "full", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_PARTIAL);
     assert_has(told.err, "deleted 5 keys");
+    tool(&told, "kv", "del", "full", "--prefix", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_PARTIAL);
+    assert_has(told.err, "the peer has started another one");
     tool(&told, "kv", "del", "app/img/", "--prefix", "--context", "AQ", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
     tool(&told, "kv", "del", "/x", "--prefix", "--addr", stub.addr, NULL);

@@ -166,6 +166,23 @@ TEST(test_only_a_flush_of_the_whole_bucket_deletes_chunks)
     }
 }
 
+TEST(test_a_repeated_deletion_also_removes_the_keys_behind_the_running_one)
+{
+    const struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS)};
+    struct net *net = strong_net(3);
+
+    flush_fill(net, FLUSH_KEYS);
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    net_run(net, 200);
+    assert_int_equal(flush_do(net, 1, OP_PUT, "a"), STATUS_OK);
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    assert_true(net->peers[0].node->erase->done > 0);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, ""), 0);
+    assert_int_equal(net->peers[0].node->erase->task, 0);
+    net_delete(net);
+}
+
 TEST(test_F15_a_chunk_that_is_written_during_a_flush_stays)
 {
     struct net *net = strong_net(3);
