@@ -124,17 +124,21 @@ static bool collect_chunk(struct file_collect *collect)
     return collect_delete_record(collect);
 }
 
-/* A restore may have brought the file back since the record was written. */
+/* A restore may have brought the file back since the record was written. A pending record stays as
+ * long as its file does. */
 static bool collect_file_read(struct flow *flow, const struct result *result)
 {
     struct file_collect *collect = (struct file_collect *)flow;
-    struct manifest content;
+    struct manifest content, record = collect_record(collect);
     struct file_info info;
     enum file_outcome found = file_decode(result, &info, &content);
 
     if (found == FILE_FAILED)
         return collect_done(flow, result);
     file_keep(&collect->kept, found == FILE_OK ? content.extents : SLICE_NONE);
+    if (slice_equal(record.attributes, slice_text(RECORD_PENDING)) &&
+        extents_have(buffer_slice(&collect->kept), collect->id))
+        return collect_next(collect);
     return collect_chunk(collect);
 }
 

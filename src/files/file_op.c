@@ -85,15 +85,16 @@ bool file_record_put(struct file_flow *flow, flow_step *step, struct slice key,
 bool file_garbage_put(struct op *put, const struct op *deletion, struct slice manifest,
                       uint8_t key[FILE_KEY_SIZE], struct buffer *value)
 {
-    struct manifest file;
+    struct manifest file,
+        record = {.path = deletion->key, .attributes = slice_text(RECORD_PENDING)};
 
     if (!manifest_decode(manifest, &file) || file.extents.size == 0)
         return false;
+    record.extents = file.extents;
     *put = (struct op){.kind = OP_PUT,
                        .ns = files_ns(),
                        .key = file_record_key(key, true, deletion->ns, file.extents),
-                       .kv = {.body = file_record_value(value, deletion->key, file.extents),
-                              .ttl_ms = TTL_MAX_MS}};
+                       .kv = {.body = manifest_encode(value, &record), .ttl_ms = TTL_MAX_MS}};
     return true;
 }
 

@@ -64,12 +64,23 @@ void file_upload_create(struct file_write *write)
                     &(struct manifest){.path = write->base.path, .attributes = write->attributes});
 }
 
+static bool upload_marker_checked(struct flow *flow, const struct result *result)
+{
+    struct file_flow *base = (struct file_flow *)flow;
+
+    if (file_is_absent(result))
+        return file_finish(base, FILE_NO_UPLOAD); /* the bucket has been flushed */
+    return result->status != STATUS_OK && file_fail(base, result);
+}
+
 static bool upload_checked(struct flow *flow, const struct result *result)
 {
+    struct file_write *write = (struct file_write *)flow;
     struct manifest record;
 
-    (void)upload_decode((struct file_write *)flow, result, &record);
-    return false;
+    return upload_decode(write, result, &record) &&
+           file_op(&write->base, upload_marker_checked, OP_GET, write->base.bucket,
+                   marker_key(write->base.key, write->upload));
 }
 
 void file_upload_check(struct file_write *write)

@@ -20,6 +20,8 @@ enum record_kind {
 };
 /* The attributes of an upload record or a garbage record whose chunks no file has ever had. */
 #define RECORD_UNUSED "u"
+/* Those of a garbage record that precedes the delete of its file, which may take effect late. */
+#define RECORD_PENDING "p"
 
 struct extent {
     uint8_t id[FILE_ID_SIZE];

@@ -65,11 +65,13 @@ def ready_daemon(*arguments):
 class Cluster:
     def __init__(self, stack, folder):
         self.folder, self.ports, self.redis = folder, [], free_port()
+        self.consul = free_port()
         self.peers: list[Any] = []
         for i in range(3):
             self.ports.append(free_port())
             more = [f"mesh.seeds=127.0.0.1:{self.peers[0].mesh}"] if i else [
-                f"resp.listen=127.0.0.1:{self.redis}", "resp.namespace=edited"]
+                f"resp.listen=127.0.0.1:{self.redis}", "resp.namespace=edited",
+                f"consul.listen=127.0.0.1:{self.consul}", "consul.namespace=edited-by-consul"]
             self.peers.append(stack.enter_context(ready_daemon(
                 folder, f"peer-{i}", f"s3.listen=127.0.0.1:{self.ports[i]}", "files.grace=1s",
                 "cluster.partitions=1024", *more)))
@@ -657,6 +659,8 @@ def test_an_upload_fails_if_its_bucket_is_flushed_meanwhile(c):
         assert not c.keys("emptied")
         yield b"end"
     assert c.api("/v1/files/emptied/g", "PUT", content())[0] == 408
+    refused("NoSuchUpload", c.s3.list_parts, **at)
+    refused("NoSuchUpload", c.s3.upload_part, **at, PartNumber=2, Body=b"x")
     refused("NoSuchUpload", c.s3.complete_multipart_upload, **at, MultipartUpload={"Parts": [part]})
     c.s3.delete_bucket(Bucket="emptied")
 
@@ -814,7 +818,7 @@ def test_delete_bucket_spares_the_namespaces_of_redis_and_consul(c):
     port = free_port()
     (folder := c.folder / "alone").mkdir()
     with ready_daemon(folder, "peer", f"s3.listen=127.0.0.1:{port}", "resp.conflict=strong",
-                      "resp.namespace=redis", f"consul.listen=127.0.0.1:{free_port()}") as peer:
+                      "resp.namespace=redis") as peer:
         fetch(f"http://127.0.0.1:{peer.http}/v1/s3/keys/all", "PUT",
               json.dumps({"name": "all", "secret_access_key": SECRET}).encode())
         s3 = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="anywhere",
@@ -824,6 +828,16 @@ def test_delete_bucket_spares_the_namespaces_of_redis_and_consul(c):
             assert "Redis or Consul" in refused("AccessDenied", s3.delete_bucket, Bucket=name)
         s3.create_bucket(Bucket="db16")
         s3.delete_bucket(Bucket="db16")
+
+
+def test_consul_sees_no_chunks(c):
+    consul = f"http://127.0.0.1:{c.consul}/v1"
+    assert c.api("/v1/files/edited-by-consul/f", "PUT", LARGE[:2 * MIB])[0] == 201
+    fetch(f"{consul}/kv/k", "PUT", b"v")
+    assert json.loads(fetch(f"{consul}/kv/?keys")[2]) == ["k"]
+    assert fetch(f"{consul}/txn", "PUT", b'[{"KV": {"Verb": "delete-tree", "Key": ""}}]')[0] == 200
+    assert fetch(f"{consul}/kv/?recurse")[0] == 404
+    assert c.read("edited-by-consul", "f") == LARGE[:2 * MIB]
 
 
 def test_an_export_skips_a_large_file_and_its_chunks(c):
