@@ -318,7 +318,9 @@ struct op_list {
     bool marks_empty; /* a set or map without elements is listed as a tombstone */
     bool is_raw;      /* with op.at: the heads, with `is_apart` for those that must be read */
     bool is_count;    /* a snapshot only counts the keys, and has no limit */
-    bool with_locked; /* also list absent keys that a transaction has locked, and may create */
+    /* Also lists the strong keys that only appear absent: a transaction has locked them, or their
+     * tombstone has not reached a quorum. */
+    bool with_unsettled;
 };
 #define LIST_SNAPSHOT_MAX 100000u
 

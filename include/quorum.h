@@ -77,7 +77,6 @@ struct quorum_list_request {
     /* If not 0, a strong key is unsettled unless it is unlocked, and this many peers have its
      * latest revision. An unsettled key is listed even if it appears to be deleted. */
     uint8_t settled_min;
-    bool with_locked; /* a key that a transaction has locked is unsettled in any case */
     /* If not 0, a key is unsettled if it has changed since this time. So is a strong key, unless
      * `final_min` peers have the same unlocked row; 0: it always is. */
     uint64_t at;

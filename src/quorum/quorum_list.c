@@ -123,7 +123,6 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->copies_min = request->copies_min;
     listing->has_epochs = request->has_epochs;
     listing->settled_min = request->settled_min;
-    listing->with_locked = request->with_locked;
     buffer_init(&listing->doubts, LIST_DOUBTS_MAX);
     listing->at = request->at;
     listing->final_min = request->final_min;
@@ -312,7 +311,6 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
         is_doubtful |= is_mixed && quorum->a.value_count > 1;
         locked = crdt_order_locked(&quorum->a);
-        is_unsettled |= listing->with_locked && locked != 0;
         listing->is_taken |= locked > listing->taken_from && locked < listing->taken_to;
         list_view(listing, &quorum->a);
         is_live = crdt_object_winner(&quorum->a, &winner) &&

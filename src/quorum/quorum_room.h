@@ -64,7 +64,6 @@ struct quorum_listing {
     instant grace_end; /* until then stragglers are awaited; 0: the answers are not enough yet */
     uint64_t taken_from, taken_to; /* as in the request */
     uint8_t settled_min;           /* as in the request */
-    bool with_locked;              /* as in the request */
     bool is_taken;                 /* such a key was met */
     uint8_t copies_min;            /* of a key that peers with has_passed are not asked about */
     bool is_checking, is_checked;  /* they are asked about `doubts`; have told */

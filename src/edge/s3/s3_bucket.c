@@ -163,7 +163,7 @@ bool s3_delete_bucket(struct s3_request *request)
     if (bucket_serves_clients(request->edge, request->bucket))
         return s3_fail(request, S3_AccessDenied,
                        "this namespace belongs to Redis or Consul clients; only `gossamer "
-                       "namespaces delete` deletes it");
+                       "namespaces del` deletes it");
     if (!s3_is_versioned(request) && request->versioning.has_history)
         return s3_fail(request, S3_BucketNotEmpty,
                        "the bucket keeps history; the setting history=off discards it");

@@ -263,8 +263,8 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op.list.prefix = group->parent->op.erase.prefix;
     op.list.after = slice_of(group->after.data, group->after.size);
     op.list.limit = ERASE_PAGE;
-    op.list.with_locked = true; /* the transaction may have committed */
-    op.list.cursor.stamp = 1;   /* nobody will watch from here */
+    op.list.with_unsettled = node_is_ordered(node, op.ns);
+    op.list.cursor.stamp = 1; /* nobody will watch from here */
     group->is_asked = node_group_child(node, group, &op);
     return false;
 }

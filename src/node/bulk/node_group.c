@@ -172,8 +172,10 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
                  outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->is_root_gone |= group->is_root_sent && op->kind == OP_DELETE;
-        group->oks +=
-            op->kind == OP_UPDATE || (op->kind == OP_DELETE && group->parent->op.kind != OP_UPDATE);
+        if (group->stage != GROUP_ERASE || !outcome->is_created ||
+            !node_is_ordered(node, group->parent->op.ns)) /* an unsettled key may be absent */
+            group->oks += op->kind == OP_UPDATE ||
+                          (op->kind == OP_DELETE && group->parent->op.kind != OP_UPDATE);
         if (group->stage == GROUP_FIELDS)
             return; /* the reply describes the writes */
         if (outcome->total > 0) {

@@ -58,7 +58,7 @@ static void list_ask_all(struct node *node, struct node_task *task,
     extra = is_resizing ? (uint8_t)(owners.count - size) : place_is_moving(node->place);
     if (!place_cell_next(node->place, &next))
         request->copies_min = (uint8_t)(quorum_required(task->op.consistency, size) + extra);
-    if (task->op.lock && task->op.kind == OP_LIST)
+    if (task->op.kind == OP_LIST && (task->op.lock || task->op.list.with_unsettled))
         request->settled_min =
             (uint8_t)(quorum_required(CONSISTENCY_QUORUM, size) + (is_resizing ? extra : 0));
     request->has_epochs = !task->op.lock && node_all_have(node, FEATURE_REPLICAS);
@@ -104,9 +104,9 @@ void node_list_begin(struct node *node, struct node_task *task)
     struct op_list first_key = {.limit = 1}; /* a change of settings checks whether there is one */
     struct op_list *list = task->op.kind == OP_LIST ? &task->op.list : &first_key;
 
-    if (task->op.lock)
+    if (task->op.lock || task->op.kind != OP_LIST)
         task->op.consistency = CONSISTENCY_QUORUM;
-    if (task->op.session.size > 0)
+    if (task->op.session.size > 0 || list->with_unsettled)
         node_space_require_quorum(node, &task->op);
     node_space_complete(node, &task->op);
     if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
@@ -121,7 +121,6 @@ void node_list_begin(struct node *node, struct node_task *task)
                                           .at = task->op.at,
                                           .is_lww =
                                               node_space_is_lww(node, task->op.ns, SLICE_NONE),
-                                          .with_locked = list->with_locked,
                                           .is_packed = task->kind == TASK_SPAN,
                                           .limit = list->limit ? list->limit : LIST_LIMIT_DEFAULT};
     enum status status;

@@ -305,6 +305,36 @@ TEST(test_a_deletion_finds_the_keys_of_a_transaction_whose_coordinator_has_died)
     }
 }
 
+TEST(test_a_deletion_completes_a_failed_delete_that_only_one_replica_has)
+{
+    const struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+    struct net *net = strong_net(3);
+
+    flush_fill(net, 600);
+    net->is_silent = net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
+    for (unsigned i = 0; i < 10; i++) {
+        struct op drop = strong_op(OP_DELETE, NULL);
+        char key[16];
+
+        snprintf(key, sizeof key, "k%04u", i);
+        drop.key = slice_text(key);
+        drop.timeout_ms = 20;
+        assert_int_not_equal(net_do(net, 0, &drop)->status, STATUS_OK);
+    }
+    net_kill(net, 0);
+    memset(net->cut, 0, sizeof(net->cut));
+    net_boot(net, 0);
+    while (flush_do(net, 0, OP_GET, "k0599") != STATUS_OK)
+        net_run(net, 10);
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    assert_int_equal(net->peers[0].node->erase->done, 0); /* it has seen only tombstones */
+    net_kill(net, 0);
+    net_run(net, 10000);
+    assert_int_equal(flush_count(net, ""), 0);
+    net_delete(net);
+}
+
 TEST(test_a_backup_waits_for_the_lock)
 {
     struct net *net = strong_net(3);

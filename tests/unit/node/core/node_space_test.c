@@ -232,13 +232,14 @@ TEST(test_Q8_a_patch_keeps_a_change_that_its_peer_has_missed)
 TEST(test_a_patch_needs_a_quorum_although_an_older_peer_rules_out_the_lock)
 {
     for (unsigned is_default = 0; is_default < 2; is_default++) {
-        struct op patch = space_patch(is_default ? "_default" : "n", brief);
+        struct space_settings one = {.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ONE};
+        struct op patch = space_patch(is_default ? "_default" : "n", one);
         struct net *net = net_formed(3, 3);
         const struct swim_view *old = swim_find(net->peers[0].node->swim, net->peers[2].node->self);
 
         ((struct self_record *)(uintptr_t)old->record)->features &= ~FEATURE_NSLOCK;
         assert_int_equal(net_do(net, 0, &patch)->status, STATUS_OK);
-        assert_int_equal(holds(net, 1, "n").ttl_ms, brief.ttl_ms);
+        assert_int_equal(holds(net, 1, "n").consistency, CONSISTENCY_ONE);
         net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
         assert_int_equal(node_nslock_check(net->peers[0].node, &patch), STATUS_UNSUPPORTED);
         assert_int_equal(net_do(net, 0, &patch)->status, STATUS_DEADLINE);
