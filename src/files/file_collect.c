@@ -249,16 +249,24 @@ static bool collect_part(struct file_collect *collect)
 
 /* --- records */
 
+/* After a clock error, HLC timestamps stay in the future. An expiry comes from the wall clock. */
+static uint64_t collect_written_ms(const struct result_value *record, uint64_t now_ms)
+{
+    return record->modified_ms > now_ms && record->expires_ms > TTL_MAX_MS
+               ? record->expires_ms - TTL_MAX_MS
+               : record->modified_ms;
+}
+
 static bool collect_is_due(const struct file_collect *collect, enum record_kind kind,
                            const struct result_value *value)
 {
     const struct file_flow *base = &collect->base;
+    uint64_t now_ms = base->wall_ms + base->flow.elapsed / 1000;
     uint64_t age_ms = kind == RECORD_UPLOAD      ? base->config.lease_ms
                       : kind == RECORD_MULTIPART ? base->config.multipart_ms
                                                  : base->config.grace_ms;
 
-    return collect->only_bucket.size > 0 ||
-           value->modified_ms + age_ms <= base->wall_ms + base->flow.elapsed / 1000;
+    return collect->only_bucket.size > 0 || collect_written_ms(value, now_ms) + age_ms <= now_ms;
 }
 
 static bool collect_bucket_read(struct flow *flow, const struct result *result)

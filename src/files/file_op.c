@@ -92,6 +92,8 @@ bool file_garbage_put(struct op *put, const struct op *deletion, struct slice ma
         return false;
     record.extents = file.extents;
     *put = (struct op){.kind = OP_PUT,
+                       .consistency = CONSISTENCY_QUORUM,
+                       .sloppy = SLOPPY_NO,
                        .ns = files_ns(),
                        .key = file_record_key(key, true, deletion->ns, file.extents),
                        .kv = {.body = manifest_encode(value, &record), .ttl_ms = TTL_MAX_MS}};
@@ -156,13 +158,23 @@ bool file_is_absent(const struct result *result)
 
 /* --- transactions */
 
-static void txn_put_steps(struct writer *out, const struct change *change)
+/* A record gets the same TTL as in file_record_put, which also dates it (see collect_written_ms).
+ */
+static uint64_t txn_expiry(const struct file_flow *flow, const struct change *change)
+{
+    return slice_equal(change->ns, files_ns()) &&
+                   slice_has_prefix(change->key, slice_text(RECORD_PREFIX))
+               ? flow->wall_ms + flow->flow.elapsed / 1000 + TTL_MAX_MS
+               : change->expires_ms;
+}
+
+static void txn_put_steps(struct writer *out, const struct change *change, uint64_t expires_ms)
 {
     struct edit_step test = {.kind = EDIT_IF_EXISTS,
                              .flags = change->condition == IF_ABSENT ? EDIT_NX : 0};
     struct edit_step meta = {.kind = EDIT_META,
                              .flags = change->may_expire ? 0 : EDIT_EXPIRY,
-                             .number = (int64_t)change->expires_ms,
+                             .number = (int64_t)expires_ms,
                              .text = change->meta};
 
     if (change->condition == IF_REVISION)
@@ -200,7 +212,7 @@ bool file_txn(struct file_flow *flow, flow_step *step, const struct change *chan
                                                       change->value.size);
         struct txn_part part = {.ns = change->ns, .key = change->key, .type = UPDATE_EDIT};
 
-        txn_put_steps(&out, change);
+        txn_put_steps(&out, change, txn_expiry(flow, change));
         ensure(!out.is_full);
         part.then = writer_done(&out);
         out = buffer_writer(&request, txn_part_size(&part));

@@ -395,7 +395,9 @@ static int backup_report(const struct backup *backup)
                         backup->incomplete, backup->incomplete == 1 ? "file is" : "files are");
     if (code == CLI_DONE && backup->snapshot.has_clock_error)
         code =
-            cli_fail(CLI_PARTIAL, "correct the peers' clocks, wait a minute, and back up again",
+            cli_fail(CLI_PARTIAL,
+                     "correct the peers' clocks, and back up again when the latest time that they "
+                     "have shown has passed",
                      "the backup was written, but its strong namespaces are not from one moment");
     return code;
 }

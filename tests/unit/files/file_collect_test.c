@@ -2,13 +2,20 @@
 #include "files_impl.h"
 #include "test.h"
 
+#define NOW_MS (UINT64_C(1) << 40)
+#define HOUR_MS UINT64_C(3600000)
+
 /* Runs a pass in which `record` is due, and returns the number of its deletes. `file` is the value
  * at the record's path, or NULL. */
 static unsigned collect_deletes(const struct op *record, const struct result_value *file)
 {
-    struct file_collect collect = {.base.wall_ms = UINT64_C(1) << 40};
-    const struct result_item item = {.key = record->key};
-    const struct result_value stored = {.type = TYPE_VALUE, .body = record->kv.body};
+    struct file_collect collect = {.base.wall_ms = NOW_MS};
+    /* It was written an hour ago, after a clock had been a day ahead. */
+    const struct result_value stored = {.modified_ms = NOW_MS + 24 * HOUR_MS,
+                                        .expires_ms = NOW_MS - HOUR_MS + record->kv.ttl_ms,
+                                        .type = TYPE_VALUE,
+                                        .body = record->kv.body};
+    const struct result_item item = {.key = record->key, .value = stored};
     const struct op *op = &collect.base.flow.op;
     unsigned deletes = 0;
     struct result result;
