@@ -156,6 +156,22 @@ def test_other_protocols_write_versions_and_markers(c):
             VersioningConfiguration={"Status": "Enabled", "MFADelete": "Enabled"})
 
 
+def test_delete_objects_copies_no_version_in_any_order(c):
+    set_versioning(c, "full")
+    for key in "ab":
+        put(c, "full", key, LARGE[:2 * MIB])
+        put(c, "full", key, LARGE[1:2 * MIB])
+        c.s3.delete_object(Bucket="full", Key=key)
+    page = c.s3.list_object_versions(Bucket="full")
+    c.tool("namespaces", "set", "full", "quota_bytes=1000")
+    wait_until("the bucket is full", lambda: all(
+        json.loads(c.api("/v1/namespaces/full", peer=i)[2]).get("used_bytes") for i in range(3)))
+    objects = [{"Key": row["Key"], "VersionId": row["VersionId"]}
+               for row in page["Versions"] + page["DeleteMarkers"]]
+    reply = c.s3.delete_objects(Bucket="full", Delete={"Objects": objects})
+    assert (len(reply["Deleted"]), listed(c, "full")) == (6, [])
+
+
 def test_other_apis_do_not_lose_versions(c):
     set_versioning(c, "kept")
     first, second, _ = (put(c, "kept", "k", body) for body in (b"1", b"2", b"3"))

@@ -1,4 +1,6 @@
 /* s3_delete.c: DeleteObject and DeleteObjects. What does not exist counts as deleted. */
+#include <stdlib.h>
+
 #include "s3_impl.h"
 
 /* --- one object */
@@ -129,20 +131,58 @@ static bool delete_read(struct s3_request *request, const json_t *object)
                      json_object_get(object, "LastModifiedTime") ? &time : NULL);
 }
 
-/* Clients name versions as they were listed, the newest first. In that order, each would be copied
- * to make it current before it is deleted. So they are deleted in reverse. */
 static bool delete_next(struct s3_request *request)
 {
     const json_t *objects = json_object_get(request->xml, "Object");
     size_t count = json_array_size(objects);
 
     for (; request->index < count; delete_report(request))
-        if (delete_read(request, json_array_get(objects, s3_is_versioned(request)
-                                                             ? count - 1 - request->index
-                                                             : request->index)))
+        if (delete_read(request, json_array_get(objects, request->index)))
             return delete_start(request, delete_one_done);
     s3_put(&request->response, "</DeleteResult>");
     return false;
+}
+
+/* Returns the timestamp in an entry's version id, or 0. The id of a version that another API has
+ * written has it in its second half. */
+static uint64_t delete_version_time(const json_t *object)
+{
+    struct slice text = s3_xml_child(object, "VersionId");
+    uint8_t id[FILE_ID_SIZE];
+
+    if (text.size != 2 * FILE_ID_SIZE || !edge_hex_read(text, id))
+        return 0;
+    return bytes_load_u64(id) ? bytes_load_u64(id) : bytes_load_u64(id + 8);
+}
+
+struct delete_entry {
+    uint64_t time;
+    size_t index;
+    json_t *object;
+};
+
+static int delete_compare(const void *left, const void *right)
+{
+    const struct delete_entry *a = left, *b = right;
+
+    return a->time != b->time ? (a->time > b->time) - (a->time < b->time)
+                              : (a->index > b->index) - (a->index < b->index);
+}
+
+/* Puts the oldest version first. Otherwise each would be copied to make it current before it is
+ * deleted. */
+static void delete_sort(json_t *objects, size_t count)
+{
+    struct delete_entry entries[S3_PAGE_MAX];
+
+    for (size_t i = 0; i < count; i++) {
+        json_t *object = json_incref(json_array_get(objects, i));
+
+        entries[i] = (struct delete_entry){delete_version_time(object), i, object};
+    }
+    qsort(entries, count, sizeof *entries, delete_compare);
+    for (size_t i = 0; i < count; i++)
+        (void)json_array_set_new(objects, i, entries[i].object);
 }
 
 bool s3_delete_objects(struct s3_request *request)
@@ -154,6 +194,7 @@ bool s3_delete_objects(struct s3_request *request)
     count = json_array_size(json_object_get(request->xml, "Object"));
     if (count < 1 || count > S3_PAGE_MAX)
         return s3_fail(request, S3_MalformedXML, "a request must name 1 to 1000 objects");
+    delete_sort(json_object_get(request->xml, "Object"), count);
     s3_xml_begin(&request->response, "DeleteResult");
     return delete_next(request);
 }
