@@ -393,8 +393,8 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_hint(&fault, "the setting `history=off` discards the history", NULL);
     } else if (result->status == STATUS_CONFLICT) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "there are keys in the namespace; the chunks of deleted files count until "
-                       "`files.grace` has passed",
+                       "there are keys in the namespace; open uploads count, and so do deleted "
+                       "files until `files.grace` has passed",
                        NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
