@@ -8,11 +8,11 @@
  * A set or map that one request could not delete in its time is such a job too, of one key; while
  * there is another it waits (node_erase_wait.c).
  *
- * Nothing is kept on disk. What is deleted is not listed again, so whoever asks again after a
- * crash, here or elsewhere, goes on where it ended. Keys written meanwhile may go or stay.
+ * Nothing is kept on disk. What is deleted is not listed again, so a repeated request after a
+ * crash, at any peer, continues where the job stopped. Keys written meanwhile may go or stay.
  *
  * The job deletes files, but leaves their chunks to the collector. It holds no lock, so it cannot
- * tell the chunks of a deleted file from those of a newer upload. */
+ * distinguish the chunks of a deleted file from those of a newer upload. */
 #include "node_bulk_impl.h"
 
 #define ERASE_PAGE 256u                  /* keys of a turn */

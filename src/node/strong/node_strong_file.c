@@ -1,6 +1,5 @@
 /* node_strong_file.c: plain writes of a key that holds the manifest of a large file
  * (docs/internals/files.md#other-apis). */
-#include "bulk/node_nslock.h"
 #include "files.h"
 #include "node_strong_impl.h"
 
@@ -30,13 +29,6 @@ static void file_record_written(struct node *node, struct node_task *record,
     node_task_end(node, record);
 }
 
-/* A flush must not hold its lock while the replicas of a record are down. */
-static bool file_is_flushed(const struct node *node, const struct op *op)
-{
-    return node->nslocks && node_nslock_is_flushing(
-                                node, &(struct nslock_scope){.names = op->ns, .prefix = op->key});
-}
-
 bool node_strong_file_blocks(struct node *node, struct node_task *task,
                              const struct crdt_object *object)
 {
@@ -60,5 +52,6 @@ bool node_strong_file_blocks(struct node *node, struct node_task *task,
         node_task_pause_for(node, record, 0); /* it must not run inside the proposer */
     }
     buffer_close(&value);
-    return task->coord.recorded != name && !file_is_flushed(node, &task->op);
+    /* A flush must not keep its lock while the replicas of a record are down. */
+    return task->coord.recorded != name && !node->above->flushes(node, task->op.ns, task->op.key);
 }
