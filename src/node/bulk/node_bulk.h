@@ -82,8 +82,6 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 enum status node_nslock_check(const struct node *node, const struct op *op);
 /* Returns whether this peer still holds the lock `id`. */
 bool node_nslock_is_held(struct node *node, uint64_t id);
-/* Returns whether this peer has the lease of a flush that covers a key. */
-bool node_nslock_flushes(const struct node *node, struct slice ns, struct slice key);
 /* Returns the value of op.kv.time for the deletions under the lock `id`. */
 uint64_t node_nslock_time(struct node *node, uint64_t id);
 /* Returns whether a lock would delay a client's scan of a namespace. */

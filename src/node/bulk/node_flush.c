@@ -212,11 +212,11 @@ static void flush_deleted(struct node *node, struct nslock_flush *flush, const s
         (void)map_remove(&flush->deleting, digest);
         if (map_get(&flush->wanted, digest))
             flush_announce(flush, digest);
-    } else if (outcome->outcome == OUTCOME_NOT_STORED &&
+    } else if (outcome->outcome == OUTCOME_NOT_STORED && outcome->status != STATUS_DEADLINE &&
                node_flush_append(&flush->urgent.keys, op->ns, op->key)) {
         flush_back_off(node, flush, outcome->status);
     } else {
-        flush->status = outcome->status; /* it may still happen, so the key is never clean */
+        flush->status = outcome->status; /* it may still happen, or has held up the lock too long */
     }
 }
 

@@ -154,11 +154,6 @@ bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope 
     return false;
 }
 
-bool node_nslock_flushes(const struct node *node, struct slice ns, struct slice key)
-{
-    return node->nslocks && node_nslock_is_flushing(node, &(struct nslock_scope){ns, key});
-}
-
 /* Returns whether a key may be used. If not, it is requested from the holder. */
 static bool lease_wants_key(struct node *node, struct nslock_lease *lease, struct slice ns,
                             struct slice key)

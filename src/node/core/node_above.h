@@ -32,8 +32,6 @@ struct node_above {
 
     /* Returns whether this peer still holds a namespace lock: bulk/node_nslock_holder.c */
     bool (*holds_nslock)(struct node *node, uint64_t id);
-    /* Returns whether a flush covers a key: bulk/node_nslock_lease.c */
-    bool (*flushes)(const struct node *node, struct slice ns, struct slice key);
 
     /* The search for orphaned chunks of large values: chunk/node_chunk_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);

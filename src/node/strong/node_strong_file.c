@@ -52,6 +52,5 @@ bool node_strong_file_blocks(struct node *node, struct node_task *task,
         node_task_pause_for(node, record, 0); /* it must not run inside the proposer */
     }
     buffer_close(&value);
-    /* A flush must not keep its lock while the replicas of a record are down. */
-    return task->coord.recorded != name && !node->above->flushes(node, task->op.ns, task->op.key);
+    return task->coord.recorded != name;
 }

@@ -167,16 +167,16 @@ TEST(test_only_a_flush_of_the_whole_bucket_deletes_chunks)
 }
 
 /* The bucket has five replicas, and the garbage records of its files have three. */
-TEST(test_only_a_job_waits_for_the_record_of_a_file)
+TEST(test_a_file_stays_while_its_record_cannot_be_written)
 {
     const uint8_t meta[] = {META_DESCRIPTION, 0, 35, [37] = 1}; /* ends with the flag "chunked" */
     uint8_t manifest[] = {1, [30] = 1, [34] = 1}; /* one extent of one byte, with its id at 7 */
-    struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS)};
     struct op five = {.kind = OP_SPACE_PUT,
                       .ns = slice_text(LOCKS),
                       .space.settings = {.set = SPACE_REPLICAS, .replicas = 5}};
-    struct op file = strong_op(OP_PUT, NULL);
+    struct op file = strong_op(OP_PUT, NULL), erase;
     struct net *net = strong_net(5);
+    instant began;
 
     assert_int_equal(net_do(net, 0, &five)->status, STATUS_OK);
     file.kv.meta = slice_of(meta, sizeof meta);
@@ -187,13 +187,12 @@ TEST(test_only_a_job_waits_for_the_record_of_a_file)
     net_kill(net, 3);
     net_kill(net, 4);
     net_run(net, 10000);
-    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
+    erase = flush_lock(net);
+    began = net->now;
+    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_DEADLINE);
+    assert_true(net->now - began < INSTANT_S(11));
     net_run(net, 5000);
     assert_in_range(flush_count(net, ""), 1, 25);
-    erase = flush_lock(net);
-    assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
-    net_run(net, 5000);
-    assert_int_equal(flush_count(net, ""), 0);
     net_delete(net);
 }
 
