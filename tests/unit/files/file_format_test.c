@@ -136,3 +136,15 @@ TEST(test_a_copy_gets_no_lock_no_version_and_no_invalid_field)
     assert_false(file_value_is_manifest(copied(file_meta_encode(&meta, &info, SLICE_NONE), 5)));
     buffer_close(&meta);
 }
+
+/* A flush deletes keys in order, and must reach an upload's marker before the chunks of its parts.
+ */
+TEST(test_the_chunks_of_a_part_sort_after_the_marker_although_a_clock_is_behind)
+{
+    struct file_write write = {.part = 1, .upload = {[5] = 9, 0xff, 0xff, 0xff}, .id = {[5] = 8}};
+    uint8_t marker[FILE_KEY_SIZE], chunk[FILE_KEY_SIZE];
+
+    file_write_start(&write);
+    assert_true(slice_compare(marker_key(marker, write.upload), chunk_key(chunk, write.id, 0)) < 0);
+    file_write_close(&write);
+}
