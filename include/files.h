@@ -130,9 +130,6 @@ void file_meta_copy(struct slice meta, uint64_t size, uint64_t wall_ms, struct w
 bool file_value_is_manifest(struct slice meta);
 /* file_steps_are_own returns whether the steps of an edit come from a flow of this module. */
 bool file_steps_are_own(struct slice steps);
-/* file_manifest_size returns the bytes in the chunks of a manifest, unless `next` lists the same
- * ones. `next` may be empty. */
-uint64_t file_manifest_size(struct slice manifest, struct slice next);
 /* file_key_is_setting returns whether a key holds a setting of its bucket. */
 bool file_key_is_setting(struct slice key);
 /* file_key_is_marker returns whether a key is the marker of an upload. It sorts before the upload's

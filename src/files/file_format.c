@@ -281,19 +281,6 @@ enum file_outcome file_decode(const struct result *result, struct file_info *inf
     return size == info->size ? FILE_OK : FILE_WRONG_TYPE;
 }
 
-uint64_t file_manifest_size(struct slice manifest, struct slice next)
-{
-    struct manifest file, other;
-    uint64_t size = 0;
-
-    if (!manifest_decode(manifest, &file) ||
-        (manifest_decode(next, &other) && slice_equal(file.extents, other.extents)))
-        return 0;
-    for (size_t i = 0; i < file.extents.size / EXTENT_SIZE; i++)
-        size += extent_at(file.extents, i).size;
-    return size;
-}
-
 bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *visit,
                        void *context)
 {

@@ -172,18 +172,6 @@ def test_delete_objects_copies_no_version_in_any_order(c):
     assert (len(reply["Deleted"]), listed(c, "full")) == (6, [])
 
 
-def test_history_bytes_drops_only_the_oldest_versions_of_large_files(c):
-    set_versioning(c, "limited")
-    c.tool("namespaces", "set", "limited", f"history_bytes={7 * MIB}")
-    ids = [put(c, "limited", "k", LARGE[i:2 * MIB]) for i in range(7)]
-    for tag in "ab":  # these entries share their chunks
-        c.s3.put_object_tagging(Bucket="limited", Key="k",
-                                Tagging={"TagSet": [{"Key": tag, "Value": ""}]})
-    wait_until("the chunks are collected", lambda: len(c.keys("limited")) == 4)
-    wait_until("versions are dropped", lambda: len(listed(c, "limited")) < len(ids))
-    assert c.read("limited", "k", VersionId=ids[-3]) == LARGE[4:2 * MIB]
-
-
 def test_other_apis_do_not_lose_versions(c):
     set_versioning(c, "kept")
     first, second, _ = (put(c, "kept", "k", body) for body in (b"1", b"2", b"3"))

@@ -8,7 +8,6 @@
  */
 #include <stdlib.h>
 
-#include "files.h"
 #include "node_core_impl.h"
 
 #define MARKS_PER_LIMIT 32u       /* the precision of history_bytes */
@@ -213,37 +212,6 @@ static bool retain_is_needed(const struct node *node, const struct op *op, struc
            (version->revision == 0 || version->revision != crdt_order_revision(next));
 }
 
-/* Returns the manifest in the row of a strong key, or nothing. */
-static struct slice retain_manifest(struct slice row)
-{
-    SCRATCH struct crdt_object object;
-    struct crdt_order order;
-
-    if (crdt_object_decode(row, &object) != STATUS_OK || !crdt_order_is_closed(&object))
-        return SLICE_NONE;
-    crdt_order_open(&object, &order);
-    return object.value_count == 1 && object.values[0].kind == CRDT_VALUE &&
-                   file_value_is_manifest(object.values[0].meta)
-               ? object.values[0].body
-               : SLICE_NONE;
-}
-
-/* Returns what a retained row of `size` bytes counts for. The content of a large file counts with
- * its manifest. Its chunks are deleted later, and moving the horizon to that time would also drop
- * all versions that were replaced in between. */
-static uint64_t retain_size(const struct node_task *task, size_t size, struct slice next)
-{
-    const struct version *version = &task->old.retained->version;
-    struct slice manifest;
-
-    if (version->revision == 0)
-        return size;
-    if (file_key_is_chunk(task->op.key))
-        return 0;
-    manifest = retain_manifest(version->object);
-    return size + (manifest.size > 0 ? file_manifest_size(manifest, retain_manifest(next)) : 0);
-}
-
 enum status node_retain(struct node *node, const struct node_task *task, struct slice bytes,
                         const struct crdt_object *next)
 {
@@ -251,7 +219,6 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     struct retained *old = task->old.retained;
     SCRATCH struct crdt_object row;
     struct node_task writer = {.kind = TASK_MERGE, .hash_prefix = task->hash_prefix};
-    struct slice wrapped;
 
     if (!retain_is_needed(node, &task->op, &old->version, next) ||
         slice_equal(bytes, old->version.object) || known->until >= old->version.until)
@@ -259,18 +226,17 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     if (pool_used(&node->writes) + 3 > node->writes.capacity)
         return STATUS_OVERLOAD;
     /* If an earlier concurrent write arrives, the time of the row stays that of another writer. */
-    wrapped = node_version_wrap(node, &old->version,
-                                old->version.until > old->version.time ? task->op.writer : 0,
-                                crdt_order_revision(next), &row);
-    if (wrapped.size == 0)
+    bytes = node_version_wrap(node, &old->version,
+                              old->version.until > old->version.time ? task->op.writer : 0,
+                              crdt_order_revision(next), &row);
+    if (bytes.size == 0)
         return STATUS_TOO_LARGE;
     writer.op.ns = task->op.ns;
     writer.op.key = old->name;
     writer.old.size = known->size;
-    retain_count(node, task->op.ns,
-                 retain_size(task, old->row_key.size + STORE_RECORD_HEADER + wrapped.size, bytes),
+    retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
                  old->version.until);
-    return node_write_row(node, &writer, wrapped, &row, &known->fingerprint);
+    return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }
 
 void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,

@@ -42,7 +42,9 @@ bool node_strong_file_blocks(struct node *node, struct node_task *task,
         !node_value_is_manifest(object) ||
         !file_garbage_put(&put, &task->op, object->values[0].body, key, &value))
         return false;
-    name = (uint32_t)hash_xxh64(0, key, put.key.size) | 1;
+    name =
+        (uint32_t)bytes_load_u64(hash_sip128(node->founding.hash_seed, key, put.key.size).bytes) |
+        1;
     if (task->coord.recorded != name && node->now >= task->coord.record_at &&
         (record = node_own_task(node, &put, node->now + RECORD_TIMEOUT_US))) {
         task->coord.record_at = node->now + RECORD_AGAIN_US;
