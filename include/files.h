@@ -113,6 +113,9 @@ bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *
 bool file_value_is_file(struct slice meta);
 bool file_values_equal(const struct result_value *a, const struct result_value *b);
 
+/* file_value_removes returns whether the entry `next` deletes the version that `value` is. */
+bool file_value_removes(const struct result_value *next, const struct result_value *value);
+
 /* file_meta_drop_version writes `meta` without the id of its version and the id that it removes.
  * A `modified_ms` other than 0 replaces the modification time. */
 void file_meta_drop_version(struct slice meta, uint64_t modified_ms, struct writer *out);

@@ -259,6 +259,16 @@ struct slice file_info_decode(const struct result_value *value, struct file_info
     return slice_of(value->meta.data, before);
 }
 
+bool file_value_removes(const struct result_value *next, const struct result_value *value)
+{
+    struct file_info remover = {0}, info = {0};
+
+    (void)file_info_decode(next, &remover);
+    (void)file_info_decode(value, &info);
+    return remover.version.has_removed && info.version.has_id &&
+           memcmp(remover.version.removed, info.version.id, FILE_ID_SIZE) == 0;
+}
+
 enum file_outcome file_decode(const struct result *result, struct file_info *info,
                               struct manifest *content)
 {

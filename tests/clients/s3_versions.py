@@ -172,6 +172,17 @@ def test_delete_objects_copies_no_version_in_any_order(c):
     assert (len(reply["Deleted"]), listed(c, "full")) == (6, [])
 
 
+def test_a_current_version_that_is_deleted_does_not_count_toward_history_bytes(c):
+    set_versioning(c, "limited")
+    c.tool("namespaces", "set", "limited", f"history_bytes={2 * MIB}")
+    first, _ = (put(c, "limited", "doc", body) for body in (b"1", b"2"))
+    for i in range(6):
+        version = put(c, "limited", f"tmp{i}", LARGE[:MIB])
+        c.s3.delete_object(Bucket="limited", Key=f"tmp{i}", VersionId=version)
+    assert json.loads(c.api("/v1/namespaces/limited")[2])["history_used_bytes"] < MIB
+    assert c.read("limited", "doc", VersionId=first) == b"1"
+
+
 def test_other_apis_do_not_lose_versions(c):
     set_versioning(c, "kept")
     first, second, _ = (put(c, "kept", "k", body) for body in (b"1", b"2", b"3"))
