@@ -183,6 +183,27 @@ def test_a_current_version_that_is_deleted_does_not_count_toward_history_bytes(c
     assert c.read("limited", "doc", VersionId=first) == b"1"
 
 
+def test_a_backup_has_the_new_content_of_a_file_whose_version_is_erased_meanwhile(c):
+    set_versioning(c, "erased")
+    set_versioning(c, "erased", "Suspended")
+    keys, pages = [str(i) for i in range(12)], []
+    for key in keys:
+        put(c, "erased", key, LARGE[:MIB + 1])
+
+    def overwrite(request, _):
+        pages.append("after=" in request)
+        if sum(pages) == 6 and pages[-1]:
+            for key in keys:
+                put(c, "erased", key, LARGE[1:MIB + 2])
+            wait_until("the old chunks are purged", lambda: len(c.keys("erased")) == 37)
+    with c.relay(overwrite) as port:
+        assert b"later state" in c.tool("backup", c.folder / "erased", "--ns", "erased",
+                                        port=port).stderr
+    assert c.command("FLUSHDB", "erased") == b"+OK"
+    c.tool("restore", c.folder / "erased", "--replace", "--yes")
+    assert {c.read("erased", key) for key in keys} <= {LARGE[:MIB + 1], LARGE[1:MIB + 2]}
+
+
 def test_other_apis_do_not_lose_versions(c):
     set_versioning(c, "kept")
     first, second, _ = (put(c, "kept", "k", body) for body in (b"1", b"2", b"3"))

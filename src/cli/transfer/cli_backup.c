@@ -271,6 +271,7 @@ static int backup_rows(struct backup *backup)
         cli_bar_show(&bar, done, code == CLI_DONE && is_last);
         cli_reply_close(&reply);
     }
+    later += large.files.later;
     if (later > 0)
         fprintf(stderr,
                 "warning: the backup has a later state than its snapshot for %lu %s, whose version "

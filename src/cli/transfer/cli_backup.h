@@ -79,6 +79,7 @@ struct cli_saved_files {
     struct buffer manifests; /* packed rows that are held back */
     json_t *chunks;          /* the set of those that are in the archive */
     unsigned incomplete;     /* files that lack chunks in the archive */
+    unsigned later;          /* files whose state is later than the snapshot */
 };
 
 /* Rows on their way into an archive (cli_backup_large.c). */

@@ -3,7 +3,7 @@
  * a file that is written meanwhile. Manifests are therefore held back until all other rows are in
  * the archive. Missing chunks are then read one by one. If one no longer exists, the file has been
  * replaced or deleted, and the backup takes its current version instead. With a snapshot,
- * a deleted chunk can still be read, and the manifest is never read again. */
+ * that happens only if S3 has erased the version, because a deleted chunk can still be read. */
 #include <stdio.h>
 
 #include "cli_backup.h"
@@ -105,7 +105,7 @@ static void complete_file(struct cli_large *large, const struct row *held)
     for (unsigned versions = 1; !complete_row(large, &row) && large->code == CLI_DONE; versions++) {
         uint64_t revision = cli_file_row_of(&row).revision;
 
-        if (versions < VERSIONS_MAX && !large->snapshot) {
+        if (versions < VERSIONS_MAX) {
             cli_reply_close(&reply);
             large->code = cli_row_read(large->cli, held->ns, held->name, &reply, &row);
         }
@@ -115,6 +115,8 @@ static void complete_file(struct cli_large *large, const struct row *held)
             break;
         }
     }
+    large->files.later +=
+        large->snapshot && cli_file_row_of(&row).revision != cli_file_row_of(held).revision;
     if (large->code == CLI_DONE && row.object.size > 0)
         cli_large_add(large, &row);
     cli_reply_close(&reply);
