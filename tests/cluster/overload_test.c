@@ -13,7 +13,10 @@
 #include "proc.h"
 
 #define CROWD 500u
-#define REQUEST "GET /v1/kv/app/none?consistency=one HTTP/1.1\r\nHost: localhost\r\n\r\n"
+/* A peer admits as many requests as it completes in 20 ms, and rejects none while it has idle time.
+ * So a request must take it far more than 20 ms / CROWD, and far longer than it takes this test. */
+#define REQUEST "GET /v1/kv/app?prefix=listed HTTP/1.1\r\nHost: localhost\r\n\r\n"
+#define LISTED 200u
 #define ANSWER "HTTP/1.1 "
 
 static struct pollfd crowd[CROWD];
@@ -94,7 +97,12 @@ TEST(test_overload)
     struct peer *peer = &cluster.peers[0];
     uint64_t end = proc_now_ms() + 60000;
     bool is_refused = false;
+    char path[40];
 
+    for (unsigned i = 0; i < LISTED; i++) {
+        snprintf(path, sizeof path, "/v1/kv/app/listed-%u", i);
+        assert_int_equal(client_put(&peer->client, path, "value", NULL).status, 201);
+    }
     gather(peer);
     for (unsigned i = 0; i < CROWD; i++)
         ask(i);
