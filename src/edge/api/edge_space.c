@@ -423,8 +423,8 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                         NULL);
     } else if (result->status == STATUS_PERMISSION) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "too many peers are down or have a full disk: some keys could have no "
-                       "quorum with that number of replicas",
+                       "too many peers are down, recovering or have a full disk: some keys could "
+                       "have no quorum with that number of replicas",
                        NULL);
         edge_fault_hint(&fault,
                         "start those peers or free their disks, or run `gossamer forget` for peers "

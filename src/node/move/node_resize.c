@@ -26,8 +26,16 @@ static bool resize_can_copy(struct node *node, uint64_t id8)
     return resize_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
 }
 
+static bool resize_is_recovering(const struct node *node, uint64_t id8)
+{
+    for (uint32_t partition = 0; partition < place_partition_count(node->place); partition++)
+        if (node->above->lacks(node, id8, partition))
+            return true;
+    return false;
+}
+
 /* Returns whether every partition would have a quorum with this factor, even if all peers that
- * cannot copy were among its replicas. */
+ * cannot copy or are recovering were among its replicas. */
 static bool resize_has_quorums(struct node *node, unsigned replicas)
 {
     unsigned peers = 0, down = 0;
@@ -38,7 +46,8 @@ static bool resize_has_quorums(struct node *node, unsigned replicas)
         if (!place_is_in_base(record->state) || record->weight == 0)
             continue;
         peers++;
-        down += !resize_can_copy(node, id_prefix(&record->id));
+        down += !resize_can_copy(node, id_prefix(&record->id)) ||
+                resize_is_recovering(node, id_prefix(&record->id));
     }
     return 2 * down < (replicas < peers ? replicas : peers);
 }

@@ -1,6 +1,8 @@
 /* node_resize_test.c: changes of the replication factor of namespaces that hold keys. */
 #include "gc_net.h"
 
+#include "request/node_request.h"
+
 #define KEYS 24u
 
 static enum status resize_ask(struct net *net, unsigned index, const char *ns, uint8_t replicas,
@@ -284,6 +286,19 @@ TEST(test_a_peer_with_a_full_disk_counts_as_down)
     assert_int_equal(resize_ask(net, 0, "_default", 5, true), STATUS_OK);
     net_run(net, 10000);
     assert_int_equal(resize_shown(net, 2, "n"), 5);
+    net_delete(net);
+}
+
+TEST(test_a_recovering_peer_counts_as_down)
+{
+    struct net *net = net_formed(5, 3);
+    const uint8_t partitions[] = {1};
+
+    net->peers[0].node->fx = &net->fx;
+    node_available_reported(net->peers[0].node, net->peers[4].node->self,
+                            &(struct message_mesh){.facts = slice_of(partitions, 1)});
+    assert_int_equal(resize_ask(net, 0, "_default", 2, true), STATUS_PERMISSION);
+    assert_int_equal(resize_ask(net, 0, "_default", 5, true), STATUS_OK);
     net_delete(net);
 }
 
