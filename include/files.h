@@ -113,9 +113,6 @@ bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *
 bool file_value_is_file(struct slice meta);
 bool file_values_equal(const struct result_value *a, const struct result_value *b);
 
-/* file_value_removes returns whether the entry `next` deletes the version that `value` is. */
-bool file_value_removes(const struct result_value *next, const struct result_value *value);
-
 /* file_meta_drop_version writes `meta` without the id of its version and the id that it removes.
  * A `modified_ms` other than 0 replaces the modification time. */
 void file_meta_drop_version(struct slice meta, uint64_t modified_ms, struct writer *out);
@@ -142,6 +139,9 @@ bool file_key_is_marker(struct slice key);
 bool file_key_is_chunk(struct slice key);
 /* file_key_is_internal returns whether a key is a setting, a chunk or a marker. */
 bool file_key_is_internal(struct slice key);
+/* file_key_bars_history_limit returns whether a key cannot exist in a namespace with
+ * `history_bytes` (docs/internals/files.md#files-of-the-past). */
+bool file_key_bars_history_limit(struct slice key);
 /* file_put_permanently exempts an OP_PUT from the TTL of its namespace. */
 void file_put_permanently(struct op *op);
 

@@ -259,16 +259,6 @@ struct slice file_info_decode(const struct result_value *value, struct file_info
     return slice_of(value->meta.data, before);
 }
 
-bool file_value_removes(const struct result_value *next, const struct result_value *value)
-{
-    struct file_info remover = {0}, info = {0};
-
-    (void)file_info_decode(next, &remover);
-    (void)file_info_decode(value, &info);
-    return remover.version.has_removed && info.version.has_id &&
-           memcmp(remover.version.removed, info.version.id, FILE_ID_SIZE) == 0;
-}
-
 enum file_outcome file_decode(const struct result *result, struct file_info *info,
                               struct manifest *content)
 {
@@ -438,6 +428,11 @@ bool file_key_is_chunk(struct slice key)
 bool file_key_is_internal(struct slice key)
 {
     return file_key_is_setting(key) || file_key_is_marker(key) || file_key_is_chunk(key);
+}
+
+bool file_key_bars_history_limit(struct slice key)
+{
+    return file_key_is_internal(key) && !slice_equal(key, slice_text(FILE_CORS_KEY));
 }
 
 void file_key_rename(uint8_t *key, const uint8_t id[FILE_ID_SIZE])

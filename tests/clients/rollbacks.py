@@ -393,6 +393,21 @@ def test_interruptions(c):
     assert job["state"] == "failed" and "history" in job["error"] and c.read("/v1/kv/halt/k"), job
 
 
+def test_it_stops_before_its_writes_push_out_the_history(c):
+    for name, settings in ("tight", {}), ("tight-strong", {"conflict": "strong"}):
+        c.namespace(name, history_bytes=1200000, **settings)
+        paths = [f"/v1/kv/{name}/{i}" for i in range(150)]
+        for value in b"g", b"b":
+            good = moment()
+            for path in paths:
+                assert c.fetch("PUT", path, value * 5000)[0] < 300
+        assert "history_bytes" in c.tool("rollback", name, "--to", good, "--dry-run", code=4)
+        assert "history_bytes" in c.tool("rollback", name, "--to", good, "--yes", code=8)
+        c.tool("namespaces", "set", name, "history_bytes=3MB")
+        c.tool("rollback", name, "--to", good, "--yes")
+        assert {c.read(path)[0] for path in paths} == {b"g" * 5000}
+
+
 def main():
     tests = [test for name, test in globals().items()
              if name.startswith("test_") and all(word in name for word in sys.argv[1:])]

@@ -1,4 +1,5 @@
 """Checks S3's versioning and the files of the past, with the cluster of files.py."""
+import functools
 import json
 import random
 from concurrent.futures import ThreadPoolExecutor
@@ -172,15 +173,33 @@ def test_delete_objects_copies_no_version_in_any_order(c):
     assert (len(reply["Deleted"]), listed(c, "full")) == (6, [])
 
 
-def test_a_current_version_that_is_deleted_does_not_count_toward_history_bytes(c):
-    set_versioning(c, "limited")
-    c.tool("namespaces", "set", "limited", f"history_bytes={2 * MIB}")
-    first, _ = (put(c, "limited", "doc", body) for body in (b"1", b"2"))
-    for i in range(6):
-        version = put(c, "limited", f"tmp{i}", LARGE[:MIB])
-        c.s3.delete_object(Bucket="limited", Key=f"tmp{i}", VersionId=version)
-    assert json.loads(c.api("/v1/namespaces/limited")[2])["history_used_bytes"] < MIB
-    assert c.read("limited", "doc", VersionId=first) == b"1"
+def test_history_bytes_excludes_versioning_and_large_files(c):
+    def limit(bucket):
+        return c.api(f"/v1/namespaces/{bucket}", "PATCH",
+                     b'{"history": "1d", "history_bytes": 9000000}')[0]
+
+    set_versioning(c, "versioned")
+    for bucket in "large", "open", "limited":
+        c.s3.create_bucket(Bucket=bucket)
+        c.s3.put_bucket_cors(Bucket=bucket, CORSConfiguration={
+            "CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
+        put(c, bucket, "small", LARGE[:MIB])
+    put(c, "large", "big", BIG)
+    c.s3.create_multipart_upload(Bucket="open", Key="k")
+    assert [limit(name) for name in ("versioned", "large", "open", "limited")] == [409] * 3 + [200]
+    assert json.loads(c.api("/v1/namespaces/large")[2])["history"] == "off"
+    for call, name, value in (
+            (functools.partial(c.s3.put_object, Body=BIG), "Key", "big"),
+            (c.s3.create_multipart_upload, "Key", "big"),
+            (c.s3.put_bucket_versioning, "VersioningConfiguration", {"Status": "Enabled"})):
+        assert "history_bytes" in refused("InvalidRequest", call, Bucket="limited", **{name: value})
+    assert len(c.keys("limited")) == 2, c.keys("limited")  # with the CORS rules
+    c.tool("namespaces", "set", "limited", "history_bytes=0")
+    put(c, "limited", "big", BIG)
+    c.tool("backup", c.folder / "limited", "--ns", "limited")
+    c.s3.delete_object(Bucket="limited", Key="big")
+    wait_until("the chunks are deleted", lambda: limit("limited") == 200)
+    assert b"history_bytes" in c.tool("restore", c.folder / "limited", "--replace", code=4).stderr
 
 
 def test_a_backup_has_the_new_content_of_a_file_whose_version_is_erased_meanwhile(c):

@@ -71,6 +71,8 @@ enum edge_problem edge_problem_of(enum status status)
         [STATUS_NO_HISTORY] = PROBLEM_NO_HISTORY,
         [STATUS_MISDATED] = PROBLEM_NO_HISTORY,
         [STATUS_FUTURE] = PROBLEM_FUTURE_TIME,
+        [STATUS_HISTORY_BYTES] = PROBLEM_CONFLICT,
+        [STATUS_HISTORY_SHORT] = PROBLEM_CONFLICT,
     };
     size_t index = (size_t)status;
 

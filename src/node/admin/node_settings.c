@@ -14,6 +14,7 @@
  * rule out the lock, the second listing still shows that a quorum has received the patch. */
 #include "node_admin_impl.h"
 #include "bulk/node_bulk.h"
+#include "files.h"
 #include "history/node_history.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
@@ -57,7 +58,7 @@ static void space_show(struct node *node, const struct space_record *record,
     shown->history_ms = policy->keep_ms;
     shown->history_bytes = policy->bytes_max;
     shown->history_used =
-        node_policy_bytes(policy) + policy->unmarked * swim_alive_count(node->swim);
+        node_policy_bytes(policy, 0) + policy->unmarked * swim_alive_count(node->swim);
     shown->since_ms =
         node_policy_is_complete(policy) ? crdt_stamp_ms(node_policy_since(policy)) + 1 : 0;
 }
@@ -410,7 +411,7 @@ static void space_lock_or_write(struct node *node, struct node_task *task, bool 
     }
 }
 
-void node_space_change(struct node *node, struct node_task *task)
+static void space_change(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -424,6 +425,32 @@ void node_space_change(struct node *node, struct node_task *task)
         space_lock_or_write(node, task, false);
     else
         node_list_begin(node, task);
+}
+
+/* A bucket gets `history_bytes` only if it has no large files and no versioning. */
+void node_space_change(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+
+    task->list.seeks_files = op->kind == OP_SPACE_PUT && op->space.history_bytes > 0 && !op->lock &&
+                             place_spaces_is_strong(node->spaces, op->ns) &&
+                             node_history_limit(node, op->ns) == 0;
+    if (task->list.seeks_files)
+        node_list_begin(node, task);
+    else
+        space_change(node, task);
+}
+
+static void space_files_listed(struct node *node, struct node_task *task,
+                               const struct quorum_output *done)
+{
+    task->list.seeks_files = false;
+    for (uint32_t i = 0; i < done->item_count; i++)
+        if (file_key_bars_history_limit(done->items[i].key)) {
+            space_end(node, task, STATUS_HISTORY_BYTES);
+            return;
+        }
+    space_change(node, task);
 }
 
 /* Returns whether a change that needs an empty namespace would discard its history unasked. */
@@ -453,6 +480,8 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
         node_task_pause(node, task);
     } else if (status != STATUS_OK || task->list.is_set || task->is_cancelled) {
         space_end(node, task, status);
+    } else if (task->list.seeks_files) {
+        space_files_listed(node, task, done);
     } else {
         space_lock_or_write(node, task, is_empty);
     }

@@ -102,7 +102,10 @@ static void list_awaits(struct node *node, struct node_task *task,
 void node_list_begin(struct node *node, struct node_task *task)
 {
     struct op_list first_key = {.limit = 1}; /* a change of settings checks whether there is one */
-    struct op_list *list = task->op.kind == OP_LIST ? &task->op.list : &first_key;
+    struct op_list files = {.prefix = slice_text(FILE_RESERVED), .limit = 2}; /* one may be CORS */
+    struct op_list *list = task->op.kind == OP_LIST ? &task->op.list
+                           : task->list.seeks_files ? &files
+                                                    : &first_key;
 
     if (task->op.lock || task->op.kind != OP_LIST)
         task->op.consistency = CONSISTENCY_QUORUM;

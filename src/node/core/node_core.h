@@ -336,6 +336,8 @@ uint64_t node_policy_since(const struct history_policy *policy);
 bool node_history_is_on(const struct node *node, struct slice ns);
 /* Returns whether a namespace has the setting `history`. */
 bool node_history_is_set(const struct node *node, struct slice ns);
+/* Returns the setting `history_bytes` of a namespace, or 0 if it has none. */
+uint64_t node_history_limit(const struct node *node, struct slice ns);
 /* Returns the time from which versions can be read, or UINT64_MAX. An empty `ns` stands for the
  * backups. */
 uint64_t node_history_since(const struct node *node, struct slice ns);
@@ -441,9 +443,10 @@ void node_session_put(struct node *node, const struct crdt_session *session, str
 void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,
                       const struct crdt_object *head);
 void node_retain_stored(struct node *node, const struct node_task *task, enum status status);
-/* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
+/* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds up the marks after
+ * a time. */
 bool node_policy_mark(struct history_policy *policy, struct history_mark mark);
-uint64_t node_policy_bytes(const struct history_policy *policy);
+uint64_t node_policy_bytes(const struct history_policy *policy, uint64_t after);
 
 /* --- node_send.c */
 

@@ -63,6 +63,13 @@ bool node_history_is_set(const struct node *node, struct slice ns)
     return own && own->keep_ms != 0;
 }
 
+uint64_t node_history_limit(const struct node *node, struct slice ns)
+{
+    const struct history_policy *policy = node_policy(node, ns);
+
+    return policy ? policy->bytes_max : 0;
+}
+
 uint64_t node_history_since(const struct node *node, struct slice ns)
 {
     return policy_horizon(node, ns, true);

@@ -8,7 +8,6 @@
  */
 #include <stdlib.h>
 
-#include "files.h"
 #include "node_core_impl.h"
 
 #define MARKS_PER_LIMIT 32u       /* the precision of history_bytes */
@@ -152,7 +151,7 @@ static void retain_count(struct node *node, struct slice ns, uint64_t bytes, uin
     policy->unmarked += bytes / place_replicas(node->place, node_class(node, ns));
     step = policy->bytes_max / MARKS_PER_LIMIT;
     if (policy->bytes_max == 0 && policy->unmarked >= MARK_BYTES_MIN)
-        step = node_policy_bytes(policy) / MARKS_UNLIMITED;
+        step = node_policy_bytes(policy, 0) / MARKS_UNLIMITED;
     if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
         return;
     last = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
@@ -164,12 +163,12 @@ static void retain_count(struct node *node, struct slice ns, uint64_t bytes, uin
     policy->has_new_mark = true;
 }
 
-uint64_t node_policy_bytes(const struct history_policy *policy)
+uint64_t node_policy_bytes(const struct history_policy *policy, uint64_t after)
 {
     uint64_t bytes = 0;
 
     for (uint32_t i = 0; i < policy->mark_count; i++)
-        bytes += policy->marks[i].bytes;
+        bytes += policy->marks[i].time > after ? policy->marks[i].bytes : 0;
     return bytes;
 }
 
@@ -213,31 +212,6 @@ static bool retain_is_needed(const struct node *node, const struct op *op, struc
            (version->revision == 0 || version->revision != crdt_order_revision(next));
 }
 
-/* Returns the metadata and the size of the value in a strong key's row. */
-static struct result_value retain_value(struct slice row)
-{
-    SCRATCH struct crdt_object object;
-    struct crdt_order order;
-
-    if (crdt_object_decode(row, &object) != STATUS_OK || !crdt_order_is_closed(&object))
-        return (struct result_value){0};
-    crdt_order_open(&object, &order);
-    if (object.value_count == 0)
-        return (struct result_value){0};
-    return (struct result_value){.size = object.values[0].body_size, .meta = object.values[0].meta};
-}
-
-/* Returns whether the row `next` deletes an S3 version, which is then about to be erased. */
-static bool retain_is_removed(const struct version *version, struct slice next)
-{
-    struct result_value remover, value;
-
-    if (version->revision == 0 || (remover = retain_value(next)).meta.size == 0)
-        return false;
-    value = retain_value(version->object);
-    return file_value_removes(&remover, &value);
-}
-
 enum status node_retain(struct node *node, const struct node_task *task, struct slice bytes,
                         const struct crdt_object *next)
 {
@@ -245,14 +219,12 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     struct retained *old = task->old.retained;
     SCRATCH struct crdt_object row;
     struct node_task writer = {.kind = TASK_MERGE, .hash_prefix = task->hash_prefix};
-    bool is_removed;
 
     if (!retain_is_needed(node, &task->op, &old->version, next) ||
         slice_equal(bytes, old->version.object) || known->until >= old->version.until)
         return STATUS_NOT_MODIFIED;
     if (pool_used(&node->writes) + 3 > node->writes.capacity)
         return STATUS_OVERLOAD;
-    is_removed = retain_is_removed(&old->version, bytes);
     /* If an earlier concurrent write arrives, the time of the row stays that of another writer. */
     bytes = node_version_wrap(node, &old->version,
                               old->version.until > old->version.time ? task->op.writer : 0,
@@ -262,8 +234,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     writer.op.ns = task->op.ns;
     writer.op.key = old->name;
     writer.old.size = known->size;
-    retain_count(node, task->op.ns,
-                 old->row_key.size + STORE_RECORD_HEADER + (is_removed ? 0 : bytes.size),
+    retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
                  old->version.until);
     return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }

@@ -314,6 +314,7 @@ struct node_task {
                     bool is_wide;     /* of several cells */
                     bool asks_all, asks_quorum; /* as for a scan */
                     bool awaits_history;        /* settings are written, and history begins */
+                    bool seeks_files;           /* it lists what rules out `history_bytes` */
                     bool is_set; /* settings are written: who has not heard of them? */
                 } list;          /* OP_LIST, and what looks for a namespace's keys */
             };

@@ -179,7 +179,7 @@ static bool policy_raise(uint64_t *ours, uint64_t theirs)
 /* Moves the horizon past the oldest marks until the rest are within the limit. */
 static void policy_trim(struct history_policy *policy)
 {
-    uint64_t bytes = node_policy_bytes(policy);
+    uint64_t bytes = node_policy_bytes(policy, 0);
     uint32_t count = 0;
 
     while (count < policy->mark_count && (policy->marks[count].time <= policy->horizon ||

@@ -14,6 +14,7 @@
 /* For so long, an op that fails for a temporary reason is repeated. */
 #define PATIENCE_JOB_US INSTANT_S(60)
 #define PATIENCE_REQUEST_US INSTANT_S(5)
+#define RETAINED_OVERHEAD 200u /* bytes of a retained row, apart from its key and its value */
 
 static bool rollback_is_job(const struct op *op)
 {
@@ -147,13 +148,42 @@ static void run_end_key(struct rollback_run *run, unsigned index)
     run->key_count--;
 }
 
+static uint64_t run_history_bytes(const struct node *node, const struct op *op)
+{
+    const struct history_policy *policy = node_policy(node, op->ns);
+
+    return policy ? node_policy_bytes(policy, op->at) : 0;
+}
+
+/* Counts the row that a key is about to replace. Returns whether retaining it could move the
+ * horizon past the run's time. A quarter of the limit is left for what peers have not reported. */
+static bool run_outgrows_history(const struct node *node, struct rollback_run *run,
+                                 struct rollback_key *key)
+{
+    const struct crdt_value *value = &key->present.value;
+    uint64_t limit = node_history_limit(node, run->op.ns), reported;
+
+    if (limit == 0 || run->op.key.size > 0 || !key->has_written || key->is_weighed)
+        return false;
+    key->is_weighed = true;
+    run->retained += RETAINED_OVERHEAD + key->name.size + key->present_bytes.size;
+    if (value->kind == node->value_type->kind && node->value_type->has_chunks(value->body))
+        run->retained += node->value_type->weight(value->body);
+    reported = run_history_bytes(node, &run->op);
+    return (reported > run->retained ? reported : run->retained) > limit - limit / 4;
+}
+
 static void run_resume_key(struct node *node, struct rollback_run *run, unsigned index,
                            const struct result *result)
 {
     struct rollback_key *key = run->keys[index];
+    bool continues;
 
     key->wait.state = WAIT_READY;
-    if (flow_resume(&key->flow, result, node->now - run->began))
+    continues = flow_resume(&key->flow, result, node->now - run->began);
+    if (run_outgrows_history(node, run, key))
+        key->status = STATUS_HISTORY_SHORT;
+    else if (continues)
         return;
     if (key->status == STATUS_OK || !run_retries(node, run, &key->wait, key->status))
         run_end_key(run, index);
@@ -327,7 +357,9 @@ static struct rollback_run *run_new(struct node *node, const struct op *op)
         return NULL;
     run->state = JOB_RUNNING;
     run->began = node->now;
+    run->retained = run_history_bytes(node, op);
     run->tally.to_ms = op_time_ms(op->at ? op->at : op->rollback.version.stamp);
+    run->tally.is_dry_run = op->rollback.is_dry_run;
     run->names.max = run->page.max = run->after.max = SIZE_MAX;
     run->is_last_page = op->key.size > 0;
     if (node_op_keep(&run->op, &run->memory, op) &&

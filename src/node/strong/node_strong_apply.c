@@ -243,7 +243,8 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         return false;
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
     blob_drop(&task->events);
-    task->coord.verdict = apply_is_fenced(&task->op, order) ? STATUS_PRECONDITION
+    task->coord.verdict = apply_is_fenced(&task->op, order)             ? STATUS_PRECONDITION
+                          : node_strong_file_is_barred(node, &task->op) ? STATUS_HISTORY_BYTES
                           : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_TXN
                               ? node_participant_apply(node, task, object, order)
                           : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_RESTORE

@@ -1,4 +1,4 @@
-/* node_strong_file.c: plain writes of a key that holds the manifest of a large file
+/* node_strong_file.c: the rules that a proposer enforces for the keys of files
  * (docs/internals/files.md#other-apis). */
 #include "files.h"
 #include "node_strong_impl.h"
@@ -17,6 +17,16 @@ bool node_strong_file_admits(const struct op *op, const struct crdt_object *obje
 {
     return !node_value_is_manifest(object) || node_op_is_edit(op) || node_op_is_purge(op) ||
            !node_condition_holds(op, object) || file_is_bulk_delete(op);
+}
+
+bool node_strong_file_is_barred(const struct node *node, const struct op *op)
+{
+    bool is_restored = op->kind == OP_UPDATE && op->kv.update == UPDATE_RESTORE &&
+                       (uint8_t)op->kv.archived.type != CRDT_TOMBSTONE;
+
+    return (op->kind == OP_PUT || is_restored) &&
+           slice_has_prefix(op->key, slice_text(FILE_RESERVED)) &&
+           file_key_bars_history_limit(op->key) && node_history_limit(node, op->ns) > 0;
 }
 
 static void file_record_written(struct node *node, struct node_task *record,

@@ -169,6 +169,9 @@ void node_leases_elapsed(struct node *node, const struct node_task *task, struct
 
 /* Returns false if a plain write would replace a manifest, and so leave its chunks behind. */
 bool node_strong_file_admits(const struct op *op, const struct crdt_object *object);
+/* Returns whether a write would store a large file or enable S3's versioning in a namespace with
+ * `history_bytes`. */
+bool node_strong_file_is_barred(const struct node *node, const struct op *op);
 /* Returns whether a bulk delete of a manifest must wait for its garbage record, which this function
  * writes. The collector spares the chunks if the delete then fails. */
 bool node_strong_file_blocks(struct node *node, struct node_task *task,
