@@ -117,7 +117,6 @@ struct result_rollback {
     struct slice names; /* the first keys of each change: n x (change u8 | size u16 | key) */
     enum status status; /* why it has stopped, or else why the first key has failed */
     bool is_stopped;    /* an error has ended it before the last key */
-    bool is_dry_run;
 };
 struct result_job {
     enum job_kind kind;

@@ -393,19 +393,19 @@ def test_interruptions(c):
     assert job["state"] == "failed" and "history" in job["error"] and c.read("/v1/kv/halt/k"), job
 
 
-def test_it_stops_before_its_writes_push_out_the_history(c):
-    for name, settings in ("tight", {}), ("tight-strong", {"conflict": "strong"}):
-        c.namespace(name, history_bytes=1200000, **settings)
-        paths = [f"/v1/kv/{name}/{i}" for i in range(150)]
-        for value in b"g", b"b":
-            good = moment()
-            for path in paths:
-                assert c.fetch("PUT", path, value * 5000)[0] < 300
-        assert "history_bytes" in c.tool("rollback", name, "--to", good, "--dry-run", code=4)
-        assert "history_bytes" in c.tool("rollback", name, "--to", good, "--yes", code=8)
-        c.tool("namespaces", "set", name, "history_bytes=3MB")
-        c.tool("rollback", name, "--to", good, "--yes")
-        assert {c.read(path)[0] for path in paths} == {b"g" * 5000}
+def test_a_large_file_does_not_return_under_history_bytes(c):
+    c.namespace("tight", conflict="strong")
+    assert c.fetch("PUT", "/v1/files/tight/large", LARGE[0])[0] == 201
+    c.fetch("PUT", "/v1/kv/tight/small", b"good")
+    good = moment()
+    c.json("DELETE", "/v1/files/tight/large")
+    for key in "large", "small":
+        c.fetch("PUT", f"/v1/kv/tight/{key}", b"new")
+    wait_until("the chunks are deleted", lambda: c.fetch(
+        "PATCH", "/v1/namespaces/tight", {"history_bytes": 1 << 30})[0] == 200)
+    assert c.json("POST", "/v1/rollback/tight", {"to": good, "dry_run": True})["failed"] == 1
+    assert "history_bytes" in c.tool("rollback", "tight", "--to", good, "--yes", code=8)
+    assert [c.read(f"/v1/kv/tight/{key}")[0] for key in ("large", "small")] == [b"new", b"good"]
 
 
 def main():

@@ -145,8 +145,9 @@ static int settings_send(const struct cli *cli, const char *name, json_t *own, j
     if (history && reply->status / 100 == 2)
         fprintf(stderr,
                 "warning: the cluster refused the history setting of %s; to see why, run "
-                "`gossamer namespaces set %s history=%s`\n",
-                name, name, cli_text(history, "history", path));
+                "`gossamer namespaces set %s history=%s history_bytes=%lld`\n",
+                name, name, cli_text(history, "history", path),
+                (long long)json_integer_value(json_object_get(history, "history_bytes")));
     free(text);
     return code;
 }

@@ -182,8 +182,6 @@ static void rollback_fault(struct edge_fault *fault, const struct result *result
 
     if (is_one_key)
         edge_fault_set(fault, problem, "the key was not rolled back: ", reason, NULL);
-    else if (job->rollback->is_dry_run)
-        edge_fault_set(fault, problem, "the rollback would fail: ", reason, NULL);
     else
         edge_fault_set(fault, problem, "the rollback is incomplete, after ",
                        edge_text_number(changed, job->done), " keys with changes and ",

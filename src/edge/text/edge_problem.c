@@ -72,7 +72,6 @@ enum edge_problem edge_problem_of(enum status status)
         [STATUS_MISDATED] = PROBLEM_NO_HISTORY,
         [STATUS_FUTURE] = PROBLEM_FUTURE_TIME,
         [STATUS_HISTORY_BYTES] = PROBLEM_CONFLICT,
-        [STATUS_HISTORY_SHORT] = PROBLEM_CONFLICT,
     };
     size_t index = (size_t)status;
 

@@ -58,7 +58,7 @@ static void space_show(struct node *node, const struct space_record *record,
     shown->history_ms = policy->keep_ms;
     shown->history_bytes = policy->bytes_max;
     shown->history_used =
-        node_policy_bytes(policy, 0) + policy->unmarked * swim_alive_count(node->swim);
+        node_policy_bytes(policy) + policy->unmarked * swim_alive_count(node->swim);
     shown->since_ms =
         node_policy_is_complete(policy) ? crdt_stamp_ms(node_policy_since(policy)) + 1 : 0;
 }
@@ -171,6 +171,13 @@ static void space_mark_default(struct node *node)
 static bool space_sets_history(const struct op *op)
 {
     return op->kind == OP_SPACE_PUT && (op->space.has_history || op->space.has_history_bytes);
+}
+
+/* Returns whether a request gives `history_bytes` to a bucket that has no limit. */
+static bool space_starts_limit(const struct node *node, const struct op *op)
+{
+    return op->kind == OP_SPACE_PUT && op->space.history_bytes > 0 &&
+           place_spaces_is_strong(node->spaces, op->ns) && node_history_limit(node, op->ns) == 0;
 }
 
 static enum status space_store_history(struct node *node, const struct op *op)
@@ -399,7 +406,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
 static void space_lock_or_write(struct node *node, struct node_task *task, bool is_empty)
 {
     struct op *op = &task->op;
-    bool needs_lock = is_empty || op->space.is_patch;
+    bool needs_lock = is_empty || op->space.is_patch || space_starts_limit(node, op);
 
     if (needs_lock && !op->lock && !op->space.is_dry_run &&
         node_nslock_check(node, op) == STATUS_OK) {
@@ -427,14 +434,11 @@ static void space_change(struct node *node, struct node_task *task)
         node_list_begin(node, task);
 }
 
-/* A bucket gets `history_bytes` only if it has no large files and no versioning. */
+/* A bucket gets `history_bytes` only if it has no large files and no versioning. That is checked
+ * again under the lock, which delays the writes of such keys. */
 void node_space_change(struct node *node, struct node_task *task)
 {
-    const struct op *op = &task->op;
-
-    task->list.seeks_files = op->kind == OP_SPACE_PUT && op->space.history_bytes > 0 && !op->lock &&
-                             place_spaces_is_strong(node->spaces, op->ns) &&
-                             node_history_limit(node, op->ns) == 0;
+    task->list.seeks_files = space_starts_limit(node, &task->op);
     if (task->list.seeks_files)
         node_list_begin(node, task);
     else

@@ -443,10 +443,11 @@ void node_session_put(struct node *node, const struct crdt_session *session, str
 void node_retain_copy(struct node *node, struct node_task *task, struct slice copy,
                       const struct crdt_object *head);
 void node_retain_stored(struct node *node, const struct node_task *task, enum status status);
-/* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds up the marks after
- * a time. */
+/* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
 bool node_policy_mark(struct history_policy *policy, struct history_mark mark);
-uint64_t node_policy_bytes(const struct history_policy *policy, uint64_t after);
+uint64_t node_policy_bytes(const struct history_policy *policy);
+/* Turns this peer's unmarked bytes into a mark, if they are enough for one. */
+void node_policy_add_up(struct node *node, struct history_policy *policy);
 
 /* --- node_send.c */
 

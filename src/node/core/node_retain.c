@@ -10,9 +10,9 @@
 
 #include "node_core_impl.h"
 
-#define MARKS_PER_LIMIT 32u       /* the precision of history_bytes */
-#define MARKS_UNLIMITED 8u        /* without a limit, a mark is this part of the total, */
-#define MARK_BYTES_MIN (1u << 20) /* and at least this */
+#define MARKS_PER_LIMIT 32u       /* a mark is at most this part of history_bytes, */
+#define MARKS_PER_TOTAL 8u        /* and this part of the history, */
+#define MARK_BYTES_MIN (1u << 20) /* unless that is less than this */
 
 /* The version that a task has loaded. It lives until the end of the step. */
 struct retained {
@@ -140,35 +140,45 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
     return STATUS_OK;
 }
 
-/* Counts retained bytes for history_bytes. Each replica counts its share of a row. */
-static void retain_count(struct node *node, struct slice ns, uint64_t bytes, uint64_t until)
+void node_policy_add_up(struct node *node, struct history_policy *policy)
 {
-    struct history_policy *policy = node_policy(node, ns);
-    uint64_t step, last;
+    uint64_t time = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
+
+    if ((policy->bytes_max == 0 || policy->unmarked <= policy->bytes_max / MARKS_PER_LIMIT) &&
+        (policy->unmarked < MARK_BYTES_MIN ||
+         policy->unmarked < node_policy_bytes(policy) / MARKS_PER_TOTAL))
+        return;
+    if (node_history_is_far(node, policy->unmarked_until))
+        policy->unmarked_until = crdt_stamp_of(node->wall_ms);
+    /* Two marks with one time would merge. */
+    time = time < policy->unmarked_until ? policy->unmarked_until : time;
+    time += 1 + crdt_etag(node->actor, time) % 1024;
+    policy->has_new_mark |= node_policy_mark(policy, (struct history_mark){time, policy->unmarked});
+    policy->unmarked = policy->unmarked_until = 0;
+}
+
+/* Counts retained bytes for history_bytes. Each replica counts its share of a row. */
+static void retain_count(struct node *node, const struct node_task *task, uint64_t bytes,
+                         uint64_t until)
+{
+    struct history_policy *policy = node_policy(node, task->op.ns);
+    struct place_owners owners;
 
     if (!policy || policy->keep_ms == 0)
         return;
-    policy->unmarked += bytes / place_replicas(node->place, node_class(node, ns));
-    step = policy->bytes_max / MARKS_PER_LIMIT;
-    if (policy->bytes_max == 0 && policy->unmarked >= MARK_BYTES_MIN)
-        step = node_policy_bytes(policy, 0) / MARKS_UNLIMITED;
-    if (policy->unmarked < step || (policy->bytes_max == 0 && policy->unmarked < MARK_BYTES_MIN))
-        return;
-    last = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
-    if (until > last && !node_history_is_far(node, until))
-        last = until;
-    node_policy_mark(
-        policy, (struct history_mark){node_history_next_time(node, ns, last), policy->unmarked});
-    policy->unmarked = 0;
-    policy->has_new_mark = true;
+    node_policy_add_up(node, policy); /* the limit may just have been lowered */
+    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    policy->unmarked += bytes / (owners.count > 0 ? owners.count : 1u);
+    policy->unmarked_until = until > policy->unmarked_until ? until : policy->unmarked_until;
+    node_policy_add_up(node, policy);
 }
 
-uint64_t node_policy_bytes(const struct history_policy *policy, uint64_t after)
+uint64_t node_policy_bytes(const struct history_policy *policy)
 {
     uint64_t bytes = 0;
 
     for (uint32_t i = 0; i < policy->mark_count; i++)
-        bytes += policy->marks[i].time > after ? policy->marks[i].bytes : 0;
+        bytes += policy->marks[i].bytes;
     return bytes;
 }
 
@@ -234,7 +244,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     writer.op.ns = task->op.ns;
     writer.op.key = old->name;
     writer.old.size = known->size;
-    retain_count(node, task->op.ns, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
+    retain_count(node, task, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
                  old->version.until);
     return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }

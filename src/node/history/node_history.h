@@ -17,6 +17,8 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
                             uint64_t bytes_max);
 /* Discards the history of a namespace, and starts it again if it is on. */
 void node_policy_restart(struct node *node, struct slice name);
+/* Suspends `history_bytes` for some minutes, or until it is lowered. */
+void node_policy_hold(struct node *node, struct slice name);
 /* Makes the running backups fail. */
 void node_snapshots_end(struct node *node);
 /* Takes the next step to complete a policy. Returns true if it is off, or if its quorums have

@@ -1,7 +1,7 @@
 /* node_policies.c: changes, replicates and stores the history policies (core/node_history.h).
  *
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
- *            | lost | n x (time | bytes)                                            (u64 each)
+ *            | lost | n x (time | bytes) | held                                     (u64 each)
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
  * it is turned on. So a peer that receives a write from a peer that retains versions does so too.
@@ -17,7 +17,7 @@
 #include "gc/node_gc.h"
 #include "txn.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 56u + 16u * HISTORY_MARKS_MAX)
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 64u + 16u * HISTORY_MARKS_MAX)
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
@@ -27,6 +27,7 @@
 #define BACKUP_AHEAD_MS 50000u        /* below what a peer's HLC takes from another's */
 #define BACKUP_KEPT_MS 600000u        /* after its last change, a backup's policy is forgotten */
 #define SNAPSHOT_FULL_US INSTANT_S(5) /* a peer that cannot write waits so long for a snapshot */
+#define HOLD_MS 300000u /* after a rollback, so that it can be repeated if it has failed */
 #define BACKUPS_MAX 16u
 
 static struct slice policy_name(const struct history_policy *policy)
@@ -51,6 +52,7 @@ static struct slice policy_encode(struct node *node, const struct history_policy
         write_u64(&out, policy->marks[i].time);
         write_u64(&out, policy->marks[i].bytes);
     }
+    write_u64(&out, policy->held);
     return writer_done(&out);
 }
 
@@ -73,6 +75,7 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
         policy->marks[policy->mark_count].time = read_u64(&in);
         policy->marks[policy->mark_count++].bytes = read_u64(&in);
     }
+    policy->held = reader_left(&in) > 0 ? read_u64(&in) : 0;
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX;
 }
 
@@ -176,14 +179,29 @@ static bool policy_raise(uint64_t *ours, uint64_t theirs)
     return true;
 }
 
-/* Moves the horizon past the oldest marks until the rest are within the limit. */
-static void policy_trim(struct history_policy *policy)
+/* Returns whether a rollback has suspended the limit less than `ms` ago. */
+static bool policy_is_held(const struct node *node, const struct history_policy *policy,
+                           uint64_t ms)
 {
-    uint64_t bytes = node_policy_bytes(policy, 0);
+    return policy->held > policy->stamp && crdt_stamp_ms(policy->held) + ms > node->wall_ms;
+}
+
+/* Returns whether a history of this size must be shortened. */
+static bool policy_is_exceeded(const struct node *node, const struct history_policy *policy,
+                               uint64_t bytes)
+{
+    return policy->bytes_max > 0 && bytes > policy->bytes_max &&
+           !policy_is_held(node, policy, HOLD_MS);
+}
+
+/* Moves the horizon past the oldest marks until the rest are within the limit. */
+static void policy_trim(const struct node *node, struct history_policy *policy)
+{
+    uint64_t bytes = node_policy_bytes(policy);
     uint32_t count = 0;
 
     while (count < policy->mark_count && (policy->marks[count].time <= policy->horizon ||
-                                          (policy->bytes_max > 0 && bytes > policy->bytes_max))) {
+                                          policy_is_exceeded(node, policy, bytes))) {
         (void)policy_raise(&policy->horizon, policy->marks[count].time);
         bytes -= policy->marks[count++].bytes;
     }
@@ -229,7 +247,9 @@ static bool policy_join(struct node *node, struct history_policy *policy,
     }
     for (uint32_t i = 0; other->stopped == policy->stopped && i < other->mark_count; i++)
         is_changed |= node_policy_mark(policy, other->marks[i]);
-    policy_trim(policy);
+    if (!node->clocks.is_known || !node_history_is_far(node, other->held))
+        is_changed |= policy_raise(&policy->held, other->held);
+    policy_trim(node, policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
     if (policy->keep_ms > 0 && !was_on) {
         node->hlc_limit_ms = 0;                        /* the next tick stores a lower one */
@@ -336,6 +356,8 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
     change = policy_change(node, policy);
     change.keep_ms = keep_ms;
     change.bytes_max = keep_ms > 0 ? bytes_max : 0;
+    if (bytes_max >= policy->bytes_max && policy_is_held(node, policy, HOLD_MS))
+        change.held = change.stamp + 1; /* only a lower limit ends the suspension */
     if (keep_ms == 0)
         policy_stop(&change, policy);
     policy_publish(node, policy, &change);
@@ -351,6 +373,15 @@ void node_policy_restart(struct node *node, struct slice name)
     change = policy_change(node, policy);
     policy_stop(&change, policy);
     policy_publish(node, policy, &change);
+}
+
+void node_policy_hold(struct node *node, struct slice name)
+{
+    struct history_policy *policy = node_policy(node, name);
+
+    if (policy && policy->bytes_max > 0 && !policy_is_held(node, policy, HOLD_MS / 16))
+        policy_publish(node, policy,
+                       &(struct history_policy){.held = policy_change(node, policy).stamp});
 }
 
 /* Returns whether the peers that have stored a policy are a quorum wherever it applies. */
@@ -493,6 +524,9 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     if (policy->keep_ms == 0 || !node_clock_is_known(node) ||
         !node_has_majority(node, node_peer_is_reachable))
         return;
+    if (node_history_is_far(node, policy->held))
+        policy->held = 0;
+    node_policy_add_up(node, policy);
     if (node_policy_is_backup(policy)) {
         if (crdt_stamp_ms(policy->stamp) + policy->keep_ms < node->wall_ms)
             (void)node_policy_set(node, policy_name(policy), 0, 0);
@@ -505,7 +539,8 @@ static void policy_tick(struct node *node, struct history_policy *policy)
             node, policy,
             &(struct history_policy){.stopped = policy->stopped,
                                      .horizon = crdt_stamp_of(node->wall_ms - policy->keep_ms)});
-    } else if (policy->has_new_mark) {
+    } else if (policy->has_new_mark ||
+               policy_is_exceeded(node, policy, node_policy_bytes(policy))) {
         policy_publish(node, policy, &(struct history_policy){0});
     }
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "node_rollback_impl.h"
+#include "history/node_history.h"
 #include "request/node_request.h"
 
 #define LISTING ROLLBACK_KEYS_MAX /* in a request id, in place of the index of a key */
@@ -14,7 +15,6 @@
 /* For so long, an op that fails for a temporary reason is repeated. */
 #define PATIENCE_JOB_US INSTANT_S(60)
 #define PATIENCE_REQUEST_US INSTANT_S(5)
-#define RETAINED_OVERHEAD 200u /* bytes of a retained row, apart from its key and its value */
 
 static bool rollback_is_job(const struct op *op)
 {
@@ -61,7 +61,8 @@ static bool status_concerns_key(enum status status)
 {
     return status == STATUS_MISSING || status == STATUS_TOO_LARGE || status == STATUS_CORRUPT ||
            status == STATUS_TYPE || status == STATUS_BAD || status == STATUS_PRECONDITION ||
-           status == STATUS_SIBLING_LIMIT || status == STATUS_UNSUPPORTED;
+           status == STATUS_SIBLING_LIMIT || status == STATUS_UNSUPPORTED ||
+           status == STATUS_HISTORY_BYTES;
 }
 
 /* Schedules another attempt after an error. False: the error is final. */
@@ -148,42 +149,13 @@ static void run_end_key(struct rollback_run *run, unsigned index)
     run->key_count--;
 }
 
-static uint64_t run_history_bytes(const struct node *node, const struct op *op)
-{
-    const struct history_policy *policy = node_policy(node, op->ns);
-
-    return policy ? node_policy_bytes(policy, op->at) : 0;
-}
-
-/* Counts the row that a key is about to replace. Returns whether retaining it could move the
- * horizon past the run's time. A quarter of the limit is left for what peers have not reported. */
-static bool run_outgrows_history(const struct node *node, struct rollback_run *run,
-                                 struct rollback_key *key)
-{
-    const struct crdt_value *value = &key->present.value;
-    uint64_t limit = node_history_limit(node, run->op.ns), reported;
-
-    if (limit == 0 || run->op.key.size > 0 || !key->has_written || key->is_weighed)
-        return false;
-    key->is_weighed = true;
-    run->retained += RETAINED_OVERHEAD + key->name.size + key->present_bytes.size;
-    if (value->kind == node->value_type->kind && node->value_type->has_chunks(value->body))
-        run->retained += node->value_type->weight(value->body);
-    reported = run_history_bytes(node, &run->op);
-    return (reported > run->retained ? reported : run->retained) > limit - limit / 4;
-}
-
 static void run_resume_key(struct node *node, struct rollback_run *run, unsigned index,
                            const struct result *result)
 {
     struct rollback_key *key = run->keys[index];
-    bool continues;
 
     key->wait.state = WAIT_READY;
-    continues = flow_resume(&key->flow, result, node->now - run->began);
-    if (run_outgrows_history(node, run, key))
-        key->status = STATUS_HISTORY_SHORT;
-    else if (continues)
+    if (flow_resume(&key->flow, result, node->now - run->began))
         return;
     if (key->status == STATUS_OK || !run_retries(node, run, &key->wait, key->status))
         run_end_key(run, index);
@@ -252,6 +224,8 @@ static void run_advance(struct node *node, unsigned slot, node_rollback_start *s
     ticket id = TICKET_OWN | slot << 8;
     bool has_more;
 
+    if (!run->op.rollback.is_dry_run) /* its own writes must not push out what it reads */
+        node_policy_hold(node, run->op.ns);
     if (!run_is_ending(run))
         run_fill(node, run);
     for (unsigned i = 0; i < ROLLBACK_KEYS_MAX; i++) {
@@ -357,9 +331,7 @@ static struct rollback_run *run_new(struct node *node, const struct op *op)
         return NULL;
     run->state = JOB_RUNNING;
     run->began = node->now;
-    run->retained = run_history_bytes(node, op);
     run->tally.to_ms = op_time_ms(op->at ? op->at : op->rollback.version.stamp);
-    run->tally.is_dry_run = op->rollback.is_dry_run;
     run->names.max = run->page.max = run->after.max = SIZE_MAX;
     run->is_last_page = op->key.size > 0;
     if (node_op_keep(&run->op, &run->memory, op) &&

@@ -45,7 +45,6 @@ struct rollback_key {
     struct rollback_wait wait;
     uint64_t at;
     bool has_written; /* some attempt may have changed the key */
-    bool is_weighed;  /* its present row is included in the run's `retained` */
     bool is_same;     /* the past and the present row are equal, apart from any elements */
     unsigned conflicts;
     struct buffer past_bytes, present_bytes;
@@ -72,7 +71,6 @@ struct rollback_run {
     struct buffer names;
     struct rollback_key *keys[ROLLBACK_KEYS_MAX]; /* owned */
     uint32_t key_count;
-    uint64_t retained; /* bytes of history after op.at: those at the start, and its own */
     /* The listing. */
     struct rollback_wait listing;
     struct buffer page; /* keys that may have changed: n x (size u16 | key) */

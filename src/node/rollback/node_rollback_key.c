@@ -167,6 +167,8 @@ static bool key_replace_strong(struct rollback_key *key)
         key->change = ROLLBACK_SKIPPED;
         return rollback_key_finish(key, STATUS_OK);
     }
+    if (rollback_is_manifest(past) && node_history_limit(node, key->request->ns) > 0)
+        return rollback_key_finish(key, STATUS_HISTORY_BYTES);
     key_note_change(key);
     if (key->request->rollback.is_dry_run)
         return rollback_key_finish(key, STATUS_OK);

@@ -24,9 +24,8 @@ bool node_strong_file_is_barred(const struct node *node, const struct op *op)
     bool is_restored = op->kind == OP_UPDATE && op->kv.update == UPDATE_RESTORE &&
                        (uint8_t)op->kv.archived.type != CRDT_TOMBSTONE;
 
-    return (op->kind == OP_PUT || is_restored) &&
-           slice_has_prefix(op->key, slice_text(FILE_RESERVED)) &&
-           file_key_bars_history_limit(op->key) && node_history_limit(node, op->ns) > 0;
+    return (op->kind == OP_PUT || is_restored) && file_key_bars_history_limit(op->key) &&
+           node_history_limit(node, op->ns) > 0;
 }
 
 static void file_record_written(struct node *node, struct node_task *record,

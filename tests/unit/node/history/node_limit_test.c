@@ -1,4 +1,4 @@
-/* node_limit_test.c: what `history_bytes` refuses. */
+/* node_limit_test.c: what `history_bytes` drops, keeps and refuses. */
 #include "history_net.h"
 
 #include "files.h"
@@ -64,9 +64,55 @@ TEST(test_a_rollback_keeps_the_history_that_it_needs)
             history_put(net, ns, key, value);
         }
         net_run(net, 3000);
-        assert_int_equal(roll_back(net, ns, good), STATUS_HISTORY_SHORT);
-        assert_int_equal(set_limit(net, ns, 500000), STATUS_OK);
         assert_int_equal(roll_back(net, ns, good), STATUS_OK);
+        assert_int_equal(set_limit(net, ns, 220001), STATUS_OK);
+        net_run(net, 60000);
+        assert_int_equal(history_do(net, OP_GET, ns, "k0", good)->status, STATUS_OK);
+        net_run(net, 250000);
+        assert_int_equal(history_do(net, OP_GET, ns, "k0", good)->status, STATUS_NO_HISTORY);
         net_delete(net);
     }
+}
+
+TEST(test_a_lowered_limit_drops_no_later_version)
+{
+    static char value[2001];
+    struct net *net = history_net();
+    uint64_t first, last;
+
+    memset(value, 'v', sizeof value - 1);
+    assert_int_equal(set_limit(net, "strong", 1000000000), STATUS_OK);
+    history_put(net, "strong", "small", "old");
+    first = history_moment(net);
+    for (unsigned i = 0; i < KEYS; i++)
+        history_put(net, "strong", "k", value);
+    assert_int_equal(set_limit(net, "strong", 20000), STATUS_OK);
+    last = history_moment(net);
+    history_put(net, "strong", "small", "new");
+    net_run(net, 3000);
+    assert_int_equal(history_do(net, OP_GET, "strong", "small", first)->status, STATUS_NO_HISTORY);
+    assert_string_equal(history_do(net, OP_GET, "strong", "small", last)->bodies[0], "old");
+    net_delete(net);
+}
+
+TEST(test_a_single_peer_counts_whole_rows)
+{
+    static char value[2001];
+    struct net *net = net_formed(1, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space = {.history_ms = 3600000,
+                              .history_bytes = 80000,
+                              .has_history = true,
+                              .has_history_bytes = true}};
+    uint64_t first;
+
+    memset(value, 'v', sizeof value - 1);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    first = history_moment(net);
+    for (unsigned i = 0; i < KEYS; i++)
+        history_put(net, "n", "k", value);
+    net_run(net, 3000);
+    assert_int_equal(history_do(net, OP_GET, "n", "k", first)->status, STATUS_NO_HISTORY);
+    net_delete(net);
 }
