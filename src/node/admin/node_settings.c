@@ -173,11 +173,11 @@ static bool space_sets_history(const struct op *op)
     return op->kind == OP_SPACE_PUT && (op->space.has_history || op->space.has_history_bytes);
 }
 
-/* Returns whether a request gives `history_bytes` to a bucket that has no limit. */
-static bool space_starts_limit(const struct node *node, const struct op *op)
+/* Returns whether a PUT changes a history that stays on. Like a patch, it may name only one of the
+ * two settings, so a peer that is cut off would bring back the former value of the other. */
+static bool space_changes_policy(const struct node *node, const struct op *op)
 {
-    return op->kind == OP_SPACE_PUT && op->space.history_bytes > 0 &&
-           place_spaces_is_strong(node->spaces, op->ns) && node_history_limit(node, op->ns) == 0;
+    return space_sets_history(op) && space_will_keep_history(node, op);
 }
 
 static enum status space_store_history(struct node *node, const struct op *op)
@@ -406,7 +406,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
 static void space_lock_or_write(struct node *node, struct node_task *task, bool is_empty)
 {
     struct op *op = &task->op;
-    bool needs_lock = is_empty || op->space.is_patch || space_starts_limit(node, op);
+    bool needs_lock = is_empty || op->space.is_patch || space_changes_policy(node, op);
 
     if (needs_lock && !op->lock && !op->space.is_dry_run &&
         node_nslock_check(node, op) == STATUS_OK) {
@@ -438,7 +438,11 @@ static void space_change(struct node *node, struct node_task *task)
  * again under the lock, which delays the writes of such keys. */
 void node_space_change(struct node *node, struct node_task *task)
 {
-    task->list.seeks_files = space_starts_limit(node, &task->op);
+    const struct op *op = &task->op;
+
+    task->list.seeks_files = op->kind == OP_SPACE_PUT && op->space.history_bytes > 0 &&
+                             place_spaces_is_strong(node->spaces, op->ns) &&
+                             node_history_limit(node, op->ns) == 0;
     if (task->list.seeks_files)
         node_list_begin(node, task);
     else

@@ -4,7 +4,8 @@
  *            | lost | n x (time | bytes) | held                                     (u64 each)
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
- * it is turned on. So a peer that receives a write from a peer that retains versions does so too.
+ * its settings change. So a peer that receives a write from a peer that retains versions does so
+ * too.
  *
  * A policy that was turned on is incomplete until a quorum of every partition has stored it. Its
  * horizon is then set to the present, and is reported once the quorums have stored that too, so
@@ -305,7 +306,7 @@ static void policy_note_ack(struct history_policy *policy, uint64_t peer)
 void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message)
 {
     struct history_policy theirs, *policy;
-    bool was_on;
+    bool was_on, is_newer;
 
     if (!policy_decode(message->policy, &theirs) || policy_is_forgotten(node, &theirs))
         return;
@@ -313,9 +314,10 @@ void node_policies_message(struct node *node, uint64_t peer, const struct messag
     if (!policy && !(policy = policy_add(node, policy_name(&theirs))))
         return;
     was_on = policy->keep_ms > 0;
+    is_newer = policy_is_newer(&theirs, policy) && !node_policy_is_backup(policy);
     if (policy_join(node, policy, &theirs))
         policy->saved_by = policy_write(node, policy, false);
-    if (was_on != (policy->keep_ms > 0))
+    if (is_newer || was_on != (policy->keep_ms > 0))
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && policy->saved_by == 0)
         policy_send(node, peer, policy, HISTORY_STORED);

@@ -95,6 +95,28 @@ TEST(test_a_lowered_limit_drops_no_later_version)
     net_delete(net);
 }
 
+TEST(test_a_peer_that_has_missed_a_change_does_not_undo_it)
+{
+    struct net *net = history_net();
+    struct op longer = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("eventual"),
+                        .space = {.has_history = true, .history_ms = 7200000}};
+
+    assert_int_equal(set_limit(net, "eventual", 1000), STATUS_OK);
+    net_kill(net, 2);
+    net_run(net, 20000);
+    assert_int_equal(set_limit(net, "eventual", 0), STATUS_OK);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net_boot(net, 2);
+    net_run(net, 20000);
+    assert_int_not_equal(net_do(net, 2, &longer)->status, STATUS_OK);
+    net_boot(net, 0);
+    net_run(net, 20000);
+    assert_int_equal(node_history_limit(net->peers[2].node, longer.ns), 0);
+    net_delete(net);
+}
+
 TEST(test_a_single_peer_counts_whole_rows)
 {
     static char value[2001];
