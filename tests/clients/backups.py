@@ -290,6 +290,21 @@ def test_history_settings_are_restored(a, b):
     assert (shown["ttl"], shown["history"]) == ("1h", "30d")
 
 
+def test_settings_that_were_turned_off_do_not_return(a, _):
+    archive = a.folder / "turned-off"
+    a.tool("namespaces", "set", "former-cache", "eviction=allkeys-lru", "quota_bytes=100000")
+    a.tool("namespaces", "set", "_default", "ttl=30d")
+    a.api("PUT", "/v1/kv/former-cache/key", b"v")
+    a.tool("backup", archive)
+    a.tool("namespaces", "set", "former-cache", "eviction=default", "quota_bytes=default")
+    a.tool("namespaces", "set", "_default", "ttl=default")
+    for words in [], ["--key", "former-cache/key"], ["--ns", "former-cache", "--replace"]:
+        a.tool("restore", archive, *words)
+        assert "kept the current settings of former-cache" in a.messages, a.messages
+        assert [a.tool("namespaces", "show", name)["set"]
+                for name in ("former-cache", "_default")] == [[], []]
+
+
 def test_replace_warns_of_settings_that_the_backup_lacks(a, _):
     archive = a.folder / "unset"
     a.api("PUT", "/v1/kv/unset/key", b"v")

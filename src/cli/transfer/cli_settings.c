@@ -230,32 +230,73 @@ static int settings_set(const struct cli *cli, const json_t *space)
     return code;
 }
 
-/* Tells whether the cluster's own settings of this name stay; says so if they are others. */
-static bool settings_stay(const json_t *list, const json_t *wanted, bool is_replacing)
+/* Returns whether a namespace may have keys. The settings of _default apply to all keys. */
+static bool settings_are_in_use(const struct cli *cli, const char *name)
+{
+    unsigned percent;
+    json_t *names, *value;
+    bool has_keys = false;
+
+    if (strcmp(name, SPACE_DEFAULT) != 0)
+        return !cli_census_is_empty(cli, name);
+    names = cli_census(cli, &percent);
+    json_object_foreach(names, name, value) has_keys |= name[0] != '_';
+    json_decref(names);
+    return has_keys || percent < 100;
+}
+
+static bool settings_agree(const json_t *a, const json_t *b, const char *field)
+{
+    return !json_object_get(a, field) ||
+           json_equal(json_object_get(a, field), json_object_get(b, field));
+}
+
+/* Returns whether saved settings could evict keys that the current ones keep. */
+static bool settings_evict_more(const json_t *saved, const json_t *current)
+{
+    return json_object_get(saved, "eviction") && !(settings_agree(saved, current, "eviction") &&
+                                                   settings_agree(saved, current, "quota_bytes"));
+}
+
+/* Returns whether a namespace keeps its current settings, and reports that if the saved ones
+ * differ. Having no settings is a choice too, once the namespace has keys. But its keys cannot
+ * become strong, which is left to fail. */
+static bool settings_stay(const struct cli *cli, const json_t *list, const json_t *wanted,
+                          bool is_replacing)
 {
     const char *name = json_string_value(json_object_get(wanted, "namespace"));
-    bool stay = false, are_equal = false;
-    const json_t *space;
+    const json_t *saved = json_object_get(wanted, "settings"), *space, *current = NULL;
+    json_t *own, *history;
+    bool are_equal, has_own, has_history, evicts;
+    char text[32];
     size_t at;
 
-    json_array_foreach(list, at, space)
-    {
-        json_t *own = cli_space_own(space), *history = settings_history(space);
-        const json_t *saved = json_object_get(wanted, "history");
-
-        if (settings_are_of(space, name)) {
-            stay = json_object_size(own) > 0 && !is_replacing;
-            are_equal = json_equal(own, json_object_get(wanted, "settings")) && (!saved || history);
-        }
-        json_decref(history);
-        json_decref(own);
-    }
-    if (stay && !are_equal)
+    json_array_foreach(list, at, space) current = settings_are_of(space, name) ? space : current;
+    own = cli_space_own(current);
+    history = settings_history(current);
+    has_own = json_object_size(own) > 0;
+    has_history = history != NULL;
+    are_equal = json_equal(own, saved) && (has_history || !json_object_get(wanted, "history"));
+    evicts = settings_evict_more(saved, own);
+    json_decref(history);
+    json_decref(own);
+    if (are_equal || !name)
+        return are_equal;
+    if (!is_replacing && (has_own || (strcmp(cli_text(saved, "conflict", text), "strong") != 0 &&
+                                      settings_are_in_use(cli, name)))) {
         fprintf(stderr,
                 "note: kept the current settings of %s (--replace applies those of the backup, "
                 "except replicas)\n",
                 name);
-    return stay || are_equal;
+        return true;
+    }
+    if (!evicts || !(has_history || settings_are_in_use(cli, name)))
+        return false;
+    fprintf(stderr,
+            "note: kept the current settings of %s, because those of the backup would evict "
+            "keys\n",
+            name);
+    return true;
 }
 
 int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns, bool is_replacing)
@@ -270,7 +311,7 @@ int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns
         if (code == CLI_DONE && settings_are_of(space, ns) && settings_are_of(space, SPACE_DEFAULT))
             settings_note_default(cli, space);
         if (code == CLI_DONE && settings_are_of(space, ns) &&
-            !settings_stay(list, space, is_replacing))
+            !settings_stay(cli, list, space, is_replacing))
             code = settings_set(cli, space);
     }
     json_decref(list);

@@ -37,9 +37,7 @@ static struct slice holder_prefix(const struct op *op)
 {
     if (!holder_changes_settings(op))
         return op_key_prefix(op);
-    if (op->kind != OP_SPACE_PUT || !op->space.is_in_place)
-        return SLICE_NONE;
-    return op->space.history_bytes > 0 ? slice_text(FILE_RESERVED) : NSLOCK_NO_KEYS;
+    return op->kind == OP_SPACE_PUT && op->space.is_in_place ? NSLOCK_NO_KEYS : SLICE_NONE;
 }
 
 static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint64_t id8)
