@@ -37,7 +37,9 @@ static struct slice holder_prefix(const struct op *op)
 {
     if (!holder_changes_settings(op))
         return op_key_prefix(op);
-    return op->kind == OP_SPACE_PUT && op->space.is_in_place ? NSLOCK_NO_KEYS : SLICE_NONE;
+    if (op->kind != OP_SPACE_PUT || !op->space.is_in_place)
+        return SLICE_NONE;
+    return op->space.history_bytes > 0 ? SLICE_NONE : NSLOCK_NO_KEYS; /* it lists for files */
 }
 
 static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint64_t id8)

@@ -551,8 +551,10 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
         node_nslock_wake(node, node->now);
     /* The holder may have missed the latest settings, and would undo them. */
     if (holder != node->self && poll->mode == NSLOCK_EXCLUSIVE &&
-        slice_has_prefix(NSLOCK_NO_KEYS, poll->prefix))
+        slice_has_prefix(NSLOCK_NO_KEYS, poll->prefix)) {
         node_space_send(node, holder, poll->names);
+        node->above->policy_send(node, holder, poll->names);
+    }
     map_close(&lease->requested);
     lease->holder = holder;
     lease->poll = poll->poll;

@@ -66,6 +66,8 @@ struct node_above {
     void (*key_changed)(struct node *node, uint64_t watch, const struct result *result);
     void (*spaces_changed)(struct node *node); /* settings of namespaces */
     void (*history_lost)(struct node *node);
+    /* Sends a namespace's history policy to a peer, if it has one. */
+    void (*policy_send)(struct node *node, uint64_t peer, struct slice ns);
     void (*member_changed)(struct node *node, uint64_t id8);
     void (*peer_lost)(struct node *node, uint64_t id8, bool was_ready); /* its link */
     void (*message)(struct node *node, struct node_link *link, const struct frame *frame,

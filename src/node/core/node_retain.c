@@ -10,9 +10,8 @@
 
 #include "node_core_impl.h"
 
-#define MARKS_PER_LIMIT 32u       /* a mark is at most this part of history_bytes, */
-#define MARKS_PER_TOTAL 8u        /* and this part of the history, */
-#define MARK_BYTES_MIN (1u << 20) /* unless that is less than this */
+#define MARKS_PER_TOTAL 32u       /* a mark is this part of the history, but at least */
+#define MARK_BYTES_MIN (1u << 20) /* this, or that part of a smaller history_bytes */
 
 /* The version that a task has loaded. It lives until the end of the step. */
 struct retained {
@@ -143,10 +142,11 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
 void node_policy_add_up(struct node *node, struct history_policy *policy)
 {
     uint64_t time = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
+    uint64_t least = policy->bytes_max / MARKS_PER_TOTAL;
 
-    if ((policy->bytes_max == 0 || policy->unmarked <= policy->bytes_max / MARKS_PER_LIMIT) &&
-        (policy->unmarked < MARK_BYTES_MIN ||
-         policy->unmarked < node_policy_bytes(policy) / MARKS_PER_TOTAL))
+    if (policy->bytes_max == 0 || least > MARK_BYTES_MIN)
+        least = MARK_BYTES_MIN;
+    if (policy->unmarked <= least || policy->unmarked < node_policy_bytes(policy) / MARKS_PER_TOTAL)
         return;
     if (node_history_is_far(node, policy->unmarked_until))
         policy->unmarked_until = crdt_stamp_of(node->wall_ms);
@@ -182,7 +182,8 @@ uint64_t node_policy_bytes(const struct history_policy *policy)
     return bytes;
 }
 
-/* If the marks are full, the two oldest become the later one of them. */
+/* If the marks are full, the oldest is forgotten. Added to the next one, it would count twice when
+ * another peer sends it again. */
 bool node_policy_mark(struct history_policy *policy, struct history_mark mark)
 {
     struct history_mark *marks = policy->marks;
@@ -199,7 +200,6 @@ bool node_policy_mark(struct history_policy *policy, struct history_mark mark)
         return true;
     }
     if (policy->mark_count == HISTORY_MARKS_MAX) {
-        *(at == 1 ? &mark.bytes : &marks[1].bytes) += marks[0].bytes;
         memmove(marks, marks + 1, --policy->mark_count * sizeof(*marks));
         at--;
     }

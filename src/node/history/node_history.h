@@ -17,7 +17,7 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
                             uint64_t bytes_max);
 /* Discards the history of a namespace, and starts it again if it is on. */
 void node_policy_restart(struct node *node, struct slice name);
-/* Suspends `history_bytes` for some minutes, or until it is lowered. */
+/* Keeps the horizon where it is, for a rollback that is running. Call it every second. */
 void node_policy_hold(struct node *node, struct slice name);
 /* Makes the running backups fail. */
 void node_snapshots_end(struct node *node);
@@ -27,6 +27,8 @@ bool node_policy_confirm(struct node *node, struct slice name);
 /* Starts or continues an OP_SNAPSHOT. */
 void node_snapshot_begin(struct node *node, struct node_task *task);
 void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message);
+/* Sends one policy, if it exists. */
+void node_policy_send(struct node *node, uint64_t peer, struct slice name);
 /* Sends all policies over a new link, ahead of any write. */
 void node_policies_linked(struct node *node, uint64_t peer);
 /* Loads a row of `sys` that holds a policy or the floor. */

@@ -4,7 +4,7 @@
  *            | lost | n x (time | bytes) | held                                     (u64 each)
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
- * its settings change. So a peer that receives a write from a peer that retains versions does so
+ * it is turned on. So a peer that receives a write from a peer that retains versions does so
  * too.
  *
  * A policy that was turned on is incomplete until a quorum of every partition has stored it. Its
@@ -28,7 +28,9 @@
 #define BACKUP_AHEAD_MS 50000u        /* below what a peer's HLC takes from another's */
 #define BACKUP_KEPT_MS 600000u        /* after its last change, a backup's policy is forgotten */
 #define SNAPSHOT_FULL_US INSTANT_S(5) /* a peer that cannot write waits so long for a snapshot */
-#define HOLD_MS 300000u /* after a rollback, so that it can be repeated if it has failed */
+#define HOLD_RENEW_MS 5000u           /* while a rollback runs */
+#define HOLD_AGE_MS 15000u /* for so long after that, no version is dropped because of its age, */
+#define HOLD_BYTES_MS 300000u /* or because of the limit, so that the rollback can be repeated */
 #define BACKUPS_MAX 16u
 
 static struct slice policy_name(const struct history_policy *policy)
@@ -117,6 +119,14 @@ static void policy_send_all(struct node *node, const struct history_policy *poli
     }
 }
 
+void node_policy_send(struct node *node, uint64_t peer, struct slice name)
+{
+    const struct history_policy *policy = node_policy(node, name);
+
+    if (policy)
+        policy_send(node, peer, policy, HISTORY_TELL);
+}
+
 void node_policies_linked(struct node *node, uint64_t peer)
 {
     for (uint32_t i = 0; i < node->history.count; i++)
@@ -180,19 +190,25 @@ static bool policy_raise(uint64_t *ours, uint64_t theirs)
     return true;
 }
 
-/* Returns whether a rollback has suspended the limit less than `ms` ago. */
+/* Returns whether a rollback has held the horizon less than `ms` ago, or may have. */
 static bool policy_is_held(const struct node *node, const struct history_policy *policy,
                            uint64_t ms)
 {
-    return policy->held > policy->stamp && crdt_stamp_ms(policy->held) + ms > node->wall_ms;
+    return policy->held > policy->stamp &&
+           (!node->clocks.is_known || crdt_stamp_ms(policy->held) + ms > node->wall_ms);
 }
 
-/* Returns whether a history of this size must be shortened. */
+/* Returns whether a history of `bytes` must drop its oldest mark. That also drops a part of one
+ * mark of every other peer, which matters if the marks are large because the limit has been
+ * lowered. */
 static bool policy_is_exceeded(const struct node *node, const struct history_policy *policy,
-                               uint64_t bytes)
+                               uint64_t bytes, const struct history_mark *oldest)
 {
-    return policy->bytes_max > 0 && bytes > policy->bytes_max &&
-           !policy_is_held(node, policy, HOLD_MS);
+    uint64_t overlap = oldest->bytes > policy->bytes_max / 16 ? oldest->bytes : 0;
+
+    return policy->bytes_max > 0 && node->place &&
+           bytes > policy->bytes_max + overlap * place_count(node->place) &&
+           !policy_is_held(node, policy, HOLD_BYTES_MS);
 }
 
 /* Moves the horizon past the oldest marks until the rest are within the limit. */
@@ -201,8 +217,9 @@ static void policy_trim(const struct node *node, struct history_policy *policy)
     uint64_t bytes = node_policy_bytes(policy);
     uint32_t count = 0;
 
-    while (count < policy->mark_count && (policy->marks[count].time <= policy->horizon ||
-                                          policy_is_exceeded(node, policy, bytes))) {
+    while (count < policy->mark_count &&
+           (policy->marks[count].time <= policy->horizon ||
+            policy_is_exceeded(node, policy, bytes, &policy->marks[count]))) {
         (void)policy_raise(&policy->horizon, policy->marks[count].time);
         bytes -= policy->marks[count++].bytes;
     }
@@ -306,7 +323,7 @@ static void policy_note_ack(struct history_policy *policy, uint64_t peer)
 void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message)
 {
     struct history_policy theirs, *policy;
-    bool was_on, is_newer;
+    bool was_on;
 
     if (!policy_decode(message->policy, &theirs) || policy_is_forgotten(node, &theirs))
         return;
@@ -314,10 +331,9 @@ void node_policies_message(struct node *node, uint64_t peer, const struct messag
     if (!policy && !(policy = policy_add(node, policy_name(&theirs))))
         return;
     was_on = policy->keep_ms > 0;
-    is_newer = policy_is_newer(&theirs, policy) && !node_policy_is_backup(policy);
     if (policy_join(node, policy, &theirs))
         policy->saved_by = policy_write(node, policy, false);
-    if (is_newer || was_on != (policy->keep_ms > 0))
+    if (was_on != (policy->keep_ms > 0))
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && policy->saved_by == 0)
         policy_send(node, peer, policy, HISTORY_STORED);
@@ -358,8 +374,9 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
     change = policy_change(node, policy);
     change.keep_ms = keep_ms;
     change.bytes_max = keep_ms > 0 ? bytes_max : 0;
-    if (bytes_max >= policy->bytes_max && policy_is_held(node, policy, HOLD_MS))
-        change.held = change.stamp + 1; /* only a lower limit ends the suspension */
+    if (keep_ms >= policy->keep_ms && (bytes_max >= policy->bytes_max || bytes_max == 0) &&
+        policy_is_held(node, policy, HOLD_BYTES_MS))
+        change.held = change.stamp + 1; /* only a lower setting ends the hold */
     if (keep_ms == 0)
         policy_stop(&change, policy);
     policy_publish(node, policy, &change);
@@ -381,7 +398,7 @@ void node_policy_hold(struct node *node, struct slice name)
 {
     struct history_policy *policy = node_policy(node, name);
 
-    if (policy && policy->bytes_max > 0 && !policy_is_held(node, policy, HOLD_MS / 16))
+    if (policy && !policy_is_held(node, policy, HOLD_RENEW_MS))
         policy_publish(node, policy,
                        &(struct history_policy){.held = policy_change(node, policy).stamp});
 }
@@ -536,13 +553,13 @@ static void policy_tick(struct node *node, struct history_policy *policy)
         if (node->now >= policy->changed_at + TAKE_OVER_US)
             (void)node_policy_confirm(node, policy_name(policy));
     } else if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step &&
-               !policy_may_be_stale(node)) {
+               !policy_may_be_stale(node) && !policy_is_held(node, policy, HOLD_AGE_MS)) {
         policy_publish(
             node, policy,
             &(struct history_policy){.stopped = policy->stopped,
                                      .horizon = crdt_stamp_of(node->wall_ms - policy->keep_ms)});
     } else if (policy->has_new_mark ||
-               policy_is_exceeded(node, policy, node_policy_bytes(policy))) {
+               policy_is_exceeded(node, policy, node_policy_bytes(policy), policy->marks)) {
         policy_publish(node, policy, &(struct history_policy){0});
     }
 }

@@ -216,6 +216,15 @@ static void run_end(struct node *node, unsigned slot)
     node->rollbacks->runs[slot] = NULL;
 }
 
+/* Returns whether a run reads the past after it has written. A single key does so for elements. */
+static bool run_needs_hold(const struct rollback_run *run)
+{
+    const struct rollback_key *key = run->keys[0];
+
+    return rollback_is_job(&run->op) || (!run->op.rollback.is_dry_run && key &&
+                                         (key->past.is_collection || key->present.is_collection));
+}
+
 /* Sends the ops that are ready, or ends the run. It ends only when no op is in flight, so a request
  * id needs only the indexes of the run and of the key. */
 static void run_advance(struct node *node, unsigned slot, node_rollback_start *start)
@@ -224,7 +233,7 @@ static void run_advance(struct node *node, unsigned slot, node_rollback_start *s
     ticket id = TICKET_OWN | slot << 8;
     bool has_more;
 
-    if (!run->op.rollback.is_dry_run) /* its own writes must not push out what it reads */
+    if (run_needs_hold(run))
         node_policy_hold(node, run->op.ns);
     if (!run_is_ending(run))
         run_fill(node, run);

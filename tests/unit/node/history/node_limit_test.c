@@ -74,7 +74,37 @@ TEST(test_a_rollback_keeps_the_history_that_it_needs)
     }
 }
 
-TEST(test_a_lowered_limit_drops_no_later_version)
+TEST(test_versions_do_not_expire_just_after_a_step_of_a_rollback)
+{
+    struct net *net = history_net();
+    struct op brief = {.kind = OP_SPACE_PUT,
+                       .ns = slice_text("eventual"),
+                       .space = {.has_history = true, .history_ms = 4000}};
+    uint64_t good;
+
+    assert_int_equal(net_do(net, 0, &brief)->status, STATUS_OK);
+    history_put(net, "eventual", "k", "good");
+    good = history_moment(net);
+    assert_int_equal(roll_back(net, "eventual", good), STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "k", good)->status, STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "k", good)->status, STATUS_NO_HISTORY);
+    net_delete(net);
+}
+
+TEST(test_marks_that_return_are_not_counted_twice)
+{
+    static struct history_policy policy;
+
+    for (unsigned pass = 0; pass < 2; pass++) {
+        for (unsigned i = 1; i <= HISTORY_MARKS_MAX + 10; i++)
+            (void)node_policy_mark(&policy, (struct history_mark){i, 1});
+        assert_int_equal(node_policy_bytes(&policy), HISTORY_MARKS_MAX);
+    }
+}
+
+TEST(test_a_lowered_limit_keeps_the_newest_versions)
 {
     static char value[2001];
     struct net *net = history_net();
@@ -86,12 +116,15 @@ TEST(test_a_lowered_limit_drops_no_later_version)
     first = history_moment(net);
     for (unsigned i = 0; i < KEYS; i++)
         history_put(net, "strong", "k", value);
-    assert_int_equal(set_limit(net, "strong", 20000), STATUS_OK);
     last = history_moment(net);
     history_put(net, "strong", "small", "new");
+    assert_int_equal(set_limit(net, "strong", 20000), STATUS_OK);
+    net_run(net, 3000);
+    assert_string_equal(history_do(net, OP_GET, "strong", "small", last)->bodies[0], "old");
+    for (unsigned i = 0; i < KEYS; i++)
+        history_put(net, "strong", "k", value);
     net_run(net, 3000);
     assert_int_equal(history_do(net, OP_GET, "strong", "small", first)->status, STATUS_NO_HISTORY);
-    assert_string_equal(history_do(net, OP_GET, "strong", "small", last)->bodies[0], "old");
     net_delete(net);
 }
 
@@ -114,6 +147,21 @@ TEST(test_a_peer_that_has_missed_a_change_does_not_undo_it)
     net_boot(net, 0);
     net_run(net, 20000);
     assert_int_equal(node_history_limit(net->peers[2].node, longer.ns), 0);
+    net_delete(net);
+}
+
+TEST(test_a_peer_with_a_majority_receives_the_change_that_it_has_missed)
+{
+    struct net *net = history_net();
+    struct op longer = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("eventual"),
+                        .space = {.has_history = true, .history_ms = 7200000}};
+
+    assert_int_equal(set_limit(net, "eventual", 1000), STATUS_OK);
+    net->cut[0][1] = net->cut[1][0] = true;
+    assert_int_equal(set_limit(net, "eventual", 0), STATUS_OK);
+    assert_int_equal(net_do(net, 0, &longer)->status, STATUS_OK);
+    assert_int_equal(node_history_limit(net->peers[0].node, longer.ns), 0);
     net_delete(net);
 }
 
