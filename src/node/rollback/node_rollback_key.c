@@ -371,6 +371,18 @@ static bool key_read_present(struct rollback_key *key)
     return true;
 }
 
+/* Returns whether the row at the horizon is newer than the requested version. A replica that was
+ * down keeps the version that it had for longer than the others. */
+static bool key_lacks_version(const struct rollback_key *key, struct slice past)
+{
+    struct node *node = key->flow.context;
+    uint64_t time = key->request->rollback.version.stamp;
+
+    return key->request->at == 0 && key->at > time &&
+           crdt_object_decode(past, &node->object_a) == STATUS_OK &&
+           crdt_object_time(&node->object_a) > time;
+}
+
 static bool key_past_read(struct flow *flow, const struct result *result)
 {
     struct rollback_key *key = (struct rollback_key *)flow;
@@ -381,6 +393,8 @@ static bool key_past_read(struct flow *flow, const struct result *result)
         return rollback_key_again(key); /* the horizon has just moved */
     if (result->status != STATUS_OK || result->scan.item_count == 0)
         return rollback_key_finish(key, result->status);
+    if (key_lacks_version(key, item->object))
+        return rollback_key_finish(key, STATUS_MISSING);
     if (!key_keep(&key->past_bytes, item->object))
         return rollback_key_finish(key, STATUS_MEMORY);
     if (item->head.size == 0 ||

@@ -326,3 +326,31 @@ TEST(test_concurrent_rollbacks_to_different_times_do_not_add_up_a_counter)
     }
     net_delete(net);
 }
+
+TEST(test_a_version_that_only_a_returning_replica_has_is_not_mistaken_for_another)
+{
+    struct net *net = net_formed(3, 3);
+    struct op on = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space = {.has_history = true, .history_ms = 3600000}};
+    struct op op = {.kind = OP_ROLLBACK, .ns = on.ns, .key = slice_text("k"), .awaits_job = true};
+    static struct crdt_object first;
+    struct blob *row;
+
+    history_put(net, "n", "k", "first");
+    row = history_head(net, "n");
+    assert_int_equal(crdt_object_decode(blob_slice(row), &first), STATUS_OK);
+    op.rollback.version.stamp = crdt_object_time(&first);
+    blob_drop(&row);
+    net_kill(net, 2);
+    net_run(net, 20000);
+    history_put(net, "n", "k", "second");
+    assert_int_equal(net_do(net, 0, &on)->status, STATUS_OK);
+    net_run(net, 3000);
+    history_put(net, "n", "k", "third");
+    net_boot(net, 2);
+    net_run(net, 30000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_MISSING);
+    assert_string_equal(history_do(net, OP_GET, "n", "k", 0)->bodies[0], "third");
+    net_delete(net);
+}
