@@ -51,7 +51,8 @@ struct history_policy {
     uint64_t lost; /* versions were lost at this time, so no earlier time can be read; 0: never */
     struct history_mark marks[HISTORY_MARKS_MAX]; /* ascending, and all after the horizon */
     uint32_t mark_count;
-    uint64_t held; /* when a rollback last held the horizon, unless `stamp` is later */
+    uint64_t held;     /* when a rollback last held the horizon */
+    uint64_t released; /* the latest `held` that a lower setting has ended */
     /* The rest is not sent to other peers. */
     uint64_t unmarked;       /* this peer's bytes since its last mark */
     uint64_t unmarked_until; /* when the latest of them were replaced */

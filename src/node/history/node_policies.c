@@ -1,7 +1,7 @@
 /* node_policies.c: changes, replicates and stores the history policies (core/node_history.h).
  *
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
- *            | lost | n x (time | bytes) | held                                     (u64 each)
+ *            | lost | held | released | n x (time | bytes)                          (u64 each)
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
  * it is turned on. So a peer that receives a write from a peer that retains versions does so
@@ -18,7 +18,7 @@
 #include "gc/node_gc.h"
 #include "txn.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 64u + 16u * HISTORY_MARKS_MAX)
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 72u + 16u * HISTORY_MARKS_MAX)
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
@@ -51,11 +51,12 @@ static struct slice policy_encode(struct node *node, const struct history_policy
     write_u64(&out, policy->confirmed);
     write_u64(&out, policy->horizon);
     write_u64(&out, policy->lost);
+    write_u64(&out, policy->held);
+    write_u64(&out, policy->released);
     for (uint32_t i = 0; i < policy->mark_count; i++) {
         write_u64(&out, policy->marks[i].time);
         write_u64(&out, policy->marks[i].bytes);
     }
-    write_u64(&out, policy->held);
     return writer_done(&out);
 }
 
@@ -74,11 +75,14 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
     policy->confirmed = read_u64(&in);
     policy->horizon = read_u64(&in);
     policy->lost = read_u64(&in);
+    if (reader_left(&in) > 0) {
+        policy->held = read_u64(&in);
+        policy->released = read_u64(&in);
+    }
     while (reader_left(&in) >= 16 && policy->mark_count < HISTORY_MARKS_MAX) {
         policy->marks[policy->mark_count].time = read_u64(&in);
         policy->marks[policy->mark_count++].bytes = read_u64(&in);
     }
-    policy->held = reader_left(&in) > 0 ? read_u64(&in) : 0;
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX;
 }
 
@@ -190,39 +194,20 @@ static bool policy_raise(uint64_t *ours, uint64_t theirs)
     return true;
 }
 
-/* Returns whether a rollback has held the horizon less than `ms` ago, or may have. */
+/* Returns whether a rollback has held the horizon less than `ms` ago. */
 static bool policy_is_held(const struct node *node, const struct history_policy *policy,
                            uint64_t ms)
 {
-    return policy->held > policy->stamp &&
-           (!node->clocks.is_known || crdt_stamp_ms(policy->held) + ms > node->wall_ms);
+    return policy->held > policy->released && crdt_stamp_ms(policy->held) + ms > node->wall_ms;
 }
 
-/* Returns whether a history of `bytes` must drop its oldest mark. That also drops a part of one
- * mark of every other peer, which matters if the marks are large because the limit has been
- * lowered. */
-static bool policy_is_exceeded(const struct node *node, const struct history_policy *policy,
-                               uint64_t bytes, const struct history_mark *oldest)
+/* Forgets the marks that the horizon has passed. */
+static void policy_trim(struct history_policy *policy)
 {
-    uint64_t overlap = oldest->bytes > policy->bytes_max / 16 ? oldest->bytes : 0;
-
-    return policy->bytes_max > 0 && node->place &&
-           bytes > policy->bytes_max + overlap * place_count(node->place) &&
-           !policy_is_held(node, policy, HOLD_BYTES_MS);
-}
-
-/* Moves the horizon past the oldest marks until the rest are within the limit. */
-static void policy_trim(const struct node *node, struct history_policy *policy)
-{
-    uint64_t bytes = node_policy_bytes(policy);
     uint32_t count = 0;
 
-    while (count < policy->mark_count &&
-           (policy->marks[count].time <= policy->horizon ||
-            policy_is_exceeded(node, policy, bytes, &policy->marks[count]))) {
-        (void)policy_raise(&policy->horizon, policy->marks[count].time);
-        bytes -= policy->marks[count++].bytes;
-    }
+    while (count < policy->mark_count && policy->marks[count].time <= policy->horizon)
+        count++;
     policy->mark_count -= count;
     memmove(policy->marks, policy->marks + count, policy->mark_count * sizeof(*policy->marks));
 }
@@ -265,9 +250,9 @@ static bool policy_join(struct node *node, struct history_policy *policy,
     }
     for (uint32_t i = 0; other->stopped == policy->stopped && i < other->mark_count; i++)
         is_changed |= node_policy_mark(policy, other->marks[i]);
-    if (!node->clocks.is_known || !node_history_is_far(node, other->held))
-        is_changed |= policy_raise(&policy->held, other->held);
-    policy_trim(node, policy);
+    is_changed |= policy_raise(&policy->held, other->held);
+    is_changed |= policy_raise(&policy->released, other->released);
+    policy_trim(policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
     if (policy->keep_ms > 0 && !was_on) {
         node->hlc_limit_ms = 0;                        /* the next tick stores a lower one */
@@ -374,9 +359,8 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
     change = policy_change(node, policy);
     change.keep_ms = keep_ms;
     change.bytes_max = keep_ms > 0 ? bytes_max : 0;
-    if (keep_ms >= policy->keep_ms && (bytes_max >= policy->bytes_max || bytes_max == 0) &&
-        policy_is_held(node, policy, HOLD_BYTES_MS))
-        change.held = change.stamp + 1; /* only a lower setting ends the hold */
+    if (keep_ms < policy->keep_ms || (bytes_max > 0 && bytes_max < policy->bytes_max))
+        change.released = policy->held;
     if (keep_ms == 0)
         policy_stop(&change, policy);
     policy_publish(node, policy, &change);
@@ -397,10 +381,12 @@ void node_policy_restart(struct node *node, struct slice name)
 void node_policy_hold(struct node *node, struct slice name)
 {
     struct history_policy *policy = node_policy(node, name);
+    uint64_t now = crdt_stamp_of(node->wall_ms);
 
     if (policy && !policy_is_held(node, policy, HOLD_RENEW_MS))
-        policy_publish(node, policy,
-                       &(struct history_policy){.held = policy_change(node, policy).stamp});
+        policy_publish(
+            node, policy,
+            &(struct history_policy){.held = now > policy->held ? now : policy->held + 1});
 }
 
 /* Returns whether the peers that have stored a policy are a quorum wherever it applies. */
@@ -535,16 +521,49 @@ static bool policy_may_be_stale(const struct node *node)
     return node->is_cut || node->now < since + CATCH_UP_US;
 }
 
+/* Returns the time of the last mark that has to go for the rest to be within the limit, or 0.
+ * Dropping a mark also drops a part of one mark of every other peer. That matters if the marks are
+ * large because the limit has been lowered. */
+static uint64_t policy_size_horizon(const struct node *node, const struct history_policy *policy)
+{
+    uint64_t bytes = node_policy_bytes(policy), time = 0;
+
+    for (uint32_t i = 0; policy->bytes_max > 0 && i < policy->mark_count; i++) {
+        const struct history_mark *mark = &policy->marks[i];
+        uint64_t overlap = mark->bytes > policy->bytes_max / 16 ? mark->bytes : 0;
+
+        if (bytes <= policy->bytes_max + overlap * place_count(node->place))
+            break;
+        bytes -= mark->bytes;
+        time = mark->time;
+    }
+    return time;
+}
+
+/* Returns where the age or the size of the history moves its horizon, or 0. */
+static uint64_t policy_next_horizon(const struct node *node, const struct history_policy *policy)
+{
+    uint64_t step = policy->keep_ms / HORIZON_STEPS, by_age = 0, by_size = 0;
+
+    if (policy_may_be_stale(node) || policy_is_held(node, policy, HOLD_AGE_MS))
+        return 0;
+    if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step)
+        by_age = crdt_stamp_of(node->wall_ms - policy->keep_ms);
+    if (!policy_is_held(node, policy, HOLD_BYTES_MS))
+        by_size = policy_size_horizon(node, policy);
+    return by_age > by_size ? by_age : by_size;
+}
+
 /* A minority leaves the policies alone, because its clocks may be wrong. */
 static void policy_tick(struct node *node, struct history_policy *policy)
 {
-    uint64_t step = policy->keep_ms / HORIZON_STEPS;
+    uint64_t horizon;
 
     if (policy->keep_ms == 0 || !node_clock_is_known(node) ||
         !node_has_majority(node, node_peer_is_reachable))
         return;
     if (node_history_is_far(node, policy->held))
-        policy->held = 0;
+        policy->held = policy->released = 0;
     node_policy_add_up(node, policy);
     if (node_policy_is_backup(policy)) {
         if (crdt_stamp_ms(policy->stamp) + policy->keep_ms < node->wall_ms)
@@ -552,15 +571,10 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     } else if (!node_policy_is_complete(policy)) {
         if (node->now >= policy->changed_at + TAKE_OVER_US)
             (void)node_policy_confirm(node, policy_name(policy));
-    } else if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step &&
-               !policy_may_be_stale(node) && !policy_is_held(node, policy, HOLD_AGE_MS)) {
-        policy_publish(
-            node, policy,
-            &(struct history_policy){.stopped = policy->stopped,
-                                     .horizon = crdt_stamp_of(node->wall_ms - policy->keep_ms)});
-    } else if (policy->has_new_mark ||
-               policy_is_exceeded(node, policy, node_policy_bytes(policy), policy->marks)) {
-        policy_publish(node, policy, &(struct history_policy){0});
+    } else if ((horizon = policy_next_horizon(node, policy)) > policy->horizon ||
+               policy->has_new_mark) {
+        policy_publish(node, policy,
+                       &(struct history_policy){.stopped = policy->stopped, .horizon = horizon});
     }
 }
 

@@ -65,13 +65,38 @@ TEST(test_a_rollback_keeps_the_history_that_it_needs)
         }
         net_run(net, 3000);
         assert_int_equal(roll_back(net, ns, good), STATUS_OK);
-        assert_int_equal(set_limit(net, ns, 220001), STATUS_OK);
         net_run(net, 60000);
+        assert_int_equal(set_limit(net, ns, 220001), STATUS_OK);
         assert_int_equal(history_do(net, OP_GET, ns, "k0", good)->status, STATUS_OK);
         net_run(net, 250000);
         assert_int_equal(history_do(net, OP_GET, ns, "k0", good)->status, STATUS_NO_HISTORY);
         net_delete(net);
     }
+}
+
+TEST(test_a_peer_that_has_missed_a_hold_does_not_end_it)
+{
+    static char value[2001];
+    struct net *net = history_net();
+    uint64_t good = history_moment(net);
+
+    memset(value, 'v', sizeof value - 1);
+    assert_int_equal(set_limit(net, "eventual", 20000), STATUS_OK);
+    assert_int_equal(roll_back(net, "eventual", good), STATUS_OK);
+    for (unsigned i = 0; i < KEYS; i++)
+        history_put(net, "eventual", "k", value);
+    net_run(net, 3000);
+    net_kill(net, 2);
+    net_run(net, 270000);
+    assert_int_equal(roll_back(net, "eventual", good), STATUS_OK);
+    net_run(net, 60000);
+    net_boot(net, 2);
+    net_run(net, 20000);
+    assert_int_equal(roll_back(net, "eventual", good), STATUS_OK);
+    assert_int_equal(set_limit(net, "eventual", 19999), STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(roll_back(net, "eventual", good), STATUS_NO_HISTORY);
+    net_delete(net);
 }
 
 TEST(test_versions_do_not_expire_just_after_a_step_of_a_rollback)
@@ -182,7 +207,7 @@ TEST(test_a_single_peer_counts_whole_rows)
     first = history_moment(net);
     for (unsigned i = 0; i < KEYS; i++)
         history_put(net, "n", "k", value);
-    net_run(net, 3000);
+    net_run(net, 8000); /* it has just started */
     assert_int_equal(history_do(net, OP_GET, "n", "k", first)->status, STATUS_NO_HISTORY);
     net_delete(net);
 }
