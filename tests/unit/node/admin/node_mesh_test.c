@@ -60,13 +60,12 @@ TEST(test_a_quorum_read_has_the_latest_settings)
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
     net_run(net, 3000);
     net->cut[0][1] = net->cut[1][0] = true;
+    put.space.history_ms *= 2;
+    assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
     put.ns = slice_text("new");
     put.space.has_history = false;
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
     put.ns = slice_text("app");
-    put.space.has_history = true;
-    put.space.history_ms *= 2;
-    assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
     assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_SPACE_LIST})->space_count, 1);
 
     assert_int_equal(net_do(net, 0, &settings)->status, STATUS_OK);
