@@ -17,6 +17,9 @@ TEST(test_settings_travel)
     assert_has(told.out, ": 2 rows, ");
     tool(&told, "restore", name, "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
+    assert_has(told.err, "kept the current settings of full");
+    tool(&told, "restore", name, "--replace", "--yes", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "full already has keys, so its number of replicas was not changed");
     tool(&told, "restore", name, "--ns", "n", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
