@@ -86,6 +86,7 @@ struct node_above {
     void (*leases_mark)(struct node *node, uint8_t *partitions);
     /* Returns whether a peer is recovering a partition: request/node_available.c */
     bool (*lacks)(const struct node *node, uint64_t id8, uint32_t partition);
+    bool (*recovers)(const struct node *node, uint64_t id8); /* any partition */
     uint64_t (*rows_told)(struct node *node, uint64_t peer); /* for a PING: node_rounds.c */
     uint64_t (*conflict_count)(const struct node *node);     /* for an ACK: node_conflicts.c */
     /* Before a GC round: no rows are still to arrive, and all peers use the latest classes. */

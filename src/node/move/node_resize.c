@@ -26,14 +26,6 @@ static bool resize_can_copy(struct node *node, uint64_t id8)
     return resize_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
 }
 
-static bool resize_is_recovering(const struct node *node, uint64_t id8)
-{
-    for (uint32_t partition = 0; partition < place_partition_count(node->place); partition++)
-        if (node->above->lacks(node, id8, partition))
-            return true;
-    return false;
-}
-
 /* Returns whether every partition would have a quorum with this factor, even if all peers that
  * cannot copy or are recovering were among its replicas. */
 static bool resize_has_quorums(struct node *node, unsigned replicas)
@@ -47,7 +39,7 @@ static bool resize_has_quorums(struct node *node, unsigned replicas)
             continue;
         peers++;
         down += !resize_can_copy(node, id_prefix(&record->id)) ||
-                resize_is_recovering(node, id_prefix(&record->id));
+                node->above->recovers(node, id_prefix(&record->id));
     }
     return 2 * down < (replicas < peers ? replicas : peers);
 }

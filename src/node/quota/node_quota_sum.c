@@ -38,15 +38,38 @@ void node_quota_change(struct node_quotas *quotas, struct node_quota *quota, uin
 
 /* --- who speaks for a partition */
 
+/* A recovering replica has only some rows, so it reports a partition only if no other one can. */
 uint64_t node_quota_reporter(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
+    uint64_t fallback = 0;
 
     place_owners(node->place, partition, &owners);
-    for (uint8_t i = 0; i < owners.base_count; i++)
-        if (owners.peers[i].id8 == node->self || node_peer_is_reachable(node, owners.peers[i].id8))
-            return owners.peers[i].id8;
-    return 0;
+    for (uint8_t i = 0; i < owners.base_count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+
+        if (id8 != node->self && !node_peer_is_reachable(node, id8))
+            continue;
+        if (!node->above->recovers(node, id8))
+            return id8;
+        fallback = fallback ? fallback : id8;
+    }
+    return fallback;
+}
+
+/* Returns a hash of all that node_quota_reporter depends on. */
+static uint64_t sum_view(struct node *node)
+{
+    uint64_t basis = node_view_basis(node, node_peer_is_reachable);
+
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
+
+        if ((id8 == node->self || node_peer_is_reachable(node, id8)) &&
+            node->above->recovers(node, id8))
+            basis += 2 * id8;
+    }
+    return basis;
 }
 
 static bool sum_speaks(struct node *node, uint32_t partition)
@@ -106,10 +129,10 @@ uint64_t node_quota_home(struct node *node, uint64_t name)
     return node->self;
 }
 
-/* Tells whether our part is to be believed: what a peer in recovery holds is not all yet. */
+/* Returns whether this peer's part is valid. After a loss, it must first know what it lacks. */
 static bool sum_is_known(const struct node *node, const struct node_quota *quota)
 {
-    return quota->is_counted && !node->is_recovering;
+    return quota->is_counted && (!node->is_recovering || node->is_lacking);
 }
 
 /* What we speak for. Sizes that were counted amiss must not make an empty namespace a full one. */
@@ -183,7 +206,7 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
 void node_quota_sum(struct node *node)
 {
     struct node_quotas *quotas = node->quotas;
-    uint64_t basis = node_view_basis(node, node_peer_is_reachable);
+    uint64_t basis = sum_view(node);
 
     if (basis != quotas->basis)
         sum_divide(node, basis);

@@ -226,18 +226,33 @@ static bool available_has_reserve(struct node *node, uint64_t id8)
            !(swim_find(node->swim, id8)->record->flags & SELF_NO_RESERVE);
 }
 
-bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
+/* Returns another peer's report of the partitions that it is recovering, or NULL. */
+static const struct node_lacking *available_report_of(const struct node *node, uint64_t id8)
 {
-    if (id8 == node->self)
-        return node_lacks(node, partition) ||
-               node->availability->lagging[partition / 8] >> partition % 8 & 1;
     for (unsigned i = 0; i < LACKING_MAX; i++) {
         const struct node_lacking *slot = &node->availability->lacking[i];
 
         if (slot->peer == id8 && slot->until > node->now)
-            return slot->partitions[partition / 8] >> partition % 8 & 1;
+            return slot;
     }
-    return false;
+    return NULL;
+}
+
+bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
+{
+    const struct node_lacking *report;
+
+    if (id8 == node->self)
+        return node_lacks(node, partition) ||
+               node->availability->lagging[partition / 8] >> partition % 8 & 1;
+    report = available_report_of(node, id8);
+    return report && report->partitions[partition / 8] >> partition % 8 & 1;
+}
+
+bool node_available_is_recovering(const struct node *node, uint64_t id8)
+{
+    return id8 == node->self ? node->is_lacking || node->availability->lagging_digest != 0
+                             : available_report_of(node, id8) != NULL;
 }
 
 bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition)

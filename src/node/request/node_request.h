@@ -47,6 +47,8 @@ uint64_t node_available_missing(struct node *node);
 bool node_available_misses(struct node *node, uint64_t id8);
 /* Returns whether a peer is known to be recovering a partition. */
 bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition);
+/* Returns whether a peer is known to be recovering any partition. */
+bool node_available_is_recovering(const struct node *node, uint64_t id8);
 /* Returns a hash of who is recovering which partitions: the same at every peer, 0 if none is. */
 uint64_t node_available_recovery(const struct node *node);
 /* Returns whether a peer counts in reads of a partition: it is up, and not recovering it. */

@@ -80,3 +80,34 @@ TEST(test_parts_of_two_views_are_not_added)
     assert_int_equal(used.name, 0); /* one of them adds up */
     net_delete(net);
 }
+
+/* In one of the three runs, the recovering peer is the aggregator. */
+TEST(test_the_sum_is_current_while_a_peer_recovers)
+{
+    for (unsigned lost = 0; lost < 3; lost++) {
+        struct net *net = net_formed(3, 3);
+        char key[16];
+
+        quota_set(net, 0, 1u << 30);
+        for (unsigned i = 0; i < 60; i++) {
+            if (i == 30) {
+                struct net_peer *peer = &net->peers[lost];
+
+                net_run(net, 5000);
+                net_kill(net, lost);
+                store_memory_delete(peer->memory);
+                peer->memory = store_memory_new(64u << 20);
+                peer->boots = 0;
+                net_boot(net, lost);
+                peer->node->config.is_rebalance_paused = true;
+                net_run(net, 3000);
+            }
+            (void)snprintf(key, sizeof(key), "k%02u", i);
+            assert_int_equal(quota_put(net, (lost + 1) % 3, key, 100), STATUS_OK);
+        }
+        net_run(net, 6000);
+        assert_true(net->peers[lost].node->is_recovering);
+        assert_known(net, all_of(net));
+        net_delete(net);
+    }
+}
