@@ -170,7 +170,8 @@ def test_delete_objects_copies_no_version_in_any_order(c):
     objects = [{"Key": row["Key"], "VersionId": row["VersionId"]}
                for row in page["Versions"] + page["DeleteMarkers"]]
     reply = c.s3.delete_objects(Bucket="full", Delete={"Objects": objects})
-    assert (len(reply["Deleted"]), listed(c, "full")) == (6, [])
+    assert len(reply["Deleted"]) == 6, reply["Errors"]
+    assert listed(c, "full") == [], listed(c, "full")
 
 
 def test_history_bytes_excludes_versioning_and_large_files(c):

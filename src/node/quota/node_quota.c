@@ -231,7 +231,8 @@ uint64_t node_quota_data(const struct crdt_object *object)
     return data;
 }
 
-/* Idempotency records do not count, because a client can neither delete nor evict them. */
+/* Idempotency records do not count, because a client can neither delete nor evict them. The only
+ * write to a retained row erases it, which looks like growth at a replica that lacks the row. */
 enum status node_quota_admits(struct node *node, const struct node_task *task,
                               const struct crdt_object *object, uint64_t data, uint64_t grown)
 {
@@ -239,7 +240,7 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
     size_t name = HASH_PREFIX_SIZE + task->op.ns.size + 1 + task->op.key.size + STORE_RECORD_HEADER;
     uint64_t before, after, data_after;
 
-    if (!quota || task->kind == TASK_RECORD)
+    if (!quota || task->kind == TASK_RECORD || store_name_is_version(task->op.key))
         return STATUS_OK;
     before = task->old.size ? name + task->old.size : 0;
     after = name + crdt_object_size(object);

@@ -126,6 +126,8 @@ TEST(test_a_list_completes_an_erasure_that_only_one_replica_has)
     struct net *net = history_net();
     struct op erase = {.kind = OP_PURGE, .ns = slice_text("strong"), .key = slice_text("k")};
     struct op list = erase, read = erase;
+    struct op full = {
+        .kind = OP_SPACE_PUT, .ns = erase.ns, .space.settings = {.set = SPACE_QUOTA, .quota = 1}};
     struct version version;
     struct blob *head;
 
@@ -134,6 +136,8 @@ TEST(test_a_list_completes_an_erasure_that_only_one_replica_has)
     net->peers[0].node->fx = &net->fx;
     assert_true(node_version_of(net->peers[0].node, blob_slice(head), &version));
     history_put(net, "strong", "k", "new");
+    assert_int_equal(net_do(net, 0, &full)->status, STATUS_OK); /* which must not prevent it */
+    net_run(net, 3000);
     erase.purge.version = (struct dot){version.revision, version.time};
     net->peers[1].is_full = net->peers[2].is_full = true;
     net->peers[1].commit = net->peers[2].commit = STATUS_NO_SPACE;
