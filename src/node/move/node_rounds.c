@@ -105,9 +105,9 @@ static bool rounds_stay_in_zone(struct node *node)
     return node->is_move_new; /* node_rounds_restart may be about to be called */
 }
 
-/* Begins the next round that is due. Others are asked one after the other, so that what the first
- * brings the next finds here, and sums are all that is compared. Who asks us is asked when it is
- * through, for the same reason. */
+/* Begins the next round that is due. Rounds run one at a time, so that no row is fetched twice, and
+ * wait for a peer's own round with this one. A recovering peer does not wait: that round compares
+ * all that it lacks, at the low rate of a repair, and can take minutes. */
 static void rounds_begin(struct node *node)
 {
     bool stays_in_zone = rounds_stay_in_zone(node);
@@ -119,7 +119,8 @@ static void rounds_begin(struct node *node)
         if (sync_is_pulling(node->sync))
             return;
         if (peer->sync_at > node->now || !rounds_pulls_from(node, peer) ||
-            node_take_runs(node, peer->id8) || sync_is_serving(node->sync, peer->id8) ||
+            node_take_runs(node, peer->id8) ||
+            (sync_is_serving(node->sync, peer->id8) && !node->is_lacking) ||
             (stays_in_zone && node_peer_is_remote(node, peer->id8)))
             continue;
         status = sync_pull(node->sync, node->now, peer->id8, place_layout(node->place));

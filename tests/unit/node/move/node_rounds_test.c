@@ -75,3 +75,25 @@ TEST(test_more_peers_make_no_more_rounds)
     assert_int_equal(peer->sync_at, node->now + 2 * interval);
     net_delete(net);
 }
+
+TEST(test_only_a_recovering_peer_pulls_from_a_peer_that_pulls_from_it)
+{
+    static const uint8_t root[12] = {1};
+    struct net *net = pair_at_rest();
+    struct node *node = net->peers[0].node;
+    uint64_t other = net->peers[1].node->self, layout = place_layout(node->place);
+    struct message ask = {
+        .kind = MESSAGE_AE_ROOT,
+        .ae_root = {.layout = layout, .round = 77, .root = slice_of(root, sizeof(root))}};
+
+    node->fx = &net->fx;
+    sync_receive(node->sync, node->now, other, layout, &ask);
+    node_peer(node, other)->sync_at = 0;
+    node_sync_tick(node);
+    assert_false(sync_is_pulling(node->sync));
+    node_lack(node, 0);
+    node_sync_tick(node);
+    assert_true(sync_is_pulling(node->sync));
+    effects_reset(&net->fx);
+    net_delete(net);
+}
