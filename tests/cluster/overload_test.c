@@ -92,6 +92,16 @@ TEST(test_idle_clients)
         close(crowd[i].fd);
 }
 
+/* The peer may reject it until it has worked through the requests of the closed connections. */
+static bool takes_a_write(void *context)
+{
+    struct peer *peer = context;
+    unsigned status = client_put(&peer->client, "/v1/kv/app/key", "value", NULL).status;
+
+    assert_true(status == 201 || status == 503);
+    return status == 201;
+}
+
 TEST(test_overload)
 {
     struct peer *peer = &cluster.peers[0];
@@ -116,7 +126,7 @@ TEST(test_overload)
     assert_true(client_metric(&peer->client, "gossamer_admission_rejected_total") > 0);
     for (unsigned i = 0; i < CROWD; i++)
         close(crowd[i].fd);
-    assert_int_equal(client_put(&peer->client, "/v1/kv/app/key", "value", NULL).status, 201);
+    cluster_await(takes_a_write, peer, 30, "the overload has ended");
 }
 
 TEST_FILE(setup, cluster_down);
