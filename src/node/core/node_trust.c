@@ -27,10 +27,13 @@ void node_outdated(struct node *node, uint64_t boot_seen)
     node_trace(node, TRACE_IDENTITY_BEHIND, boot_seen, node->boot_counter, 0);
 }
 
+/* A peer makes no promise in a partition that it already lacks, so it has none to revoke. Each new
+ * life changes the layout, which restarts a recovery and every snapshot. */
 void node_lack(struct node *node, uint32_t partition)
 {
     ensure(partition / 8 < sizeof(node->lacks));
-    node->is_lacking = node->is_life_due = true;
+    node->is_life_due |= !node_lacks(node, partition);
+    node->is_lacking = true;
     node->lacks[partition / 8] |= (uint8_t)(1u << partition % 8);
 }
 

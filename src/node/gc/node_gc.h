@@ -74,6 +74,8 @@ uint64_t node_gc_kept_ms(const struct node *node, uint32_t partition);
 bool node_gc_purges(struct node *node, uint32_t partition);
 /* The same for the partition of a key. */
 bool node_gc_is_purging(struct node *node, uint64_t hash_prefix);
+/* Returns whether a partition has an old GC epoch, and such partitions are being purged. */
+bool node_gc_awaits_purge(const struct node *node, uint32_t partition);
 /* Returns whether rows of a partition are being deleted. A recount would miss that, so the two
  * exclude each other. */
 bool node_gc_is_dropping(struct node *node, uint32_t partition);

@@ -7,6 +7,8 @@
  * What was written since stays: it may have been acknowledged while whoever tells us was away. */
 #include "node_gc_impl.h"
 
+#define PURGING_US INSTANT_S(2) /* without a further purge, after which no more are expected */
+
 uint32_t node_gc_number_of(struct node *node, struct slice ns, struct slice key)
 {
     return sync_number(node->sync, node_partition_of(node, ns, key));
@@ -22,6 +24,12 @@ bool node_gc_purges(struct node *node, uint32_t partition)
 bool node_gc_is_purging(struct node *node, uint64_t hash_prefix)
 {
     return node_gc_purges(node, place_partition(node->place, hash_prefix));
+}
+
+bool node_gc_awaits_purge(const struct node *node, uint32_t partition)
+{
+    return node->gc && node->now < node->gc->purging_until &&
+           sync_is_outdated(node->sync, partition);
 }
 
 bool node_gc_is_stale(struct node *node, uint64_t peer, uint64_t hash_prefix, uint32_t gc)
@@ -139,6 +147,7 @@ static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
     if (!round)
         return;
     round->ballot = *theirs;
+    node->gc->purging_until = node->now + PURGING_US;
     sync_rows_gone(node->sync, partition);
     if (level_is_base(node, partition))
         node_lack(node, partition);

@@ -134,6 +134,7 @@ struct node_gc {
         uint32_t writes;     /* in flight */
         bool is_due;         /* some are not being written */
     } anew;
+    instant purging_until;     /* shortly after the start of the latest purge */
     bool is_rich;              /* our last round brought much: the next comes sooner */
     struct node_timer timer;   /* the tick */
     uint8_t written[1u << 16]; /* by key hash: when a strong key was last written here */

@@ -117,7 +117,8 @@ void node_lack_tick(struct node *node)
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         if (!node_lacks(node, p))
             continue;
-        if (!node_move_is_whole(node, p, PLACE_ACTIVE)) {
+        /* If it voted before its purge, that would need a new life, which restarts the recovery. */
+        if (!node_move_is_whole(node, p, PLACE_ACTIVE) || node_gc_awaits_purge(node, p)) {
             is_any = true;
             continue;
         }

@@ -337,6 +337,24 @@ TEST(test_D4_an_older_disk_purges_a_partition_that_it_has_already_pulled)
     net_delete(net);
 }
 
+TEST(test_a_partition_that_awaits_its_purge_is_not_recovered_yet)
+{
+    struct net *net = gc_formed(3);
+    struct node *node = net->peers[2].node;
+    uint32_t partition = gc_partition(net, "k0");
+
+    hand_old(net, 2, 0);
+    node_lack_all(node);
+    tell_number(net, 2, partition, 3);
+    sync_outdate(node->sync, partition ^ 1u, 3);
+    net_run(net, 1500);
+    assert_false(node_lacks(node, partition ^ 2u));
+    assert_true(node_lacks(node, partition ^ 1u));
+    net_run(net, 5000); /* no further purge begins */
+    assert_false(node->is_recovering);
+    net_delete(net);
+}
+
 /* Two replicas have voted in a round that failed. The others have the only copies of a write, and
  * restart with damaged logs. With three replicas, the round's initiator is one of the latter. */
 TEST(test_D1_peers_in_doubt_keep_their_rows_after_a_failed_round)

@@ -86,6 +86,24 @@ static void lose_store(struct net *net, unsigned index)
     net_boot(net, index);
 }
 
+/* A recovering peer purges every partition in which a write has arrived before its GC epoch. */
+TEST(test_a_purge_does_not_restart_a_recovery)
+{
+    struct net *net = net_formed(3, 3);
+    uint32_t life;
+
+    make_strong(net, 0);
+    net_kill(net, 2);
+    life = life_of(net, 0, 1);
+    for (unsigned i = 0; i < 3; i++) {
+        node_lack(net->peers[1].node, 7);
+        node_move_wake(net->peers[1].node);
+        net_run(net, 500);
+        assert_int_equal(life_of(net, 0, 1), life + 1);
+    }
+    net_delete(net);
+}
+
 TEST(test_other_peers_know_at_once_that_a_peer_is_recovering)
 {
     struct net *net = net_formed(3, 3);
