@@ -1,6 +1,7 @@
 /* node_above.c: the receivers of the upward calls that core/node_above.h lists. */
 #include "node_room.h"
 #include "bulk/node_bulk.h"
+#include "gc/node_gc.h"
 #include "history/node_history.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
@@ -46,6 +47,7 @@ const struct node_above node_above = {.propose = node_strong_propose,
                                       .key_changed = node_notes_tell,
                                       .spaces_changed = node_spaces_changed,
                                       .history_lost = node_policies_share_loss,
+                                      .has_counted_expiry = node_gc_has_counted_expiry,
                                       .policy_send = node_policy_send,
                                       .member_changed = node_watchers_member,
                                       .peer_lost = above_peer_lost,

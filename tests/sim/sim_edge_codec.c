@@ -237,7 +237,7 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->front->files && status == 416)
         return FRONT_DONE;
-    if (client->front->files && status == 409 && strstr(reply->body, "already running a bulk"))
+    if (client->front->files && status == 409 && strstr(reply->body, "running a bulk deletion"))
         return FRONT_REFUSED;
     if (client->front->files_config && codec_is_files_error(reply))
         return FRONT_UNKNOWN;

@@ -66,6 +66,8 @@ struct node_above {
     void (*key_changed)(struct node *node, uint64_t watch, const struct result *result);
     void (*spaces_changed)(struct node *node); /* settings of namespaces */
     void (*history_lost)(struct node *node);
+    bool (*has_counted_expiry)(const struct node *node, struct slice ns, uint32_t partition,
+                               uint64_t gone_ms);
     /* Sends a namespace's history policy to a peer, if it has one. */
     void (*policy_send)(struct node *node, uint64_t peer, struct slice ns);
     void (*member_changed)(struct node *node, uint64_t id8);

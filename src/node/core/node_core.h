@@ -446,6 +446,9 @@ void node_retain_stored(struct node *node, const struct node_task *task, enum st
 /* Adds a mark to a policy, and returns whether it is new. node_policy_bytes adds them up. */
 bool node_policy_mark(struct history_policy *policy, struct history_mark mark);
 uint64_t node_policy_bytes(const struct history_policy *policy);
+/* Counts this replica's share of a version that was replaced or has expired at `until`. */
+void node_policy_count(struct node *node, struct slice ns, uint32_t partition, uint64_t bytes,
+                       uint64_t until);
 /* Turns this peer's unmarked bytes into a mark, if they are enough for one. */
 void node_policy_add_up(struct node *node, struct history_policy *policy);
 

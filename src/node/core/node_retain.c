@@ -157,17 +157,15 @@ void node_policy_add_up(struct node *node, struct history_policy *policy)
     policy->unmarked = policy->unmarked_until = 0;
 }
 
-/* Counts retained bytes for history_bytes. Each replica counts its share of a row. */
-static void retain_count(struct node *node, const struct node_task *task, uint64_t bytes,
-                         uint64_t until)
+void node_policy_count(struct node *node, struct slice ns, uint32_t partition, uint64_t bytes,
+                       uint64_t until)
 {
-    struct history_policy *policy = node_policy(node, task->op.ns);
+    struct history_policy *policy = node_policy(node, ns);
     struct place_owners owners;
 
     if (!policy || policy->keep_ms == 0)
         return;
-    node_policy_add_up(node, policy); /* the limit may just have been lowered */
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    place_owners(node->place, partition, &owners);
     policy->unmarked += bytes / (owners.count > 0 ? owners.count : 1u);
     policy->unmarked_until = until > policy->unmarked_until ? until : policy->unmarked_until;
     node_policy_add_up(node, policy);
@@ -229,6 +227,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     struct retained *old = task->old.retained;
     SCRATCH struct crdt_object row;
     struct node_task writer = {.kind = TASK_MERGE, .hash_prefix = task->hash_prefix};
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
 
     if (!retain_is_needed(node, &task->op, &old->version, next) ||
         slice_equal(bytes, old->version.object) || known->until >= old->version.until)
@@ -244,8 +243,9 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     writer.op.ns = task->op.ns;
     writer.op.key = old->name;
     writer.old.size = known->size;
-    retain_count(node, task, old->row_key.size + STORE_RECORD_HEADER + bytes.size,
-                 old->version.until);
+    if (!node->above->has_counted_expiry(node, task->op.ns, partition, old->version.gone_ms))
+        node_policy_count(node, task->op.ns, partition,
+                          old->row_key.size + STORE_RECORD_HEADER + bytes.size, old->version.until);
     return node_write_row(node, &writer, bytes, &row, &known->fingerprint);
 }
 

@@ -92,9 +92,11 @@ bool node_version_of(struct node *node, struct slice head, struct version *versi
     if (!crdt_order_is_closed(&object)) {
         version->time = crdt_object_time(&object);
         version->sequence = crdt_object_stamp_max(&object);
+        version->gone_ms = crdt_object_gone(&object);
         return true;
     }
     version_of_strong(node, &object, version);
+    version->gone_ms = crdt_object_gone(&object);
     out = effects_writer(node->fx, crdt_object_size(&object) + 1);
     if (crdt_object_encode(&object, &out) != STATUS_OK)
         ensure_unreachable();

@@ -1,7 +1,9 @@
-/* node_gc_expiry.c: reports expired keys to watches while garbage collection is paused.
+/* node_gc_expiry.c: finds expired keys without a GC round, which needs all replicas and runs at
+ * one.
  *
- * Normally a GC round finds them, but it needs all replicas. Without it, each replica makes passes
- * over its own partitions, and reads those in which a row may have expired since the last pass. */
+ * Each replica makes passes over its own partitions, and reads those in which a row may have
+ * expired since the last pass. It does so for watches while garbage collection is paused, and to
+ * count expired values while a namespace has `history_bytes`. */
 #include "node_gc_impl.h"
 #include "watch/node_watch.h"
 
@@ -9,13 +11,13 @@
 #define EXPIRY_PAGE_BYTES (1u << 20)
 #define EXPIRY_REST 4u /* the time between two passes, in durations of a pass */
 
-static bool expiry_is_due(struct node *node, uint32_t partition, bool may_collect)
+static bool expiry_is_due(struct node *node, uint32_t partition, bool gc_suffices)
 {
     uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
 
     return due > 0 && due + EXPIRY_GRACE_MS <= node->wall_ms &&
            (node_gc_is_awaiting(node) || node->gc->again[partition] > node->now + GC_AGAIN_US ||
-            !may_collect || node_gc_owners(node, partition, owners, &absent) == 0);
+            !gc_suffices || node_gc_owners(node, partition, owners, &absent) == 0);
 }
 
 /* Returns whether a peer's disk is so full that it cannot even take part in a GC round. */
@@ -23,6 +25,14 @@ static bool expiry_has_stuck_disk(const struct node *node)
 {
     for (uint32_t i = 0; i < swim_count(node->swim); i++)
         if (swim_at(node->swim, i)->record->flags & SELF_NO_RESERVE)
+            return true;
+    return false;
+}
+
+static bool expiry_has_history_limit(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->history.count; i++)
+        if (node->history.policies[i]->bytes_max > 0)
             return true;
     return false;
 }
@@ -49,12 +59,13 @@ static void expiry_read(struct node *node, struct slice after)
 static void expiry_continue(struct node *node, uint32_t first)
 {
     struct gc_expiry *expiry = &node->gc->expiry;
-    bool may_collect = node_gc_may_start(node) && !expiry_has_stuck_disk(node);
+    bool gc_suffices =
+        node_gc_may_start(node) && !expiry_has_stuck_disk(node) && !expiry_has_history_limit(node);
 
     for (expiry->at = first; expiry->at < place_partition_count(node->place); expiry->at++) {
         struct gc_expiry_times *times = &expiry->partitions[expiry->at];
 
-        if (!expiry_is_due(node, expiry->at, may_collect))
+        if (!expiry_is_due(node, expiry->at, gc_suffices))
             continue;
         if (times->reported_ms > node->wall_ms) /* the clock was set back */
             times->reported_ms = 0;
@@ -72,11 +83,38 @@ void node_gc_expiry_tick(struct node *node)
 {
     struct gc_expiry *expiry = node->gc && node->config.gc_interval_ms ? &node->gc->expiry : NULL;
 
-    if (!expiry || expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known ||
-        !node_watch_is_asked(node))
+    if (!expiry || expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known)
+        return;
+    /* Older values may have been counted before a restart, or by a former replica. */
+    expiry->since_ms = (expiry->began_ms ? expiry->began_ms : node->wall_ms) - EXPIRY_GRACE_MS;
+    expiry->began_ms = node->wall_ms;
+    if (!node_watch_is_asked(node) && !expiry_has_history_limit(node))
         return;
     expiry->starts = node->now;
     expiry_continue(node, 0);
+}
+
+bool node_gc_has_counted_expiry(const struct node *node, struct slice ns, uint32_t partition,
+                                uint64_t gone_ms)
+{
+    return node->gc && gone_ms > 1 && node_history_limit(node, ns) > 0 &&
+           (gone_ms <= node->gc->expiry.since_ms ||
+            gone_ms <= node->gc->expiry.partitions[partition].reported_ms);
+}
+
+/* Counts the row in object_a if it has become history by expiring since the last pass. */
+static void expiry_count(struct node *node, const struct store_row *row)
+{
+    const struct gc_expiry *expiry = &node->gc->expiry;
+    uint64_t gone_ms = crdt_object_gone(&node->object_a), prefix;
+    struct slice ns, name;
+
+    if (gone_ms > 1 && gone_ms <= expiry->until_ms &&
+        store_key_split(row->key, &prefix, &ns, &name) == STATUS_OK &&
+        node_history_limit(node, ns) > 0 && node_history_keeps_row(name) &&
+        !node_gc_has_counted_expiry(node, ns, expiry->at, gone_ms))
+        node_policy_count(node, ns, expiry->at, row->key.size + row->value.size,
+                          crdt_stamp_of(gone_ms));
 }
 
 static void expiry_check_row(struct node *node, const struct store_row *row)
@@ -87,6 +125,7 @@ static void expiry_check_row(struct node *node, const struct store_row *row)
 
     if (!node_gc_decode(node, row))
         return;
+    expiry_count(node, row);
     next = crdt_object_next_expiry(object, expiry->until_ms);
     if (next != UINT64_MAX)
         node_gc_expiry_by(node, expiry->at, next);

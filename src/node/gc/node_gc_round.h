@@ -98,7 +98,7 @@ struct gc_voter {
     uint32_t confirmed;
 };
 
-/* The search for expired keys while no GC round can run (node_gc_expiry.c). */
+/* The search for expired keys (node_gc_expiry.c). */
 struct gc_expiry {
     struct gc_expiry_times {
         uint64_t due_ms;      /* no unreported row expires earlier; 0: none expires */
@@ -106,6 +106,8 @@ struct gc_expiry {
     } * partitions;           /* owned */
     instant starts;           /* the current pass, or the next one at the earliest */
     uint64_t until_ms;        /* when the read of partition `at` began */
+    uint64_t began_ms;        /* when the current or the latest pass began */
+    uint64_t since_ms;        /* the pass counts no earlier expiry for history_bytes */
     uint32_t at;
     bool is_reading;
 };
