@@ -819,6 +819,7 @@ struct result_space {
     uint64_t history_used;              /* bytes of retained versions, approximately */
     uint64_t since_ms;                  /* the earliest time that can be read; 0: none yet */
     uint8_t replicas_next; /* the replication factor to which it is changing; 0: none */
+    bool is_counting;      /* `used` is too low, because no total has arrived yet */
 };
 
 /* Each kind sets the parts that it is about, and leaves the others NULL. */

@@ -25,6 +25,13 @@ static const struct cli_column space_columns[] = {
 #define SPACES_NOTE                                                                                \
     "note: only namespaces with settings are listed; use --all to include the others\n"
 
+static void space_note_counting(const json_t *shown)
+{
+    if (json_is_true(json_object_get(shown, "counting")))
+        fprintf(stderr, "note: the peers are still counting %s, so USED is too low\n",
+                json_string_value(json_object_get(shown, "namespace")));
+}
+
 int cli_space_path(const char *name, char path[CLI_URL_MAX])
 {
     struct writer out = writer_over(path, CLI_URL_MAX - 1);
@@ -113,6 +120,7 @@ static int space_table(const struct cli *cli, const json_t *json)
 
     json_array_foreach(all, at, row)
     {
+        space_note_counting(row);
         if (is_all || json_array_size(json_object_get(row, "set")) > 0 ||
             json_object_get(row, "history_since"))
             (void)json_array_append(rows, row);
@@ -215,6 +223,7 @@ int cli_space_show(struct cli *cli)
         return code == CLI_DONE ? cli_put_json(json) : code;
     space_note_change(json);
     space_note_history(json);
+    space_note_counting(json);
     rows = json_pack("[o]", json);
     code = cli_table(rows, space_columns,
                      sizeof(space_columns) / sizeof(space_columns[0]) - COLUMNS_COUNTED);

@@ -306,6 +306,8 @@ static json_t *space_json(const struct result_space *space)
                   full->quota ? json_integer((json_int_t)full->quota) : json_null());
     if (full->quota)
         edge_json_put(object, "used_bytes", json_integer((json_int_t)space->used));
+    if (space->is_counting)
+        edge_json_put(object, "counting", json_true());
     edge_json_put(object, "eviction", json_string(space_evictions[full->eviction]));
     for (size_t i = 0; i < sizeof space_bits / sizeof space_bits[0]; i++)
         if (space->own.set & space_bits[i].bit)

@@ -53,6 +53,7 @@ static void space_show(struct node *node, const struct space_record *record,
     shown->replicas_next = planned == shown->full.replicas ? 0 : planned;
     shown->created_ms = crdt_stamp_ms(record->replicas_stamp);
     shown->used = node_quota_used(node, shown->name);
+    shown->is_counting = node_quota_is_counting(node, shown->name);
     if (!policy || policy->keep_ms == 0)
         return;
     shown->history_ms = policy->keep_ms;

@@ -167,6 +167,13 @@ uint64_t node_quota_share(const struct node *node, const struct node_quota *quot
     return quota->limit >> node_cell_view(node);
 }
 
+bool node_quota_is_counting(const struct node *node, struct slice ns)
+{
+    const struct node_quota *quota = node_quota_of(node, ns);
+
+    return quota && !quota->has_total;
+}
+
 uint64_t node_quota_used(const struct node *node, struct slice ns)
 {
     const struct node_quota *quota = node_quota_of(node, ns);

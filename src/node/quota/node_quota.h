@@ -36,6 +36,7 @@ struct node_quota {
     uint64_t found;  /* so far, in the partition that is being counted */
     bool is_counted; /* else `bytes` and `part` say nothing yet */
     bool is_summed;  /* this peer adds up, and has all parts */
+    bool has_total;  /* else `used` holds only this peer's recent writes */
 
     struct evictor *evictor; /* owned; NULL: the namespace does not evict */
 };
@@ -71,6 +72,8 @@ void node_quota_reset(struct node *node);
 void node_quota_tick(struct node *node);
 /* node_quota_used tells how much a namespace holds in the whole cluster, as far as we know. */
 uint64_t node_quota_used(const struct node *node, struct slice ns);
+/* Returns whether a namespace has a quota, and this peer has no total for it yet. */
+bool node_quota_is_counting(const struct node *node, struct slice ns);
 /* Returns whether a namespace can grow by `bytes` without exceeding its quota, if it has one. */
 bool node_quota_has_space(const struct node *node, struct slice ns, uint64_t bytes);
 /* Adds the limit and the usage to a result with STATUS_QUOTA. Leaves other results alone. */

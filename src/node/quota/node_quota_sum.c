@@ -164,6 +164,7 @@ static void sum_discard(struct node_quota *quota)
 static void sum_adopt(struct node *node, struct node_quota *quota, const struct message_used *sum)
 {
     quota->used = sum->bytes;
+    quota->has_total = true;
     if (quota->evictor && sum->basis == sum_basis(node, quota) && quota->is_counted &&
         !node->is_cut)
         node_evict_summed(node, quota, sum);

@@ -52,6 +52,24 @@ TEST(test_each_key_counts_once_whoever_is_away)
     net_delete(net);
 }
 
+TEST(test_a_peer_reports_that_it_has_no_total_yet)
+{
+    struct net *net = net_formed(3, 3);
+
+    quota_set(net, 0, 1u << 30);
+    net_run(net, 5000);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net_kill(net, 2);
+    for (unsigned i = 0; i < 3; i++)
+        net_boot(net, i);
+    net_run(net, 100);
+    assert_true(node_quota_is_counting(net->peers[0].node, slice_text("n")));
+    net_run(net, 10000);
+    assert_false(node_quota_is_counting(net->peers[0].node, slice_text("n")));
+    net_delete(net);
+}
+
 /* While peers disagree about who is there, parts do not fit together: the last sum stays. */
 TEST(test_parts_of_two_views_are_not_added)
 {
