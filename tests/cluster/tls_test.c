@@ -14,6 +14,7 @@
 #include "redis.h"
 
 #define BIG (1u << 20)
+#define FILE_SIZE (32u << 20)
 
 static struct peer *peer;
 static uint16_t redis_port;
@@ -85,7 +86,7 @@ static void line_close(struct line *line)
  * the body of the answer. */
 static unsigned line_ask(const struct line *line, const char *what, char *body, size_t *size)
 {
-    static char heard[BIG + 8192];
+    static char heard[FILE_SIZE + 8192];
     char head[512];
     const char *end = NULL, *length;
     size_t got = 0, more, wanted = SIZE_MAX;
@@ -214,6 +215,24 @@ TEST(test_values_of_a_mebibyte)
         assert_int_equal(line_ask(&line, "GET /v1/kv/app/big", heard, &size), 200);
         assert_int_equal(size, BIG);
         assert_memory_equal(heard, said, BIG);
+    }
+    line_close(&line);
+}
+
+/* The socket often takes only a part of a chunk's last record. Its rest must start the next read.
+ */
+TEST(test_a_download_continues_after_a_partial_write)
+{
+    static char content[FILE_SIZE];
+    struct line line = line_open("first", NULL);
+    size_t size = sizeof content;
+
+    assert_int_equal(line_ask(&line, "PUT /v1/files/bucket/large", content, &size), 201);
+    for (int buffer = 16 << 10; buffer <= 256 << 10; buffer *= 2) {
+        assert_int_equal(setsockopt(line.fd, SOL_SOCKET, SO_RCVBUF, &buffer, sizeof buffer), 0);
+        size = 0;
+        assert_int_equal(line_ask(&line, "GET /v1/files/bucket/large", content, &size), 200);
+        assert_int_equal(size, sizeof content);
     }
     line_close(&line);
 }

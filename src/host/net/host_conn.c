@@ -20,7 +20,8 @@
 #define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
 #define SCRIPT_SLICE_US INSTANT_MS(4) /* for the commands of one script in one loop iteration */
 #define CLAIM_MIN (16u << 10)         /* bytes of a request that are read even without memory */
-#define REFLUSH_SIZE (64u << 10) /* bytes: after such an output more may be waiting in the edge */
+#define REFLUSH_SIZE (64u << 10) /* unsent bytes from which the front end may hold back requests   \
+                                  */
 /* Bytes the kernel holds for a client that does not read them: its memory is for all of them. */
 #define UNSENT_MAX (128 << 10)
 /* Seconds of silence before TCP keepalive probes a long-lived client. */
@@ -471,6 +472,7 @@ static void host_conn_taken(struct host_conn *conn)
 static bool host_conn_write(struct host_conn *conn)
 {
     struct slice output = host_conn_output(conn);
+    size_t unsent = edge_conn_output(conn->edge).size; /* with TLS, `output` is a part of it */
     ssize_t size;
 
     if (output.size == 0)
@@ -484,7 +486,7 @@ static bool host_conn_write(struct host_conn *conn)
         return true;
     host_conn_sent(conn, (size_t)size);
     host_conn_taken(conn);
-    if (output.size >= REFLUSH_SIZE) {
+    if (unsent >= REFLUSH_SIZE) {
         host_conn_touch(conn);
         conn->http->host->is_restless |= (size_t)size == output.size;
     }
