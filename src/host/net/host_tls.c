@@ -77,7 +77,9 @@ static enum status tls_read_key(SSL_CTX *context, const char *path, char *detail
         return status;
     key = host_tls_parse_key(slice_of(text, size));
     host_wipe(text, sizeof text);
-    if (!key || SSL_CTX_use_PrivateKey(context, key) != 1)
+    /* SSL_CTX_use_PrivateKey compares a key only with a certificate of the same type. */
+    if (!key || X509_check_private_key(SSL_CTX_get0_certificate(context), key) != 1 ||
+        SSL_CTX_use_PrivateKey(context, key) != 1)
         status = tls_explain("cannot use the key", path, detail);
     EVP_PKEY_free(key);
     return status;
@@ -130,7 +132,7 @@ static enum status tls_read(const struct host_tls *tls, SSL_CTX *context, char *
         return tls_explain("cannot set up", "TLS", detail);
     if (SSL_CTX_use_certificate_chain_file(context, tls->cert) != 1)
         return tls_explain("cannot use the certificate", tls->cert, detail);
-    status = tls_read_key(context, tls->key, detail); /* the library compares the two */
+    status = tls_read_key(context, tls->key, detail);
     if (status == STATUS_OK && tls->client_ca[0] != 0)
         status = tls_read_client_ca(context, tls->client_ca, detail);
     if (status == STATUS_OK)

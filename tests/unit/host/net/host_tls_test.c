@@ -1,3 +1,4 @@
+#include <openssl/pem.h>
 #include <sys/stat.h>
 
 #include "test.h"
@@ -56,6 +57,20 @@ TEST_ANEW(test_what_is_wrong_is_told)
     assert_int_equal(remove(cert), 0);
     assert_int_equal(open_with(""), STATUS_MISSING);
     assert_non_null(strstr(detail, "one.crt does not exist"));
+}
+
+TEST_ANEW(test_a_key_of_another_type_is_refused)
+{
+    const struct host_tls_paths paths = {cert, key, ""};
+    EVP_PKEY *other = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    FILE *file = fopen(key, "w");
+    struct host_tls *tls;
+
+    assert_int_equal(PEM_write_PrivateKey(file, other, NULL, NULL, 0, NULL, NULL), 1);
+    assert_int_equal(fclose(file), 0);
+    EVP_PKEY_free(other);
+    assert_int_equal(host_tls_open(&tls, &paths, detail), STATUS_BAD);
+    assert_non_null(strstr(detail, "different key types"));
 }
 
 /* Between the two files of a new pair, and with a key that does not fit, the old one stays. */
