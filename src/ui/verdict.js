@@ -86,7 +86,11 @@ export function sentence({ cluster, peers, groups }) {
       "Your data is safe.",
       `${share("fewer")} of the keys have a missing replica${rest(away)}.`,
     ];
-  return ["good", "Your data is safe.", `Every key has ${copies(bar.wanted)}.`];
+  return [
+    "good",
+    "Your data is safe.",
+    `Every key has ${copies(bar.wanted)}, or the number set for its namespace.`,
+  ];
 }
 
 const WORK = {

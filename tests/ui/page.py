@@ -42,10 +42,11 @@ def test_size(_: Browser) -> None:
     assert all(path.name in listed for path in names)
 
 
+SAFE = "Your data is safe. Every key has {} replicas, or the number set for its namespace."
 # Keys of 100 by copies, peers that hold data, who is dead: what is said.
 CLAIMS: list[tuple[dict[str, int], int, list[str], str]] = [
-    ({"full": 100}, 3, [], "Your data is safe. Every key has three replicas."),
-    ({"full": 100}, 2, [], "Your data is safe. Every key has two replicas."),
+    ({"full": 100}, 3, [], SAFE.format("three")),
+    ({"full": 100}, 2, [], SAFE.format("two")),
     (
         {"full": 90, "fewer": 10},
         3,
@@ -373,7 +374,7 @@ VIEWS += ["#/keys/redis", "#/key/redis/user", "#/sql", "#/files", "#/file/previe
 def test_safe(browser: Browser, cluster: Cluster) -> None:
     """All is well, and no view is wider than a small telephone."""
     browser.open(f"{cluster.peers[0].url}/ui/")
-    browser.see("Your data is safe. Every key has three replicas.")
+    browser.see(SAFE.format("three"))
     usage = "/\\d%\\t[\\d.]+ MB\\t[\\d.]+ [MGT]B/g"  # CPU, memory and free disk
     browser.wait(f"document.body.innerText.match({usage})?.length === 5")
     browser.shoot(PICTURES / "safe.png")
