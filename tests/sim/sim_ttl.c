@@ -2,7 +2,8 @@
  * its writes, gives most of them a short life, and hands back the context of the last one that was
  * acknowledged; many readers look at it. Clocks differ by up to a second and a half, nothing in
  * this profile moves them further, so SLACK_MS says how far an observer may be wrong. One peer of
- * three or more has a clock that is wrong by minutes to a day: it must not matter.
+ * three or more has a clock that is wrong by minutes to a day: it must not matter, unless all other
+ * peers leave. Its clock is then the cluster's, and T1 and T3 no longer apply.
  *
  *   asked ..... told                                   told + ttl + slack
  *     |---write---|--- must be there, or something newer ---|~~~|--- must be gone ------->
@@ -22,8 +23,9 @@
 
 #define THINK_US INSTANT_MS(30)
 #define TIMEOUT_MS 1000u
-#define SLACK_MS 4000u  /* clocks differ by 2 s at most; a try of the edge may run twice */
-#define STALL_MS 10000u /* a coordinator that stood still begins a write so late, unheard of */
+#define SLACK_MS 4000u   /* clocks differ by 2 s at most; a try of the edge may run twice */
+#define STALL_MS 10000u  /* a coordinator that stood still begins a write so late, unheard of */
+#define WRONG_MS 60000ll /* the least error of the wrong clock */
 #define MORTALS_MAX 6
 #define ACTORS_MAX 6
 #define WRITES_MAX 1024
@@ -54,7 +56,8 @@ struct ttl_actor {
 struct sim_ttl {
     struct prng rng;
     uint32_t keys, actors;
-    uint64_t expired; /* reads that found an expired value gone */
+    bool is_time_wrong; /* the peer with the wrong clock has been the only member */
+    uint64_t expired;   /* reads that found an expired value gone */
     struct ttl_key key[MORTALS_MAX];
     struct ttl_actor actor[ACTORS_MAX];
 };
@@ -84,7 +87,7 @@ void sim_ttl_clocks(struct sim *sim)
     prng_init(&rng, sim->seed ^ 0xc10c4ull);
     if (!sim->plan.has_mortals || sim->node_count < 3 || sim->plan.late > 0)
         return;
-    wrong_ms = 60000ll << prng_below(&rng, 11);
+    wrong_ms = WRONG_MS << prng_below(&rng, 11);
     sim->nodes[prng_below(&rng, sim->node_count)].wall_offset_ms +=
         prng_chance(&rng, 1, 2) ? wrong_ms : -wrong_ms;
 }
@@ -122,6 +125,16 @@ static void ttl_write(struct sim *sim, struct ttl_actor *actor, struct op *op, c
         op->kv.body = slice_of(value, (size_t)snprintf(value, 32, "m%u", actor->number));
 }
 
+static bool ttl_is_wrong_and_alone(const struct sim *sim, const struct sim_node *peer)
+{
+    if (!peer->node || llabs(peer->wall_offset_ms) < WRONG_MS / 2)
+        return false;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (i != peer->index && node_place_of(peer->node, &sim->nodes[i].identity.id) != PLACE_OUT)
+            return false;
+    return true;
+}
+
 void sim_ttl_act(struct sim *sim, uint32_t index)
 {
     struct sim_ttl *ttl = sim->ttl;
@@ -134,6 +147,8 @@ void sim_ttl_act(struct sim *sim, uint32_t index)
 
     sim_after(sim, prng_between(&ttl->rng, THINK_US / 2, THINK_US * 2), SIM_MORTAL, SLICE_NONE)
         ->node = index;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        ttl->is_time_wrong |= ttl_is_wrong_and_alone(sim, &sim->nodes[i]);
     if (!sim->are_clients_on || actor->is_busy || !peer)
         return;
     *actor = (struct ttl_actor){
@@ -190,7 +205,7 @@ static instant ttl_end(const struct sim *sim, const struct ttl_write *write)
 {
     instant told = write->asked + INSTANT_MS(TIMEOUT_MS + STALL_MS);
 
-    if (write->ttl_ms == 0)
+    if (write->ttl_ms == 0 || sim->ttl->is_time_wrong)
         return INSTANT_NEVER;
     if (write->state != WRITE_ACKED)
         told += INSTANT_MS(ttl_ahead_ms(sim));
@@ -200,8 +215,9 @@ static instant ttl_end(const struct sim *sim, const struct ttl_write *write)
 /* Tells whether a write may hide what came before it: it deletes, or its value may have expired. */
 static bool ttl_may_hide(const struct sim *sim, const struct ttl_write *write)
 {
-    return write->is_delete || (write->ttl_ms && write->asked + INSTANT_MS(write->ttl_ms) <
-                                                     sim->now + INSTANT_MS(SLACK_MS));
+    return write->is_delete ||
+           (write->ttl_ms && (sim->ttl->is_time_wrong || write->asked + INSTANT_MS(write->ttl_ms) <
+                                                             sim->now + INSTANT_MS(SLACK_MS)));
 }
 
 /* T3. `newest` is the largest number shown. */
