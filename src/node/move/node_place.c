@@ -21,6 +21,9 @@ static void place_changed(struct node *node, const struct place_record *record, 
     node_trace(node, TRACE_LAYOUT_CHANGED, id8, layout, 0);
     if (record->state != before)
         node_trace(node, TRACE_PLACE_CHANGED, id8, record->state, layout);
+    if (id8 == node->forget->acked && record->state != before &&
+        (record->state == PLACE_GONE || (record->state == PLACE_OUT && before == PLACE_JOINING)))
+        node->forget->acked_at = node->now; /* the vote may have taken long */
     if (record->state == PLACE_LEAVING && peer)
         peer->sync_at = 0; /* it waits for us to pull what we take over */
     node_move_wake(node);
