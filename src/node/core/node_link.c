@@ -157,6 +157,40 @@ static bool link_is_better(const struct node_link *link, const struct node_link 
            (link->id & other->id & LINK_INBOUND && !link->relay.via);
 }
 
+/* Makes a link the one on which messages to a peer are sent. False: its queue is full. */
+static bool link_adopt(struct node_link *link, struct node_peer *peer)
+{
+    struct node_link *other = peer->link;
+
+    peer->link = link;
+    if (other != link && peer->bulk_out && peer->bulk_out->state == LINK_READY)
+        peer->bulk_out = NULL; /* it may lead to a process that is gone; it will end idle */
+    if (other && other != link && other->queue.size) {
+        /* Both dialled at once: what waited for the other link leaves by this one. */
+        if (!buffer_append(&link->queue, other->queue.data, other->queue.size))
+            return false;
+        buffer_clear(&other->queue, 0);
+    }
+    return true;
+}
+
+/* A link may survive a partition during which dialling has failed. Its next record shows that no
+ * relay is needed. */
+static enum status link_heard(struct node *node, struct node_link *link)
+{
+    struct node_peer *peer = node_peer(node, link->peer);
+
+    if (!peer || !peer->cut_at || link->is_bulk || link->relay.via ||
+        seal_stream_ticket(link->stream) || !link_is_better(link, peer->link) || peer->link == link)
+        return STATUS_OK;
+    peer->cut_at = 0;
+    if (!link_adopt(link, peer))
+        return STATUS_OVERLOAD;
+    node->above->linked(node, link);
+    node_send_queued(node, link, link);
+    return STATUS_OK;
+}
+
 /* The other side has proved its identity: bind the link to the peer. */
 static enum status link_ready(struct node *node, struct node_link *link)
 {
@@ -180,19 +214,8 @@ static enum status link_ready(struct node *node, struct node_link *link)
         peer->cut_at = 0;
     if (link->is_bulk && link->id & LINK_INBOUND)
         peer->bulk_in = link;
-    if (!link->is_bulk && link_is_better(link, peer->link)) {
-        struct node_link *other = peer->link;
-
-        peer->link = link;
-        if (other != link && peer->bulk_out && peer->bulk_out->state == LINK_READY)
-            peer->bulk_out = NULL; /* it may lead to a process that is gone; it will end idle */
-        if (other && other != link && other->queue.size) {
-            /* Both dialled at once: what waited for the other link leaves by this one. */
-            if (!buffer_append(&link->queue, other->queue.data, other->queue.size))
-                return STATUS_OVERLOAD;
-            buffer_clear(&other->queue, 0);
-        }
-    }
+    if (!link->is_bulk && link_is_better(link, peer->link) && !link_adopt(link, peer))
+        return STATUS_OVERLOAD;
     heap_set(&node->timers, &link->timer.in_timers, node->now + LINK_IDLE_US);
     node_trace(node, TRACE_LINK_OPENED, link->id, id8, 0);
     node->above->linked(node, link); /* ahead of the queued requests */
@@ -308,6 +331,8 @@ void node_link_bytes(struct node *node, const struct event *event)
 
         status = step.kind == SEAL_STREAM_READY ? link_ready(node, link)
                                                 : link_record(node, link, step.plain);
+        if (step.kind == SEAL_STREAM_RECORD && status == STATUS_OK && link_is(link, id))
+            status = link_heard(node, link);
         if (link_is(link, id) && status != STATUS_OK) {
             node_link_close(node, link, status);
             return;
