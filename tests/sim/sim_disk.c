@@ -205,6 +205,15 @@ void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_ev
     struct event stored = {.kind = EVENT_STORED};
     bool is_refused, is_failed;
 
+    /* It was due exactly at the end of a pause, and has overtaken those that the pause delayed. */
+    if (batch && batch->ticket != event->ticket && peer->paused_until == sim->now) {
+        struct sim_event *again = sim_after(sim, 0, SIM_STORED, SLICE_NONE);
+
+        again->node = event->node;
+        again->boot = event->boot;
+        again->ticket = event->ticket;
+        return;
+    }
     ensure(batch && batch->ticket == event->ticket);
     is_refused = !peer->disk.is_failed && !disk_has_space(peer, batch);
     is_failed = peer->disk.is_failed || (!is_refused && sim->is_faulty &&
