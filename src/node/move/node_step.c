@@ -187,6 +187,9 @@ static void step_see_to(struct node *node)
 
 void node_step_tick(struct node *node)
 {
+    /* Both cells have met. If they part again, an old request would make them meet for ever. */
+    if (node_cell_depth(node) > node_cell_view(node) && !node_step_is_lonely(node))
+        node->cells.called_at = 0;
     step_see_to(node);
     if (node->cells.is_leave_due && !node_step_keeps(node) && node_leave(node) != STATUS_OK)
         node_trace(node, TRACE_LEAVE_REFUSED, 0, 0, 0);
