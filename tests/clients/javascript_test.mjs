@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
+import { gzipSync } from "node:zlib";
 import { GossamerError, Store } from "../../src/client/js/gossamer.mjs";
 
 const peers = process.argv.slice(2);
@@ -26,6 +27,27 @@ function spoil(...fates) {
 const tests = {
   async "a wrong route is not a missing key"() {
     await assert.rejects(new Store("javascript", { peers: `${peers[0]}/v1` }).get("k"), { status: 404 });
+  },
+
+  async "a watch that is refused repeats the listing"() {
+    const ask = globalThis.fetch;
+    globalThis.fetch = async (url, how) => (url.includes("/v1/watch/") ? new Response("retry: 1000\n: {}\n\n") : ask(url, how));
+    try {
+      await store.put("polled", "1");
+      const changes = store.watch("polled");
+      assert.deepEqual((await changes.next()).value, ["polled", "1"]);
+      await store.put("polled", "2");
+      assert.deepEqual((await changes.next()).value, ["polled", "2"]);
+    } finally {
+      globalThis.fetch = ask;
+    }
+  },
+
+  async "get and items both decompress gzip"() {
+    const headers = { "Content-Encoding": "gzip" };
+    await fetch(`${peers[0]}/v1/kv/javascript/zipped`, { method: "PUT", headers, body: gzipSync("hello") });
+    assert.equal(await store.get("zipped"), "hello");
+    assert.deepEqual((await store.items("zipped").next()).value, ["zipped", "hello"]);
   },
 
   async "a write has a deadline in the time of the peer"() {

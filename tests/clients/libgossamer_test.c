@@ -326,12 +326,24 @@ static void fails_a_listing(int listener)
     lists(listener, "{\"key\":\"%FF\",\"key_b64\":\"/w==\",\"type\":\"value\",\"data\":\"2\"}");
 }
 
-static void test_a_watch_outlasts_a_listing_that_fails(void)
+/* The peer has no capacity for the watch, so only a listing shows the change. */
+static void refuses_a_watch(int listener)
+{
+    int stream;
+
+    lists(listener, "{\"key\":\"a\",\"type\":\"value\",\"data\":\"1\"}");
+    stream = asked_for(listener, "GET /v1/watch/c?");
+    says(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nretry: 1000\n: {}\n\n");
+    close(stream);
+    lists(listener, "{\"key\":\"%FF\",\"key_b64\":\"/w==\",\"type\":\"value\",\"data\":\"2\"}");
+}
+
+static void test_a_watch_lists_again(void (*serve)(int listener))
 {
     char heard[100] = "";
     int status;
     pid_t pid;
-    struct gossamer *store = played(fails_a_listing, 1, &pid);
+    struct gossamer *store = played(serve, 1, &pid);
 
     assert(gossamer_watch(store, "", note, heard) == GOSSAMER_OK);
     assert(strcmp(heard, "a=1 \xff=2 ") == 0);
@@ -473,7 +485,8 @@ int main(int count, char **peers)
     snprintf(away, sizeof away, "http://127.0.0.1:%u", ntohs(name.sin_port));
     snprintf(all, sizeof all, "%s,%s,%s", peers[1], peers[2], peers[3]);
     test_reset();
-    test_a_watch_outlasts_a_listing_that_fails();
+    test_a_watch_lists_again(fails_a_listing);
+    test_a_watch_lists_again(refuses_a_watch);
     test_a_token_may_end_with_a_newline();
     test_what_may_be_stored_is_not_refused();
     test_add_returns_its_own_result();

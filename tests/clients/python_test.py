@@ -332,6 +332,25 @@ class ClientTest(unittest.TestCase):
         with mock.patch.object(store, "_events", return_value=[("reset", "", {})]), spoiled("507"):
             self.assertEqual(next(changes), ("outage/a", None))
 
+    def test_a_watch_that_no_peer_accepts_repeats_the_listing(self) -> None:
+        def watch() -> http.client.HTTPResponse:
+            connection = http.client.HTTPConnection(PEERS[0].removeprefix("http://"))
+            self.addCleanup(connection.close)
+            connection.request("GET", "/v1/watch/python?prefix=none/")
+            return connection.getresponse()
+
+        held = [watch()]
+        while held[-1].status == 200:
+            held.append(watch())
+        self.assertIn(b"in at most 256 namespaces", held[-1].read())
+        self.store.put("polled/a", "1")
+        changes = Store("python", PEERS[:1]).watch("polled/")
+        self.assertEqual(next(changes), ("polled/a", b"1"))
+        self.store.put("polled/a", "2")
+        self.assertEqual(next(changes), ("polled/a", b"2"))
+        for response in held:
+            response.close()
+
     def test_a_404_of_another_server_is_not_a_missing_key(self) -> None:
         self.store.put("present", "1")
         with spoiled("404"), self.assertRaises(Error):

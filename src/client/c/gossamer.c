@@ -59,7 +59,7 @@ struct gossamer *gossamer_open(const char *space, const struct gossamer_options 
     store->pid = getpid();
     store->space = strdup(space);
     store->peers = strdup(options->peers ? options->peers : "127.0.0.1:7480");
-    store->token = strdup(options->token ? token : "");
+    store->token = strdup(options->token && options->token[0] ? token : "");
     store->ca_file = strdup(options->ca_file ? options->ca_file : "");
     if (options->session)
         snprintf(store->session, sizeof store->session, "%s", options->session);

@@ -160,6 +160,8 @@ static void watch_line(struct watch *watch, char *line)
         snprintf(watch->id, sizeof watch->id, "%s", line + 4);
     else if (strncmp(line, "data: ", 6) == 0)
         watch_event(watch, line + 6);
+    else if (strncmp(line, ": {", 3) == 0) /* a refusal has the form of a comment */
+        watch->outcome = GOSSAMER_SILENT;
 }
 
 static size_t watch_on_body(char *data, size_t one, size_t size, void *context)
@@ -215,10 +217,12 @@ static void watch_stream(struct watch *watch)
     gossamer_free(&watch->line);
     if (status / 100 == 4)
         watch->since[0] = 0; /* the list says why */
-    else if (!watch->is_over && watch->outcome == GOSSAMER_OK) {
-        store->at = (store->at + 1) % store->peer_count;
-        ask_pause(50);
-    }
+    else if (status / 100 == 5)
+        watch->outcome = GOSSAMER_SILENT;
+    if (watch->is_over)
+        return;
+    store->at = (store->at + 1) % store->peer_count;
+    ask_pause(50);
 }
 
 enum gossamer_outcome gossamer_watch(struct gossamer *store, const char *prefix,
@@ -234,7 +238,7 @@ enum gossamer_outcome gossamer_watch(struct gossamer *store, const char *prefix,
             watch_list(&watch);
         else
             watch_stream(&watch);
-        if (watch.outcome == GOSSAMER_SILENT) { /* a listing or a read has failed, so list again */
+        if (watch.outcome == GOSSAMER_SILENT) { /* a request has failed, so list again */
             watch.outcome = GOSSAMER_OK;
             watch.since[0] = 0;
             ask_pause(RELIST_MS);

@@ -115,7 +115,7 @@ export class Store {
       for (const item of page.items) {
         if (!isPlain(item)) continue;
         const key = keyOf(item);
-        const value = ((item.siblings ?? 1) === 1 ? this.#data(key, item) : null) ?? (await this.get(key));
+        const value = ((item.siblings ?? 1) === 1 ? this.#inline(key, item) : null) ?? (await this.get(key));
         if (value !== null) yield [key, value];
       }
       next = page.next;
@@ -153,7 +153,7 @@ export class Store {
       } catch (error) {
         const isRefused = error.status > 0 && error.status < 500 && !AGAIN.has(error.status);
         if (!isListed || !(error instanceof GossamerError) || isRefused) throw error;
-        since = ""; // a listing or a read has failed, so list again
+        since = ""; // a listing, a read or the watch itself has failed, so list again
         await sleep(PAUSE_MAX_MS);
       }
     }
@@ -166,7 +166,7 @@ export class Store {
       if (known.delete(key)) yield [key, null];
       return;
     }
-    const value = (event === "put" ? this.#data(key, change) : null) ?? (await this.get(key));
+    const value = (event === "put" ? this.#inline(key, change) : null) ?? (await this.get(key));
     if (value === null) return;
     known.add(key);
     yield [key, value];
@@ -208,8 +208,7 @@ export class Store {
       const path = this.#path(NAMESPACE, { prefix, since, values: true }, "watch");
       const headers = this.#fields({ Accept: "text/event-stream" });
       const answer = await this.#fetch(path, { headers, signal: stop.signal });
-      if (answer.status >= 400 && answer.status < 500)
-        throw new GossamerError(answer.status, problemOf(await answer.arrayBuffer()));
+      if (answer.status >= 400) throw new GossamerError(answer.status, problemOf(await answer.arrayBuffer()));
       const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
       let rest = "";
       let event = "";
@@ -222,6 +221,7 @@ export class Store {
         const lines = (rest + value).split("\n");
         rest = lines.pop();
         for (const line of lines) {
+          if (line.startsWith(": {")) throw new GossamerError(503, JSON.parse(line.slice(2))); // a refusal
           const [, name, said] = /^(\w+): ?(.*?)\r?$/s.exec(line) ?? [];
           if (name === "event") event = said;
           if (name === "id") id = said;
@@ -234,8 +234,8 @@ export class Store {
       clearTimeout(clock);
       signal?.removeEventListener("abort", end);
       stop.abort();
+      this.#at++;
     }
-    this.#at++;
     if (!signal?.aborted) await sleep(PAUSE_MS);
   }
 
@@ -320,6 +320,11 @@ export class Store {
     }
   }
 
+  /* Like #data, but null for what looks like gzip, because only get() learns its Content-Encoding. */
+  #inline(key, one) {
+    return one.data_b64?.startsWith("H4s") ? null : this.#data(key, one);
+  }
+
   /* A value in a JSON document; null if it has none there. */
   #data(key, one) {
     if (one.data_b64 !== undefined) return this.#value(key, bytesOf(one.data_b64));
@@ -361,7 +366,7 @@ const escaped = (part) =>
 
 /* Like fetch, but trusts only the authorities in `ca`, for which Node's fetch has no option. */
 async function fetchTrusting(ca, url, { signal, ...options }) {
-  const [https, { Readable }] = await Promise.all([import("node:https"), import("node:stream")]);
+  const [https, stream, zlib] = await Promise.all([import("node:https"), import("node:stream"), import("node:zlib")]);
   const request = new Request(url, options); // encodes the body and derives its Content-Type as fetch does
   const body = new Uint8Array(await request.arrayBuffer());
   const headers = Object.fromEntries(request.headers);
@@ -370,9 +375,13 @@ async function fetchTrusting(ca, url, { signal, ...options }) {
     sent.on("error", (cause) => reject(new TypeError("fetch failed", { cause }))).end(body.length ? body : undefined);
   });
   const head = { status: reply.statusCode, headers: reply.headers };
-  if (![204, 304].includes(head.status)) return new Response(Readable.toWeb(reply), head);
-  reply.resume();
-  return new Response(null, head);
+  if ([204, 304].includes(head.status)) {
+    reply.resume();
+    return new Response(null, head);
+  }
+  const decoders = { gzip: zlib.createGunzip, deflate: zlib.createInflate, br: zlib.createBrotliDecompress };
+  const decoder = decoders[reply.headers["content-encoding"]]?.();
+  return new Response(stream.Readable.toWeb(decoder ? stream.pipeline(reply, decoder, () => {}) : reply), head);
 }
 
 /* Turns URLs, host:port pairs and local ports into origins. */

@@ -254,7 +254,7 @@ class Store:
             except Error as error:
                 if 0 < error.status < 500 and error.status not in AGAIN:
                     raise
-                since = ""  # a listing or a read has failed, so list again
+                since = ""  # a listing, a read or the watch itself has failed, so list again
                 time.sleep(PAUSE_MAX_S)
 
     # --- queries
@@ -427,10 +427,12 @@ class Store:
         try:
             connection.request("GET", path, headers=self._fields({"Accept": "text/event-stream"}))
             answer = connection.getresponse()
-            if 400 <= answer.status < 500:
+            if answer.status >= 400:
                 raise Error(answer.status, answer.read())
             for line in answer:
                 name, _, text = line.decode().rstrip("\r\n").partition(": ")
+                if not name and text.startswith("{"):  # a refusal has the form of a comment
+                    raise Error(503, text.encode())
                 if name == "event":
                     event = text
                 elif name == "id":
@@ -442,7 +444,7 @@ class Store:
                 raise
         finally:
             connection.close()
-        self._at += 1
+            self._at += 1
         time.sleep(PAUSE_S)
 
     def _connect(self, at: int, seconds: float) -> http.client.HTTPConnection:

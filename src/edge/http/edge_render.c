@@ -390,11 +390,11 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
 /* Who counts streams and waiting requests says no more than that there are too many. */
 static void edge_fault_watchers(struct edge_fault *fault)
 {
-    char most[EDGE_NUMBER_TEXT], waits[EDGE_NUMBER_TEXT];
+    char streams[EDGE_NUMBER_TEXT], waits[EDGE_NUMBER_TEXT];
+    const char *most = edge_text_number(streams, NODE_WATCHERS_MAX);
 
     edge_fault_set(fault, PROBLEM_OVERLOADED,
-                   "too many clients wait at this peer: it allows at most ",
-                   edge_text_number(most, NODE_WATCHERS_MAX), " streams and ",
+                   "too many clients wait at this peer: it allows at most ", most, " streams and ",
                    edge_text_number(waits, NODE_WAITS_MAX), " waiting requests, in at most ", most,
                    " namespaces", NULL);
     edge_fault_hint(fault, "ask another peer", NULL);
