@@ -1,5 +1,5 @@
 /* key.js: one key: what it holds, where its copies are, editing and deleting. #/key/NS/KEY */
-import { ALONE, askJson, change, patienceFor, read } from "./ask.js";
+import { ALONE, ask, askJson, change, patienceFor, read } from "./ask.js";
 import { creators, showEntries, showRedis } from "./collection.js";
 import {
   askFirst,
@@ -84,6 +84,13 @@ const conflictOf = (ns) =>
 
 const MANIFEST = "application/vnd.gossamer.manifest";
 
+/* In /v1/files, only a plain value has a dash in its entity tag. */
+const isFile = (ns, key) =>
+  ask(pathOf(ns, key, "files"), { method: "HEAD" }).then(
+    ({ headers }) => !headers.get("ETag").includes("-"),
+    (error) => (error.status < 500 ? false : Promise.reject(error)),
+  );
+
 async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
   const reply = await read(`${pathOf(ns, key)}?siblings=all`, {
       patience: patienceFor(size),
@@ -124,12 +131,18 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
   seek();
   /* The remaining TTL is computed when saving. With conflict=lww a concurrent write would be lost, so the save is
    * conditional. */
-  const save = async (value, as) =>
-    change("PUT", path + kept(headers)[1], value, {
+  async function save(value, as) {
+    const conflict = await conflictOf(ns);
+    if (conflict === "strong" && (await isFile(ns, key)))
+      throw new Error(
+        "This key is a file, and saving would remove its tags and headers. Upload a new version under Files.",
+      );
+    return change("PUT", path + kept(headers)[1], value, {
       ...fields,
-      ...((await conflictOf(ns)) === "lww" && { "If-Match": headers.get("ETag") }),
+      ...(conflict === "lww" && { "If-Match": headers.get("ETag") }),
       ...(as && { "Content-Type": as }),
     });
+  }
   const told = el("p", { class: "bad", role: "alert" });
   async function replace(as = type) {
     const [file] = upload.files,

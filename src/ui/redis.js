@@ -206,7 +206,9 @@ export function redisTypes({ read, run }) {
 /* A map has no compare-and-set, so the field is read again just before each write. Registers that hold text can be
  * edited; other fields are shown as JSON. */
 export function mapType(path) {
-  const shown = (value) => (typeof value === "string" ? encode(value) : JSON.stringify(value));
+  const rounded = (_, one) => (Number.isInteger(one) && !Number.isSafeInteger(one) ? `about ${one}` : one);
+  const shown = (value) =>
+    typeof value === "string" ? encode(value) : JSON.stringify(value, rounded);
   function text(data) {
     if (textOf(data) === null) throw new Error("A map accepts only text here.");
     return textOf(data);

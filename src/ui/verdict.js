@@ -17,7 +17,7 @@ export function barOf({ keys, replicas, partitions, members }) {
     fewer: Math.max(0, partitions.under_replicated - partitions.unavailable),
     full: partitions.total - Math.max(partitions.under_replicated, partitions.unavailable),
   };
-  const parts = [["full", all.full, many(wanted, "replica")]];
+  const parts = [["full", all.full, "all replicas"]];
   if (wanted > 2) parts.push(["fewer", all.fewer, fewer]);
   if (wanted > 1) parts.push(["single", all.single, "1 replica"]);
   parts.push(["none", all.none, "unavailable"]);

@@ -108,6 +108,12 @@ def test_files_preview(browser: Browser, cluster: Cluster) -> None:
     show("page.html", SCRIPT, "text/html")
     browser.see(SCRIPT.decode())
     assert download(browser, "page.html") == SCRIPT
+    browser.open(f"{url}/ui/#/key/preview/page.html")
+    browser.click("Edit")
+    browser.run("document.querySelector('textarea').value = 'edited'")
+    browser.click("Save")
+    browser.see("This key is a file")
+    assert ask(f"{url}/v1/files/preview/page.html")[2] == SCRIPT
     show("logo.svg", SVG)
     browser.wait("document.querySelector('.picture img')?.naturalWidth === 200")
     browser.shoot(PICTURES / "file.png")
