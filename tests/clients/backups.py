@@ -305,6 +305,17 @@ def test_settings_that_were_turned_off_do_not_return(a, _):
                 for name in ("former-cache", "_default")] == [[], []]
 
 
+def test_replace_brings_back_a_larger_cache(a, _):
+    archive = a.folder / "cache"
+    a.tool("namespaces", "set", "cache", "eviction=allkeys-lru", "quota_bytes=100000")
+    a.api("PUT", "/v1/kv/cache/key", b"v")
+    a.tool("backup", archive, "--ns", "cache")
+    for current, restored in (50000, 100000), (200000, 200000):
+        a.tool("namespaces", "set", "cache", f"quota_bytes={current}")
+        a.tool("restore", archive, "--replace")
+        assert a.tool("namespaces", "show", "cache")["quota_bytes"] == restored
+
+
 def test_replace_warns_of_settings_that_the_backup_lacks(a, _):
     archive = a.folder / "unset"
     a.api("PUT", "/v1/kv/unset/key", b"v")

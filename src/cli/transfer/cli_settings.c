@@ -245,17 +245,17 @@ static bool settings_are_in_use(const struct cli *cli, const char *name)
     return has_keys || percent < 100;
 }
 
-static bool settings_agree(const json_t *a, const json_t *b, const char *field)
-{
-    return !json_object_get(a, field) ||
-           json_equal(json_object_get(a, field), json_object_get(b, field));
-}
-
 /* Returns whether saved settings could evict keys that the current ones keep. */
 static bool settings_evict_more(const json_t *saved, const json_t *current)
 {
-    return json_object_get(saved, "eviction") && !(settings_agree(saved, current, "eviction") &&
-                                                   settings_agree(saved, current, "quota_bytes"));
+    const json_t *policy = json_object_get(saved, "eviction");
+    json_int_t quota = json_integer_value(json_object_get(saved, "quota_bytes"));
+    json_int_t current_quota = json_integer_value(json_object_get(current, "quota_bytes"));
+    char text[32];
+
+    return policy && ((!json_equal(policy, json_object_get(current, "eviction")) &&
+                       strcmp(cli_text(current, "eviction", text), "allkeys-lru") != 0) ||
+                      (quota > 0 && (current_quota == 0 || quota < current_quota)));
 }
 
 /* Returns whether a namespace keeps its current settings, and reports that if the saved ones
@@ -268,6 +268,7 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     const json_t *saved = json_object_get(wanted, "settings"), *space, *current = NULL;
     json_t *own, *history;
     bool are_equal, has_own, has_history, evicts;
+    const char *reason = NULL;
     char text[32];
     size_t at;
 
@@ -282,21 +283,15 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     json_decref(own);
     if (are_equal || !name)
         return are_equal;
-    if (!is_replacing && (has_own || (strcmp(cli_text(saved, "conflict", text), "strong") != 0 &&
-                                      settings_are_in_use(cli, name)))) {
-        fprintf(stderr,
-                "note: kept the current settings of %s (--replace applies those of the backup, "
-                "except replicas)\n",
-                name);
-        return true;
-    }
-    if (!evicts || !(has_history || settings_are_in_use(cli, name)))
-        return false;
-    fprintf(stderr,
-            "note: kept the current settings of %s, because those of the backup would evict "
-            "keys\n",
-            name);
-    return true;
+    if (evicts && (has_history || settings_are_in_use(cli, name)))
+        reason = ", because those of the backup would evict keys";
+    else if (!is_replacing &&
+             (has_own || (strcmp(cli_text(saved, "conflict", text), "strong") != 0 && !evicts &&
+                          settings_are_in_use(cli, name))))
+        reason = " (--replace applies those of the backup, except replicas)";
+    if (reason)
+        fprintf(stderr, "note: kept the current settings of %s%s\n", name, reason);
+    return reason != NULL;
 }
 
 int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns, bool is_replacing)
