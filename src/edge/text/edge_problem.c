@@ -201,7 +201,10 @@ static void edge_fault_quota(struct edge_fault *fault, const struct result *resu
 {
     char used[EDGE_NUMBER_TEXT], quota[EDGE_NUMBER_TEXT];
 
-    if (result->quota)
+    if (result->quota && result->quota_used == 0) /* this peer may have no total yet */
+        edge_fault_set(fault, fault->problem, "the write would exceed the quota of ",
+                       edge_text_number(quota, result->quota), " bytes", NULL);
+    else if (result->quota)
         edge_fault_set(fault, fault->problem, "the namespace holds ",
                        edge_text_number(used, result->quota_used), " of ",
                        edge_text_number(quota, result->quota), " bytes", NULL);

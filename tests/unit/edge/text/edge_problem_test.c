@@ -159,6 +159,9 @@ TEST(test_words_of_a_full_namespace)
     assert_string_equal(
         fault.hint,
         "delete keys and shorten any history, or raise the namespace's `quota_bytes` setting");
+    result.quota_used = 0;
+    edge_fault_of_result(&fault, &result);
+    assert_string_equal(fault.detail, "the write would exceed the quota of 5000000000 bytes");
     result.quota = 0; /* another peer refused it, and this one has not heard of the quota */
     edge_fault_of_result(&fault, &result);
     assert_string_equal(fault.detail, "the namespace is full");
