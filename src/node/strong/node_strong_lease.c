@@ -287,8 +287,10 @@ static void lease_due(struct node *node, struct lease_table *table)
     if (rank < 0) {
         lease_forget(node, table);
     } else if (ask.count > 0) { /* the proposal may write the row at once, and so free `table` */
-        metric_add(&node->metrics, METRIC_LEASES_ENDED, ask.count);
-        node->lease_ended = node->now;
+        if (!node_lacks_prefix(node, bytes_load_u64(row_key->data))) { /* or it misses renewals */
+            metric_add(&node->metrics, METRIC_LEASES_ENDED, ask.count);
+            node->lease_ended = node->now;
+        }
         table_build_else(&ask);
         ensure(!ask.out.is_full);
         lease_propose(node, blob_slice(row_key), table_build_end(&ask));
