@@ -201,7 +201,9 @@ static const char *setting_meaning(const char *name)
         {"balance", "The [policy](./balancing.md) that chooses which replica to contact first."},
         {"sloppy", "Whether writes use a [sloppy quorum](./balancing.md) by default."},
         {"quota_bytes", "The [size limit](#quotas) of the namespace. Not allowed for `_default`."},
-        {"eviction", "Which keys are [evicted](#eviction) to stay within `quota_bytes`."},
+        {"eviction",
+         "Which keys are [evicted](#eviction) to stay within `quota_bytes`. Not allowed "
+         "for `_default`."},
         {"history",
          "How long [replaced versions](./history.md) are kept. Not allowed for `_default`."},
         {"history_bytes", "The size above which the oldest versions are dropped."},
