@@ -20,9 +20,8 @@
 #define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
 #define SCRIPT_SLICE_US INSTANT_MS(4) /* for the commands of one script in one loop iteration */
 #define CLAIM_MIN (16u << 10)         /* bytes of a request that are read even without memory */
-#define REFLUSH_SIZE                                                                               \
-    (64u << 10) /* unsent bytes from which the front end may hold back requests                    \
-                 */
+/* With this many unsent bytes, the front end may hold back further output. */
+#define REFLUSH_SIZE (64u << 10)
 /* Bytes the kernel holds for a client that does not read them: its memory is for all of them. */
 #define UNSENT_MAX (128 << 10)
 /* Seconds of silence before TCP keepalive probes a long-lived client. */

@@ -1,5 +1,6 @@
-/* node_gc_expiry.c: finds expired keys without a GC round, which needs all replicas and runs at
- * one.
+/* node_gc_expiry.c: finds expired keys without garbage collection.
+ *
+ * A GC round needs all replicas of a partition, and only one of them sees what has expired.
  *
  * Each replica makes passes over its own partitions, and reads those in which a row may have
  * expired since the last pass. It does so for watches while garbage collection is paused, and to
