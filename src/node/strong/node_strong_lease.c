@@ -27,6 +27,7 @@ struct lease_seen {
     uint64_t id, renewed;
     instant since;
     uint32_t ttl_ms;
+    bool is_overdue; /* this peer has proposed to revoke it */
 };
 
 /* A table with leases that this peer owns, or has owned. */
@@ -111,10 +112,12 @@ static struct lease_table *lease_note(const struct node *node, const struct tabl
         const struct table_lease *lease = &table->leases[i];
         struct lease_seen *now = &seen->leases[seen->count++];
 
-        *now = (struct lease_seen){lease->id, lease->renewed, node->now, lease->ttl_ms};
+        *now = (struct lease_seen){lease->id, lease->renewed, node->now, lease->ttl_ms, false};
         for (uint32_t k = 0; before && k < before->count; k++)
-            if (before->leases[k].id == now->id && before->leases[k].renewed == now->renewed)
+            if (before->leases[k].id == now->id && before->leases[k].renewed == now->renewed) {
                 now->since = before->leases[k].since;
+                now->is_overdue = before->leases[k].is_overdue;
+            }
     }
     return seen;
 }
@@ -128,6 +131,23 @@ lease_read(const struct node *node, struct slice value, const struct lease_table
 
     return table_read(value, &table) && table.lease_count > 0 ? lease_note(node, &table, before)
                                                               : NULL;
+}
+
+/* Counts the overdue leases that a new version of their table lacks. A proposal alone does not show
+ * an expiry, because this peer may have missed the renewals. */
+static void lease_count_expired(struct node *node, const struct lease_table *before,
+                                const struct lease_table *after)
+{
+    for (uint32_t i = 0; before && i < before->count; i++) {
+        bool has_expired = before->leases[i].is_overdue;
+
+        for (uint32_t k = 0; has_expired && after && k < after->count; k++)
+            has_expired = after->leases[k].id != before->leases[i].id;
+        if (has_expired) {
+            metric_add(&node->metrics, METRIC_LEASES_ENDED, 1);
+            node->lease_ended = node->now;
+        }
+    }
 }
 
 /* Returns whether a row key is that of a transaction record. */
@@ -164,6 +184,7 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
     if (before && before->is_record && value && value->kind == CRDT_TOMBSTONE)
         node_txn_record_deleted(
             node, slice_of(row_key.data + row_key.size - TXN_RECORD_NAME, TXN_RECORD_NAME));
+    lease_count_expired(node, before, seen);
     lease_forget(node, before);
     if (seen)
         seen->row_key = blob_copy(row_key);
@@ -278,6 +299,7 @@ static void lease_due(struct node *node, struct lease_table *table)
         instant end = lease_expiry(node, lease) + (uint64_t)rank * LEASE_RANK_US;
         struct table_op act = {.kind = TABLE_REVOKE, .lease = lease->id, .renewed = lease->renewed};
 
+        table->leases[i].is_overdue = end <= node->now;
         if (end > node->now)
             next = instant_min(next, end);
         else if (ask.count < TABLE_OPS_MAX)
@@ -287,10 +309,6 @@ static void lease_due(struct node *node, struct lease_table *table)
     if (rank < 0) {
         lease_forget(node, table);
     } else if (ask.count > 0) { /* the proposal may write the row at once, and so free `table` */
-        if (!node_lacks_prefix(node, bytes_load_u64(row_key->data))) { /* or it misses renewals */
-            metric_add(&node->metrics, METRIC_LEASES_ENDED, ask.count);
-            node->lease_ended = node->now;
-        }
         table_build_else(&ask);
         ensure(!ask.out.is_full);
         lease_propose(node, blob_slice(row_key), table_build_end(&ask));

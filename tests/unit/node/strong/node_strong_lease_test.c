@@ -92,6 +92,25 @@ TEST(test_an_owner_that_slept_ends_no_lease)
     }
 }
 
+TEST(test_an_owner_that_misses_renewals_counts_no_expiry)
+{
+    struct net *net = strong_net(3);
+
+    (void)table_lease(net, 0, TABLE_GRANT, 5000);
+    assert_int_equal(table_put(net, 1, "a", "x", 9).status, STATUS_OK);
+    for (unsigned second = 0; second < 40; second++) {
+        for (unsigned i = 0; i < 2; i++)
+            net->cut[i][2] = net->cut[2][i] = second < 10;
+        net_run(net, 1000);
+        (void)table_lease(net, 0, TABLE_RENEW, 0);
+    }
+    assert_true(is_held(net, 2));
+    assert_false(table_lease(net, 0, TABLE_REVOKE, 0).result.is_missing);
+    net_run(net, 100);
+    assert_int_equal(ended(net), 0);
+    net_delete(net);
+}
+
 /* All have forgotten when they heard of the holder. */
 TEST(test_a_start_gives_more_time)
 {
