@@ -314,6 +314,10 @@ def test_replace_brings_back_a_larger_cache(a, _):
         a.tool("namespaces", "set", "cache", f"quota_bytes={current}")
         a.tool("restore", archive, "--replace")
         assert a.tool("namespaces", "show", "cache")["quota_bytes"] == restored
+        assert "does not fit" not in a.messages
+    a.tool("namespaces", "set", "cache", "quota_bytes=50000")
+    a.tool("restore", archive)
+    assert "evicts keys if the backup does not fit" in a.messages
 
 
 def test_replace_warns_of_settings_that_the_backup_lacks(a, _):

@@ -245,17 +245,17 @@ static bool settings_are_in_use(const struct cli *cli, const char *name)
     return has_keys || percent < 100;
 }
 
-/* Returns whether saved settings could evict keys that the current ones keep. */
-static bool settings_evict_more(const json_t *saved, const json_t *current)
+/* Returns whether `settings` could evict keys that `others` keep. */
+static bool settings_evict_more(const json_t *settings, const json_t *others)
 {
-    const json_t *policy = json_object_get(saved, "eviction");
-    json_int_t quota = json_integer_value(json_object_get(saved, "quota_bytes"));
-    json_int_t current_quota = json_integer_value(json_object_get(current, "quota_bytes"));
+    const json_t *policy = json_object_get(settings, "eviction");
+    json_int_t quota = json_integer_value(json_object_get(settings, "quota_bytes"));
+    json_int_t other_quota = json_integer_value(json_object_get(others, "quota_bytes"));
     char text[32];
 
-    return policy && ((!json_equal(policy, json_object_get(current, "eviction")) &&
-                       strcmp(cli_text(current, "eviction", text), "allkeys-lru") != 0) ||
-                      (quota > 0 && (current_quota == 0 || quota < current_quota)));
+    return policy && ((!json_equal(policy, json_object_get(others, "eviction")) &&
+                       strcmp(cli_text(others, "eviction", text), "allkeys-lru") != 0) ||
+                      (quota > 0 && (other_quota == 0 || quota < other_quota)));
 }
 
 /* Returns whether a namespace keeps its current settings, and reports that if the saved ones
@@ -267,7 +267,7 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     const char *name = json_string_value(json_object_get(wanted, "namespace"));
     const json_t *saved = json_object_get(wanted, "settings"), *space, *current = NULL;
     json_t *own, *history;
-    bool are_equal, has_own, has_history, evicts;
+    bool are_equal, has_own, has_history, evicts, is_smaller;
     const char *reason = NULL;
     char text[32];
     size_t at;
@@ -279,18 +279,22 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     has_history = history != NULL;
     are_equal = json_equal(own, saved) && (has_history || !json_object_get(wanted, "history"));
     evicts = settings_evict_more(saved, own);
+    is_smaller = settings_evict_more(own, saved);
     json_decref(history);
     json_decref(own);
     if (are_equal || !name)
         return are_equal;
     if (evicts && (has_history || settings_are_in_use(cli, name)))
-        reason = ", because those of the backup would evict keys";
+        reason = ", because those of the backup could evict keys";
     else if (!is_replacing &&
              (has_own || (strcmp(cli_text(saved, "conflict", text), "strong") != 0 && !evicts &&
                           settings_are_in_use(cli, name))))
         reason = " (--replace applies those of the backup, except replicas)";
     if (reason)
         fprintf(stderr, "note: kept the current settings of %s%s\n", name, reason);
+    if (reason && is_smaller)
+        fprintf(stderr, "warning: %s is a cache, and evicts keys if the backup does not fit\n",
+                name);
     return reason != NULL;
 }
 
