@@ -75,8 +75,7 @@ static void coord_read(struct node *node, struct node_task *task, enum status st
     node_coord_request(node, task, &request, owners);
     node_balance_order(node, task, &request, owners);
     request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
-    /* What this peer holds of a partition it lacks may be older than a drop: it lends nothing. */
-    request.object = is_lacking ? SLICE_NONE : object;
+    request.object = node_coord_uses_own_row(node, task) ? object : SLICE_NONE;
     request.gc = node_gc_number(node, task->hash_prefix);
     request.is_local_counted = !is_lacking && !node_task_is_quarantined(node, task) &&
                                (status == STATUS_OK || status == STATUS_MISSING);
@@ -232,15 +231,6 @@ static bool coord_awaits_rival(struct node *node, struct node_task *task,
     return true;
 }
 
-/* A change of the expiry copies the value under a new dot. A peer that lacks the partition may hold
- * a value whose tombstone has been collected, so only the quorum `read` shows that one exists. */
-static bool coord_would_revive(struct node *node, const struct node_task *task,
-                               const struct crdt_object *read)
-{
-    return task->op.kv.retime == RETIME_CURRENT && task->coord.is_read_done &&
-           node_lacks_prefix(node, task->hash_prefix) && crdt_object_is_dead(read, 0);
-}
-
 /* If an earlier attempt has stored the task's write, the task only replicates it. Returns false if
  * the task has failed, because that cannot be determined. */
 static bool coord_resumes(struct node *node, struct node_task *task,
@@ -298,8 +288,7 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
                 node_task_fail(node, task, STATUS_UNREACHABLE);
             return;
         }
-        status = coord_would_revive(node, task, more) ? STATUS_MISSING
-                                                      : coord_change(node, task, object);
+        status = coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;
         if (task->coord.is_written)
             node_sequencer_wrote(node, task);

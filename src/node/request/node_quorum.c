@@ -174,6 +174,12 @@ static bool quorum_brings_nothing(struct node *node, const struct node_task *tas
                            : crdt_object_dominates(ours, theirs);
 }
 
+bool node_coord_uses_own_row(const struct node *node, const struct node_task *task)
+{
+    return !node_lacks_prefix(node, task->hash_prefix) ||
+           (node_task_runs(task) && node_op_is_eventual_write(&task->op));
+}
+
 /* Tells whether an owner's answer to a read is of another time than our own copy. A difference of
  * numbers is mended like one of layouts, by asking again: the one below hears of the other. */
 bool node_gc_is_apart(struct node *node, uint64_t request, const struct quorum_answer *answer)
@@ -183,7 +189,7 @@ bool node_gc_is_apart(struct node *node, uint64_t request, const struct quorum_a
     if (!task || (answer->status != STATUS_OK && answer->status != STATUS_MISSING))
         return false;
     if (answer->gc > node_gc_number(node, task->hash_prefix) &&
-        !node_lacks_prefix(node, task->hash_prefix)) {
+        node_coord_uses_own_row(node, task)) {
         node_gc_level_send(node, answer->from, place_partition(node->place, task->hash_prefix));
         return !quorum_brings_nothing(node, task, answer, true);
     }

@@ -87,18 +87,18 @@ TEST(test_an_owner_that_counts_its_rows_raises_its_number)
     net_delete(net);
 }
 
-/* Two owners collected in rounds the third was no part of. */
-static void others_went_on(struct net *net)
+/* Gives two replicas the GC epoch of a round in which the third did not vote. */
+static void collected_without(struct net *net, unsigned absent)
 {
-    for (unsigned i = 0; i < 2; i++)
+    for (unsigned i = (absent + 1) % 3; i != absent; i = (i + 1) % 3)
         for (uint32_t p = 0; p < 8; p++) {
             struct sync_ballot ballot = {.number = 500,
                                          .confirmed = 500,
                                          .stamp = net->peers[i].node->clock.last,
                                          .count = 2};
 
-            ballot.owners[0].id8 = gc_id(net, 0);
-            ballot.owners[1].id8 = gc_id(net, 1);
+            ballot.owners[0].id8 = gc_id(net, (absent + 1) % 3);
+            ballot.owners[1].id8 = gc_id(net, (absent + 2) % 3);
             sync_ballot_set(net->peers[i].node->sync, p, &ballot);
         }
 }
@@ -112,7 +112,7 @@ TEST(test_D4_an_owner_that_missed_rounds_pulls_its_rows_anew)
     assert_int_equal(net_put(net, 0, "kept", "v")->status, STATUS_OK);
     net_run(net, 3000);
     hand_old(net, 2, 0); /* only it holds what the others dropped */
-    others_went_on(net);
+    collected_without(net, 2);
     net_run(net, 20000);
     assert_true(net->traces[TRACE_GC_PURGED] > 0);
     assert_false(net->peers[2].node->is_recovering);
@@ -124,6 +124,36 @@ TEST(test_D4_an_owner_that_missed_rounds_pulls_its_rows_anew)
     net_delete(net);
 }
 
+/* The older disk still has "old", which the others have collected. */
+TEST(test_D4_a_recovering_coordinator_bases_no_write_on_a_collected_value)
+{
+    for (unsigned is_rewritten = 0; is_rewritten < 2; is_rewritten++) {
+        struct net *net = gc_formed(3);
+        struct op op = net_op(OP_PUT, "k0", is_rewritten ? NULL : "new");
+        struct place_owners owners;
+        unsigned stale = 0;
+
+        place_owners(net->peers[0].node->place, gc_partition(net, "k0"), &owners);
+        while (gc_id(net, stale) != owners.peers[0].id8) /* the sequencer */
+            stale++;
+        hand_old(net, stale, 0);
+        collected_without(net, stale);
+        if (is_rewritten) {
+            assert_int_equal(net_put(net, (stale + 1) % 3, "k0", "new")->status, STATUS_OK);
+            op.kv.ttl_ms = 600000;
+            op.kv.retime = RETIME_CURRENT;
+        } else {
+            op.condition = CONDITION_ABSENT;
+        }
+        node_lack_all(net->peers[stale].node);
+        assert_int_equal(net_do(net, stale, &op)->status, STATUS_OK);
+        net_run(net, 20000);
+        assert_int_equal(net_value(net, stale, "k0")->values, 1);
+        assert_string_equal(net->reply.bodies[0], "new");
+        net_delete(net);
+    }
+}
+
 /* Two halves gave each other up, met, and began the partition anew (node_gc_anew.c). */
 TEST(test_D1_drops_of_another_time_purge_nothing)
 {
@@ -133,7 +163,7 @@ TEST(test_D1_drops_of_another_time_purge_nothing)
     struct sync_ballot high = {.number = 900, .confirmed = 900};
 
     hand_old(net, 2, 0); /* acknowledged in its half */
-    others_went_on(net);
+    collected_without(net, 2);
     for (unsigned i = 0; i < 2; i++) {
         struct sync_ballot ballot = *sync_ballot(net->peers[i].node->sync, partition);
 
@@ -166,7 +196,7 @@ TEST(test_an_owner_of_an_earlier_time_answers_what_it_can)
     assert_int_equal(net_put(net, 0, known, "v")->status, STATUS_OK);
     net_run(net, 100);
     net_kill(net, 2);
-    others_went_on(net);
+    collected_without(net, 2);
     net_kill(net, 1);
     net_run(net, 20000); /* peer 0 knows it */
     hand_old(net, 0, 500);
@@ -445,7 +475,7 @@ TEST(test_D4_a_lagging_owner_keeps_the_only_reachable_tombstone)
     net->peers[2].sleeps_until = net->now + INSTANT_S(2);
     net_boot(net, 0);
     net_run(net, 1000);
-    others_went_on(net);
+    collected_without(net, 2);
     for (unsigned i = 0; i < 10; i++) {
         net_run(net, 2000);
         assert_int_not_equal(net_value(net, 0, "k0")->status, STATUS_OK);
