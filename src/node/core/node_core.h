@@ -690,6 +690,9 @@ struct slice node_sloppy_says(struct node *node, uint32_t partition,
 
 /* --- node_version.c. Results live until the end of the step. */
 
+/* Returns when a row becomes history by expiring: crdt_object_gone, or the time of the write if an
+ * eventual value had already expired by then. */
+uint64_t node_version_gone(const struct crdt_object *object);
 /* Describes an encoded head as a version. False: it is damaged. */
 bool node_version_of(struct node *node, struct slice head, struct version *version);
 /* Returns the name of a version's row. The prefix sorts just before all versions up to `time`. */

@@ -83,7 +83,7 @@ struct version {
     struct dot previous; /* strong keys: the revision and the time of the version before; 0: none */
     uint64_t until;      /* when it was replaced, or later */
     uint64_t sequence;   /* to compare with a purge: its revision, or the stamp of its last write */
-    uint64_t gone_ms;    /* crdt_object_gone; only node_version_of sets it */
+    uint64_t gone_ms;    /* node_version_gone; only node_version_of sets it */
     bool is_erased;      /* only the fields above are left */
     bool is_purged;
     struct slice object; /* encoded; empty if the key did not exist */

@@ -81,6 +81,15 @@ static void version_of_strong(struct node *node, struct crdt_object *object,
     crdt_order_close(object, &order, order.revision, effects_alloc(node->fx, META_SIZE_MAX));
 }
 
+uint64_t node_version_gone(const struct crdt_object *object)
+{
+    uint64_t gone_ms = crdt_object_gone(object);
+    uint64_t written_ms = crdt_stamp_ms(crdt_object_time(object));
+
+    return gone_ms > 1 && gone_ms < written_ms && !crdt_order_is_closed(object) ? written_ms
+                                                                                : gone_ms;
+}
+
 bool node_version_of(struct node *node, struct slice head, struct version *version)
 {
     SCRATCH struct crdt_object object;
@@ -92,7 +101,7 @@ bool node_version_of(struct node *node, struct slice head, struct version *versi
     if (!crdt_order_is_closed(&object)) {
         version->time = crdt_object_time(&object);
         version->sequence = crdt_object_stamp_max(&object);
-        version->gone_ms = crdt_object_gone(&object);
+        version->gone_ms = node_version_gone(&object);
         return true;
     }
     version_of_strong(node, &object, version);

@@ -107,13 +107,16 @@ bool node_gc_has_counted_expiry(const struct node *node, struct slice ns, uint32
 static void expiry_count(struct node *node, const struct store_row *row)
 {
     const struct gc_expiry *expiry = &node->gc->expiry;
-    uint64_t gone_ms = crdt_object_gone(&node->object_a), prefix;
+    uint64_t gone_ms = node_version_gone(&node->object_a), prefix;
     struct slice ns, name;
 
-    if (gone_ms > 1 && gone_ms <= expiry->until_ms &&
-        store_key_split(row->key, &prefix, &ns, &name) == STATUS_OK &&
-        node_history_limit(node, ns) > 0 && node_history_keeps_row(name) &&
-        !node_gc_has_counted_expiry(node, ns, expiry->at, gone_ms))
+    if (gone_ms <= 1 || gone_ms == UINT64_MAX ||
+        store_key_split(row->key, &prefix, &ns, &name) != STATUS_OK ||
+        node_history_limit(node, ns) == 0 || !node_history_keeps_row(name))
+        return;
+    if (gone_ms > expiry->until_ms)
+        node_gc_expiry_by(node, expiry->at, gone_ms);
+    else if (!node_gc_has_counted_expiry(node, ns, expiry->at, gone_ms))
         node_policy_count(node, ns, expiry->at, row->key.size + row->value.size,
                           crdt_stamp_of(gone_ms));
 }

@@ -118,15 +118,16 @@ TEST(test_versions_do_not_expire_just_after_a_step_of_a_rollback)
     net_delete(net);
 }
 
-static void put_expiring(struct net *net, const char *ns, unsigned first, unsigned count)
+static void put_expiring(struct net *net, const char *ns, unsigned first, uint64_t expires_ms)
 {
     static const char value[2000];
     char key[16];
 
-    for (unsigned i = first; i < first + count; i++) {
-        struct op op = {.kind = OP_PUT,
-                        .ns = slice_text(ns),
-                        .kv = {.body = slice_of(value, sizeof value), .ttl_ms = 500}};
+    for (unsigned i = first; i < first + KEYS; i++) {
+        struct op op = {
+            .kind = OP_PUT,
+            .ns = slice_text(ns),
+            .kv = {.body = slice_of(value, sizeof value), .ttl_ms = 500, .expires_ms = expires_ms}};
 
         (void)snprintf(key, sizeof key, "k%u", i);
         op.key = slice_text(key);
@@ -135,21 +136,22 @@ static void put_expiring(struct net *net, const char *ns, unsigned first, unsign
     net_run(net, 4000);
 }
 
-/* The limit holds two and a half batches. The second batch replaces the first after its expiry. */
+/* The limit holds two and a half batches. The second batch replaces the first after its expiry.
+ * In the last run, the values have expired before they are written. */
 TEST(test_an_expired_value_counts_once)
 {
-    for (unsigned space = 0; space < 2; space++) {
+    for (unsigned run = 0; run < 3; run++) {
         struct net *net = history_net();
-        const char *ns = HISTORY_SPACES[space];
-        uint64_t first, last;
+        const char *ns = HISTORY_SPACES[run > 0];
+        uint64_t first, last, expires_ms = run == 2 ? 1000 : 0;
 
         for (unsigned i = 0; i < 3; i++)
             gc_on(net, i);
         assert_int_equal(set_limit(net, ns, 5 * KEYS * 1050), STATUS_OK);
         history_put(net, ns, "small", "old");
         first = history_moment(net);
-        put_expiring(net, ns, 0, KEYS);
-        put_expiring(net, ns, 0, KEYS);
+        put_expiring(net, ns, 0, expires_ms);
+        put_expiring(net, ns, 0, expires_ms);
         net_kill(net, 2);
         net_boot(net, 2);
         net_run(net, 100);
@@ -157,7 +159,7 @@ TEST(test_an_expired_value_counts_once)
         net_run(net, 10000);
         assert_int_equal(history_do(net, OP_GET, ns, "small", first)->status, STATUS_OK);
         last = history_moment(net);
-        put_expiring(net, ns, KEYS, KEYS);
+        put_expiring(net, ns, KEYS, expires_ms);
         assert_int_equal(history_do(net, OP_GET, ns, "small", first)->status, STATUS_NO_HISTORY);
         assert_int_equal(history_do(net, OP_GET, ns, "small", last)->status, STATUS_OK);
         net_delete(net);
