@@ -252,7 +252,8 @@ struct catalog_peer {
     struct address address; /* others reach it there */
     uint64_t incarnation;   /* of its membership record */
     bool is_alive;
-    bool is_scaler; /* it calls somebody when a service needs more instances, or fewer */
+    bool is_removed; /* it is down, and has left the cluster or been forgotten */
+    bool is_scaler;  /* it calls somebody when a service needs more instances, or fewer */
 };
 
 #define LOAD_UNKNOWN UINT16_MAX
@@ -367,10 +368,14 @@ unsigned catalog_checkers(const struct catalog *catalog, const struct catalog_in
 const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t id8);
 uint32_t catalog_peer_count(const struct catalog *catalog);
 const struct catalog_peer *catalog_peer_at(const struct catalog *catalog, uint32_t index);
-/* catalog_peer_named finds a peer by its name, in any case, and prefers a live one. NULL: none. */
+/* catalog_peer_is_gone returns whether a peer was removed and has no instances or node checks left.
+ * Clients no longer see such a peer. */
+bool catalog_peer_is_gone(const struct catalog *catalog, const struct catalog_peer *peer);
+/* catalog_peer_named finds a peer by its name, in any case, and prefers a live one. It returns NULL
+ * if there is none, or if the peer is gone. */
 const struct catalog_peer *catalog_peer_named(const struct catalog *catalog, struct slice name);
-/* catalog_peer_is_replaced returns whether a peer is dead, and a live one has its name. */
-bool catalog_peer_is_replaced(const struct catalog *catalog, const struct catalog_peer *peer);
+/* catalog_peer_is_hidden returns whether a peer is gone, or dead while a live one has its name. */
+bool catalog_peer_is_hidden(const struct catalog *catalog, const struct catalog_peer *peer);
 
 /* catalog_load notes how busy an instance says it is, until another time; that is no change. False:
  * nobody told of it. */

@@ -36,6 +36,16 @@ const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t 
     return at < catalog->peer_count && catalog->peers[at].id8 == id8 ? &catalog->peers[at] : NULL;
 }
 
+bool catalog_peer_is_gone(const struct catalog *catalog, const struct catalog_peer *peer)
+{
+    if (!peer->is_removed || catalog_node(catalog, peer->id8))
+        return false;
+    for (uint32_t i = 0; i < catalog_count(catalog); i++)
+        if (catalog_at(catalog, i)->home == peer->id8)
+            return false;
+    return true;
+}
+
 const struct catalog_peer *catalog_peer_named(const struct catalog *catalog, struct slice name)
 {
     const struct catalog_peer *named = NULL;
@@ -44,16 +54,18 @@ const struct catalog_peer *catalog_peer_named(const struct catalog *catalog, str
         const struct catalog_peer *peer = catalog_peer_at(catalog, i);
 
         if (peer->name.size == name.size && (!named || (peer->is_alive && !named->is_alive)) &&
-            service_name_compare(slice_of(peer->name.text, peer->name.size), name) == 0)
+            service_name_compare(slice_of(peer->name.text, peer->name.size), name) == 0 &&
+            !catalog_peer_is_gone(catalog, peer))
             named = peer;
     }
     return named;
 }
 
-bool catalog_peer_is_replaced(const struct catalog *catalog, const struct catalog_peer *peer)
+bool catalog_peer_is_hidden(const struct catalog *catalog, const struct catalog_peer *peer)
 {
     return !peer->is_alive &&
-           catalog_peer_named(catalog, slice_of(peer->name.text, peer->name.size))->is_alive;
+           (catalog_peer_is_gone(catalog, peer) ||
+            catalog_peer_named(catalog, slice_of(peer->name.text, peer->name.size))->is_alive);
 }
 
 uint32_t catalog_peer_count(const struct catalog *catalog)
@@ -109,6 +121,7 @@ bool catalog_meet(struct catalog *catalog, const struct catalog_peer *peer)
     }
     catalog->peers[at].incarnation = peer->incarnation;
     if (catalog->peers[at].is_alive == peer->is_alive &&
+        catalog->peers[at].is_removed == peer->is_removed &&
         catalog->peers[at].is_scaler == peer->is_scaler &&
         label_equal(&catalog->peers[at].name, &peer->name) &&
         address_equal(&catalog->peers[at].address, &peer->address))

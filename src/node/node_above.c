@@ -9,6 +9,7 @@
 #include "channel/node_channel.h"
 #include "request/node_request.h"
 #include "admin/node_admin.h"
+#include "service/node_service.h"
 #include "sql/node_sql.h"
 #include "strong/node_strong.h"
 
@@ -16,6 +17,12 @@ static void above_peer_lost(struct node *node, uint64_t id8, bool was_ready)
 {
     node_forward_lost(node, id8, was_ready);
     node_sql_lost(node, id8);
+}
+
+static void above_member_changed(struct node *node, uint64_t id8)
+{
+    node_watchers_member(node, id8);
+    node_services_place_changed(node, id8);
 }
 
 static void above_linked(struct node *node, struct node_link *link)
@@ -49,7 +56,7 @@ const struct node_above node_above = {.propose = node_strong_propose,
                                       .history_lost = node_policies_share_loss,
                                       .has_counted_expiry = node_gc_has_counted_expiry,
                                       .policy_send = node_policy_send,
-                                      .member_changed = node_watchers_member,
+                                      .member_changed = above_member_changed,
                                       .peer_lost = above_peer_lost,
                                       .message = node_message,
                                       .linked = above_linked,

@@ -68,7 +68,7 @@ void consul_members_reply(struct edge_answer *answer, const struct result *resul
         return;
     body = json_array();
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
-        if (!catalog_peer_is_replaced(catalog, catalog_peer_at(catalog, i)))
+        if (!catalog_peer_is_hidden(catalog, catalog_peer_at(catalog, i)))
             (void)json_array_append_new(body,
                                         agent_member(answer->edge, catalog_peer_at(catalog, i)));
     consul_reply(answer, consul_index(answer, SLICE_NONE), body);

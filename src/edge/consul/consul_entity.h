@@ -88,8 +88,8 @@ enum edge_verdict consul_external_deregister(struct edge_call *call, struct slic
 /* consul_home_find returns the home of the peer or external node with this name or ID, or 0. */
 uint64_t consul_home_find(const struct edge *edge, struct slice name);
 /* consul_home_next iterates over peers and external nodes from `*at` = 0. It returns 0 at the end.
- * A replaced peer is a dead one whose name a live peer has. */
-uint64_t consul_home_next(const struct edge *edge, uint32_t *at, bool with_replaced);
+ * For hidden peers, see catalog_peer_is_hidden. */
+uint64_t consul_home_next(const struct edge *edge, uint32_t *at, bool with_hidden);
 /* consul_home_matches returns whether a node has the metadata that ?node-meta asks for. */
 bool consul_home_matches(const struct edge_answer *answer, uint64_t home);
 

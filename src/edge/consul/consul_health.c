@@ -105,7 +105,7 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
         best = health > best ? health : best;
         consul_checks(edge, instance, checks);
     }
-    if (!peer || !catalog_peer_is_replaced(catalog, peer)) /* its name means the live peer */
+    if (!peer || !catalog_peer_is_hidden(catalog, peer))
         consul_node_check(edge, id8, best, checks);
     return checks;
 }

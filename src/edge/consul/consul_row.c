@@ -67,7 +67,7 @@ uint64_t consul_home_find(const struct edge *edge, struct slice name)
     return peer ? peer->id8 : catalog_external(edge->config.catalog, home) ? home : 0;
 }
 
-uint64_t consul_home_next(const struct edge *edge, uint32_t *at, bool with_replaced)
+uint64_t consul_home_next(const struct edge *edge, uint32_t *at, bool with_hidden)
 {
     const struct catalog *catalog = edge->config.catalog;
     uint32_t peers = catalog_peer_count(catalog);
@@ -75,7 +75,7 @@ uint64_t consul_home_next(const struct edge *edge, uint32_t *at, bool with_repla
     while (*at < peers) {
         const struct catalog_peer *peer = catalog_peer_at(catalog, (*at)++);
 
-        if (with_replaced || !catalog_peer_is_replaced(catalog, peer))
+        if (with_hidden || !catalog_peer_is_hidden(catalog, peer))
             return peer->id8;
     }
     while (*at < peers + catalog_nodes(catalog)) {

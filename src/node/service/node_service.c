@@ -342,8 +342,17 @@ void node_services_member(struct node *node, uint64_t id8)
         peer.is_alive = true;
         peer.is_scaler = node->config.features & FEATURE_SCALES;
     }
+    peer.is_removed = !peer.is_alive && services_is_removed(node, id8);
     if (catalog_meet(node->catalog, &peer) && catalog_all(node->catalog) > 0)
         node_services_wake(node);
+}
+
+void node_services_place_changed(struct node *node, uint64_t id8)
+{
+    const struct catalog_peer *peer = catalog_peer(node->catalog, id8);
+
+    if (peer && !peer->is_alive)
+        node_services_member(node, id8);
 }
 
 /* --- what a client asks */

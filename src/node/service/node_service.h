@@ -58,6 +58,8 @@ void node_services_message(struct node *node, uint64_t peer, const struct messag
 void node_services_heard(struct node *node, uint64_t peer, uint64_t digest);
 /* Something of a member changed: its rank, its address, or its name. */
 void node_services_member(struct node *node, uint64_t id8);
+/* Called when a peer's placement record has changed, which may remove it from the catalog. */
+void node_services_place_changed(struct node *node, uint64_t id8);
 /* What a client asks. */
 void node_services_begin(struct node *node, struct node_task *task);
 /* A change is durable, or not: answers who asked for it. */

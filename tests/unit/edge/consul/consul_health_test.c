@@ -56,6 +56,19 @@ TEST(test_a_peer_without_a_majority_does_not_claim_to_be_current)
     consul.client.edge->config.isolated = NULL;
 }
 
+TEST(test_a_removed_peer_is_not_a_failed_node)
+{
+    struct catalog_peer peer = {.id8 = 77, .name = {.text = "gone", .size = 4}};
+
+    for (unsigned listed = 2; listed-- > 0; peer.is_removed = true) {
+        assert_true(catalog_meet(consul.catalog, &peer));
+        consul_counts(&consul, "/v1/health/node/gone", listed);
+        consul_counts(&consul, "/v1/health/state/critical", 1 + listed);
+        consul_counts(&consul, "/v1/catalog/nodes", 2 + listed);
+        consul_counts(&consul, "/v1/agent/members", 2 + listed);
+    }
+}
+
 TEST(test_a_name_means_the_live_peer_and_not_one_that_it_replaced)
 {
     consul_meet(&consul, 1, false); /* an earlier peer-2, whose id sorts first */

@@ -203,6 +203,27 @@ TEST(test_a_change_on_a_full_disk_is_saved_later)
     net_delete(net);
 }
 
+TEST(test_a_forgotten_peer_leaves_the_catalog_with_its_last_instance)
+{
+    struct net *net = net_formed(3, 3);
+    const struct catalog *catalog = node_catalog(net->peers[0].node);
+    const struct catalog_peer *peer = catalog_peer(catalog, id_prefix(&net->peers[2].identity.id));
+    struct op forget = {.kind = OP_FORGET,
+                        .forget.id = slice_of(net->peers[2].identity.id.bytes, NODE_ID_SIZE)};
+
+    service_put(net, 2, "a", CHECK_HTTP);
+    net_run(net, 1000);
+    net_kill(net, 2);
+    net_run(net, 30000);
+    assert_false(peer->is_alive || peer->is_removed);
+    assert_int_equal(net_do(net, 1, &forget)->status, STATUS_OK);
+    net_run(net, 5000);
+    assert_false(catalog_peer_is_gone(catalog, peer));
+    assert_int_equal(service_do(net, 0, SERVICE_REMOVE, "a", false), STATUS_OK);
+    assert_true(catalog_peer_is_gone(catalog, peer));
+    net_delete(net);
+}
+
 TEST(test_the_instances_of_a_forgotten_peer_stay_critical_after_a_restart)
 {
     struct net *net = net_formed(3, 3);
