@@ -343,7 +343,8 @@ void node_services_member(struct node *node, uint64_t id8)
         peer.is_scaler = node->config.features & FEATURE_SCALES;
     }
     peer.is_removed = !peer.is_alive && services_is_removed(node, id8);
-    if (catalog_meet(node->catalog, &peer) && catalog_all(node->catalog) > 0)
+    if (catalog_meet(node->catalog, &peer) &&
+        (catalog_all(node->catalog) > 0 || node->services->waiters.count > 0))
         node_services_wake(node);
 }
 

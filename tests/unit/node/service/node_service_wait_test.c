@@ -36,6 +36,21 @@ TEST(test_a_waiter_hears_of_its_service)
     net_delete(net);
 }
 
+TEST(test_the_death_of_a_peer_ends_a_wait_even_without_services)
+{
+    struct net *net = net_formed(3, 3);
+    ticket nodes;
+
+    net_run(net, 12000);
+    nodes = wait_for(net, 0, "", 300000);
+    net_run(net, 1000);
+    assert_false(is_told(net, nodes));
+    net_kill(net, 2);
+    net_run(net, 30000);
+    assert_true(is_told(net, nodes));
+    net_delete(net);
+}
+
 TEST(test_who_knows_less_is_answered_at_once)
 {
     struct net *net = net_formed(1, 1);
