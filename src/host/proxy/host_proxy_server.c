@@ -229,7 +229,7 @@ static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verd
                  (const char *)way->service.data, client->why);
     else
         snprintf(text, sizeof text,
-                 "%.*s has no healthy instance with the tags that this request needs; see "
+                 "%.*s has no healthy instance that matches the route and is not draining; see "
                  "`gossamer services`",
                  (int)way->service.size, (const char *)way->service.data);
     host_proxy_client_tell(client,
