@@ -9,7 +9,7 @@
  * other owners. Away it was before its start, while it saw less than most of the others alive, and
  * while it stood still, which it tells by its clock. Whoever comes back from the dead may have
  * taken writes as well, if it was cut off. Otherwise all this costs a look at three flags. Writes
- * that are to succeed with one owner alone do not wait for others here either. */
+ * that need only one replica do not wait for others, unless this peer is recovering. */
 #include "node_core_impl.h"
 
 #define STILL_US INSTANT_S(2) /* something is due each second */
@@ -64,15 +64,24 @@ static bool trail_replaces(const struct op *op)
            op->sloppy != SLOPPY_YES && (op->kind == OP_PUT || op->kind == OP_UPDATE);
 }
 
+/* Returns whether a write keeps or copies a part of the row, and needs no quorum of replicas that
+ * would reject an outdated row. */
+static bool trail_trusts_row(const struct node *node, const struct op *op)
+{
+    return (op->kind == OP_UPDATE || op->kv.retime || op->kv.context.size > 0) &&
+           !node_space_needs_quorum(node, op);
+}
+
 bool node_trail_is_behind(struct node *node, const struct node_task *task)
 {
     struct place_owners owners;
 
-    if ((!node->is_trailing && !node->is_lacking && !node->is_cut) || task->coord.is_written ||
-        !trail_replaces(&task->op))
+    if ((!node->is_trailing && !node->is_lacking && !node->is_cut) || task->coord.is_written)
         return false;
     if (node_lacks_prefix(node, task->hash_prefix))
-        return true;
+        return trail_replaces(&task->op) || trail_trusts_row(node, &task->op);
+    if (!trail_replaces(&task->op))
+        return false;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;

@@ -75,7 +75,8 @@ static void coord_read(struct node *node, struct node_task *task, enum status st
     node_coord_request(node, task, &request, owners);
     node_balance_order(node, task, &request, owners);
     request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
-    request.object = node_coord_uses_own_row(node, task) ? object : SLICE_NONE;
+    /* In a partition that is recovering, this peer's row may hold collected values. */
+    request.object = is_lacking ? SLICE_NONE : object;
     request.gc = node_gc_number(node, task->hash_prefix);
     request.is_local_counted = !is_lacking && !node_task_is_quarantined(node, task) &&
                                (status == STATUS_OK || status == STATUS_MISSING);

@@ -174,25 +174,24 @@ static bool quorum_brings_nothing(struct node *node, const struct node_task *tas
                            : crdt_object_dominates(ours, theirs);
 }
 
-bool node_coord_uses_own_row(const struct node *node, const struct node_task *task)
-{
-    return !node_lacks_prefix(node, task->hash_prefix) ||
-           (node_task_runs(task) && node_op_is_eventual_write(&task->op));
-}
-
-/* Tells whether an owner's answer to a read is of another time than our own copy. A difference of
- * numbers is mended like one of layouts, by asking again: the one below hears of the other. */
+/* Returns whether a replica's reply cannot be used, because its GC epoch differs from this peer's.
+ * The peer with the older epoch is notified, and the read is repeated. */
 bool node_gc_is_apart(struct node *node, uint64_t request, const struct quorum_answer *answer)
 {
     const struct node_task *task = node_task_find(node, request);
+    bool differs = answer->status == STATUS_OK || answer->status == STATUS_MISSING;
+    bool is_lacking;
 
-    if (!task || (answer->status != STATUS_OK && answer->status != STATUS_MISSING))
+    if (!task || (!differs && answer->status != STATUS_NOT_MODIFIED))
         return false;
-    if (answer->gc > node_gc_number(node, task->hash_prefix) &&
-        node_coord_uses_own_row(node, task)) {
-        node_gc_level_send(node, answer->from, place_partition(node->place, task->hash_prefix));
-        return !quorum_brings_nothing(node, task, answer, true);
-    }
-    return node_gc_is_stale(node, answer->from, task->hash_prefix, answer->gc) &&
-           !quorum_brings_nothing(node, task, answer, false);
+    if (answer->gc <= node_gc_number(node, task->hash_prefix))
+        return differs && node_gc_is_stale(node, answer->from, task->hash_prefix, answer->gc) &&
+               !quorum_brings_nothing(node, task, answer, false);
+    /* A recovering peer ignores its row in a read. But an eventual write is merged into that row,
+     * which may hold collected values and is about to be purged. So the write waits. */
+    is_lacking = node_lacks_prefix(node, task->hash_prefix);
+    if (is_lacking ? !node_task_runs(task) || !node_op_is_eventual_write(&task->op) : !differs)
+        return false;
+    node_gc_level_send(node, answer->from, place_partition(node->place, task->hash_prefix));
+    return is_lacking || !quorum_brings_nothing(node, task, answer, true);
 }

@@ -101,10 +101,6 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
 void node_order_note(struct node *node, struct node_task *task, const struct quorum_output *done);
 
 /* node_quorum.c */
-/* Returns whether a task's quorum read includes this peer's row. In a partition that is recovering,
- * the row may hold collected values, so a read ignores it. An eventual write is merged into the
- * row, so it includes the row, and waits for its purge if the GC epochs show it to be outdated. */
-bool node_coord_uses_own_row(const struct node *node, const struct node_task *task);
 bool node_gc_is_apart(struct node *node, uint64_t request, const struct quorum_answer *answer);
 
 /* node_record.c */

@@ -154,6 +154,24 @@ TEST(test_D4_a_recovering_coordinator_bases_no_write_on_a_collected_value)
     }
 }
 
+TEST(test_D1_an_increment_at_one_recovering_replica_survives_its_purge)
+{
+    struct net *net = gc_formed(3);
+    struct op op = net_op(OP_UPDATE, "k0", NULL);
+
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    collected_without(net, 2);
+    node_lack_all(net->peers[2].node);
+    op.consistency = CONSISTENCY_ONE;
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    net_run(net, 20000);
+    assert_int_equal(net_value(net, 0, "k0")->number, 2);
+    net_delete(net);
+}
+
 /* Two halves gave each other up, met, and began the partition anew (node_gc_anew.c). */
 TEST(test_D1_drops_of_another_time_purge_nothing)
 {
