@@ -138,6 +138,7 @@ struct node_gc {
     } anew;
     instant purging_until;     /* shortly after the start of the latest purge */
     bool is_rich;              /* our last round brought much: the next comes sooner */
+    bool has_work;             /* the last search found a partition to collect */
     struct node_timer timer;   /* the tick */
     uint8_t written[1u << 16]; /* by key hash: when a strong key was last written here */
 };

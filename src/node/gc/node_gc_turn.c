@@ -181,12 +181,24 @@ static bool gc_is_much_due(const struct node *node)
     return due == GC_DUE_MANY;
 }
 
-/* Much waits, and clients leave room. */
+/* Returns whether many rows are waiting, and clients leave capacity. A history keeps tombstones for
+ * long, so their number alone does not show that there is work. */
 static bool gc_is_pressed(const struct node *node)
 {
     return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
            (node->gc->is_rich || gc_is_much_due(node) ||
-            (sync_dead_total(node->sync) > GC_MANY && node->history.on_count == 0));
+            (sync_dead_total(node->sync) > GC_MANY &&
+             (node->history.on_count == 0 || node->gc->has_work)));
+}
+
+/* Starts the rounds of one tick. Returns false if no partition needs one. */
+static bool gc_start_some(struct node *node)
+{
+    unsigned wanted = gc_is_pressed(node) ? GC_OWN_MAX : 1u, found = 0;
+
+    while (found < wanted && gc_next(node))
+        found++;
+    return found > 0;
 }
 
 void node_gc_wake(struct node *node)
@@ -212,9 +224,8 @@ void node_gc_tick(struct node *node)
             node_gc_fail(node, round, STATUS_DEADLINE);
         }
     }
-    if (node->config.gc_interval_ms && node_gc_may_start(node))
-        for (unsigned i = gc_is_pressed(node) ? GC_OWN_MAX : 1u; i > 0 && gc_next(node); i--)
-            continue;
+    node->gc->has_work =
+        node->config.gc_interval_ms && node_gc_may_start(node) && gc_start_some(node);
     if (node->config.gc_interval_ms)
         node_gc_wake(node);
     for (unsigned i = 0; !node->config.gc_interval_ms && i < GC_ROUNDS_MAX; i++)

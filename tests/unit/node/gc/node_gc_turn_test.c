@@ -1,6 +1,8 @@
 /* node_gc_turn_test.c: a round begins when a row of a partition may be over, not before. */
 #include "gc_net.h"
 
+#include "gc/node_gc_impl.h"
+
 #define MANY 16000 /* in eight partitions: two rounds each */
 
 /* No tombstone is ever written: the time of expiry alone brings the round. */
@@ -81,5 +83,24 @@ TEST(test_a_partition_is_due_at_its_earliest_row)
     node->wall_ms += 5000;
     assert_true(node_gc_is_due(node, 3));
     assert_false(node_gc_is_due(node, 4));
+    net_delete(net);
+}
+
+TEST(test_many_tombstones_speed_up_rounds_while_another_namespace_has_history)
+{
+    struct net *net = gc_formed(3);
+    struct node *node = net->peers[0].node;
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("other"),
+                    .space = {.history_ms = 3600000, .has_history = true}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    gc_deleted(net, 300);
+    node->config.gc_interval_ms = 1000;
+    node->fx = &net->fx;
+    node_gc_tick(node);
+    assert_int_equal(node->gc->timer.in_timers.when, node->now + INSTANT_MS(20));
+    gc_flush(net, 0);
     net_delete(net);
 }
