@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "crdt.h"
+#include "keyname.h"
 #include "rows.h"
 #include "txn.h"
 
@@ -28,17 +29,19 @@ static void risk_add(struct forget_risk *risk, const struct row *row)
     static struct crdt_object object;
     size_t size = strnlen((const char *)row->name.data, row->name.size);
     size_t count = json_array_size(risk->keys);
+    uint8_t buffer[KEY_SIZE_MAX];
     char name[CLI_URL_MAX];
     struct writer out = writer_over(name, sizeof(name));
     json_t *key;
 
     /* Chunks and idempotency records have a second zero byte after the key. */
-    if (txn_is_record(row->ns) || (row->name.size > size + 1 && row->name.data[size + 1] == 0) ||
+    if (size > KEY_SIZE_MAX || txn_is_record(row->ns) ||
+        (row->name.size > size + 1 && row->name.data[size + 1] == 0) ||
         crdt_object_decode(row->object, &object) != STATUS_OK || crdt_object_is_dead(&object, 0))
         return;
     write_slice(&out, row->ns);
     write_u8(&out, '/');
-    cli_escape(&out, slice_of(row->name.data, size), true);
+    cli_escape(&out, keyname_key(slice_of(row->name.data, size), buffer), true);
     key = json_stringn(name, out.size);
     if (count == 0 || !json_equal(key, json_array_get(risk->keys, count - 1)))
         (void)json_array_append(risk->keys, key);

@@ -31,7 +31,7 @@ static void survivors(int fd, const char *path)
         put_row(&rows, slice_of("set\0\3m", 6), CRDT_VALUE);
         put_row(&rows, slice_text("deleted"), CRDT_TOMBSTONE);
     } else {
-        put_row(&rows, slice_text("a\nb"), CRDT_VALUE);
+        put_row(&rows, slice_text("a\n\1\1b"), CRDT_VALUE);
     }
     stub_reply(fd, "200 OK", is_first ? FIRST_PAGE : "", (const char *)bytes, rows.size);
 }
@@ -49,14 +49,14 @@ TEST(test_affected_keys_are_listed_before_and_after)
     assert_has(run.err, "    n/set");
     tool(&run, "forget", PEER, "--force", "--dry-run", "--addr", stub.addr, NULL);
     assert_int_equal(run.code, CLI_DONE);
-    assert_string_equal(run.out, "n/set\nn/a%0Ab\n");
+    assert_string_equal(run.out, "n/set\nn/a%0A%00b\n");
     assert_has(run.err, "dry run: nothing was changed");
     tool(&run, "forget", PEER, "--yes", "--addr", stub.addr, NULL);
-    assert_string_equal(run.out, "n/set\nn/a%0Ab\n");
+    assert_string_equal(run.out, "n/set\nn/a%0A%00b\n");
     assert_has(run.err, "forgotten: other peers are taking over its data\nwarning: the 2 keys");
     tool(&run, "forget", PEER, "-o", "json", "--addr", stub.addr, NULL);
     assert_has(run.out, "{\"state\":\"forgotten\",");
-    assert_has(run.out, "\"stale_keys\":[\"n/set\",\"n/a%0Ab\"],\"stale_keys_complete\":true");
+    assert_has(run.out, "\"stale_keys\":[\"n/set\",\"n/a%0A%00b\"],\"stale_keys_complete\":true");
     stub_close(&stub);
 }
 
