@@ -573,8 +573,11 @@ int cli_space_convert(struct cli *cli)
         code = cli_fail(CLI_USAGE, cli->command->example,
                         "the source and target namespaces must differ");
     else if (cli_census_is_empty(cli, convert.from))
-        code = cli_fail(CLI_NOT_FOUND, cli_census_hint(cli, convert.from, cli->timeout_ms, hint),
-                        "there is nothing in namespace \"%s\"", convert.from);
+        code =
+            cli_fail(CLI_NOT_FOUND, cli_census_hint(cli, convert.from, cli->timeout_ms, hint),
+                     "there is nothing in namespace \"%s\"; to start without keys, run `gossamer "
+                     "namespaces set %s conflict=strong`",
+                     convert.from, convert.to);
     if (code == CLI_DONE)
         code = convert_space(&convert);
     if (code == CLI_DONE) {
