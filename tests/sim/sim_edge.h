@@ -75,6 +75,7 @@ struct front_workload {
 struct front_request {
     front_handler *handler; /* NULL: an error ends the connection, other replies are ignored */
     uint32_t tag;
+    bool is_head; /* an HTTP HEAD request, whose response has no body */
 };
 
 struct front_client {
@@ -189,8 +190,8 @@ const struct front_reply *front_await(struct front_client *client,
 front_handler front_keep;
 
 /* --- sim_edge_codec.c */
-#define FRONT_IGNORE ((struct front_request){NULL, 0})
-#define FRONT_ON(handler, tag) ((struct front_request){handler, tag})
+#define FRONT_IGNORE ((struct front_request){NULL, 0, false})
+#define FRONT_ON(handler, tag) ((struct front_request){handler, tag, false})
 /* Sends a Redis command. Spaces separate its words, and a tab stands for a space in a word. */
 __attribute__((format(printf, 3, 4))) void
 front_resp(struct front_client *client, struct front_request request, const char *format, ...);

@@ -215,7 +215,7 @@ static struct front_txn *cas_begin(struct front_client *client, uint32_t count, 
 static void cas_send_put(struct front_client *client)
 {
     const struct cas_read *read = &cas_of(client)->reads[0];
-    struct front_request request = {cas_on_write, cas_begin(client, 1, 1)->id};
+    struct front_request request = FRONT_ON(cas_on_write, cas_begin(client, 1, 1)->id);
     char value[FRONT_TEXT_SIZE] = "";
 
     front_add(value, "%s" FRONT_TOKEN, read->value, request.tag);
@@ -244,7 +244,8 @@ static void cas_send_txn(struct front_client *client)
     const struct cas_client *cas = cas_of(client);
     bool is_etcd = client->workload->protocol == FRONT_ETCD;
     uint32_t writes = (uint32_t)prng_between(&client->front->rng, 1, cas->count);
-    struct front_request request = {cas_on_write, cas_begin(client, cas->count, writes)->id};
+    struct front_request request =
+        FRONT_ON(cas_on_write, cas_begin(client, cas->count, writes)->id);
     json_t *conditions = json_array(), *puts = json_array();
 
     for (uint32_t i = 0; i < cas->count; i++)

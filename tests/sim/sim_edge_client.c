@@ -65,6 +65,7 @@ static struct slice client_authorize(struct front_client *client, struct slice b
 void front_send(struct front_client *client, struct front_request request, struct slice bytes)
 {
     ensure(client->tail - client->head < FRONT_PENDING_MAX);
+    request.is_head = slice_has_prefix(bytes, slice_text("HEAD "));
     client->pending[client->tail++ % FRONT_PENDING_MAX] = request;
     client->sent_at = client->front->sim->now;
     client_log(client, "->", bytes);

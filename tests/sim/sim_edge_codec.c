@@ -282,7 +282,9 @@ static size_t codec_http(struct front_client *client, struct slice bytes, struct
     head = slice_of(start, (size_t)(body + 4 - start));
     reply->head = head;
     length = codec_field(head, "\r\nContent-Length: ");
-    size = length ? strtoul(length, NULL, 10) : 0;
+    size = length && !client->pending[client->head % FRONT_PENDING_MAX].is_head
+               ? strtoul(length, NULL, 10)
+               : 0;
     if (bytes.size < head.size + size)
         return 0;
     etag = codec_field(head, "\r\nETag: ");

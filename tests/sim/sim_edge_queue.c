@@ -124,7 +124,7 @@ static void queue_produce(struct front_client *client)
 
 static void queue_move(struct front_client *client)
 {
-    struct front_request request = {queue_on_move, 0};
+    struct front_request request = FRONT_ON(queue_on_move, 0);
 
     if (client->rank % 2 == 0)
         front_resp(client, request, "EVAL " QUEUE_MAYBE " 4 waiting active added polls");
@@ -136,7 +136,7 @@ static void queue_move(struct front_client *client)
 
 static void queue_pop(struct front_client *client)
 {
-    struct front_request request = {queue_on_pop, 0};
+    struct front_request request = FRONT_ON(queue_on_pop, 0);
     uint32_t how = front_pick(client, 5);
 
     if (how == 0) {
