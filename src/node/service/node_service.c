@@ -568,9 +568,11 @@ void node_services_wake(struct node *node)
 void node_services_tick(struct node *node)
 {
     struct node_services *services = node->services;
-    instant next = node_checks_run(node); /* they may change something */
     uint64_t old = 0;
+    instant next;
 
+    node_successor_run(node);
+    next = node_checks_run(node); /* they may change something */
     next = instant_min(next, node_service_waits_run(node));
     next = instant_min(next, node_drains_run(node));
     next = instant_min(next, catalog_load_end(node->catalog, node->now));

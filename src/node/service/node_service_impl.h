@@ -46,4 +46,9 @@ enum status node_check_beat(struct node *node, const struct catalog_instance *in
                             const struct message_beat *beat);
 void node_checks_close(struct node *node);
 
+/* --- node_successor.c */
+
+/* Removes the instances of this machine's former peer that have registered here again. */
+void node_successor_run(struct node *node);
+
 #endif
