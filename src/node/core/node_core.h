@@ -449,8 +449,11 @@ uint64_t node_policy_bytes(const struct history_policy *policy);
 /* Counts this replica's share of a version that was replaced or has expired at `until`. */
 void node_policy_count(struct node *node, struct slice ns, uint32_t partition, uint64_t bytes,
                        uint64_t until);
-/* Turns this peer's unmarked bytes into a mark, if they are enough for one. */
-void node_policy_add_up(struct node *node, struct history_policy *policy);
+/* Turns this peer's unmarked bytes into a mark, if they are enough for one. `row_bytes` of them
+ * belong to a row that has just been counted. */
+void node_policy_add_up(struct node *node, struct history_policy *policy, uint64_t row_bytes);
+/* Returns whether a rollback has held the horizon less than `ms` ago. */
+bool node_policy_is_held(const struct node *node, const struct history_policy *policy, uint64_t ms);
 
 /* --- node_send.c */
 

@@ -20,7 +20,8 @@
 
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
 #define HISTORY_MARKS_MAX 128u
-#define HISTORY_AHEAD_MS 1000u /* peers correct their wall clocks if they differ by more */
+#define HISTORY_AHEAD_MS 1000u  /* peers correct their wall clocks if they differ by more */
+#define HISTORY_HOLD_MS 300000u /* a rollback suspends `bytes_max`, so that it can be repeated */
 #define HISTORY_SLOTS 4096u
 #define HISTORY_HEAD_SLOTS 65536u
 /* As the time of a read, it requires neither a policy nor a stable result. */
@@ -34,6 +35,7 @@
 /* Records that about `bytes` of history were written up to `time`. */
 struct history_mark {
     uint64_t time, bytes;
+    bool is_one_row; /* most of them belong to one row, so they are not spread over a period */
 };
 
 struct history_policy {

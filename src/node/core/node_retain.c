@@ -139,21 +139,33 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
     return STATUS_OK;
 }
 
-void node_policy_add_up(struct node *node, struct history_policy *policy)
+bool node_policy_is_held(const struct node *node, const struct history_policy *policy, uint64_t ms)
+{
+    return policy->held > policy->released && crdt_stamp_ms(policy->held) + ms > node->wall_ms;
+}
+
+void node_policy_add_up(struct node *node, struct history_policy *policy, uint64_t row_bytes)
 {
     uint64_t time = policy->mark_count > 0 ? policy->marks[policy->mark_count - 1].time : 0;
-    uint64_t least = policy->bytes_max / MARKS_PER_TOTAL;
+    uint64_t least = policy->bytes_max / MARKS_PER_TOTAL, total;
 
     if (policy->bytes_max == 0 || least > MARK_BYTES_MIN)
         least = MARK_BYTES_MIN;
-    if (policy->unmarked <= least || policy->unmarked < node_policy_bytes(policy) / MARKS_PER_TOTAL)
+    if (policy->unmarked <= least)
+        return;
+    total = node_policy_bytes(policy);
+    if (policy->bytes_max > 0 && total > policy->bytes_max &&
+        !node_policy_is_held(node, policy, HISTORY_HOLD_MS))
+        total = policy->bytes_max; /* the rest is about to be dropped */
+    if (policy->unmarked < total / MARKS_PER_TOTAL)
         return;
     if (node_history_is_far(node, policy->unmarked_until))
         policy->unmarked_until = crdt_stamp_of(node->wall_ms);
     /* Two marks with one time would merge. */
     time = time < policy->unmarked_until ? policy->unmarked_until : time;
     time += 1 + crdt_etag(node->actor, time) % 1024;
-    policy->has_new_mark |= node_policy_mark(policy, (struct history_mark){time, policy->unmarked});
+    policy->has_new_mark |= node_policy_mark(
+        policy, (struct history_mark){time, policy->unmarked, 2 * row_bytes >= policy->unmarked});
     policy->unmarked = policy->unmarked_until = 0;
 }
 
@@ -166,9 +178,10 @@ void node_policy_count(struct node *node, struct slice ns, uint32_t partition, u
     if (!policy || policy->keep_ms == 0)
         return;
     place_owners(node->place, partition, &owners);
-    policy->unmarked += bytes / (owners.count > 0 ? owners.count : 1u);
+    bytes /= owners.count > 0 ? owners.count : 1u;
+    policy->unmarked += bytes;
     policy->unmarked_until = until > policy->unmarked_until ? until : policy->unmarked_until;
-    node_policy_add_up(node, policy);
+    node_policy_add_up(node, policy, bytes);
 }
 
 uint64_t node_policy_bytes(const struct history_policy *policy)

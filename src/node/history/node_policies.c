@@ -29,8 +29,8 @@
 #define BACKUP_KEPT_MS 600000u        /* after its last change, a backup's policy is forgotten */
 #define SNAPSHOT_FULL_US INSTANT_S(5) /* a peer that cannot write waits so long for a snapshot */
 #define HOLD_RENEW_MS 5000u           /* while a rollback runs */
-#define HOLD_AGE_MS 15000u /* for so long after that, no version is dropped because of its age, */
-#define HOLD_BYTES_MS 300000u /* or because of the limit, so that the rollback can be repeated */
+#define HOLD_AGE_MS 15000u /* for so long after that, no version is dropped because of its age */
+#define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 #define BACKUPS_MAX 16u
 
 static struct slice policy_name(const struct history_policy *policy)
@@ -55,7 +55,7 @@ static struct slice policy_encode(struct node *node, const struct history_policy
     write_u64(&out, policy->released);
     for (uint32_t i = 0; i < policy->mark_count; i++) {
         write_u64(&out, policy->marks[i].time);
-        write_u64(&out, policy->marks[i].bytes);
+        write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
     }
     return writer_done(&out);
 }
@@ -80,8 +80,10 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
         policy->released = read_u64(&in);
     }
     while (reader_left(&in) >= 16 && policy->mark_count < HISTORY_MARKS_MAX) {
-        policy->marks[policy->mark_count].time = read_u64(&in);
-        policy->marks[policy->mark_count++].bytes = read_u64(&in);
+        uint64_t time = read_u64(&in), size = read_u64(&in);
+
+        policy->marks[policy->mark_count++] =
+            (struct history_mark){time, size & ~MARK_ONE_ROW, size >= MARK_ONE_ROW};
     }
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX;
 }
@@ -192,13 +194,6 @@ static bool policy_raise(uint64_t *ours, uint64_t theirs)
         return false;
     *ours = theirs;
     return true;
-}
-
-/* Returns whether a rollback has held the horizon less than `ms` ago. */
-static bool policy_is_held(const struct node *node, const struct history_policy *policy,
-                           uint64_t ms)
-{
-    return policy->held > policy->released && crdt_stamp_ms(policy->held) + ms > node->wall_ms;
 }
 
 /* Forgets the marks that the horizon has passed. */
@@ -383,7 +378,7 @@ void node_policy_hold(struct node *node, struct slice name)
     struct history_policy *policy = node_policy(node, name);
     uint64_t now = crdt_stamp_of(node->wall_ms);
 
-    if (policy && !policy_is_held(node, policy, HOLD_RENEW_MS))
+    if (policy && !node_policy_is_held(node, policy, HOLD_RENEW_MS))
         policy_publish(
             node, policy,
             &(struct history_policy){.held = now > policy->held ? now : policy->held + 1});
@@ -523,14 +518,15 @@ static bool policy_may_be_stale(const struct node *node)
 
 /* Returns the time of the last mark that has to go for the rest to be within the limit, or 0.
  * Dropping a mark also drops a part of one mark of every other peer. That matters if the marks are
- * large because the limit has been lowered. */
+ * large because the limit was higher or suspended. */
 static uint64_t policy_size_horizon(const struct node *node, const struct history_policy *policy)
 {
     uint64_t bytes = node_policy_bytes(policy), time = 0;
 
     for (uint32_t i = 0; policy->bytes_max > 0 && i < policy->mark_count; i++) {
         const struct history_mark *mark = &policy->marks[i];
-        uint64_t overlap = mark->bytes > policy->bytes_max / 16 ? mark->bytes : 0;
+        uint64_t overlap =
+            !mark->is_one_row && mark->bytes > policy->bytes_max / 16 ? mark->bytes : 0;
 
         if (bytes <= policy->bytes_max + overlap * place_count(node->place))
             break;
@@ -545,11 +541,11 @@ static uint64_t policy_next_horizon(const struct node *node, const struct histor
 {
     uint64_t step = policy->keep_ms / HORIZON_STEPS, by_age = 0, by_size = 0;
 
-    if (policy_may_be_stale(node) || policy_is_held(node, policy, HOLD_AGE_MS))
+    if (policy_may_be_stale(node) || node_policy_is_held(node, policy, HOLD_AGE_MS))
         return 0;
     if (node->wall_ms > crdt_stamp_ms(policy->horizon) + policy->keep_ms + step)
         by_age = crdt_stamp_of(node->wall_ms - policy->keep_ms);
-    if (!policy_is_held(node, policy, HOLD_BYTES_MS))
+    if (!node_policy_is_held(node, policy, HISTORY_HOLD_MS))
         by_size = policy_size_horizon(node, policy);
     return by_age > by_size ? by_age : by_size;
 }
@@ -564,7 +560,7 @@ static void policy_tick(struct node *node, struct history_policy *policy)
         return;
     if (node_history_is_far(node, policy->held))
         policy->held = policy->released = 0;
-    node_policy_add_up(node, policy);
+    node_policy_add_up(node, policy, 0);
     if (node_policy_is_backup(policy)) {
         if (crdt_stamp_ms(policy->stamp) + policy->keep_ms < node->wall_ms)
             (void)node_policy_set(node, policy_name(policy), 0, 0);

@@ -172,7 +172,7 @@ TEST(test_marks_that_return_are_not_counted_twice)
 
     for (unsigned pass = 0; pass < 2; pass++) {
         for (unsigned i = 1; i <= HISTORY_MARKS_MAX + 10; i++)
-            (void)node_policy_mark(&policy, (struct history_mark){i, 1});
+            (void)node_policy_mark(&policy, (struct history_mark){i, 1, false});
         assert_int_equal(node_policy_bytes(&policy), HISTORY_MARKS_MAX);
     }
 }
@@ -257,5 +257,39 @@ TEST(test_a_single_peer_counts_whole_rows)
         history_put(net, "n", "k", value);
     net_run(net, 8000); /* it has just started */
     assert_int_equal(history_do(net, OP_GET, "n", "k", first)->status, STATUS_NO_HISTORY);
+    net_delete(net);
+}
+
+TEST(test_large_values_do_not_stretch_the_limit)
+{
+    static char value[30001];
+    struct net *net = history_net();
+    uint64_t first, last;
+
+    memset(value, 'v', sizeof value - 1);
+    assert_int_equal(set_limit(net, "strong", 40000), STATUS_OK);
+    history_put(net, "strong", "k", value);
+    first = history_moment(net);
+    history_put(net, "strong", "k", value);
+    last = history_moment(net);
+    history_put(net, "strong", "k", "small");
+    net_run(net, 8000);
+    assert_int_equal(history_do(net, OP_GET, "strong", "k", first)->status, STATUS_NO_HISTORY);
+    assert_int_equal(history_do(net, OP_GET, "strong", "k", last)->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_burst_does_not_stretch_the_limit)
+{
+    static char value[101];
+    struct net *net = history_net();
+
+    memset(value, 'v', sizeof value - 1);
+    assert_int_equal(set_limit(net, "eventual", 4000), STATUS_OK);
+    for (unsigned i = 0; i < 2000; i++)
+        history_put(net, "eventual", "k", value);
+    net_run(net, 8000);
+    assert_in_range(node_policy_bytes(node_policy(net->peers[0].node, slice_text("eventual"))),
+                    3000, 4000);
     net_delete(net);
 }
