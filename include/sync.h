@@ -141,9 +141,10 @@ void sync_ballot_set(struct sync *sync, uint32_t partition, const struct sync_ba
 enum sync_verdict sync_ballot_judge(const struct sync_ballot *ours,
                                     const struct sync_ballot *theirs, uint64_t self,
                                     bool is_continuous);
-/* sync_ballot_next gives the number of our next round with these owners (at most REPLICAS_MAX).
- */
-uint32_t sync_ballot_next(const struct sync_ballot *ballot, const uint64_t *owners, unsigned count);
+/* sync_ballot_next returns the epoch of the next round with these owners (at most REPLICAS_MAX).
+ * New owners skip a block of epochs for each `forgotten` peer, which may have voted in it. */
+uint32_t sync_ballot_next(const struct sync_ballot *ballot, const uint64_t *owners, unsigned count,
+                          uint32_t forgotten);
 /* sync_ballot_promise is `ballot` after a round `number`, above its own, with these owners. */
 struct sync_ballot sync_ballot_promise(const struct sync_ballot *ballot, uint32_t number,
                                        const uint64_t *owners, unsigned count);

@@ -199,11 +199,12 @@ static bool ballot_is_of(const struct sync_ballot *ballot, const uint64_t *owner
     return is_same;
 }
 
-uint32_t sync_ballot_next(const struct sync_ballot *ballot, const uint64_t *owners, unsigned count)
+uint32_t sync_ballot_next(const struct sync_ballot *ballot, const uint64_t *owners, unsigned count,
+                          uint32_t forgotten)
 {
-    if (ballot->number == 0 || ballot_is_of(ballot, owners, count))
+    if ((ballot->number == 0 && forgotten == 0) || ballot_is_of(ballot, owners, count))
         return ballot->number + 1;
-    return (ballot->number / BALLOT_BLOCK + 1) * BALLOT_BLOCK;
+    return (ballot->number / BALLOT_BLOCK + 1 + forgotten) * BALLOT_BLOCK;
 }
 
 struct sync_ballot sync_ballot_promise(const struct sync_ballot *ballot, uint32_t number,

@@ -40,6 +40,12 @@ bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t ac
 
 /* An owner is OUT by another's word, and this peer saw nothing of its going. */
 void node_gc_unseen(struct node *node);
+/* Returns the number of forgotten peers that may still return. */
+uint32_t node_gc_awaited(const struct node *node);
+/* Lowers this peer's GC epochs to those of its last votes. The owners may not know of its failed
+ * rounds, and may have used the same epochs to drop tombstones. A restart repeats this, because it
+ * loads the placement list after the epochs. */
+void node_gc_was_forgotten(struct node *node);
 /* The layout changed. */
 void node_gc_anew(struct node *node);
 /* The only replica of a partition has lost its data, and with it any record of forgotten owners. */

@@ -40,17 +40,34 @@ static uint32_t anew_time(const struct node *node)
     return time;
 }
 
-bool node_gc_is_awaiting(const struct node *node)
+uint32_t node_gc_awaited(const struct node *node)
 {
+    uint32_t count = 0;
+
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state == PLACE_GONE ||
             (record->state == PLACE_OUT && record->by != id8 && !node_is_expelled(node, id8)))
-            return true;
+            count++;
     }
-    return false;
+    return count;
+}
+
+bool node_gc_is_awaiting(const struct node *node)
+{
+    return node_gc_awaited(node) > 0;
+}
+
+void node_gc_was_forgotten(struct node *node)
+{
+    for (uint32_t p = 0; node->sync && p < place_partition_max(node->place); p++) {
+        struct sync_ballot ballot = *sync_ballot(node->sync, p);
+
+        ballot.number = ballot.confirmed;
+        sync_ballot_set(node->sync, p, &ballot);
+    }
 }
 
 /* Tells whether fewer owners stay than may have all that was acknowledged: N-W+1. */

@@ -129,7 +129,8 @@ static bool gc_start(struct node *node, uint32_t partition)
     round->owner_count = (uint8_t)count;
     memcpy(round->owners, owners, count * sizeof(*owners));
     round->layout = place_layout(node->place);
-    round->number = sync_ballot_next(sync_ballot(node->sync, partition), owners, count);
+    round->number =
+        sync_ballot_next(sync_ballot(node->sync, partition), owners, count, node_gc_awaited(node));
     if (!is_going) { /* what is left is found again */
         node->gc->due[partition] = 0;
         node->gc->history[partition].held = 0;

@@ -24,6 +24,8 @@ static void place_changed(struct node *node, const struct place_record *record, 
     if (id8 == node->forget->acked && record->state != before &&
         (record->state == PLACE_GONE || (record->state == PLACE_OUT && before == PLACE_JOINING)))
         node->forget->acked_at = node->now; /* the vote may have taken long */
+    if (id8 == node->self && record->state == PLACE_OUT && record->by != id8)
+        node_gc_was_forgotten(node);
     if (record->state == PLACE_LEAVING && peer)
         peer->sync_at = 0; /* it waits for us to pull what we take over */
     node_move_wake(node);

@@ -72,14 +72,14 @@ TEST(test_a_promise_remembers_since_when_each_owner_takes_part)
     static const uint64_t first[] = {1, 2}, second[] = {1, 3};
     struct sync_ballot ballot = {0};
 
-    assert_int_equal(sync_ballot_next(&ballot, first, 2), 1);
+    assert_int_equal(sync_ballot_next(&ballot, first, 2, 0), 1);
     ballot = sync_ballot_promise(&ballot, 1, first, 2);
     ballot.confirmed = 1;
-    assert_int_equal(sync_ballot_next(&ballot, first, 2), 2);
+    assert_int_equal(sync_ballot_next(&ballot, first, 2, 0), 2);
     assert_true(sync_ballot_knows(&ballot, 2));
     /* Another set of owners: numbers of another block, so that promises to the old one are small.
      */
-    assert_int_equal(sync_ballot_next(&ballot, second, 2), 256);
+    assert_int_equal(sync_ballot_next(&ballot, second, 2, 0), 256);
     ballot = sync_ballot_promise(&ballot, 256, second, 2);
     assert_false(sync_ballot_knows(&ballot, 2));
     assert_int_equal(ballot.owners[0].since, 0);

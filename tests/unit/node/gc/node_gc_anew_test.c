@@ -271,3 +271,45 @@ TEST(test_D1_tombstones_stay_when_two_owners_were_forgotten_elsewhere)
     assert_true(gc_left(net, 0) >= before);
     net_delete(net);
 }
+
+/* Only peer 2 knows of an epoch when it is forgotten: it has started a round while it was cut off,
+ * or has voted for a peer that then crashed. The last run restarts it during its return. */
+TEST(test_D4_a_forgotten_peer_is_outdated_in_spite_of_a_failed_round)
+{
+    for (unsigned run = 0; run < 3; run++) {
+        struct net *net = gc_formed(3);
+        const uint64_t owners[] = {gc_id(net, 0), gc_id(net, 1), gc_id(net, 2)};
+        struct sync_ballot ballot =
+            sync_ballot_promise(&(struct sync_ballot){0}, run == 0 ? 1 : 1000, owners, 3);
+        struct node *node = net->peers[2].node;
+
+        assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+        net_run(net, 100);
+        net->cut[0][2] = net->cut[2][0] = net->cut[1][2] = net->cut[2][1] = true;
+        ballot.confirmed = run == 0;
+        node->fx = &net->fx;
+        sync_ballot_set(node->sync, gc_partition(net, "k"), &ballot);
+        node_gc_level_write(node, gc_partition(net, "k"));
+        gc_flush(net, 2);
+        net_run(net, 30000);
+        net_kill(net, 2);
+        forget(net, 0, 2, false, STATUS_OK);
+        gc_delete(net, 0, "k");
+        gc_on(net, 0);
+        gc_on(net, 1);
+        net_run(net, 30000);
+        assert_int_equal(gc_left(net, 0), 0);
+        memset(net->cut, 0, sizeof net->cut);
+        net_boot(net, 2);
+        net_run(net, 1500);
+        if (run == 2) {
+            assert_int_equal(node_place_state(net->peers[2].node), PLACE_OUT);
+            net_kill(net, 2);
+            net_boot(net, 2);
+        }
+        net_run(net, 60000);
+        assert_int_equal(node_place_state(net->peers[2].node), PLACE_ACTIVE);
+        assert_int_equal(net_value(net, 2, "k")->status, STATUS_MISSING);
+        net_delete(net);
+    }
+}
