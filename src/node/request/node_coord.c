@@ -291,8 +291,10 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         }
         status = coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;
-        if (task->coord.is_written)
+        if (task->coord.is_written) {
             node_sequencer_wrote(node, task);
+            node_idempotency_wrote(node, task);
+        }
         if (status == STATUS_PRECONDITION && coord_awaits_rival(node, task, object, more))
             return;
         if (status == STATUS_TYPE && !task->coord.is_read_done &&

@@ -405,6 +405,13 @@ bool node_idempotency_excludes(struct node *node, struct node_task *task,
     return true;
 }
 
+void node_idempotency_wrote(struct node *node, struct node_task *task)
+{
+    if (task->kind == TASK_OP && task->idempotency.claim.stamp != 0 && task->coord.path_size == 0 &&
+        !idempotency_is_repeatable(task) && task->deadline < node->now + IDEMPOTENCY_RELEASE_US)
+        node_task_timed(node, task, IDEMPOTENCY_RELEASE_US / 1000);
+}
+
 /* Starts to write the record of a success. Returns false if there is no memory for that. */
 static bool idempotency_record(struct node *node, struct node_task *task,
                                const struct node_outcome *outcome)

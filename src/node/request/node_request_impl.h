@@ -74,6 +74,9 @@ void node_hot_answered(struct node *node, const struct node_task *task,
                        const struct node_outcome *outcome);
 
 /* node_idempotency.c */
+/* Lets a forwarded write that has been applied and cannot be repeated outlast its attempt. No other
+ * coordinator could record its result, so every retry would fail. */
+void node_idempotency_wrote(struct node *node, struct node_task *task);
 bool node_idempotency_holds(struct node *node, struct node_task *task);
 bool node_idempotency_excludes(struct node *node, struct node_task *task,
                                const struct crdt_object *object);

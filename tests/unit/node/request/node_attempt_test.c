@@ -240,3 +240,23 @@ TEST(test_a_write_is_retried_after_a_pause_of_its_coordinator)
         net_delete(net);
     }
 }
+
+/* Another peer stalls at each step in turn, for longer than one attempt of a forwarded write. */
+TEST(test_an_increment_survives_a_stalled_coordinator)
+{
+    for (unsigned run = 0; run < 3 * 30; run++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = keyed(OP_UPDATE);
+
+        op.kv.update = UPDATE_COUNTER;
+        op.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+        op.kv.returns_value = true;
+        (void)net_ask(net, run % 3, &op);
+        net_run(net, run / 3);
+        net->peers[(run + 1) % 3].sleeps_until = net->now + INSTANT_MS(500);
+        net_run(net, 1500);
+        assert_int_equal(net_do(net, run % 3, &op)->status, STATUS_OK);
+        assert_int_equal(net_value(net, 0, "k")->number, 1);
+        net_delete(net);
+    }
+}
