@@ -454,6 +454,29 @@ TEST(test_a_listing_has_large_values)
     json_decref(rows);
 }
 
+static bool has_removed_node(void *context)
+{
+    (void)context;
+    return !strstr(client_get(&consuls[0], "/v1/catalog/nodes").body, "gone");
+}
+
+TEST(test_a_session_is_listed_by_its_node_while_it_exists)
+{
+    struct peer *peer = cluster_add();
+
+    peer_start_with(peer, (const char *const[]){"--set", "node.name=gone", NULL});
+    cluster_await_full(PEERS + 1);
+    create(1, "{'Node':'gone','Checks':[]}");
+    assert_int_equal(client_ask(&peer->client, &(struct client_request){.method = "POST",
+                                                                        .path = "/v1/cluster/leave",
+                                                                        .body = ""})
+                         .status,
+                     202);
+    cluster_await(has_removed_node, NULL, 60, "the node leaves the catalog");
+    expect_first("GET /v1/session/node/gone", "", 200, "$1");
+    assert_int_equal(peer_stop(peer), 0);
+}
+
 /* Creates a token at the first peer, and writes the header that sends it. */
 static void make_token(const char *body, char header[160])
 {

@@ -227,9 +227,12 @@ static bool session_add(struct flow *flow, const struct result *result)
     struct consul_keys *keys = &ask->keys;
     json_t *shown = session_shown(keys);
     uint64_t node = consul_record_number(keys->session.record, "peer");
+    const char *name = json_string_value(json_object_get(shown, "Node"));
 
     (void)result;
-    if (shown && (ask->name.size == 0 || node == consul_home_find(keys->edge, ask->name))) {
+    /* A session without checks outlives its node. */
+    if (shown && (ask->name.size == 0 || node == consul_home_find(keys->edge, ask->name) ||
+                  (name && service_name_compare(slice_text(name), ask->name) == 0))) {
         uint64_t index = consul_record_number(shown, "ModifyIndex");
 
         keys->print += hash_xxh64(0, &keys->session.id, sizeof keys->session.id);
