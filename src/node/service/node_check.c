@@ -320,19 +320,15 @@ static void check_result(struct node *node, const struct catalog_instance *insta
     check->told_at = node->now;
 }
 
-/* Who was critical for as long as it said is taken out by its home. */
+/* Removes an instance of this peer that has been critical for its deregistration time. */
 static bool check_is_over(struct node *node, const struct catalog_instance *instance,
                           const struct node_check *check, const struct service_check *said)
 {
-    struct message_service told = node_service_message(instance);
-
     if (said->gone_s == 0 || check->critical_since == 0 || instance->home != node->self ||
         instance == catalog_node(node->catalog, node->self) ||
         node->now - check->critical_since < INSTANT_S(said->gone_s))
         return false;
-    told.flags |= SERVICE_GONE;
-    told.stamp = SERVICE_NOW;
-    return node_services_change(node, &told, 0) == STATUS_OK;
+    return node_services_remove(node, instance) == STATUS_OK;
 }
 
 /* What is new is looked at again after as long as it has been there. */

@@ -552,6 +552,15 @@ void node_services_stored(struct node *node, struct node_task *task, enum status
     node_task_end(node, task);
 }
 
+enum status node_services_remove(struct node *node, const struct catalog_instance *instance)
+{
+    struct message_service removal = node_service_message(instance);
+
+    removal.flags |= SERVICE_GONE;
+    removal.stamp = SERVICE_NOW;
+    return node_services_change(node, &removal, 0);
+}
+
 /* --- time */
 
 void node_services_news(struct node *node)

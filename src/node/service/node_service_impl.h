@@ -14,6 +14,8 @@ void node_services_wake(struct node *node);
  * hears when it is durable. */
 #define SERVICE_NOW UINT64_MAX
 enum status node_services_change(struct node *node, struct message_service *told, uint64_t task);
+/* Deregisters an instance at all peers. */
+enum status node_services_remove(struct node *node, const struct catalog_instance *instance);
 /* An instance as it travels. */
 struct message_service node_service_message(const struct catalog_instance *instance);
 

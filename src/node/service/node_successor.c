@@ -29,14 +29,9 @@ static void successor_remove_duplicates(struct node *node, uint64_t predecessor)
 {
     for (uint32_t i = catalog_count(node->catalog); i-- > 0;) {
         const struct catalog_instance *old = catalog_at(node->catalog, i);
-        struct message_service removal;
 
-        if (old->home != predecessor || !successor_has_duplicate(node, old))
-            continue;
-        removal = node_service_message(old);
-        removal.flags |= SERVICE_GONE;
-        removal.stamp = SERVICE_NOW;
-        (void)node_services_change(node, &removal, 0);
+        if (old->home == predecessor && successor_has_duplicate(node, old))
+            (void)node_services_remove(node, old);
     }
 }
 
