@@ -203,9 +203,12 @@ struct edge_config {
     /* /metrics reports the sum. The front end writes [0], and reads the others unless NULL. */
     struct metrics *metrics[EDGE_METRICS];
 
-    uint32_t args_max;               /* arguments of a Redis command; 0: RESP_ARGS_MAX */
-    const char *resp_ns;             /* resp.namespace; NULL: "default" */
-    const char *resp_notify;         /* resp.notify; NULL: "" */
+    uint32_t args_max;       /* arguments of a Redis command; 0: RESP_ARGS_MAX */
+    const char *resp_ns;     /* resp.namespace; NULL: "default" */
+    const char *resp_notify; /* resp.notify; NULL: "" */
+    /* notify-keyspace-events of all peers on this Redis port, or NULL if the port is not shared. */
+    _Atomic unsigned *shared_notify;
+#define EDGE_NOTIFY_UNSET (~0u)      /* until the first of them has stored its resp.notify */
     const char *const *resp_masters; /* resp.masters */
     uint32_t resp_master_count;
     const char *consul_ns;  /* consul.namespace; NULL: CONSUL_KV_NS if strong, else "default" */

@@ -127,6 +127,8 @@ uint64_t node_quota_limit(const struct node *node, struct slice ns);
 bool node_is_isolated(struct node *node);
 /* node_script_flushes returns the node's counter of the messages on SCRIPT_FLUSH_CHANNEL. */
 const uint64_t *node_script_flushes(const struct node *node);
+/* node_notify_mask returns the keyspace notifications that this peer publishes (OP_NOTIFY). */
+unsigned node_notify_mask(const struct node *node);
 /* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
 bool node_is_upgraded(const struct node *node);
 /* node_is_booted returns whether the node has read its stored state, including the API tokens. */

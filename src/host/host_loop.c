@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "host_members.h"
+#include "host_shared.h"
 #include "net/host_conn.h"
 #include "net/host_link.h"
 #include "net/host_udp.h"
@@ -115,6 +116,7 @@ static void host_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     node_set_cache_limit(host->node, host_storage_row_cache(host->storage));
     host_usage(host);
     host_members_save(host);
+    host_shared_poll(host);
     if (host_udp_is_behind(host->udp) && host->timer_skips++ < TIMER_SKIPS_MAX)
         return;
     host->timer_skips = 0;

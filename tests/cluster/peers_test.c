@@ -6,12 +6,13 @@
 #include "test.h"
 #include "cluster.h"
 #include "proc.h"
+#include "redis.h"
 
 #define PEERS 3u
 
 static char directory[SCRATCH_SIZE], log_path[SCRATCH_SIZE + 8];
 static struct client client; /* of the shared port */
-static uint16_t mesh;
+static uint16_t mesh, redis;
 static pid_t super;
 
 /* So many free ports in a row, for the mesh. */
@@ -30,8 +31,10 @@ static uint16_t ports_in_a_row(unsigned count)
 
 static void start(void)
 {
-    char http[32], at[32];
+    char http[32], at[32], resp[48];
     char *argv[] = {(char *)cluster_daemon(),
+                    "--set",
+                    resp,
                     "--peers",
                     "3",
                     "--data",
@@ -50,6 +53,7 @@ static void start(void)
 
     snprintf(http, sizeof http, "127.0.0.1:%u", client.port);
     snprintf(at, sizeof at, "127.0.0.1:%u", mesh);
+    snprintf(resp, sizeof resp, "resp.listen=127.0.0.1:%u", redis);
     super = proc_start(argv, log_path);
 }
 
@@ -129,6 +133,7 @@ FIXTURE(setup)
     scratch_make(directory);
     snprintf(log_path, sizeof log_path, "%s.log", directory);
     client = client_at(proc_port());
+    redis = proc_port();
     mesh = ports_in_a_row(PEERS);
     start();
     return 0;
@@ -160,6 +165,37 @@ TEST(test_one_port_reaches_all)
                             json_string_value(json_object_get(first, "http")));
     }
     json_decref(members);
+}
+
+static bool receives_event(void *subscriber)
+{
+    int writer = redis_connect(redis);
+    char byte;
+
+    assert_string_equal(redis_ask(writer, "SET noted 1"), "+OK\r\n");
+    close(writer);
+    return recv(*(int *)subscriber, &byte, 1, MSG_DONTWAIT) == 1;
+}
+
+TEST(test_the_peers_share_keyspace_notifications)
+{
+    static const char subscribe[] = "SUBSCRIBE __keyevent@0__:set\r\n";
+    int subscribers[16], admin = redis_connect(redis);
+
+    for (unsigned i = 0; i < 16; i++) {
+        subscribers[i] = redis_connect(redis);
+        redis_send(subscribers[i], subscribe, sizeof subscribe - 1);
+        (void)redis_read(subscribers[i], ":1\r\n");
+    }
+    assert_string_equal(redis_ask(admin, "CONFIG SET notify-keyspace-events E$"), "+OK\r\n");
+    close(admin);
+    for (unsigned i = 0; i < 16; i++) {
+        admin = redis_connect(redis);
+        assert_non_null(strstr(redis_ask(admin, "CONFIG GET notify-keyspace-events"), "$E"));
+        cluster_await(receives_event, &subscribers[i], 30, "a keyspace event");
+        close(subscribers[i]);
+        close(admin);
+    }
 }
 
 TEST(test_the_tool_reaches_every_peer_behind_the_port)

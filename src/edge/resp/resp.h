@@ -110,9 +110,10 @@ struct resp_peer {
     struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
     uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
     int64_t slow_us;                      /* what they took at least; -1: none is kept */
-    bool has_maxmemory; /* CONFIG SET has set it, and has thus asked for Redis' rules */
-    uint32_t slow_max;  /* how many are shown */
-    unsigned notify;    /* NOTIFY_*: the enabled keyspace notifications */
+    bool has_maxmemory;          /* CONFIG SET has set it, and has thus asked for Redis' rules */
+    uint32_t slow_max;           /* how many are shown */
+    _Atomic unsigned *notify;    /* NOTIFY_*: the enabled keyspace notifications */
+    _Atomic unsigned own_notify; /* holds them unless they are shared */
     struct resp_stats stats;
     struct list moves;       /* the runs of blocked moves that have been woken (resp_wait.c) */
     instant paused_until;    /* CLIENT PAUSE */

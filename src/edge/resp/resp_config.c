@@ -1,5 +1,6 @@
 /* resp_config.c: CONFIG GET and SET. maxmemory and maxmemory-policy are the quota and the eviction
- * policy of the selected database. The other parameters belong to this peer. */
+ * policy of the selected database. The other parameters belong to this peer, except that
+ * peers with one port share notify-keyspace-events. */
 #include <strings.h>
 
 #include "glob.h"
@@ -16,6 +17,7 @@ static const char *const config_policies[] = {EVICTION_NAMES};
 /* What CONFIG SET asks for, as it is before. */
 struct config_wish {
     unsigned notify;
+    bool sets_notify;
     int64_t slow_us, slow_max;
     struct op_space space;
 };
@@ -77,6 +79,7 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
         return !wrong && resp_may_also(call, scope);
     }
     if (scope == SCOPE_WRITE) {
+        wish->sets_notify = true;
         is_good = resp_notify_read(value, &wish->notify) && !(wish->notify & NOTIFY_UNSUPPORTED);
     } else if (resp_is_word(name, CONFIG_SLOWER)) {
         is_good = resp_integer(value, &wish->slow_us) && wish->slow_us >= -1;
@@ -133,7 +136,7 @@ static enum resp_verdict config_set(struct resp_call *call)
 {
     struct resp_peer *peer = resp_peer(call->conn->edge);
     struct config_wish wish = {
-        .notify = peer->notify, .slow_us = peer->slow_us, .slow_max = peer->slow_max};
+        .notify = *peer->notify, .slow_us = peer->slow_us, .slow_max = peer->slow_max};
     bool is_first = call->slot->resp.step == 0;
 
     if (call->count < 4 || call->count % 2 != 0)
@@ -158,7 +161,8 @@ static enum resp_verdict config_set(struct resp_call *call)
     if (is_first && (wish.space.changes_quota || wish.space.changes_eviction))
         return config_set_quota(call, &wish.space);
     peer->has_maxmemory |= wish.space.changes_quota;
-    peer->notify = wish.notify;
+    if (wish.sets_notify)
+        *peer->notify = wish.notify;
     peer->slow_us = wish.slow_us;
     peer->slow_max = (uint32_t)wish.slow_max;
     *call->op = (struct op){.kind = OP_NOTIFY, .is_brief = true, .notify.mask = wish.notify};
@@ -206,7 +210,7 @@ static void config_put(struct resp_call *call, const struct space_settings *spac
         {"databases", "16"},
         {CONFIG_MEMORY, edge_text_number(numbers[0], space->quota)},
         {CONFIG_POLICY, config_policies[space->eviction]},
-        {CONFIG_EVENTS, resp_notify_text(resp_peer(edge)->notify, notify)},
+        {CONFIG_EVENTS, resp_notify_text(*resp_peer(edge)->notify, notify)},
         {"proto-max-bulk-len", edge_text_number(numbers[1], value_max)},
         {"save", ""},
         {CONFIG_SLOWER, slower},

@@ -398,7 +398,7 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
     if (!notify_begins(name, is_pattern, "__keyspace@") &&
         !notify_begins(name, is_pattern, "__keyevent@"))
         return true;
-    if (resp_peer(call->conn->edge)->notify & NOTIFY_UNSUPPORTED && /* from resp.notify */
+    if (*resp_peer(call->conn->edge)->notify & NOTIFY_UNSUPPORTED && /* from resp.notify */
         (glob_matches(slice_text("__keyevent@*__:new"), name) ||
          glob_matches(slice_text("__keyevent@*__:keymiss"), name))) {
         (void)resp_fault(call, PROBLEM_BAD_REQUEST, "the events new and keymiss are not supported");
@@ -416,7 +416,7 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
         (void)resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return false;
     }
-    call->op->subscribe.notify_mask = resp_peer(call->conn->edge)->notify;
+    call->op->subscribe.notify_mask = *resp_peer(call->conn->edge)->notify;
     call->op->ns = slice_text(call->conn->edge->config.resp_ns);
     call->op->subscribe.databases = slice_of(list->data, list->size);
     return true;

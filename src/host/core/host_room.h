@@ -70,6 +70,7 @@ struct host {
     uint64_t members_digest, members_hash; /* what host_members.c has seen, and written */
     bool is_recovering;                    /* the node's copies did not count after its last step */
     struct edge *edge;
+    _Atomic unsigned *shared_notify; /* see host_shared.h */
     struct host_udp *udp;
     struct host_links *links;
     struct host_http *http;

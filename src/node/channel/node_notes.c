@@ -246,6 +246,11 @@ void node_notes_reply(struct node *node, const struct op *op, ticket asker)
     (void)node_reply_client(node, op, asker, &outcome);
 }
 
+unsigned node_notify_mask(const struct node *node)
+{
+    return node->channels->notify;
+}
+
 void node_notes_set(struct node *node, const struct op *op, ticket asker)
 {
     notes_choose(node);
