@@ -218,7 +218,7 @@ void edge_job_reply(struct edge_answer *answer, const struct result *result)
     edge_answer_json(answer, job_json(&result->jobs.items[0]));
 }
 
-/* The job has begun, or the same one runs already. */
+/* Reports that the job is running, or with `await`, how it has ended. */
 void edge_erase_reply(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
@@ -231,6 +231,17 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
                         "use another peer, or wait for the deletion to finish; `GET /v1/jobs` "
                         "shows its progress",
                         NULL);
+        edge_answer_fault(answer, &fault, result);
+    } else if (result->status != STATUS_OK && result->jobs.count > 0) {
+        bool is_cancelled = result->jobs.items[0].state == JOB_CANCELLED;
+        char done[EDGE_NUMBER_TEXT];
+
+        edge_fault_of_result(&fault, result);
+        edge_fault_set(&fault, is_cancelled ? PROBLEM_CONFLICT : fault.problem, "the deletion ",
+                       is_cancelled ? "was cancelled" : "failed", " after ",
+                       edge_text_number(done, result->jobs.items[0].done),
+                       " keys, so keys may remain", NULL);
+        edge_fault_hint(&fault, "repeat the request to continue", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (answer->slot->is_patient && result->jobs.count > 0) { /* it has ended */
         edge_json_reply(answer, 200, result, job_json(&result->jobs.items[0]));

@@ -164,6 +164,31 @@ TEST(test_a_deletion)
     client_close(&client);
 }
 
+TEST(test_an_awaited_deletion_succeeds_only_if_it_is_complete)
+{
+    static const struct {
+        enum status status;
+        enum job_state state;
+        const char *line;
+    } ends[] = {{STATUS_OK, JOB_DONE, "HTTP/1.1 200 "},
+                {STATUS_CLOSED, JOB_CANCELLED, "HTTP/1.1 409 "},
+                {STATUS_UNREACHABLE, JOB_FAILED, "HTTP/1.1 503 "}};
+
+    client_open(&client, NULL);
+    for (unsigned i = 0; i < 3; i++) {
+        struct result_job ended = {.kind = JOB_DELETE, .state = ends[i].state, .done = 12};
+        struct result result = {.status = ends[i].status, .jobs.items = &ended, .jobs.count = 1};
+        const char *reply;
+
+        assert_true(client_ask(&client, "DELETE /v1/kv/app?confirm=app&await=true", ""));
+        client_reply(&client, &result);
+        reply = client_take(&client);
+        assert_has(reply, ends[i].line);
+        assert_null(strstr(reply, "not-stored"));
+    }
+    client_close(&client);
+}
+
 TEST(test_cancelling_a_change_whose_coordinator_is_down)
 {
     const char *reply;
