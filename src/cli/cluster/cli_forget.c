@@ -128,6 +128,9 @@ static void risk_warn(const struct forget_risk *risk)
             "or delete, even in strong namespaces. New keys that those replicas never received are "
             "lost.\n",
             json_array_size(risk->keys));
+    fputs("  A peer that was forgotten earlier can now bring back deleted keys. Erase its data "
+          "directory before it runs again.\n",
+          stderr);
     if (!risk->is_listed)
         fputs("  The list of these keys is incomplete: the surviving replicas could not be read.\n",
               stderr);

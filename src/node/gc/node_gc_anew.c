@@ -171,7 +171,8 @@ static void anew_begin(struct node *node, uint32_t partition, uint32_t time)
 
 void node_gc_anew(struct node *node)
 {
-    unsigned unseen = node->gc->unseen;
+    /* An older disk has only lost its record of those removals, and its rows are outdated. */
+    unsigned unseen = node->is_outdated && node->is_recovering ? 0 : node->gc->unseen;
     uint32_t gone_time = anew_time(node);
     uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : gone_time;
 

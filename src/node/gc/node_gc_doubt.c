@@ -20,6 +20,11 @@ static struct gc_voter *doubt_voter(struct node *node, uint32_t partition, unsig
     return gc->voters ? &gc->voters[partition * SET_MAX + rank] : NULL;
 }
 
+bool node_gc_is_in_doubt(const struct node *node, uint32_t partition)
+{
+    return node->is_torn || (node->is_outdated && sync_is_outdated(node->sync, partition));
+}
+
 void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
                          const struct sync_ballot *theirs)
 {
@@ -27,7 +32,8 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
     struct gc_voter *voter;
     int rank;
 
-    if (!node->is_torn || theirs->begun != sync_ballot(node->sync, partition)->begun)
+    if (!node_gc_is_in_doubt(node, partition) ||
+        theirs->begun != sync_ballot(node->sync, partition)->begun)
         return;
     place_owners(node->place, partition, &owners);
     rank = place_owners_find(&owners, peer);
@@ -36,8 +42,28 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
     if (!voter || voter->id8 == peer)
         return;
     *voter = (struct gc_voter){.id8 = peer, .confirmed = theirs->confirmed};
-    if (theirs->number > sync_number(node->sync, partition))
+    if (theirs->number >= sync_number(node->sync, partition))
         node_gc_level_send(node, peer, partition); /* it may be in doubt too */
+}
+
+/* Returns whether N - W + 1 other replicas have voted, or may still report that. They hold every
+ * acknowledged write, and a replica that denies the round may have lost its vote too. */
+static bool doubt_may_be_confirmed(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+    unsigned count = 0, replicas;
+
+    place_owners(node->place, partition, &owners);
+    for (uint8_t i = 0; i < owners.count; i++) {
+        const struct gc_voter *voter = doubt_voter(node, partition, i);
+        uint64_t id8 = owners.peers[i].id8;
+
+        count += id8 != node->self && owners.peers[i].is_base &&
+                 node_peer_is_reachable(node, id8) &&
+                 (voter->id8 != id8 || voter->confirmed > sync_number(node->sync, partition));
+    }
+    replicas = owners.base_count + owners.gone_count;
+    return count >= replicas - replicas / 2;
 }
 
 bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
@@ -50,7 +76,7 @@ bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
 
         if (voter->id8 != 0 && voter->confirmed <= ours->number &&
             sync_ballot_judge(ours, theirs, voter->id8, true) != SYNC_BEHIND)
-            return true;
+            return !doubt_may_be_confirmed(node, partition);
     }
     return false;
 }
@@ -61,7 +87,7 @@ bool node_gc_doubt_waits(struct node *node, uint32_t partition)
     bool waits = false;
 
     place_owners(node->place, partition, &owners);
-    for (uint8_t i = 0; node->is_torn && i < owners.count; i++) {
+    for (uint8_t i = 0; node_gc_is_in_doubt(node, partition) && i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
         const struct gc_voter *voter = doubt_voter(node, partition, i);
 

@@ -18,6 +18,8 @@ void node_gc_collected(struct node *node, struct gc_round *round);
 void node_gc_answered(struct node *node, uint64_t peer, const struct message_gc_answer *answer);
 
 /* node_gc_doubt.c */
+/* Returns whether this peer may have lost a vote. Its recovery can end before the last purge. */
+bool node_gc_is_in_doubt(const struct node *node, uint32_t partition);
 void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
                          const struct sync_ballot *theirs);
 /* Returns whether a replica whose vote was needed has not voted in the newer rounds of `theirs`. */

@@ -132,6 +132,15 @@ static bool level_may_purge(struct node *node, uint32_t partition)
     return up == owners.base_count && !node->is_read_only;
 }
 
+/* Starts to read the partition. A row that is queued now may be committed just after the read has
+ * passed it, so another pass must follow. */
+static void level_purge_pass(struct node *node, struct gc_round *round)
+{
+    round->is_again = level_is_written(node, round->partition);
+    node_gc_range(node, round, NULL);
+    node_gc_purge_more(node, round);
+}
+
 static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
                         const struct sync_ballot *theirs)
 {
@@ -154,8 +163,7 @@ static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
     node->pulled[partition] = node->given[partition] = (struct node_marks){.target = 0};
     node_trace(node, TRACE_GC_PURGED, partition, theirs->number, peer);
     memset(round->bits, 0xFF, sizeof(round->bits));
-    node_gc_range(node, round, NULL);
-    node_gc_purge_more(node, round);
+    level_purge_pass(node, round);
     node_move_wake(node);
 }
 
@@ -176,8 +184,8 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
         node_gc_anew_heard(node, peer, partition, theirs.begun);
         node_gc_doubt_heard(node, peer, partition, &theirs);
     }
-    /* An older disk has forgotten votes; of partitions that were pulled since, too. */
-    is_trusted = !node->is_torn || node_gc_doubt_is_refuted(node, partition, &theirs);
+    is_trusted =
+        !node_gc_is_in_doubt(node, partition) || node_gc_doubt_is_refuted(node, partition, &theirs);
     verdict = sync_ballot_judge(&ours, &theirs, node->self, is_owner && is_trusted);
     /* An owner that counts has all there was: what a former owner is ahead by are rounds that
      * failed, or that no owner is left of. */
@@ -234,9 +242,7 @@ void node_gc_purge_page(struct node *node, struct gc_round *round, bool is_last)
     } else if (!is_last) {
         node_gc_purge_more(node, round);
     } else if (round->is_again || level_is_written(node, partition)) {
-        round->is_again = false; /* what is on its way ends first */
-        node_gc_range(node, round, NULL);
-        node_gc_purge_more(node, round);
+        level_purge_pass(node, round);
     } else {
         node_gc_end(node, round);
         sync_rows_gone(node->sync, partition); /* rounds that began meanwhile compared some, too */

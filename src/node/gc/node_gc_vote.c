@@ -80,7 +80,8 @@ static enum status vote_admits(struct node *node, uint64_t peer, const struct me
     if (ask->number <= ours->number || ask->number <= theirs.number ||
         sync_ballot_judge(&theirs, ours, peer, true) == SYNC_BEHIND)
         return STATUS_STALE;
-    if (sync_ballot_judge(ours, &theirs, node->self, true) != SYNC_BEHIND)
+    if (sync_ballot_judge(ours, &theirs, node->self, !node_gc_is_in_doubt(node, ask->partition)) !=
+        SYNC_BEHIND)
         return STATUS_OK;
     node_gc_heard(node, peer, ask->partition, ask->ballot, NULL);
     return STATUS_RECOVERING;

@@ -313,3 +313,19 @@ TEST(test_D4_a_forgotten_peer_is_outdated_in_spite_of_a_failed_round)
         net_delete(net);
     }
 }
+
+TEST(test_D4_an_older_disk_does_not_take_past_removals_for_a_loss)
+{
+    struct net *net = gc_formed(5);
+
+    net_kill(net, 3);
+    net_kill(net, 4);
+    node_outdated(net->peers[1].node, 0);
+    receive_forgotten(net, 1, 3);
+    receive_forgotten(net, 1, 4);
+    for (unsigned ms = 0; net->peers[1].node->gc->unseen > 0 && ms < NET_FOREVER; ms++)
+        net_run(net, 1);
+    for (uint32_t p = 0; p < place_partition_count(net->peers[1].node->place); p++)
+        assert_int_equal(sync_ballot(net->peers[1].node->sync, p)->begun, 0);
+    net_delete(net);
+}

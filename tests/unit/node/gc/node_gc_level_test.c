@@ -608,3 +608,66 @@ TEST(test_Q7_a_lagging_owner_catches_up_while_one_of_five_is_down)
     }
     net_delete(net);
 }
+
+/* The purge's read misses the old row, but ends only after that row's commit. */
+TEST(test_D4_a_purge_finds_a_row_that_was_committed_during_its_read)
+{
+    struct net *net = gc_formed(3);
+    struct node *node = net->peers[2].node;
+    uint32_t partition = gc_partition(net, "k0");
+    struct net_item *read = NULL;
+
+    net->peers[2].is_held = true;
+    hand_old(net, 2, 0);
+    node_lack_all(node);
+    tell_number(net, 2, partition, 3);
+    for (uint32_t i = net->first; i != net->last; i++) {
+        struct net_item *item = net->items[i % NET_ITEMS];
+
+        read = item->kind == NET_LOADED && item->peer == 2 ? item : read;
+    }
+    ensure(read);
+    read->range.until = read->range.from;
+    read->due += INSTANT_MS(10);
+    net->peers[2].is_held = false;
+    net_run(net, 50);
+    assert_int_equal(sync_number(node->sync, partition), 3);
+    assert_int_equal(node->keys, 0);
+    net_delete(net);
+}
+
+TEST(test_D4_two_older_disks_yield_to_three_intact_replicas)
+{
+    struct net *net = net_formed(5, 5);
+    struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = 5};
+
+    net_run(net, 2000);
+    vote.stamp = net->peers[0].node->clock.last;
+    for (unsigned i = 0; i < 5; i++)
+        vote.owners[i].id8 = gc_id(net, i);
+    for (unsigned i = 0; i < 3; i++)
+        sync_ballot_set(net->peers[i].node->sync, gc_partition(net, "k0"), &vote);
+    for (unsigned i = 3; i < 5; i++) {
+        hand_old(net, i, 0);
+        node_lack_all(net->peers[i].node);
+    }
+    net_run(net, 30000);
+    for (unsigned i = 0; i < 5; i++) {
+        assert_false(net->peers[i].node->is_recovering);
+        assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+    }
+    net_delete(net);
+}
+
+TEST(test_D4_a_partition_stays_outdated_when_the_recovery_ends)
+{
+    struct net *net = gc_formed(3);
+    uint32_t partition = gc_partition(net, "k0");
+
+    hand_old(net, 2, 0);
+    net->peers[2].node->is_outdated = true;
+    sync_outdate(net->peers[2].node->sync, partition, 3); /* no purge could start at that time */
+    tell_number(net, 2, partition, 3);
+    assert_int_equal(net->traces[TRACE_GC_PURGED], 1);
+    net_delete(net);
+}
