@@ -173,7 +173,9 @@ void node_drop_loaded(struct node *node, struct node_read *read, const struct ev
     handoff->drop = DROP_WAITING;
     if (handoffs->layout != place_layout(node->place) || !node_handoff_is_same(node, handoff))
         return;
-    if (is_last && event->loaded.count == 0)
+    if (is_last && event->loaded.count == 0 && handoff->is_resumed)
+        blob_drop(&handoffs->drop_after); /* a full disk has refused to delete an earlier page */
+    else if (is_last && event->loaded.count == 0)
         node_handoff_stick(node, handoff); /* rows are counted that do not read */
     else if (is_last || event->loaded.status == STATUS_OK)
         drop_page(node, handoff, event);
@@ -190,7 +192,8 @@ static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t 
     range.rows_max = rows;
     range.bytes_max = DROP_BYTES_MAX;
     range.is_passing = true;
-    if (handoffs->drop_after && handoffs->drop_after_token == handoff->token) {
+    handoff->is_resumed = handoffs->drop_after && handoffs->drop_after_token == handoff->token;
+    if (handoff->is_resumed) {
         write_slice(&after, blob_slice(handoffs->drop_after));
         write_u8(&after, 0);
         range.from = writer_done(&after);

@@ -23,6 +23,7 @@ struct node_handoff {
     uint16_t ahead;     /* bit per owner: it may have dropped some of it (node_left.c) */
     instant ask_at;     /* not before, whether they have */
     enum node_drop_state drop;
+    bool is_resumed; /* DROP_READING: the read starts after the previous page */
     bool is_changed; /* DROP_DELETING: something else is written there meanwhile */
 };
 

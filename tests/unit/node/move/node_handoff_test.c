@@ -211,3 +211,22 @@ TEST(test_D1_who_was_out_gives_back_what_only_it_holds)
     }
     net_delete(net);
 }
+
+TEST(test_a_former_owner_drops_its_rows_after_its_disk_was_full)
+{
+    struct net *net = two_and_one(1);
+    uint64_t rows = 0;
+
+    net_fill(net, 2, 3000); /* a partition takes several pages */
+    net_opened(net, 2);
+    while (node_place_state(net->peers[2].node) != PLACE_ACTIVE)
+        net_run(net, 10);
+    net->peers[0].commit = net->peers[1].commit = STATUS_NO_SPACE;
+    net_run(net, 10000);
+    net->peers[0].commit = net->peers[1].commit = STATUS_OK;
+    net_run(net, 20000);
+    for (unsigned i = 0; i < 3; i++)
+        rows += net->peers[i].node->keys;
+    assert_int_equal(rows, 3000);
+    net_delete(net);
+}
