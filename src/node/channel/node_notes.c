@@ -331,6 +331,7 @@ void node_notes_publish(struct node *node, struct slice ns, struct slice key, st
     }
 }
 
+/* A namespace that has become strong keeps its watch until the next tick. */
 void node_notes_tell(struct node *node, uint64_t watch, const struct result *result)
 {
     const struct node_channels *channels = node->channels;
@@ -347,7 +348,8 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
             notes_fail(node, note);
         else if (result->watch.key.size > 0 &&
                  (!channels->has_streams ||
-                  node_notify_is_new_expiry(node, notes_ns(note), result)))
+                  (!node_space_is_strong(node, notes_ns(note), SLICE_NONE) &&
+                   node_notify_is_new_expiry(node, notes_ns(note), result))))
             notes_publish(node, note, result->watch.key, (uint8_t)event);
     }
 }

@@ -645,3 +645,23 @@ TEST(test_changes_of_elements_have_the_names_of_their_commands)
     }
     net_delete(net);
 }
+
+/* The owners of a strong key report its expiry themselves. */
+TEST(test_the_watch_of_a_namespace_that_has_become_strong_reports_nothing)
+{
+    struct op strong = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("n"),
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+
+    (void)listen(net, 0, 1, "__keyspace@0__:*", ALL);
+    net_run(net, 2100);
+    assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+    assert_true(node->channels->notes[0].watch != 0);
+    node_watch_note_one(node, node->watches->items[0], slice_text("gone"),
+                        &(struct node_watch_row){0});
+    net_run(net, 2000);
+    assert_int_equal(net->told_count, 0);
+    net_delete(net);
+}
