@@ -171,7 +171,7 @@ void node_restore_changed(struct node *node, struct node_task *change,
 
         if (is_kept || restore_answer_is(node, outcome, SAVED_SAME) ||
             (!is_live && !child->op.restore.replace_id))
-            restore_leave(node, child, is_live && is_kept);
+            restore_leave(node, child, is_kept);
         else
             node_restore_ended(node, child, STATUS_FOREIGN);
     } else {
@@ -366,7 +366,7 @@ static void restore_decide(struct node *node, struct node_task *child,
               done->apart[0] & 1))
         restore_decided(node, child, present);
     else
-        restore_leave(node, child, is_live && plan.step == RESTORE_KEEP);
+        restore_leave(node, child, plan.step == RESTORE_KEEP);
 }
 
 void node_restore_done(struct node *node, struct node_task *child, const struct quorum_output *done)

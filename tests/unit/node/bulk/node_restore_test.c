@@ -354,7 +354,7 @@ TEST(test_a_plain_restore_does_not_undo_a_replacement)
             STATUS_OK);
         take(net, 0, LOCKS, 0);
         assert_int_equal(net_do(net, 2, &replace)->status, STATUS_OK);
-        assert_int_equal(restore(net, 2, archive_size)->number, !is_deleted);
+        assert_int_equal(restore(net, 2, archive_size)->number, 1);
         assert_string_equal(strong_do(net, 0, OP_GET, NULL)->bodies[0], "good");
         net_delete(net);
     }
