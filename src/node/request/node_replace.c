@@ -146,6 +146,27 @@ static bool plan_is_same(const struct crdt_object *a, const struct crdt_object *
            crdt_counter_value(a, &count_a) == crdt_counter_value(b, &count_b) && count_a == count_b;
 }
 
+/* Returns whether `object` has each value of `other` at least once. */
+static bool plan_includes(const struct crdt_object *object, const struct crdt_object *other)
+{
+    for (uint16_t i = 0; i < other->value_count; i++)
+        if (other->values[i].kind != CRDT_TOMBSTONE &&
+            plan_count_equal(object, &other->values[i]) == 0)
+            return false;
+    return true;
+}
+
+/* Returns the step for a row that stays. Clients see equal values once, except in a counter. */
+static enum restore_step plan_leave(const struct crdt_object *present,
+                                    const struct crdt_object *archive)
+{
+    bool is_same = crdt_object_types(present) & 1u << CRDT_COUNTER
+                       ? plan_is_same(present, archive)
+                       : plan_includes(present, archive) && plan_includes(archive, present);
+
+    return is_same ? RESTORE_SAME : RESTORE_KEEP;
+}
+
 /* The timestamp of the newest value or tombstone. */
 static uint64_t plan_newest(const struct crdt_object *object)
 {
@@ -360,7 +381,7 @@ static enum status plan_merge(struct node *node, struct restore_plan *plan)
     if (superseded == values ||
         (plan->has_history && plan->stamp != 0 && types == 1u << CRDT_VALUE))
         return plan_replace(node, plan);
-    plan->step = RESTORE_KEEP;
+    plan->step = plan_leave(present, archive);
     if (superseded > 0) /* a merge would count the restored part of a counter twice */
         return STATUS_OK;
     crdt_object_copy(&node->object_c, present);
@@ -415,7 +436,6 @@ enum status node_restore_plan(struct node *node, struct restore_plan *plan)
         return plan_replace(node, plan);
     if (plan_newest(archive) > plan_newest(present))
         return plan_merge(node, plan);
-    if (!plan_is_same(present, archive))
-        plan->step = RESTORE_KEEP;
+    plan->step = plan_leave(present, archive);
     return STATUS_OK;
 }

@@ -403,3 +403,23 @@ TEST(test_S8_deleting_a_set_skips_the_fields_of_a_map)
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_MISSING);
     net_delete(net);
 }
+
+/* Several peers can each write the root of a set, or add the same member. */
+TEST_ANEW(test_equal_values_under_other_dots_are_not_reported_as_different)
+{
+    static struct crdt_object one, two;
+    uint8_t buffers[2][256];
+
+    add(&one, 7, 100, "a");
+    add(&two, 7, 100, "a");
+    add(&two, 8, 200, "a");
+    struct restore_plan plan = {.present = encoded(&two, writer_over(buffers[0], 256)),
+                                .archived = encoded(&one, writer_over(buffers[1], 256))};
+
+    assert_int_equal(node_restore_plan(node, &plan), STATUS_OK);
+    assert_int_equal(plan.step, RESTORE_SAME);
+    add(&two, 9, 300, "b");
+    plan.present = encoded(&two, writer_over(buffers[0], 256));
+    assert_int_equal(node_restore_plan(node, &plan), STATUS_OK);
+    assert_int_equal(plan.step, RESTORE_KEEP);
+}
