@@ -195,9 +195,11 @@ static void attempt_check(struct attempt *attempt)
 {
     const struct caller *caller = attempt->caller;
     struct edge *edge = attempt->owner->client.edge;
-    unsigned notify = *resp_peer(edge)->notify = 0, scripts = resp_peer(edge)->shared.script_next;
-    bool is_refused = attempt_run(attempt);
+    unsigned scripts = resp_peer(edge)->shared.script_next;
+    bool is_refused;
 
+    *resp_peer(edge)->notify = 0;
+    is_refused = attempt_run(attempt);
     if (!caller->scopes)
         EXPECT(attempt, is_refused || is_public(attempt));
     else if (!has_scope(caller, attempt->command->scope))
@@ -205,8 +207,8 @@ static void attempt_check(struct attempt *attempt)
     if (caller->scopes == TOKEN_ADMIN)
         EXPECT(attempt, !is_refused);
     if (!has_scope(caller, SCOPE_WRITE) || caller->prefix[0])
-        EXPECT(attempt, *resp_peer(edge)->notify == notify &&
-                            resp_peer(edge)->shared.script_next >= scripts);
+        EXPECT(attempt,
+               *resp_peer(edge)->notify == 0 && resp_peer(edge)->shared.script_next >= scripts);
     if (!has_scope(caller, SCOPE_WRITE) && !has_scope(caller, SCOPE_READ))
         EXPECT(attempt, resp_peer(edge)->shared.script_next == scripts);
 }
