@@ -227,6 +227,8 @@ static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verd
     else if (client->tries > 0)
         snprintf(text, sizeof text, "%.*s: an instance %s", (int)way->service.size,
                  (const char *)way->service.data, client->why);
+    else if (!node_knows_services(node))
+        snprintf(text, sizeof text, "this peer has just started and may not know all instances");
     else
         snprintf(text, sizeof text,
                  "%.*s has no healthy instance that matches the route and is not draining; see "
