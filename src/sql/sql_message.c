@@ -166,10 +166,11 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *e
                 continue;
             if (!may_repeat || sql_keeps_text(column) ||
                 (column->uses & (NEEDS_NUMBER | USE_UNKNOWN | USE_RANGE_OF_TEXT))) {
-                (void)snprintf(error->hint, sizeof(error->hint),
-                               "write value ->> '%.32s' for the stored text; for the number, write "
-                               "%.32s + 0 and compare it with numbers without quotes",
-                               sql_column_field(column).data, column->name);
+                (void)snprintf(
+                    error->hint, sizeof(error->hint),
+                    "write value ->> '$.\"%.32s\"' for the stored text; for the number, write "
+                    "\"%.32s\" + 0 and compare it with numbers without quotes",
+                    sql_column_field(column).data, column->name);
                 return sql_fail(error, STATUS_BAD,
                                 "%s.%s has numbers in hashes, and it is unclear whether the "
                                 "statement means them as numbers or as text",

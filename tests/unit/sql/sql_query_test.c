@@ -687,6 +687,10 @@ TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
     expect_warning("SELECT v FROM maps WHERE v > 1 ORDER BY v", "1.10 is returned as 1.1");
     expect_warning("SELECT min(v) FROM maps", "1.10 is returned as 1.1");
     expect_warning("SELECT json_array(v) FROM maps", "1.10 is returned as 1.1");
+    ELEMENT("b\0\4a.v\0\7", CRDT_REGISTER, "1.10");
+    expect_error("SELECT \"a.v\", count(*) FROM maps GROUP BY 1 ORDER BY 1", STATUS_BAD, "unclear",
+                 "value ->> '$.\"a.v\"'");
+    expect("SELECT value ->> '$.\"a.v\"' FROM maps WHERE key = 'b'", "[['1.10']]");
     HASH("e", "3", "", "1");
     expect_warning("SELECT max(zip) FROM maps", "even if it is empty");
     sql_fixture_put(&fixture, "maps", "d", "{\"v\":2}");
