@@ -7,7 +7,6 @@
 #include "ensure.h"
 #include "hash.h"
 #include "resp_run.h"
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #define STRANGER_ARGS 10u   /* of a client that has yet to show a token: HELLO 3 AUTH ... */
@@ -819,7 +818,7 @@ static void resp_release(struct edge_slot *slot)
 static void *resp_start(struct edge *edge, const struct edge_listener *listener)
 {
     struct resp_peer *peer = calloc(1, sizeof *peer);
-    unsigned notify = 0, unset = EDGE_NOTIFY_UNSET;
+    unsigned notify = 0;
 
     (void)listener;
     if (!peer)
@@ -833,9 +832,10 @@ static void *resp_start(struct edge *edge, const struct edge_listener *listener)
     peer->interrupt = resp_interrupt;
     if (edge->config.resp_notify)
         (void)resp_notify_read(slice_text(edge->config.resp_notify), &notify);
-    peer->own_notify = unset;
+    peer->own_notify = notify;
     peer->notify = edge->config.shared_notify ? edge->config.shared_notify : &peer->own_notify;
-    (void)atomic_compare_exchange_strong(peer->notify, &unset, notify);
+    if (*peer->notify == EDGE_NOTIFY_UNSET)
+        *peer->notify = notify;
     return peer;
 }
 

@@ -147,7 +147,14 @@ static enum status coord_change(struct node *node, struct node_task *task,
 
     if (status == STATUS_OK && node->history.on_count > 0)
         status = node_history_date(node, task->op.ns, object, before);
-    return status == STATUS_OK ? node_quota_admits(node, task, object, data, 0) : status;
+    if (status == STATUS_OK)
+        status = node_quota_admits(node, task, object, data, 0);
+    task->coord.is_written = status == STATUS_OK;
+    if (task->coord.is_written) {
+        node_sequencer_wrote(node, task);
+        node_idempotency_wrote(node, task);
+    }
+    return status;
 }
 
 /* Keeps the new state with the task: a retry sends the same bytes under the same dot. */
@@ -290,11 +297,6 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
             return;
         }
         status = coord_change(node, task, object);
-        task->coord.is_written = status == STATUS_OK;
-        if (task->coord.is_written) {
-            node_sequencer_wrote(node, task);
-            node_idempotency_wrote(node, task);
-        }
         if (status == STATUS_PRECONDITION && coord_awaits_rival(node, task, object, more))
             return;
         if (status == STATUS_TYPE && !task->coord.is_read_done &&
