@@ -320,12 +320,13 @@ TEST(test_D4_an_older_disk_does_not_take_past_removals_for_a_loss)
 
     net_kill(net, 3);
     net_kill(net, 4);
-    node_outdated(net->peers[1].node, 0);
+    node_outdated(net->peers[0].node, 0);
     receive_forgotten(net, 1, 3);
     receive_forgotten(net, 1, 4);
-    for (unsigned ms = 0; net->peers[1].node->gc->unseen > 0 && ms < NET_FOREVER; ms++)
+    assert_int_equal(net->peers[0].node->gc->unseen, 2);
+    while (net->peers[0].node->gc->unseen > 0)
         net_run(net, 1);
-    for (uint32_t p = 0; p < place_partition_count(net->peers[1].node->place); p++)
-        assert_int_equal(sync_ballot(net->peers[1].node->sync, p)->begun, 0);
+    for (uint32_t p = 0; p < place_partition_count(net->peers[0].node->place); p++)
+        assert_int_equal(sync_ballot(net->peers[0].node->sync, p)->begun, 0);
     net_delete(net);
 }
