@@ -294,6 +294,17 @@ static bool plan_pairs_other_fields(const struct sql_plan *plan)
     return false;
 }
 
+/* Returns whether a statement may look up a name in JSON text. */
+static bool text_has_path(const struct sql_text *text)
+{
+    for (const struct sql_token *token = text->first; token + 1 < text->end; token++)
+        if (sql_token_is(token, "-") && sql_token_is(token + 1, ">"))
+            return true;
+    return sql_tokens_find(text->first, text->end,
+                           "json_extract json_type json_array_length json_set json_insert "
+                           "json_replace json_remove json_patch");
+}
+
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out)
 {
     static const char *const TEXTS[COUNT_MIXED] = {
@@ -302,7 +313,9 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         [COUNT_UNLISTED] = "with fields that SELECT * does not show; name them, or select `value`",
         [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
         [COUNT_AMBIGUOUS] =
-            "with several fields for one column, whose names differ at most in case"};
+            "with several fields for one column, whose names differ at most in case",
+        [COUNT_ESCAPED] = "with escaped names such as K\\u00f6ln, which a JSON path matches only "
+                          "if it has the same escapes; json_each decodes them"};
     const struct work *work = engine->work;
     bool is_ok = buffer_append(out, "[", 1), is_mixed = engine->has_mixed_types,
          is_explained = false;
@@ -316,7 +329,9 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         for (unsigned i = COUNT_SIBLINGS; is_ok && i < COUNT_MIXED; i++) {
             char text[256];
 
-            if (input->counts[i] == 0 || (i == COUNT_PLAIN && !input_needs_fields(input)))
+            if (input->counts[i] == 0 || (i == COUNT_PLAIN && !input_needs_fields(input)) ||
+                (i == COUNT_ESCAPED && !text_has_path(&plan->given) &&
+                 !(plan->is_map_reduce && text_has_path(&plan->given_reduce))))
                 continue;
             (void)snprintf(text, sizeof(text), "%s has %llu key%s %s", input->table.name,
                            (unsigned long long)input->counts[i], input->counts[i] == 1 ? "" : "s",

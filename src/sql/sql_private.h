@@ -182,6 +182,7 @@ enum sql_count {
     COUNT_UNLISTED,  /* documents with fields that are no columns */
     COUNT_SHADOWED,  /* documents with a field that has the name of a needed built-in column */
     COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
+    COUNT_ESCAPED,   /* documents with an escaped name in the JSON text of a needed column */
     COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
     SQL_COUNTS
 };

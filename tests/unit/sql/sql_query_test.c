@@ -705,3 +705,16 @@ TEST(test_an_aggregate_is_still_json_behind_its_alias)
            "[['[1,2]']]");
     sql_fixture_close(&fixture);
 }
+
+TEST(test_a_path_warns_of_escaped_names)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "stock", "a", "{\"city\":{\"name\":\"K\\u00f6ln: x\",\"Köln\":1}}");
+    expect_field("SELECT sum(city ->> 'Köln') FROM stock", "warnings", "[]");
+    sql_fixture_put(&fixture, "stock", "b", "{\"city\":{\"K\\u00f6ln\":1}}");
+    expect_warning("SELECT sum(city->>'Köln') FROM stock", "1 key with escaped names");
+    expect_warning("SELECT json_extract(value, '$.city.Köln') FROM stock", "escaped names");
+    expect("SELECT sum(j.value) FROM stock, json_each(city) j WHERE j.key = 'Köln'", "[[2]]");
+    expect_field("SELECT city FROM stock", "warnings", "[]");
+    sql_fixture_close(&fixture);
+}
