@@ -180,6 +180,22 @@ static size_t put_utf8(uint8_t *into, uint32_t code)
     return size;
 }
 
+/* Reads a valid \u escape, or a surrogate pair of them, and returns its code point. */
+static uint32_t read_escape(const uint8_t **at, const uint8_t *end)
+{
+    const uint8_t *next = *at + 6;
+    int32_t code = read_hex4(*at + 2, end);
+    int32_t low =
+        end - next >= 6 && next[0] == '\\' && next[1] == 'u' ? read_hex4(next + 2, end) : 0;
+
+    if (code >> 10 == 0x36 && low >> 10 == 0x37) {
+        code = 0x10000 + ((code & 0x3ff) << 10) + (low & 0x3ff);
+        next += 6;
+    }
+    *at = next;
+    return code >> 11 == 0x1b ? 0xfffdu : (uint32_t)code;
+}
+
 struct slice jsonscan_unquote(struct slice quoted, uint8_t *into)
 {
     static const char NAMES[] = "\"\\/bfnrt", BYTES[] = "\"\\/\b\f\n\r\t";
@@ -189,8 +205,6 @@ struct slice jsonscan_unquote(struct slice quoted, uint8_t *into)
     if (!memchr(at, '\\', quoted.size - 2))
         return slice_of(at, quoted.size - 2);
     while (at < end) {
-        int32_t code, low;
-
         if (*at != '\\') {
             into[size++] = *at++;
             continue;
@@ -200,16 +214,52 @@ struct slice jsonscan_unquote(struct slice quoted, uint8_t *into)
             at += 2;
             continue;
         }
-        code = read_hex4(at + 2, end);
-        at += 6;
-        low = end - at >= 6 && at[0] == '\\' && at[1] == 'u' ? read_hex4(at + 2, end) : 0;
-        if (code >> 10 == 0x36 && low >> 10 == 0x37) {
-            code = 0x10000 + ((code & 0x3ff) << 10) + (low & 0x3ff);
-            at += 6;
-        }
-        size += put_utf8(into + size, code >> 11 == 0x1b ? 0xfffdu : (uint32_t)code);
+        size += put_utf8(into + size, read_escape(&at, end));
     }
     return slice_of(into, size);
+}
+
+size_t jsonscan_unescape(struct slice text, uint8_t *into)
+{
+    const uint8_t *at = text.data, *end = at + text.size;
+    size_t size = 0;
+
+    while (at < end) {
+        bool is_escape = *at == '\\' && end - at > 1;
+        int32_t code = is_escape && at[1] == 'u' ? read_hex4(at + 2, end) : -1;
+
+        if (code >= 0x20 && code != '"' && code != '\\') {
+            size += put_utf8(into + size, read_escape(&at, end));
+            continue;
+        }
+        if (is_escape && *++at != '/')
+            into[size++] = '\\';
+        into[size++] = *at++;
+    }
+    return size;
+}
+
+size_t jsonscan_unescape_names(struct slice text, uint8_t *into)
+{
+    const uint8_t *at = text.data, *end = at + text.size, *string_end;
+    size_t size = 0;
+
+    while (at < end) {
+        const uint8_t *next;
+        struct slice string;
+
+        if (*at != '"') {
+            into[size++] = *at++;
+            continue;
+        }
+        string_end = skip_string(at, end);
+        string = slice_of(at, (size_t)((string_end ? string_end : end) - at));
+        at += string.size;
+        next = skip_space(at, end);
+        memcpy(into + size, string.data, string.size);
+        size += next < end && *next == ':' ? jsonscan_unescape(string, into + size) : string.size;
+    }
+    return size;
 }
 
 size_t jsonscan_minify(struct slice value, uint8_t *into)

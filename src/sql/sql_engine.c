@@ -121,7 +121,8 @@ bool sql_engine_open(struct sql_engine *engine)
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
         sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
-        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine->work))
+        sql_path_register(engine, db) || sql_guard_register(engine) ||
+        sqlite3_set_authorizer(db, engine_authorize, engine->work))
         return sql_engine_fail(engine);
     return true;
 }

@@ -126,6 +126,8 @@ static void guard_call(sqlite3_context *context, int count, sqlite3_value **valu
     } else if (!engine->unguarded) {
         code = sqlite3_open_v2(":memory:", &engine->unguarded,
                                SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, engine->vfs_name);
+        if (code == SQLITE_OK)
+            code = sql_path_register(engine, engine->unguarded);
     }
     if (code == SQLITE_OK)
         code = guard_prepare(guard, function, count, values);

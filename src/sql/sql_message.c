@@ -211,7 +211,7 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
                "'1,234' counts as 1 and 'n/a' as 0";
     if ((column->seen & SEEN_LOSSY) && (column->uses & (USE_RETURNED | USE_UNKNOWN)))
         return "strings in hashes that this statement reads as numbers, so that 1.10 is returned "
-               "as 1.1; select value ->> 'FIELD' for the stored text";
+               "as 1.1; select value ->> '$.\"FIELD\"' for the stored text";
     if (is_time && (column->uses & USE_OTHER_TIME))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
                "other side with datetime()";
@@ -294,17 +294,6 @@ static bool plan_pairs_other_fields(const struct sql_plan *plan)
     return false;
 }
 
-/* Returns whether a statement may look up a name in JSON text. */
-static bool text_has_path(const struct sql_text *text)
-{
-    for (const struct sql_token *token = text->first; token + 1 < text->end; token++)
-        if (sql_token_is(token, "-") && sql_token_is(token + 1, ">"))
-            return true;
-    return sql_tokens_find(text->first, text->end,
-                           "json_extract json_type json_array_length json_set json_insert "
-                           "json_replace json_remove json_patch");
-}
-
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out)
 {
     static const char *const TEXTS[COUNT_MIXED] = {
@@ -313,9 +302,7 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         [COUNT_UNLISTED] = "with fields that SELECT * does not show; name them, or select `value`",
         [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
         [COUNT_AMBIGUOUS] =
-            "with several fields for one column, whose names differ at most in case",
-        [COUNT_ESCAPED] = "with escaped names such as K\\u00f6ln, which a JSON path matches only "
-                          "if it has the same escapes; json_each decodes them"};
+            "with several fields for one column, whose names differ at most in case"};
     const struct work *work = engine->work;
     bool is_ok = buffer_append(out, "[", 1), is_mixed = engine->has_mixed_types,
          is_explained = false;
@@ -329,9 +316,7 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         for (unsigned i = COUNT_SIBLINGS; is_ok && i < COUNT_MIXED; i++) {
             char text[256];
 
-            if (input->counts[i] == 0 || (i == COUNT_PLAIN && !input_needs_fields(input)) ||
-                (i == COUNT_ESCAPED && !text_has_path(&plan->given) &&
-                 !(plan->is_map_reduce && text_has_path(&plan->given_reduce))))
+            if (input->counts[i] == 0 || (i == COUNT_PLAIN && !input_needs_fields(input)))
                 continue;
             (void)snprintf(text, sizeof(text), "%s has %llu key%s %s", input->table.name,
                            (unsigned long long)input->counts[i], input->counts[i] == 1 ? "" : "s",

@@ -238,34 +238,11 @@ static bool extractor_needs_contents(const struct sql_extractor *x, bool has_fie
            (has_fields && extractor_needs_fields(x));
 }
 
-/* Returns whether a cell is JSON text with an optional escape in a name. SQLite 3.40 compares a
- * path with names as they are written. */
-static bool cell_has_escaped_name(const struct sql_cell *cell)
-{
-    struct slice text = cell->type == SQLITE_TEXT ? cell->bytes : SLICE_NONE;
-    bool is_quoted = false, is_escaped = false;
-
-    if (text.size == 0 || !memchr(text.data, '\\', text.size))
-        return false;
-    for (size_t i = 0; i + 1 < text.size; i++) {
-        if (text.data[i] == '\\') {
-            i++;
-            is_escaped |= text.data[i] == 'u' || text.data[i] == '/';
-        } else if (text.data[i] == '"') {
-            is_quoted = !is_quoted;
-            is_escaped &= !is_quoted;
-        } else if (text.data[i] == ':' && !is_quoted && is_escaped) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Appends the cells of the current document. Its bytes have the type SQLITE_TEXT, valid or not. */
 static void document_put(struct sql_extractor *x, const struct sql_cell *value)
 {
     SCRATCH uint8_t into[KEY_SIZE_MAX];
-    bool is_ok = true, is_escaped = false, needs_any = extractor_needs_fields(x);
+    bool is_ok = true, needs_any = extractor_needs_fields(x);
 
     for (unsigned i = 0; i < SQL_BUILT_IN; i++)
         needs_any |= extractor_needs(x, i);
@@ -276,12 +253,10 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
             struct sql_cell cell = document_cell(x, i, value, into);
 
             x->table->columns[i].seen |= sql_cell_seen(&cell);
-            is_escaped |= cell_has_escaped_name(&cell);
             is_ok = sql_cell_put(&x->cells, &cell);
         }
     }
     x->header.counts[COUNT_DOCUMENTS]++;
-    x->header.counts[COUNT_ESCAPED] += is_escaped;
     if (!is_ok)
         x->status = STATUS_TOO_LARGE;
 }

@@ -6,6 +6,7 @@
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources; sql_real converts decimals
  *   sql_compare    notices comparisons of text with numbers while a statement runs
+ *   sql_path       decodes the names that JSON paths look up
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
 #define GOSSAMER_SQL_PRIVATE_H
@@ -182,7 +183,6 @@ enum sql_count {
     COUNT_UNLISTED,  /* documents with fields that are no columns */
     COUNT_SHADOWED,  /* documents with a field that has the name of a needed built-in column */
     COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
-    COUNT_ESCAPED,   /* documents with an escaped name in the JSON text of a needed column */
     COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
     SQL_COUNTS
 };
@@ -190,6 +190,9 @@ enum sql_count {
 /* --- sql_engine.c */
 
 #define SQL_GUARDS 13
+#define SQL_PATH_FUNCTIONS 10
+
+typedef void sql_function(sqlite3_context *context, int count, sqlite3_value **values);
 
 struct sql_engine {
     sqlite3_vfs vfs; /* first: it reports `wall_ms` as the time */
@@ -199,6 +202,7 @@ struct sql_engine {
         struct sql_engine *engine;
         sqlite3_stmt *statement;
     } guards[SQL_GUARDS];
+    sql_function *path_originals[SQL_PATH_FUNCTIONS]; /* those that sql_path.c has replaced */
     bool has_mixed_types; /* a statement has compared a number with text that begins like one */
     uint64_t wall_ms, memory;
     struct work *work;
@@ -219,7 +223,7 @@ bool sql_engine_fail(struct sql_engine *engine);
 /* Returns the double nearest to the decimal number with which the text begins, or 0. */
 double sql_real(struct slice text);
 
-/* --- sql_table.c, sql_stats.c, sql_words.c, sql_guard.c: each returns a result code of SQLite */
+/* --- sql_table.c, sql_stats.c, sql_words.c, sql_path.c, sql_guard.c: SQLite's result codes */
 
 /* Makes a table available under its name, in place of an earlier one. */
 int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
@@ -228,6 +232,7 @@ void sql_table_detach(struct sql_engine *engine, const struct sql_table *table);
 #define SQL_SCAN_MARK "scan "
 int sql_stats_register(sqlite3 *db);
 int sql_words_register(sqlite3 *db);
+int sql_path_register(struct sql_engine *engine, sqlite3 *db);
 int sql_guard_register(struct sql_engine *engine);
 void sql_guard_close(struct sql_engine *engine);
 

@@ -706,15 +706,34 @@ TEST(test_an_aggregate_is_still_json_behind_its_alias)
     sql_fixture_close(&fixture);
 }
 
-TEST(test_a_path_warns_of_escaped_names)
+TEST(test_a_path_matches_a_name_however_it_is_escaped)
 {
+    static const char *const TRUE_OF_BOTH[] = {
+        "city ->> 'Köln' ->> 0 = 1",
+        "city -> 'K\\u00F6ln' = '[1]'",
+        "json_extract(value, '$.a/b', '$.😀') = '[2,3]'",
+        "json_type(city, '$.Köln') = 'array' AND json_type(city) = 'object'",
+        "json_array_length(city, '$.Köln') = 1",
+        "json_remove(city, '$.Köln') = '{}'",
+        "json_set(city, '$.Köln', 5) = json_object('Köln', 5)",
+        "json_insert(city, '$.Köln', 5) = json_object('Köln', json_array(1))",
+        "json_replace(city, '$.Köln', '\\u00f6') = json_object('Köln', '\\u00f6')",
+        "json_patch(city, '{\"K\\u00F6ln\":null}') = '{}'",
+        "(SELECT atom FROM json_each(city, '$.Köln')) = 1",
+        "(SELECT sum(atom) FROM json_tree(city, '$.Köln')) = 1",
+        "(SELECT city ->> fullkey FROM json_tree(city) WHERE atom) = 1",
+        "'{\"a\":\"\\u00f6\"}' -> 'a' = '\"\\u00f6\"'",
+        "'{\"\\u0022\\u005c\\u000a\":1,\"\\\\u00f6\":2}' ->> '\\\\u00f6' = 2"};
+
     sql_fixture_open(&fixture);
-    sql_fixture_put(&fixture, "stock", "a", "{\"city\":{\"name\":\"K\\u00f6ln: x\",\"Köln\":1}}");
-    expect_field("SELECT sum(city ->> 'Köln') FROM stock", "warnings", "[]");
-    sql_fixture_put(&fixture, "stock", "b", "{\"city\":{\"K\\u00f6ln\":1}}");
-    expect_warning("SELECT sum(city->>'Köln') FROM stock", "1 key with escaped names");
-    expect_warning("SELECT json_extract(value, '$.city.Köln') FROM stock", "escaped names");
-    expect("SELECT sum(j.value) FROM stock, json_each(city) j WHERE j.key = 'Köln'", "[[2]]");
-    expect_field("SELECT city FROM stock", "warnings", "[]");
+    sql_fixture_put(&fixture, "stock", "a", "{\"city\":{\"Köln\":[1]},\"a/b\":2,\"😀\":3}");
+    sql_fixture_put(&fixture, "stock", "b",
+                    "{\"city\": {\"K\\u00f6ln\": [1]}, \"a\\/b\" : 2, \"\\ud83d\\ude00\": 3}");
+    for (size_t i = 0; i < sizeof(TRUE_OF_BOTH) / sizeof(*TRUE_OF_BOTH); i++) {
+        char text[256];
+
+        (void)snprintf(text, sizeof(text), "SELECT count(*) FROM stock WHERE %s", TRUE_OF_BOTH[i]);
+        expect(text, "[[2]]");
+    }
     sql_fixture_close(&fixture);
 }
