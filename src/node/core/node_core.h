@@ -388,15 +388,8 @@ struct store_range node_partition_rows(const struct node *node, uint32_t partiti
 struct node_read *node_read_counted(struct node *node, enum node_read_kind kind, uint32_t partition,
                                     const struct blob *cursor);
 /* Returns how long such a count leaves the disk to clients after a read that began at `began`. The
- * pause is limited, because the machine may have been suspended during the read. */
-static inline uint64_t node_count_pause(const struct node *node, instant began)
-{
-    const uint64_t pause_per_read_time = 3, pause_max = INSTANT_S(30);
-
-    if (pool_used(&node->tasks) == 0)
-        return 0;
-    return instant_min(pause_per_read_time * (node->now - began), pause_max);
-}
+ * size of the page limits the pause, because a small page spends its time in queues. */
+uint64_t node_count_pause(const struct node *node, instant began, const struct event *page);
 /* How the row keys of the cluster begin. */
 struct prefix_cut node_cut(const struct node *node);
 /* Goes on with a read. */

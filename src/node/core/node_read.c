@@ -46,6 +46,18 @@ struct node_read *node_read_counted(struct node *node, enum node_read_kind kind,
     return node_read_start(node, kind, &range);
 }
 
+uint64_t node_count_pause(const struct node *node, instant began, const struct event *page)
+{
+    const uint64_t pause_per_read_time = 3, us_per_byte_max = 2;
+    uint64_t bytes = 0;
+
+    if (pool_used(&node->tasks) == 0)
+        return 0;
+    for (uint32_t i = 0; i < page->loaded.count; i++)
+        bytes += page->loaded.rows[i].key.size + page->loaded.rows[i].value.size;
+    return instant_min(pause_per_read_time * (node->now - began), us_per_byte_max * bytes);
+}
+
 struct prefix_cut node_cut(const struct node *node)
 {
     return (struct prefix_cut){.bits = node->founding.partition_bits};

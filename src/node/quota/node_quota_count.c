@@ -234,7 +234,7 @@ void node_quota_loaded(struct node *node, struct node_read *read, const struct e
         return;
     }
     quotas->is_reading = false;
-    quotas->page_at = node->now + node_count_pause(node, quotas->asked);
+    quotas->page_at = node->now + node_count_pause(node, quotas->asked, event);
     if (status != STATUS_OK && status != STATUS_END) {
         quotas->page_at = node->now + COUNT_ERROR_US;
     } else if (count_is_unsure(node) && quotas->tries < COUNT_TRIES) {

@@ -195,6 +195,5 @@ void node_recount_loaded(struct node *node, struct node_read *read, const struct
     node_recount_unnote(recount);
     if (status != STATUS_OK)
         recount_end(node);
-    /* An empty page costs the disk nothing: its time was spent in queues. */
-    recount_wait(node, event->loaded.count > 0 ? node_count_pause(node, recount->asked) : 0);
+    recount_wait(node, node_count_pause(node, recount->asked, event));
 }

@@ -119,7 +119,7 @@ TEST(test_a_recount_waits_for_rows_that_are_being_collected)
     net_delete(net);
 }
 
-TEST(test_a_count_continues_soon_after_a_suspension_during_a_read)
+TEST(test_a_count_continues_soon_after_a_slow_read_of_a_small_page)
 {
     struct net *net = net_formed(1, 1);
     struct node *node = net->peers[0].node;
@@ -133,7 +133,7 @@ TEST(test_a_count_continues_soon_after_a_suspension_during_a_read)
         net_run(net, 1);
     assert_true(node->recount->is_reading);
     net->now += INSTANT_S(3600);
-    net_run(net, 40000);
+    net_run(net, 1000);
     assert_true(node_is_counted(node));
     node_task_end(node, task);
     net_delete(net);
