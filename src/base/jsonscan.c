@@ -219,7 +219,7 @@ struct slice jsonscan_unquote(struct slice quoted, uint8_t *into)
     return slice_of(into, size);
 }
 
-size_t jsonscan_unescape(struct slice text, uint8_t *into)
+static size_t put_unescaped(struct slice text, uint8_t *into)
 {
     const uint8_t *at = text.data, *end = at + text.size;
     size_t size = 0;
@@ -257,7 +257,7 @@ size_t jsonscan_unescape_names(struct slice text, uint8_t *into)
         at += string.size;
         next = skip_space(at, end);
         memcpy(into + size, string.data, string.size);
-        size += next < end && *next == ':' ? jsonscan_unescape(string, into + size) : string.size;
+        size += next < end && *next == ':' ? put_unescaped(string, into + size) : string.size;
     }
     return size;
 }

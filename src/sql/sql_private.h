@@ -6,7 +6,7 @@
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources; sql_real converts decimals
  *   sql_compare    notices comparisons of text with numbers while a statement runs
- *   sql_path       decodes the names that JSON paths look up
+ *   sql_path       matches escaped names in JSON paths
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
 #define GOSSAMER_SQL_PRIVATE_H

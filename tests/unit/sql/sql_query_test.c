@@ -710,14 +710,21 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
 {
     static const char *const TRUE_OF_BOTH[] = {
         "city ->> 'Köln' ->> 0 = 1",
-        "city -> 'K\\u00F6ln' = '[1]'",
+        "city -> '$.\"K\\u00F6ln\"' = '[1]'",
+        "value ->> 'city' = city AND value -> '$' = json(value) AND value ->> 'none' IS NULL",
+        "json_array(0, json(city)) ->> '[1].Köln[0]' + (json_array(0, json(city)) ->> "
+        "'$[#-1].Köln[0]') = 2",
+        "json_remove(json_array(0, json(city)), '$[0]', '$[0].Köln') = '[{}]'",
+        "json_object('q\"t', json_object('App\\User', 1)) ->> 'q\"t.App\\User' = 1",
+        "json_object('q\"t', json_object('C:\\temp', 1)) ->> '$.\"q\\\"t\".\"C:\\temp\"' = 1",
         "json_extract(value, '$.a/b', '$.😀') = '[2,3]'",
         "json_type(city, '$.Köln') = 'array' AND json_type(city) = 'object'",
+        "json_object('2024', 1) ->> '2024' + ('[1]' ->> '0') = 2",
         "json_array_length(city, '$.Köln') = 1",
         "json_remove(city, '$.Köln') = '{}'",
-        "json_set(city, '$.Köln', 5) = json_object('Köln', 5)",
-        "json_insert(city, '$.Köln', 5) = json_object('Köln', json_array(1))",
-        "json_replace(city, '$.Köln', '\\u00f6') = json_object('Köln', '\\u00f6')",
+        "json_set(city, '$.Köln', 5) = replace(city, '[1]', 5)",
+        "json_insert(city, '$.Köln', 5) = city",
+        "json_replace(city, '$.Köln', '\\u00f6') ->> 'Köln' = '\\u00f6'",
         "json_patch(city, '{\"K\\u00F6ln\":null}') = '{}'",
         "(SELECT atom FROM json_each(city, '$.Köln')) = 1",
         "(SELECT sum(atom) FROM json_tree(city, '$.Köln')) = 1",
@@ -735,5 +742,7 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
         (void)snprintf(text, sizeof(text), "SELECT count(*) FROM stock WHERE %s", TRUE_OF_BOTH[i]);
         expect(text, "[[2]]");
     }
+    expect_error("SELECT json_object('\".', 1) ->> '$.\"\\\".\"'", STATUS_BAD, "JSON path error",
+                 "");
     sql_fixture_close(&fixture);
 }
