@@ -114,7 +114,17 @@ static bool cell_is_numeric(struct slice text)
     return digits > 0 && at == text.size;
 }
 
-uint8_t sql_cell_seen(const struct sql_cell *cell)
+static bool cell_has_escapes(struct slice text)
+{
+    const uint8_t *at = text.data, *last = at + text.size - 1;
+
+    for (; at < last && (at = memchr(at, '\\', (size_t)(last - at))); at += 2)
+        if (at[1] == 'u' || at[1] == '/')
+            return true;
+    return false;
+}
+
+uint16_t sql_cell_seen(const struct sql_cell *cell)
 {
     struct slice text = cell->bytes;
 
@@ -122,6 +132,8 @@ uint8_t sql_cell_seen(const struct sql_cell *cell)
         return cell->type == SQLITE_INTEGER || cell->type == SQLITE_FLOAT ? SEEN_NUMBER : 0;
     if (jsonscan_is_decimal(text))
         return SEEN_TEXT | SEEN_DIGITS;
+    if (text.size > 0 && (text.data[0] == '[' || text.data[0] == '{') && cell_has_escapes(text))
+        return SEEN_TEXT | SEEN_WORDS | SEEN_ESCAPED;
     /* Most text begins with a letter, and this runs for every row. */
     return SEEN_TEXT |
            (text.size > 0 && text.data[0] <= '9' && cell_is_numeric(text) ? SEEN_OTHER_NUMBER

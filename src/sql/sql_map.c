@@ -33,8 +33,8 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
                               struct sql_rows *rows)
 {
     struct buffer *out = &mapping->map->output;
-    uint32_t counts[SQL_COUNTS] = {0}, columns = mapping->table.count, deferred = 0;
-    uint8_t seen[SQL_COLUMNS_MAX] = {0};
+    uint32_t counts[SQL_COUNTS] = {0}, seen_size = 2 * mapping->table.count, deferred = 0;
+    uint8_t seen[2 * SQL_COLUMNS_MAX] = {0};
     bool is_ok = buffer_append(out, (uint8_t[]){STATUS_OK}, 1);
 
     for (uint32_t i = 0; i < count; i++) {
@@ -47,17 +47,17 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
         header = columns_header(parts[i].columns);
         for (unsigned c = 0; c < SQL_COUNTS; c++)
             counts[c] += header->counts[c];
-        for (uint32_t c = 0; c < columns; c++)
+        for (uint32_t c = 0; c < seen_size; c++)
             seen[c] |= ((const uint8_t *)(header + 1))[c];
         deferred += header->deferred_size;
-        skipped = sizeof(*header) + columns + header->deferred_size;
+        skipped = sizeof(*header) + seen_size + header->deferred_size;
         rows[i].cells =
             slice_of(parts[i].columns->data + skipped, parts[i].columns->size - skipped);
         rows[i].count = header->counts[COUNT_DOCUMENTS];
     }
     for (unsigned c = 0; c < SQL_COUNTS; c++)
         is_ok &= put_u32(out, counts[c]);
-    is_ok = is_ok && buffer_append(out, seen, columns) && put_u32(out, deferred);
+    is_ok = is_ok && buffer_append(out, seen, seen_size) && put_u32(out, deferred);
     for (uint32_t i = 0; is_ok && deferred > 0 && i < count; i++) {
         if (parts[i].state == SQL_PART_DONE && parts[i].columns) {
             size_t size = columns_header(parts[i].columns)->deferred_size;

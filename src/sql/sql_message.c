@@ -212,6 +212,12 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
     if ((column->seen & SEEN_LOSSY) && (column->uses & (USE_RETURNED | USE_UNKNOWN)))
         return "strings in hashes that this statement reads as numbers, so that 1.10 is returned "
                "as 1.1; select value ->> '$.\"FIELD\"' for the stored text";
+    if (column->seen & SEEN_ROUNDED)
+        return "integers of more than 63 bits, which are rounded; value -> '$.\"FIELD\"' is their "
+               "exact text";
+    if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_CHARACTERS))
+        return "JSON with escapes such as K\\u00f6ln, which is searched and grouped as it is "
+               "written; ->> and json_each decode strings";
     if (is_time && (column->uses & USE_OTHER_TIME))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
                "other side with datetime()";

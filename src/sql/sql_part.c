@@ -136,6 +136,15 @@ static struct sql_cell field_number(struct slice text)
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
 }
 
+static bool number_is_integer(struct slice text)
+{
+    size_t i = 1;
+
+    while (i < text.size && text.data[i] >= '0' && text.data[i] <= '9')
+        i++;
+    return i == text.size;
+}
+
 /* Returns whether the number of a decimal may be written in another way. SQLite writes a real with
  * at most 15 digits, without trailing zeros, and with an exponent if it is below 0.0001. */
 static bool decimal_is_lossy(struct slice text)
@@ -157,6 +166,7 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
 {
     struct slice text = x->fields[column];
     uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
+    struct sql_cell number;
 
     if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
         jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
@@ -176,7 +186,10 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
         return (struct sql_cell){.type = SQLITE_NULL};
     if (first == 't' || first == 'f')
         return (struct sql_cell){.type = SQLITE_INTEGER, .integer = first == 't'};
-    return field_number(text);
+    number = field_number(text);
+    if (number.type == SQLITE_FLOAT && number_is_integer(text))
+        x->table->columns[column].seen |= SEEN_ROUNDED;
+    return number;
 }
 
 /* --- documents */
@@ -414,7 +427,8 @@ struct blob *sql_extractor_end(struct sql_extractor *x)
     if (!x->source || x->status != STATUS_OK || x->rows == 0)
         return NULL;
     x->header.deferred_size = (uint32_t)x->deferred.size;
-    columns = blob_new(sizeof(x->header) + x->table->count + x->deferred.size + x->cells.size);
+    columns = blob_new(sizeof(x->header) + x->table->count * sizeof(uint16_t) + x->deferred.size +
+                       x->cells.size);
     if (!columns) {
         x->status = STATUS_TOO_LARGE;
         return NULL;
@@ -422,7 +436,7 @@ struct blob *sql_extractor_end(struct sql_extractor *x)
     out = writer_over(columns->data, columns->size);
     write_bytes(&out, &x->header, sizeof(x->header));
     for (uint32_t i = 0; i < x->table->count; i++)
-        write_u8(&out, x->table->columns[i].seen);
+        write_u16(&out, x->table->columns[i].seen);
     write_bytes(&out, x->deferred.data, x->deferred.size);
     write_bytes(&out, x->cells.data, x->cells.size);
     return columns;

@@ -53,6 +53,8 @@ enum {
     SEEN_WORDS = 32,   /* text that is not a number at all */
     SEEN_LOSSY = 64,   /* a converted string that cannot be recovered from its number, like 1.10 */
     SEEN_OTHER_NUMBER = 128, /* text that is a number but no such decimal, like 007, +5 or .5 */
+    SEEN_ROUNDED = 256,      /* an integer that needs more than 63 bits, and was read as a real */
+    SEEN_ESCAPED = 512,      /* an object or array with \u or \/ in its text */
 };
 
 /* What a statement does with a column. */
@@ -82,7 +84,7 @@ struct sql_column {
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
     bool is_text;   /* the statement has turned out to need the stored strings of hashes */
-    uint8_t seen;
+    uint16_t seen;
     uint16_t uses;
 };
 
@@ -149,7 +151,7 @@ struct sql_cell sql_cell_of(sqlite3_value *value);
 /* Returns bytes as text if they are UTF-8, and otherwise as a blob. */
 struct sql_cell sql_cell_text(struct slice bytes);
 /* Returns the bits of `seen` that describe the type of a value. */
-uint8_t sql_cell_seen(const struct sql_cell *cell);
+uint16_t sql_cell_seen(const struct sql_cell *cell);
 /* Appends a value as JSON. */
 bool sql_cell_json(struct buffer *out, const struct sql_cell *cell);
 
@@ -174,7 +176,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source,
                      struct sql_table *table) MUST_USE;
 
 /* What a map counts. An output is a status u8. For STATUS_OK there follow: these counts as u32,
- * the byte `seen` of each column of the source, the size u32 of the deferred keys and
+ * the u16 `seen` of each column of the source, the size u32 of the deferred keys and
  * those keys, the number of rows u32, and their cells. Otherwise a message follows. */
 enum sql_count {
     COUNT_DOCUMENTS,
@@ -260,7 +262,7 @@ bool sql_is_manifest(const struct crdt_value *value);
 
 /* --- sql_part.c */
 
-/* The beginning of the columns of a part. There follow: the byte `seen` of each column,
+/* The beginning of the columns of a part. There follow: the u16 `seen` of each column,
  * the deferred keys, and the cells. */
 struct sql_part_header {
     uint64_t digest;

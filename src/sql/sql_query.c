@@ -185,7 +185,7 @@ bool sql_query_add(struct sql_query *base, struct slice output, struct slice *de
         input->counts[i] += read_u32(&in);
     for (uint32_t i = 0; i < input->table.count; i++)
         if (input->table.columns[i].state != COLUMN_IGNORED)
-            input->table.columns[i].seen |= read_u8(&in);
+            input->table.columns[i].seen |= read_u16(&in);
     *deferred = read_slice(&in, read_u32(&in));
     count = read_u32(&in);
     cells = read_slice(&in, reader_left(&in));

@@ -315,6 +315,7 @@ static struct mention mention_at(const struct sql_token *name)
         uses |= USE_CHARACTERS;
     mention.is_consumed =
         sql_token_is(before, ARITHMETIC " as") || sql_token_is(after, ARITHMETIC " ( .") ||
+        (sql_token_is(before, "(") && sql_token_is(before - 1, "json_extract json_array_length")) ||
         (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg") &&
          sql_token_is(after, ") as"));
     if (!mention.is_consumed)
