@@ -15,7 +15,7 @@
 #include "hash.h"
 
 #define LEASE_SESSION 1u
-#define LEASE_DELAY 2u
+#define LEASE_DELAY SESSIONS_DELAY_LEASE
 #define ENTRY_RECORD "record"
 #define ENTRY_DELAY "delay"
 #define ENTRY_KEY "key"

@@ -133,6 +133,17 @@ lease_read(const struct node *node, struct slice value, const struct lease_table
                                                               : NULL;
 }
 
+/* Returns whether a lease only times a lock delay of Consul, and so is meant to expire. */
+static bool lease_is_delay(const struct lease_table *table, const struct lease_seen *lease)
+{
+    struct slice ns, key;
+    uint64_t prefix;
+
+    return lease->id == SESSIONS_DELAY_LEASE &&
+           store_key_split(blob_slice(table->row_key), &prefix, &ns, &key) == STATUS_OK &&
+           slice_equal(ns, slice_text(SESSIONS_NAMESPACE));
+}
+
 /* Counts the overdue leases that a new version of their table lacks. A proposal alone does not show
  * an expiry, because this peer may have missed the renewals. */
 static void lease_count_expired(struct node *node, const struct lease_table *before,
@@ -143,7 +154,7 @@ static void lease_count_expired(struct node *node, const struct lease_table *bef
 
         for (uint32_t k = 0; has_expired && after && k < after->count; k++)
             has_expired = after->leases[k].id != before->leases[i].id;
-        if (has_expired) {
+        if (has_expired && !lease_is_delay(before, &before->leases[i])) {
             metric_add(&node->metrics, METRIC_LEASES_ENDED, 1);
             node->lease_ended = node->now;
         }

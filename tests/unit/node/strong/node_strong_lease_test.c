@@ -1,5 +1,6 @@
 /* node_strong_lease_test.c: leases end when nobody renews them, and not before. */
 #include "table_net.h"
+#include "txn.h"
 
 static bool is_held(struct net *net, unsigned peer)
 {
@@ -293,5 +294,27 @@ TEST(test_every_peer_reports_the_time_that_is_left)
     assert_in_range(table_lease(net, 2, TABLE_REMAINING, 0).result.ttl_ms, 8800, 9000);
     net_run(net, 10000);
     assert_true(table_lease(net, 2, TABLE_REMAINING, 0).result.is_missing);
+    net_delete(net);
+}
+
+TEST(test_the_end_of_a_lock_delay_is_not_counted)
+{
+    struct net *net = strong_net(3);
+    struct op op = strong_op(OP_UPDATE, NULL);
+    struct table_builder request;
+    uint8_t buffer[512];
+
+    table_build_begin(&request, buffer, sizeof(buffer));
+    table_build_then(&request);
+    for (uint64_t id = SESSIONS_DELAY_LEASE - 1; id <= SESSIONS_DELAY_LEASE; id++)
+        table_build_op(&request,
+                       &(struct table_op){.kind = TABLE_GRANT, .lease = id, .ttl_ms = 1000});
+    table_build_else(&request);
+    op.ns = slice_text(SESSIONS_NAMESPACE);
+    op.kv.update = UPDATE_TABLE;
+    op.kv.body = table_build_end(&request);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(ended(net), 1);
     net_delete(net);
 }
