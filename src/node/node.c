@@ -51,7 +51,7 @@ static void node_save(struct node *node)
     node_keys_tick(node);
     node_services_save(node);
     node_persist(node);
-    node_sequence_save(node);
+    node_sequence_tick(node);
 }
 
 static void node_timer_due(struct node *node, struct node_timer *timer)

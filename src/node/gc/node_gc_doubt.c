@@ -22,7 +22,7 @@ static struct gc_voter *doubt_voter(struct node *node, uint32_t partition, unsig
 
 bool node_gc_is_in_doubt(const struct node *node, uint32_t partition)
 {
-    return node->is_torn || (node->is_outdated && sync_is_outdated(node->sync, partition));
+    return node->is_torn || (node->has_unpurged && sync_is_outdated(node->sync, partition));
 }
 
 void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,

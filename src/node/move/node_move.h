@@ -127,7 +127,7 @@ void node_sequence_booted(struct node *node);
 /* A row was queued for the store. */
 void node_sequence_commit(struct node *node);
 /* Advances the sequence if that is due, and stores what has changed. */
-void node_sequence_save(struct node *node);
+void node_sequence_tick(struct node *node);
 /* A write has finished. If it held the sequence, announces that to the linked peers. */
 void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status status);
 /* A link is established: sends the peer the last sequence that it announced. */

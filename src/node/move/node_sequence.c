@@ -7,17 +7,22 @@
  * No sequence in a gap was announced by the disk that we have now, so a peer that remembers one
  * proves a rollback, however many restarts ago it happened.
  *
- *   row:  rolled back u8 | sequence u64 | n u8 | n x (from u64 | to u64) | (id8 | sequence u64)...
+ *   row:  recovery u8 | sequence u64 | n u8 | n x (from u64 | to u64) | (id8 | sequence u64)...
  */
 #include "node_move_impl.h"
 
 #define SEQUENCE_PERIOD_US INSTANT_S(1) /* shortest time between two sequences */
 
+/* Why the next start must recover. These numbers are stored. */
+enum { RECOVERY_NONE, RECOVERY_ROLLED_BACK, RECOVERY_UNPURGED };
+
 static void sequence_encode(struct node *node, struct writer *out)
 {
     const struct node_sequence *own = node->sequence;
 
-    write_u8(out, own->is_rolled_back);
+    write_u8(out, own->is_rolled_back  ? RECOVERY_ROLLED_BACK
+                  : node->has_unpurged ? RECOVERY_UNPURGED
+                                       : RECOVERY_NONE);
     write_u64(out, own->last);
     write_u8(out, own->gap_count);
     for (unsigned i = 0; i < own->gap_count; i++) {
@@ -38,9 +43,10 @@ void node_sequence_row(struct node *node, struct slice body)
 {
     struct node_sequence *own = node->sequence;
     struct reader in = reader_over(body);
-    uint8_t count;
+    uint8_t recovery = read_u8(&in), count;
 
-    own->is_rolled_back = read_u8(&in) != 0;
+    own->is_rolled_back = recovery == RECOVERY_ROLLED_BACK;
+    node->has_unpurged = recovery == RECOVERY_UNPURGED;
     own->last = read_u64(&in);
     count = read_u8(&in);
     for (own->gap_count = 0; own->gap_count < count && own->gap_count < SEQUENCE_GAPS_MAX;) {
@@ -54,7 +60,7 @@ void node_sequence_row(struct node *node, struct slice body)
         if (peer && sequence > peer->sequence)
             peer->sequence = sequence;
     }
-    if (own->is_rolled_back)
+    if (recovery != RECOVERY_NONE)
         node_lack_all(node); /* the recovery was interrupted */
 }
 
@@ -76,7 +82,7 @@ static void sequence_advance(struct node *node)
     own->gaps[own->gap_count++].to = own->last;
 }
 
-void node_sequence_save(struct node *node)
+static void sequence_save(struct node *node)
 {
     struct node_sequence *own = node->sequence;
     struct store_row *row;
@@ -104,7 +110,7 @@ void node_sequence_save(struct node *node)
 void node_sequence_commit(struct node *node)
 {
     node->sequence->has_commits = true;
-    node_sequence_save(node);
+    sequence_save(node);
 }
 
 void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status status)
@@ -132,7 +138,7 @@ void node_sequence_lost(struct node *node)
     node->sequence->is_rolled_back = node->sequence->is_dirty = true;
     node_outdated(node, 0);
     node_move_wake(node);
-    node_sequence_save(node);
+    sequence_save(node);
 }
 
 /* Starts a recovery if another peer remembers a sequence that this disk has not written. */
@@ -152,16 +158,34 @@ static void sequence_check(struct node *node, uint64_t seen)
     node_sequence_lost(node);
 }
 
+static bool sequence_owns_outdated(struct node *node)
+{
+    for (uint32_t p = 0; node->place && p < place_partition_count(node->place); p++)
+        if (sync_is_outdated(node->sync, p) && place_owns(node->place, p, node->self))
+            return true;
+    return false;
+}
+
+void node_sequence_tick(struct node *node)
+{
+    if (node->has_unpurged && !node->is_recovering && !sequence_owns_outdated(node)) {
+        node->has_unpurged = false;
+        node->sequence->is_dirty = true;
+    }
+    sequence_save(node);
+}
+
 void node_sequence_recovered(struct node *node)
 {
     struct node_sequence *own = node->sequence;
 
-    if (own->last == 0 && !own->is_rolled_back)
+    node->has_unpurged = sequence_owns_outdated(node);
+    if (own->last == 0 && !own->is_rolled_back && !node->has_unpurged)
         return; /* no sequence of this peer is known */
     sequence_advance(node);
     own->gap_count = 0; /* the other owners have supplied whatever was lost in them */
     own->is_rolled_back = false;
-    node_sequence_save(node);
+    sequence_save(node);
 }
 
 void node_sequence_linked(struct node *node, struct node_link *link)

@@ -659,15 +659,47 @@ TEST(test_D4_two_older_disks_yield_to_three_intact_replicas)
     net_delete(net);
 }
 
+/* Ends a recovery of peer 2 during which no purge could start. */
+static void recover_unpurged(struct net *net, uint32_t partition)
+{
+    struct node *node = net->peers[2].node;
+
+    node_lack_all(node);
+    node_move_wake(node);
+    sync_outdate(node->sync, partition, 3);
+    net_run(net, 10000);
+    assert_false(node->is_recovering);
+}
+
+static bool restarts_in_doubt(struct net *net)
+{
+    uint64_t recoveries = net->traces[TRACE_RECOVERED];
+
+    net_kill(net, 2);
+    net_boot(net, 2);
+    net_run(net, 10000);
+    return net->traces[TRACE_RECOVERED] > recoveries;
+}
+
 TEST(test_D4_a_partition_stays_outdated_when_the_recovery_ends)
 {
     struct net *net = gc_formed(3);
     uint32_t partition = gc_partition(net, "k0");
 
     hand_old(net, 2, 0);
-    net->peers[2].node->is_outdated = true;
-    sync_outdate(net->peers[2].node->sync, partition, 3); /* no purge could start at that time */
+    recover_unpurged(net, partition);
     tell_number(net, 2, partition, 3);
     assert_int_equal(net->traces[TRACE_GC_PURGED], 1);
+    net_run(net, 20000);
+    assert_false(restarts_in_doubt(net));
+    net_delete(net);
+}
+
+TEST(test_D4_a_partition_stays_outdated_after_a_restart)
+{
+    struct net *net = gc_formed(3);
+
+    recover_unpurged(net, 0);
+    assert_true(restarts_in_doubt(net));
     net_delete(net);
 }
