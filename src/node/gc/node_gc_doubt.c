@@ -47,7 +47,8 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
 }
 
 /* Returns whether N - W + 1 other replicas have voted, or may still report that. They hold every
- * acknowledged write, and a replica that denies the round may have lost its vote too. */
+ * quorum write, and a replica that denies the round may have lost its vote too. This counts only on
+ * an older disk, because a power loss must not lose a write with consistency=one. */
 static bool doubt_may_be_confirmed(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
@@ -76,7 +77,7 @@ bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
 
         if (voter->id8 != 0 && voter->confirmed <= ours->number &&
             sync_ballot_judge(ours, theirs, voter->id8, true) != SYNC_BEHIND)
-            return !doubt_may_be_confirmed(node, partition);
+            return !node->is_outdated || !doubt_may_be_confirmed(node, partition);
     }
     return false;
 }

@@ -46,6 +46,7 @@ void node_sequence_row(struct node *node, struct slice body)
     uint8_t recovery = read_u8(&in), count;
 
     own->is_rolled_back = recovery == RECOVERY_ROLLED_BACK;
+    node->is_outdated |= own->is_rolled_back;
     node->has_unpurged = recovery == RECOVERY_UNPURGED;
     own->last = read_u64(&in);
     count = read_u8(&in);

@@ -636,7 +636,9 @@ TEST(test_D4_a_purge_finds_a_row_that_was_committed_during_its_read)
     net_delete(net);
 }
 
-TEST(test_D4_two_older_disks_yield_to_three_intact_replicas)
+/* Three of five replicas have voted in a round. The others recover, and have the only copies of a
+ * key. */
+static void expect_after_three_votes(bool has_older_disks, enum status expected)
 {
     struct net *net = net_formed(5, 5);
     struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = 5};
@@ -650,13 +652,24 @@ TEST(test_D4_two_older_disks_yield_to_three_intact_replicas)
     for (unsigned i = 3; i < 5; i++) {
         hand_old(net, i, 0);
         node_lack_all(net->peers[i].node);
+        net->peers[i].node->is_outdated = has_older_disks;
     }
     net_run(net, 30000);
     for (unsigned i = 0; i < 5; i++) {
         assert_false(net->peers[i].node->is_recovering);
-        assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+        assert_int_equal(net_value(net, i, "k0")->status, expected);
     }
     net_delete(net);
+}
+
+TEST(test_D4_two_older_disks_yield_to_three_intact_replicas)
+{
+    expect_after_three_votes(true, STATUS_MISSING);
+}
+
+TEST(test_D1_a_torn_log_does_not_yield_to_the_votes_of_a_failed_round)
+{
+    expect_after_three_votes(false, STATUS_OK);
 }
 
 /* Ends a recovery of peer 2 during which no purge could start. */
