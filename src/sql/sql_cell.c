@@ -86,34 +86,6 @@ struct sql_cell sql_cell_text(struct slice bytes)
                              .bytes = bytes};
 }
 
-/* Advances over at most `max` bytes that are in `set`, and returns their count. */
-static size_t cell_skip(struct slice text, size_t *at, const char *set, size_t max)
-{
-    size_t start = *at;
-
-    while (*at < text.size && *at - start < max && text.data[*at] && strchr(set, text.data[*at]))
-        ++*at;
-    return *at - start;
-}
-
-/* Returns whether SQLite calculates with all of a text. */
-static bool cell_is_numeric(struct slice text)
-{
-    size_t at = 0, digits;
-
-    cell_skip(text, &at, " ", SIZE_MAX);
-    cell_skip(text, &at, "+-", 1);
-    digits = cell_skip(text, &at, "0123456789", SIZE_MAX);
-    cell_skip(text, &at, ".", 1);
-    digits += cell_skip(text, &at, "0123456789", SIZE_MAX);
-    if (digits > 0 && cell_skip(text, &at, "eE", 1)) {
-        cell_skip(text, &at, "+-", 1);
-        digits = cell_skip(text, &at, "0123456789", 3);
-    }
-    cell_skip(text, &at, " ", SIZE_MAX);
-    return digits > 0 && at == text.size;
-}
-
 static bool cell_has_escapes(struct slice text)
 {
     const uint8_t *at = text.data, *last = at + text.size - 1;
@@ -136,8 +108,8 @@ uint16_t sql_cell_seen(const struct sql_cell *cell)
         return SEEN_TEXT | SEEN_WORDS | SEEN_ESCAPED;
     /* Most text begins with a letter, and this runs for every row. */
     return SEEN_TEXT |
-           (text.size > 0 && text.data[0] <= '9' && cell_is_numeric(text) ? SEEN_OTHER_NUMBER
-                                                                          : SEEN_WORDS);
+           (text.size > 0 && text.data[0] <= '9' && sql_is_number(text) ? SEEN_OTHER_NUMBER
+                                                                        : SEEN_WORDS);
 }
 
 /* Writes the shortest of 15 to 17 digits that read as the same number, so that a field comes back

@@ -224,6 +224,8 @@ bool sql_engine_fail(struct sql_engine *engine);
 
 /* Returns the double nearest to the decimal number with which the text begins, or 0. */
 double sql_real(struct slice text);
+/* Returns whether SQLite reads all of a text as a number. */
+bool sql_is_number(struct slice text);
 
 /* --- sql_table.c, sql_stats.c, sql_words.c, sql_path.c, sql_guard.c: SQLite's result codes */
 

@@ -59,6 +59,13 @@ double sql_real(struct slice text)
 int __real_sqlite3AtoF(const char *text, double *real, int size, unsigned char encoding);
 int __wrap_sqlite3AtoF(const char *text, double *real, int size, unsigned char encoding);
 
+bool sql_is_number(struct slice text)
+{
+    double real;
+
+    return __real_sqlite3AtoF((const char *)text.data, &real, (int)text.size, SQLITE_UTF8) > 0;
+}
+
 /* The original still decides whether the text is an integer, a real or no number. */
 __attribute__((used)) int __wrap_sqlite3AtoF(const char *text, double *real, int size,
                                              unsigned char encoding)

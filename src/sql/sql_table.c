@@ -213,19 +213,7 @@ static uint32_t table_hash(struct table *table, const struct sql_cell *cell)
     double number = cell->type == SQLITE_INTEGER ? (double)cell->integer : cell->real;
 
     if (cell->type == SQLITE_TEXT || cell->type == SQLITE_BLOB) {
-        size_t digits = 0, size = 0;
-
-        for (; size < cell->bytes.size; size++) {
-            uint8_t c = cell->bytes.data[size];
-            bool is_sign = (c == '+' || c == '-') &&
-                           (digits == 0 || (cell->bytes.data[size - 1] | 0x20) == 'e');
-
-            if (c >= '0' && c <= '9')
-                digits++;
-            else if (!is_sign && !memchr(".eE \t\n\v\f\r", c, 9))
-                break;
-        }
-        if (digits == 0 || size < cell->bytes.size)
+        if (!sql_is_number(cell->bytes))
             return (uint32_t)hash_xxh64(0, cell->bytes.data, cell->bytes.size) & table->mask;
         number = sql_real(cell->bytes);
     }

@@ -764,3 +764,15 @@ TEST(test_rounded_integers_and_searches_of_escaped_json_get_warnings)
                  "[]");
     sql_fixture_close(&fixture);
 }
+
+TEST(test_a_join_finds_text_that_resembles_a_number)
+{
+    static const char *const KEYS[] = {"10", "1e1", " +10.\t", "10.0.0.1", "e10", "10e", "10 1"};
+
+    sql_fixture_open(&fixture);
+    for (size_t i = 0; i < sizeof(KEYS) / sizeof(*KEYS); i++)
+        sql_fixture_put(&fixture, "t", KEYS[i], "{\"n\":10}");
+    expect("SELECT count(*) FROM t a CROSS JOIN t b ON b.key = CAST(a.n AS numeric)", "[[21]]");
+    expect("SELECT count(*) FROM t a CROSS JOIN t b ON b.key = a.key", "[[7]]");
+    sql_fixture_close(&fixture);
+}
