@@ -22,6 +22,7 @@ struct quota_told {
     uint64_t cut;    /* how much of `summed` the peer should evict */
     uint64_t next;   /* bytes of the key that it would evict next; 0: it has none */
     uint32_t idle;   /* ticks since that key was used */
+    bool has_part;   /* the peer has reported `bytes` at least once */
 };
 
 /* Bytes are those of a row key and its record, for each row once. */

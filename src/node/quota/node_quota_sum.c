@@ -189,7 +189,7 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
         if (!quota->told || !peer)
             return false;
         told = &quota->told[pool_index(&node->peers, peer)];
-        if (told->basis != own->basis)
+        if (!told->has_part || told->basis != own->basis)
             return false;
         sum.bytes += told->bytes;
         sum.pinned += told->pinned;
@@ -264,6 +264,7 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
         if (node->quotas->sum_at > node->now) /* the reports are compared at the next sum */
             told->idle += (uint32_t)((node->quotas->sum_at - node->now) / EVICT_TICK_US);
         if (used->kind == USED_PART) {
+            told->has_part = true;
             told->bytes = used->bytes;
             told->pinned = used->pinned;
         }

@@ -129,3 +129,24 @@ TEST(test_the_sum_is_current_while_a_peer_recovers)
         net_delete(net);
     }
 }
+
+TEST(test_there_is_no_total_before_every_peer_has_counted)
+{
+    for (unsigned slow = 0; slow < 3; slow++) {
+        struct net *net = net_formed(3, 3);
+
+        net_fill(net, 3, 40);
+        quota_set(net, slow, 1u << 30);
+        for (unsigned ms = 0; ms < 5000; ms++) {
+            struct node *node = net->peers[slow].node;
+
+            if (node->quotas)
+                node->quotas->page = 0; /* the result of its read is ignored */
+            net_run(net, 1);
+        }
+        assert_false(quota_at(net, slow)->is_counted);
+        for (unsigned i = 0; i < 3; i++)
+            assert_true(node_quota_is_counting(net->peers[i].node, slice_text("n")));
+        net_delete(net);
+    }
+}
