@@ -213,7 +213,7 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
         return "strings in hashes that this statement reads as numbers, so that 1.10 is returned "
                "as 1.1; select value ->> '$.\"FIELD\"' for the stored text";
     if (column->seen & SEEN_ROUNDED)
-        return "integers of more than 63 bits, which are rounded; value -> '$.\"FIELD\"' is their "
+        return "numbers of more than 17 digits, which are rounded; value -> '$.\"FIELD\"' is their "
                "exact text";
     if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_CHARACTERS))
         return "JSON with escapes such as K\\u00f6ln, which is searched and grouped as it is "

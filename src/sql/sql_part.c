@@ -12,6 +12,7 @@
 #include "text.h"
 
 #define DATE_SIZE 23u
+#define DOUBLE_DIGITS 17u
 
 struct sql_extractor *sql_extractor_new(const struct sql_space *space,
                                         const struct sql_source *source, struct sql_table *table)
@@ -120,7 +121,20 @@ static bool fields_find(struct sql_extractor *x, struct slice value)
     return scratch && is_ok && (x->names.size == 0 || buffer_append(&x->names, "]", 1));
 }
 
-static struct sql_cell field_number(struct slice text)
+/* Converts a number to a real, and notes if it has more significant digits than any double. */
+static struct sql_cell field_real(struct sql_column *column, struct slice text)
+{
+    size_t digits = 0;
+
+    for (size_t i = 0; i < text.size && (text.data[i] | 0x20) != 'e'; i++) {
+        digits += text.data[i] >= (digits > 0 ? '0' : '1');
+        if (digits > DOUBLE_DIGITS && text.data[i] > '0')
+            column->seen |= SEEN_ROUNDED;
+    }
+    return (struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(text)};
+}
+
+static struct sql_cell field_number(struct sql_column *column, struct slice text)
 {
     bool is_negative = text.data[0] == '-';
     uint64_t number = 0, most = (uint64_t)INT64_MAX + is_negative;
@@ -129,20 +143,11 @@ static struct sql_cell field_number(struct slice text)
         unsigned digit = text.data[i] - (unsigned)'0';
 
         if (digit > 9 || number > most / 10 || number * 10 + digit > most)
-            return (struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(text)};
+            return field_real(column, text);
         number = number * 10 + digit;
     }
     return (struct sql_cell){.type = SQLITE_INTEGER,
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
-}
-
-static bool number_is_integer(struct slice text)
-{
-    size_t i = 1;
-
-    while (i < text.size && text.data[i] >= '0' && text.data[i] <= '9')
-        i++;
-    return i == text.size;
 }
 
 /* Returns whether the number of a decimal may be written in another way. SQLite writes a real with
@@ -166,7 +171,6 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
 {
     struct slice text = x->fields[column];
     uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
-    struct sql_cell number;
 
     if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
         jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
@@ -175,7 +179,7 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
         x->table->columns[column].seen |= SEEN_IN_HASH;
         if (!x->table->columns[column].is_text) {
             x->table->columns[column].seen |= decimal_is_lossy(decimal) ? SEEN_LOSSY : 0;
-            return field_number(decimal);
+            return field_number(&x->table->columns[column], decimal);
         }
     }
     if (first == '"')
@@ -186,10 +190,7 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
         return (struct sql_cell){.type = SQLITE_NULL};
     if (first == 't' || first == 'f')
         return (struct sql_cell){.type = SQLITE_INTEGER, .integer = first == 't'};
-    number = field_number(text);
-    if (number.type == SQLITE_FLOAT && number_is_integer(text))
-        x->table->columns[column].seen |= SEEN_ROUNDED;
-    return number;
+    return field_number(&x->table->columns[column], text);
 }
 
 /* --- documents */

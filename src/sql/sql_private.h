@@ -53,7 +53,7 @@ enum {
     SEEN_WORDS = 32,   /* text that is not a number at all */
     SEEN_LOSSY = 64,   /* a converted string that cannot be recovered from its number, like 1.10 */
     SEEN_OTHER_NUMBER = 128, /* text that is a number but no such decimal, like 007, +5 or .5 */
-    SEEN_ROUNDED = 256,      /* an integer that needs more than 63 bits, and was read as a real */
+    SEEN_ROUNDED = 256,      /* a number that has lost digits in its conversion to a real */
     SEEN_ESCAPED = 512,      /* an object or array with \u or \/ in its text */
 };
 

@@ -747,14 +747,18 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
     sql_fixture_close(&fixture);
 }
 
-TEST(test_rounded_integers_and_searches_of_escaped_json_get_warnings)
+TEST(test_rounded_numbers_and_searches_of_escaped_json_get_warnings)
 {
     sql_fixture_open(&fixture);
     sql_fixture_put(&fixture, "t", "a", "{\"id\":-9223372036854775808,\"tags\":[\"\\\\u\"]}");
     sql_fixture_put(&fixture, "t", "b", "{\"id\":1e30}");
     expect_field("SELECT id FROM t WHERE tags LIKE '%ö%'", "warnings", "[]");
     sql_fixture_put(&fixture, "t", "c", "{\"id\":9223372036854775809,\"tags\":[\"\\u00f6\"]}");
-    expect_warning("SELECT count(DISTINCT id) FROM t", "more than 63 bits");
+    expect_warning("SELECT count(DISTINCT id) FROM t", "more than 17 digits");
+    sql_fixture_put(&fixture, "u", "a",
+                    "{\"t\":1767225600.123456781,\"x\":-0.00030000000000000004000}");
+    expect_warning("SELECT key FROM u ORDER BY t", "more than 17 digits");
+    expect_field("SELECT x FROM u", "warnings", "[]");
     expect("SELECT value -> '$.\"id\"' FROM t WHERE key = 'c'", "[['9223372036854775809']]");
     expect_warning("SELECT key FROM t WHERE value LIKE '%ö%'", "JSON with escapes");
     expect_warning("SELECT count(*) FROM t GROUP BY tags", "JSON with escapes");
