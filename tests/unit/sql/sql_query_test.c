@@ -712,8 +712,8 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
         "city ->> 'Köln' ->> 0 = 1",
         "city -> '$.\"K\\u00F6ln\"' = '[1]'",
         "value ->> 'city' = city AND value -> '$' = json(value) AND value ->> 'none' IS NULL",
-        "json_array(0, json(city)) ->> '[1].Köln[0]' + (json_array(0, json(city)) ->> "
-        "'$[#-1].Köln[0]') = 2",
+        "json_array(0, json(city)) ->> '[1].Köln[0]' = 1",
+        "json_array(0, json(city)) ->> '$[#-1].Köln[0]' = 1",
         "json_remove(json_array(0, json(city)), '$[0]', '$[0].Köln') = '[{}]'",
         "json_object('q\"t', json_object('App\\User', 1)) ->> 'q\"t.App\\User' = 1",
         "json_object('q\"t', json_object('C:\\temp', 1)) ->> '$.\"q\\\"t\".\"C:\\temp\"' = 1",
