@@ -159,6 +159,7 @@ struct sim_node {
     link_id inbound;
     uint64_t streamed[2]; /* bytes received over links, from its own zone and from others */
     bool is_removed;
+    uint64_t leave_boot;      /* the boot in which a guest that had joined was asked to leave */
     bool is_stopped;          /* in good order: it is started again */
     struct store_memory *old; /* gc: an earlier state of the disk */
     /* what checks remember of this viewer */

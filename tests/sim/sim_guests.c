@@ -93,10 +93,12 @@ bool sim_guests_fault(struct sim *sim)
         guests_invite(sim, residents);
     } else if (guest && node_is_ready(guest->node) &&
                node_place_of(sim->nodes[0].node, &guest->identity.id) == PLACE_ACTIVE) {
-        if (prng_chance(&sim->moves, 1, 3))
+        if (prng_chance(&sim->moves, 1, 3)) {
+            guest->leave_boot = guest->boot;
             sim_leave(sim, guest);
-        else
+        } else {
             sim_crash(sim, guest, false);
+        }
     }
     return true;
 }
@@ -110,7 +112,8 @@ void sim_check_guests(struct sim *sim)
         const struct sim_node *guest = &sim->nodes[i];
         unsigned state = node_place_of(sim->nodes[0].node, &guest->identity.id);
 
-        if (guest->node && sim->now > guest->base + JOIN_US && (state == 0 || state == PLACE_OUT))
+        if (guest->node && guest->leave_boot != guest->boot && sim->now > guest->base + JOIN_US &&
+            (state == 0 || state == PLACE_OUT))
             sim_fail(sim, "K17: peer-%u came %llu s ago and has no place", i,
                      (unsigned long long)((sim->now - guest->base) / 1000000u));
         if (guest->node && sim->now < guest->base + ANEW_US && place_is_in_base(state))
