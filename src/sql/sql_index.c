@@ -39,6 +39,20 @@ static uint64_t index_hash(struct slice value, uint8_t *scratch)
     return sql_index_number(sql_real(value));
 }
 
+/* Lists a string such as "09" under its number too, and a boolean under its text. A query that
+ * confuses the types then reads the document, and is refused or warns as a scan would. */
+static void index_other_type(struct slice value, uint8_t *scratch, sql_index_visit *visit,
+                             void *context)
+{
+    if (value.data[0] == 't' || value.data[0] == 'f')
+        visit(context, sql_index_text(value));
+    if (value.data[0] != '"' || value.size > NUMBER_SIZE_MAX)
+        return;
+    value = jsonscan_unquote(value, scratch);
+    if (!jsonscan_is_decimal(value) && sql_is_number(value))
+        visit(context, sql_index_number(sql_real(value)));
+}
+
 static void index_document(struct slice text, struct slice field, sql_index_visit *visit,
                            void *context)
 {
@@ -54,8 +68,10 @@ static void index_document(struct slice text, struct slice field, sql_index_visi
         struct slice name = jsonscan_unquote(scan.name, scratch);
 
         if (name.size == field.size && scan.value.data[0] != 'n' &&
-            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0)
+            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0) {
             visit(context, index_hash(scan.value, scratch));
+            index_other_type(scan.value, scratch, visit, context);
+        }
     }
     free(scratch);
 }

@@ -236,11 +236,24 @@ TEST(test_an_index_follows_writes_and_is_dropped)
     (void)net_do(net, 2, &delete);
     assert_string_equal(rows(net, 1, LOOKUP), "[2]\n");
     assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 2);
-    assert_int_equal(entries(net, 2), 2);
+    assert_int_equal(entries(net, 2), 3); /* a boolean has two */
     change_index(net, true);
     assert_int_equal(entries(net, 2), 0);
     assert_string_equal(rows(net, 1, LOOKUP), "[2]\n");
     assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 2);
+    net_delete(net);
+}
+
+TEST(test_an_index_lists_a_value_under_the_type_that_it_resembles)
+{
+    struct net *net = net_indexed(3);
+
+    (void)net_put(net, 2, "month", "{\"a\":\"09\"}");
+    (void)net_put(net, 2, "paid", "{\"a\":false}");
+    assert_string_equal(rows(net, 1, "SELECT count(*) FROM n WHERE a IN (9, '09', 0, 'false')"),
+                        "[2]\n");
+    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 1);
+    assert_int_equal(entries(net, 2), 3 + 4);
     net_delete(net);
 }
 
