@@ -56,6 +56,8 @@ static void host_reopen(struct host *host)
         host_stop(host, is_short ? HOST_EXIT_FAILURE : HOST_EXIT_LOST);
         return;
     }
+    if (is_recovering)
+        host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
     host_refresh(host);
     host_poll_storage(host);
     host_opened(host, is_recovering);
