@@ -531,7 +531,7 @@ static int restore_report(const struct restore *restore)
                (double)restore->done.bytes / 1e6, rows);
     else
         printf("restored %llu of %llu rows: %llu needed no change, %llu left alone because the "
-               "cluster has a different value\n",
+               "cluster has another version\n",
                rows - unchanged, rows, unchanged - restore->kept,
                (unsigned long long)restore->kept);
     if (!cli->is_json && restore->deleted > 0)

@@ -33,7 +33,7 @@ TEST(test_rows_are_sent)
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.out, "restored 0 of 2 rows");
     assert_has(told.err, "restore 2/2");
-    assert_has(told.out, "left alone because the cluster has a different value");
+    assert_has(told.out, "left alone because the cluster has another version");
     assert_has(told.err, "left alone: n/a\n");
     assert_has(told.err, "`gossamer restore --replace` overwrites these keys");
     tool(&told, "restore", name, "--ns", "n", "-o", "json", "--addr", stub.addr, NULL);
