@@ -19,8 +19,9 @@ enum { RECOVERY_NONE, RECOVERY_ROLLED_BACK, RECOVERY_UNPURGED };
 static void sequence_encode(struct node *node, struct writer *out)
 {
     const struct node_sequence *own = node->sequence;
+    bool is_older = own->is_rolled_back || (node->has_unpurged && node->is_outdated);
 
-    write_u8(out, own->is_rolled_back  ? RECOVERY_ROLLED_BACK
+    write_u8(out, is_older             ? RECOVERY_ROLLED_BACK
                   : node->has_unpurged ? RECOVERY_UNPURGED
                                        : RECOVERY_NONE);
     write_u64(out, own->last);

@@ -710,9 +710,13 @@ TEST(test_D4_a_partition_stays_outdated_when_the_recovery_ends)
 
 TEST(test_D4_a_partition_stays_outdated_after_a_restart)
 {
-    struct net *net = gc_formed(3);
+    for (unsigned is_older = 0; is_older < 2; is_older++) {
+        struct net *net = gc_formed(3);
 
-    recover_unpurged(net, 0);
-    assert_true(restarts_in_doubt(net));
-    net_delete(net);
+        net->peers[2].node->is_outdated = is_older;
+        recover_unpurged(net, 0);
+        assert_true(restarts_in_doubt(net));
+        assert_int_equal(net->peers[2].node->is_outdated, is_older);
+        net_delete(net);
+    }
 }
