@@ -23,34 +23,26 @@ uint64_t sql_index_number(double number)
     return hash_xxh64(1, bytes, sizeof(bytes)) | 1;
 }
 
-static uint64_t index_hash(struct slice value, uint8_t *scratch)
+/* Visits the hashes of one value. A numeric string is listed under its number, and a boolean under
+ * its text too. A query that confuses the types then reads the document, and is refused or warns as
+ * a scan would. */
+static void index_value(struct slice value, uint8_t *scratch, sql_index_visit *visit, void *context)
 {
     uint8_t first = value.data[0];
 
-    /* A decimal string is listed as its number, so that a lookup finds both types. */
-    if (first == '"' && !jsonscan_is_decimal(value = jsonscan_unquote(value, scratch)))
-        return sql_index_text(value);
-    if (first == '{' || first == '[')
-        return sql_index_text(slice_of(scratch, jsonscan_minify(value, scratch)));
-    if (first == 't' || first == 'f')
-        return sql_index_number(first == 't');
-    if (value.size > NUMBER_SIZE_MAX)
-        return SQL_INDEX_ANY;
-    return sql_index_number(sql_real(value));
-}
-
-/* Lists a string such as "09" under its number too, and a boolean under its text. A query that
- * confuses the types then reads the document, and is refused or warns as a scan would. */
-static void index_other_type(struct slice value, uint8_t *scratch, sql_index_visit *visit,
-                             void *context)
-{
-    if (value.data[0] == 't' || value.data[0] == 'f')
+    if (first == '"' && !jsonscan_is_decimal(value = jsonscan_unquote(value, scratch))) {
         visit(context, sql_index_text(value));
-    if (value.data[0] != '"' || value.size > NUMBER_SIZE_MAX)
-        return;
-    value = jsonscan_unquote(value, scratch);
-    if (!jsonscan_is_decimal(value) && sql_is_number(value))
-        visit(context, sql_index_number(sql_real(value)));
+        if (value.size <= NUMBER_SIZE_MAX && sql_is_number(value))
+            visit(context, sql_index_number(sql_real(value)));
+    } else if (first == '{' || first == '[') {
+        visit(context, sql_index_text(slice_of(scratch, jsonscan_minify(value, scratch))));
+    } else if (first == 't' || first == 'f') {
+        visit(context, sql_index_number(first == 't'));
+        visit(context, sql_index_text(value));
+    } else {
+        visit(context,
+              value.size > NUMBER_SIZE_MAX ? SQL_INDEX_ANY : sql_index_number(sql_real(value)));
+    }
 }
 
 static void index_document(struct slice text, struct slice field, sql_index_visit *visit,
@@ -68,10 +60,8 @@ static void index_document(struct slice text, struct slice field, sql_index_visi
         struct slice name = jsonscan_unquote(scan.name, scratch);
 
         if (name.size == field.size && scan.value.data[0] != 'n' &&
-            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0) {
-            visit(context, index_hash(scan.value, scratch));
-            index_other_type(scan.value, scratch, visit, context);
-        }
+            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0)
+            index_value(scan.value, scratch, visit, context);
     }
     free(scratch);
 }

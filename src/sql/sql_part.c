@@ -126,7 +126,8 @@ static struct sql_cell field_real(struct sql_column *column, struct slice text)
 {
     size_t digits = 0;
 
-    for (size_t i = 0; i < text.size && (text.data[i] | 0x20) != 'e'; i++) {
+    for (size_t i = 0; text.size > DOUBLE_DIGITS && i < text.size && (text.data[i] | 0x20) != 'e';
+         i++) {
         digits += text.data[i] >= (digits > 0 ? '0' : '1');
         if (digits > DOUBLE_DIGITS && text.data[i] > '0')
             column->seen |= SEEN_ROUNDED;
