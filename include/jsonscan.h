@@ -35,8 +35,8 @@ bool jsonscan_is_decimal(struct slice text);
 /* jsonscan_unquote decodes a scanned string into `into`, which has space for `quoted.size` bytes.
  * A string without escapes is not copied. An unpaired surrogate becomes U+FFFD. */
 struct slice jsonscan_unquote(struct slice quoted, uint8_t *into);
-/* jsonscan_unescape_names copies text that need not be valid, and decodes the optional escapes in
- * the names of fields. It returns the size, which is at most the text's. */
+/* jsonscan_unescape_names copies text that need not be valid, and gives the names of fields their
+ * shortest spelling. It returns the size, which is at most the text's. */
 size_t jsonscan_unescape_names(struct slice text, uint8_t *into);
 /* jsonscan_minify copies a scanned value without its white space, and returns the size. */
 size_t jsonscan_minify(struct slice value, uint8_t *into);

@@ -196,9 +196,11 @@ static uint32_t read_escape(const uint8_t **at, const uint8_t *end)
     return code >> 11 == 0x1b ? 0xfffdu : (uint32_t)code;
 }
 
+/* The escapes of two characters, and what they stand for. */
+static const char NAMES[] = "\"\\/bfnrt", BYTES[] = "\"\\/\b\f\n\r\t";
+
 struct slice jsonscan_unquote(struct slice quoted, uint8_t *into)
 {
-    static const char NAMES[] = "\"\\/bfnrt", BYTES[] = "\"\\/\b\f\n\r\t";
     const uint8_t *at = quoted.data + 1, *end = quoted.data + quoted.size - 1;
     size_t size = 0;
 
@@ -230,6 +232,19 @@ static size_t put_unescaped(struct slice text, uint8_t *into)
 
         if (code >= 0x20 && code != '"' && code != '\\') {
             size += put_utf8(into + size, read_escape(&at, end));
+            continue;
+        }
+        if (code > 0 && strchr(BYTES, code)) {
+            into[size++] = '\\';
+            into[size++] = (uint8_t)NAMES[strchr(BYTES, code) - BYTES];
+            at += 6;
+            continue;
+        }
+        if (code > 0) { /* only the last digit can be a letter */
+            memcpy(into + size, at, 6);
+            into[size + 5] |= 0x20;
+            size += 6;
+            at += 6;
             continue;
         }
         if (is_escape && *++at != '/')

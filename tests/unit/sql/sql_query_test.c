@@ -726,6 +726,7 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
         "json_insert(city, '$.Köln', 5) = city",
         "json_replace(city, '$.Köln', '\\u00f6') ->> 'Köln' = '\\u00f6'",
         "json_patch(city, '{\"K\\u00F6ln\":null}') = '{}'",
+        "json_patch('{\"\\u005C\\u0009\\u001F\":1}', '{\"\\\\\\t\\u001f\":null}') = '{}'",
         "(SELECT atom FROM json_each(city, '$.Köln')) = 1",
         "(SELECT sum(atom) FROM json_tree(city, '$.Köln')) = 1",
         "(SELECT city ->> fullkey FROM json_tree(city) WHERE atom) = 1",
