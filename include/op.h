@@ -395,6 +395,7 @@ struct op_restore {
     /* If not 0, the rows supersede the present ones. The client draws one random number for the
      * whole restore, from which the actors of the rows are derived (node_replace.c). */
     uint64_t replace_id;
+    bool has_hidden_rows; /* a field of a map may have rows of several types, which all stay */
 };
 
 /* A script publishes in two requests (channel/node_publish.c). */

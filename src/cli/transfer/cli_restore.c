@@ -199,7 +199,7 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         cli_seeded_note(&restore->seeded, row, &object);
         if (restore->is_replacing)
             restore_warn_of_versioning(&row, &object);
-        else if (crdt_object_types(&object) != 0)
+        if (crdt_object_types(&object) != 0)
             cli_hidden_note(&restore->hidden, &row);
         if (cli_large_body(row.object).size > 0)
             restore_note_large(restore, &row,

@@ -1,5 +1,5 @@
 /* cli_restore_hidden.c: finds the rows of an archive that another type of their map field hides.
- * A plain restore leaves them out. The cluster would mistake them for rows that clients have
+ * A restore leaves them out. The cluster would mistake them for rows that clients have
  * written since the backup, and keep them visible (docs/internals/types.md#collections). */
 #include "cli_backup.h"
 #include "crdt.h"

@@ -34,6 +34,8 @@ bool node_erase_later(struct node *node, const struct op *op, ticket asker);
 /* node_fields.c */
 /* Queues the scans that the changes of an update need. */
 void node_fields_begin(struct node *node, struct node_group *group);
+/* Returns the body of an update that removes every row that could hide the row `name`. */
+struct slice node_field_removals(struct node *node, struct slice name);
 /* Queues a scan for each field in `path`, except those that it shares with `previous`. */
 void node_fields_add(struct node_group *group, struct slice path, struct slice previous);
 void node_fields_scanned(struct node *node, struct node_group *group, const struct op *scan,
@@ -154,7 +156,7 @@ bool node_restore_needs_root(struct node *node, const struct node_task *task,
 void node_restore_check_root(struct node *node, struct node_task *child);
 /* Returns the timestamp of the archived row if its field must be checked before a write, or 0. */
 uint64_t node_restore_field_stamp(struct node *node, const struct node_task *child);
-/* Leaves a row of a map alone if it would hide a newer type of its field, or else writes it. */
+/* Looks for other types of a field. The task then writes its row, or leaves it alone. */
 void node_restore_check_field(struct node *node, struct node_task *child);
 /* Returns true if a set or map is in the way, and the task starts again once that is deleted. */
 bool node_restore_deletes_collection(struct node *node, struct node_task *child);

@@ -33,6 +33,26 @@ static bool field_range(enum op_field_check check, struct slice name, size_t at,
     return true;
 }
 
+struct slice node_field_removals(struct node *node, struct slice name)
+{
+    struct slice path = store_name_path(name);
+    struct writer out = effects_writer(node->fx, CRDT_LEVELS_MAX * CRDT_HLL * (path.size + 7));
+
+    for (size_t at = 1, level = 0; at < path.size && level < CRDT_LEVELS_MAX; at++) {
+        if (path.data[at - 1] != 0)
+            continue;
+        level++;
+        for (uint8_t type = CRDT_HLL; type > path.data[at] && type > CRDT_SET; type--) {
+            write_u16(&out, (uint16_t)(at + 1));
+            write_bytes(&out, path.data, at);
+            write_u8(&out, type);
+            write_u8(&out, CRDT_TOMBSTONE);
+            write_u32(&out, 0);
+        }
+    }
+    return writer_done(&out);
+}
+
 /* Returns whether a live row of the given type fails the check. */
 static bool field_conflicts(const struct op_kv *checked, const struct crdt_object *row,
                             uint8_t type)

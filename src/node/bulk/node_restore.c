@@ -56,7 +56,7 @@ static bool restore_is_sound(struct node *node, struct node_task *task)
         crdt_clock_observe(&node->clock, node->wall_ms, crdt_object_stamp_max(&node->object_b));
         if (crdt_object_types(&node->object_b) == 0)
             continue;
-        task->restore.has_hidden_rows |=
+        task->op.restore.has_hidden_rows |=
             crdt_path_conflict(previous, store_name_path(row.name)) > 0;
         previous = store_name_path(row.name);
     }

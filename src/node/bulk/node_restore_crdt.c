@@ -89,7 +89,8 @@ void node_restore_check_root(struct node *node, struct node_task *child)
     root_send(node, child, OP_GET);
 }
 
-/* --- fields of maps. A field that was removed and written again may have another type now. */
+/* --- fields of maps. A field may have another type now. A plain restore must not hide that, and
+ * --replace removes it if it would hide the archived row. */
 
 /* The archive's own hidden rows must not count as newer ones. `gossamer restore` leaves them out.
  */
@@ -97,18 +98,40 @@ uint64_t node_restore_field_stamp(struct node *node, const struct node_task *chi
 {
     const struct node_task *task = node_task_find(node, child->origin);
 
-    return task && !task->restore.has_hidden_rows && !child->op.restore.replace_id &&
+    return task && !task->op.restore.has_hidden_rows &&
                    node_row_collection(child->op.key) == CRDT_MAP &&
-                   crdt_object_types(&node->object_a) == 0 &&
+                   (child->op.restore.replace_id || crdt_object_types(&node->object_a) == 0) &&
                    crdt_object_types(&node->object_b) != 0
                ? crdt_object_stamp_max(&node->object_b)
                : 0;
+}
+
+static node_task_done field_checked;
+
+static void field_remove_hiding(struct node *node, struct node_task *child)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .sloppy = SLOPPY_NO,
+                    .ns = child->op.ns,
+                    .key = store_name_key(child->op.key),
+                    .writer = child->op.writer,
+                    .kv = {.is_multi_row = true, .body = node_field_removals(node, child->op.key)}};
+    struct node_task *removal = node_own_task(node, &op, child->deadline);
+
+    if (!removal) {
+        node_task_pause(node, child);
+        return;
+    }
+    node_task_child(removal, field_checked, child->id, 0);
+    node_group_begin(node, removal);
 }
 
 static void field_checked(struct node *node, struct node_task *check,
                           const struct node_outcome *outcome)
 {
     struct node_task *child = node_task_find(node, check->parent);
+    bool is_hidden = outcome->status == STATUS_TYPE && check->op.kv.field_check == FIELD_NOT_HIDDEN;
 
     node_task_end(node, check);
     if (!child)
@@ -116,10 +139,12 @@ static void field_checked(struct node *node, struct node_task *check,
     if (outcome->status == STATUS_OK) {
         child->row.field_stamp = 0;
         node_restore_row(node, child);
-        return;
+    } else if (is_hidden) {
+        field_remove_hiding(node, child);
+    } else {
+        child->row.is_known = child->row.is_kept = outcome->status == STATUS_TYPE;
+        node_restore_ended(node, child, child->row.is_kept ? STATUS_OK : outcome->status);
     }
-    child->row.is_known = child->row.is_kept = outcome->status == STATUS_TYPE;
-    node_restore_ended(node, child, child->row.is_kept ? STATUS_OK : outcome->status);
 }
 
 void node_restore_check_field(struct node *node, struct node_task *child)
@@ -129,7 +154,9 @@ void node_restore_check_field(struct node *node, struct node_task *child)
                     .sloppy = SLOPPY_NO,
                     .ns = child->op.ns,
                     .key = child->op.key,
-                    .kv = {.field_check = FIELD_NOT_HIDING, .field_stamp = child->row.field_stamp}};
+                    .kv.field_check =
+                        child->op.restore.replace_id ? FIELD_NOT_HIDDEN : FIELD_NOT_HIDING,
+                    .kv.field_stamp = child->row.field_stamp};
     struct node_task *check = node_own_task(node, &op, child->deadline);
 
     if (!check) {

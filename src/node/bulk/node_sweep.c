@@ -269,6 +269,14 @@ struct node_change node_change_read(struct reader *in)
     return change;
 }
 
+/* Returns whether a path names a whole field, or the nested map of a field. */
+static bool sweep_is_prefix(struct slice path)
+{
+    size_t size = path.size - (path.size > 0 && path.data[path.size - 1] == CRDT_MAP);
+
+    return size > 0 && path.data[size - 1] == 0;
+}
+
 bool node_sweep_list(struct node *node, struct node_group *group)
 {
     struct op *op = &group->parent->op;
@@ -288,7 +296,7 @@ bool node_sweep_list(struct node *node, struct node_group *group)
         return false;
     change = node_change_read(&in);
     path = change.path;
-    if (change.type == CRDT_TOMBSTONE && path.size > 0 && path.data[path.size - 1] == 0) {
+    if (change.type == CRDT_TOMBSTONE && sweep_is_prefix(path)) {
         if (group->open > 0)
             return false;
         group->at = in.at;

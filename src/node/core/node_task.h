@@ -274,16 +274,15 @@ struct node_task {
             struct task_idempotency idempotency;
             union { /* by op.kind; most need none */
                 struct {
-                    uint32_t used;        /* bytes of the body whose rows are begun */
-                    uint32_t open, rows;  /* in work, and durable */
-                    uint32_t known;       /* of these: changed nothing */
-                    uint32_t kept;        /* of those: differ from the archive */
-                    enum status status;   /* why the first row that failed did; OK: none */
-                    bool is_filling;      /* rows are being started */
-                    bool has_hidden_rows; /* the body has a field with several types */
-                    bool is_at_elements;  /* the second pass over the body has begun */
-                    uint64_t rooted;      /* the hash of a collection whose root is in place */
-                } restore;                /* OP_RESTORE */
+                    uint32_t used;       /* bytes of the body whose rows are begun */
+                    uint32_t open, rows; /* in work, and durable */
+                    uint32_t known;      /* of these: changed nothing */
+                    uint32_t kept;       /* of those: differ from the archive */
+                    enum status status;  /* why the first row that failed did; OK: none */
+                    bool is_filling;     /* rows are being started */
+                    bool is_at_elements; /* the second pass over the body has begun */
+                    uint64_t rooted;     /* the hash of a collection whose root is in place */
+                } restore;               /* OP_RESTORE */
                 struct {
                     uint32_t used;    /* bytes of `object` in use */
                     uint32_t last;    /* partition that is read with this page */

@@ -190,7 +190,8 @@ static bool key_restore(struct rollback_key *key, flow_step *step)
 {
     struct op *op = rollback_key_op(key, OP_RESTORE, step);
 
-    op->restore = (struct op_restore){.rows = rollback_slice(&key->rows), .replace_id = key->at};
+    op->restore = (struct op_restore){
+        .rows = rollback_slice(&key->rows), .replace_id = key->at, .has_hidden_rows = true};
     return true;
 }
 

@@ -162,7 +162,7 @@ TEST(test_an_idempotency_key_of_another_cluster_is_reported_until_it_expires)
     }
 }
 
-TEST(test_hidden_types_of_a_field_are_sent_only_to_replace)
+TEST(test_hidden_types_of_a_field_are_not_sent)
 {
     uint8_t bytes[1000];
     struct writer rows = writer_over(bytes, sizeof(bytes));
@@ -181,7 +181,7 @@ TEST(test_hidden_types_of_a_field_are_sent_only_to_replace)
     tool(&told, "restore", name, "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "a b b c ");
     tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
-    assert_string_equal(received_keys(), "a a a b c b ");
+    assert_string_equal(received_keys(), "a b c b ");
     stub_close(&stub);
     stub_restored = NULL;
     unlink(name);

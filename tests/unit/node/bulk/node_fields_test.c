@@ -207,3 +207,29 @@ TEST(test_a_restore_does_not_hide_a_newer_field)
         net_delete(net);
     }
 }
+
+TEST(test_a_restore_replaces_a_type_that_would_hide_the_field)
+{
+    static const enum value_type saved[] = {TYPE_SET, TYPE_COUNTER, TYPE_FLAG};
+    static uint8_t backup[4096];
+
+    for (unsigned i = 0; i < 9; i++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = {.kind = OP_SCAN, .scan.is_onward = true};
+        bool is_nested = i % 3 > 0;
+
+        write_field(net, is_nested, saved[i / 3]);
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        memcpy(backup, net->packed, net->packed_size);
+        op = (struct op){.kind = OP_RESTORE,
+                         .restore = {.rows = slice_of(backup, net->packed_size), .replace_id = 7}};
+        write_field(net, is_nested || saved[i / 3] == TYPE_SET, TYPE_REGISTER);
+        if (i % 3 == 2)
+            write_field(net, false, TYPE_FLAG); /* it hides the whole nested map */
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        assert_int_equal(page(net, 2, "m", 0, SLICE_NONE)->status, STATUS_OK);
+        assert_int_equal(net->reply.elements, 1);
+        assert_int_equal(net->reply.paths[0][is_nested ? 7 : 3], saved[i / 3]);
+        net_delete(net);
+    }
+}
