@@ -60,7 +60,6 @@ static bool doubt_may_be_confirmed(struct node *node, uint32_t partition)
         uint64_t id8 = owners.peers[i].id8;
 
         count += id8 != node->self && owners.peers[i].is_base &&
-                 node_peer_is_reachable(node, id8) &&
                  (voter->id8 != id8 || voter->confirmed > sync_number(node->sync, partition));
     }
     replicas = owners.base_count + owners.gone_count;
@@ -85,18 +84,24 @@ bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
 bool node_gc_doubt_waits(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
-    bool waits = false;
+    bool waits = false, is_denied = false, is_any_down = false;
 
     place_owners(node->place, partition, &owners);
     for (uint8_t i = 0; node_gc_is_in_doubt(node, partition) && i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
         const struct gc_voter *voter = doubt_voter(node, partition, i);
 
-        if (id8 == node->self || !owners.peers[i].is_base || !node_peer_is_reachable(node, id8) ||
-            (voter && voter->id8 == id8))
+        if (id8 == node->self || !owners.peers[i].is_base)
             continue;
-        node_gc_level_send(node, id8, partition); /* it replies if it is ahead */
-        waits = true;
+        if (!node_peer_is_reachable(node, id8)) {
+            is_any_down = true;
+        } else if (voter && voter->id8 == id8) {
+            is_denied |= voter->confirmed <= sync_number(node->sync, partition);
+        } else {
+            node_gc_level_send(node, id8, partition); /* it replies if it is ahead */
+            waits = true;
+        }
     }
-    return waits;
+    /* If the reachable replicas disagree about the round, the one that is down decides. */
+    return waits || (node->is_outdated && is_denied && is_any_down);
 }

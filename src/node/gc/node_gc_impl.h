@@ -25,7 +25,7 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
 /* Returns whether a replica whose vote was needed has not voted in the newer rounds of `theirs`. */
 bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
                               const struct sync_ballot *theirs);
-/* Returns whether the ballot of a reachable replica is still missing, and asks for it. */
+/* Returns whether a purge must wait for the ballot of another replica, and asks for it. */
 bool node_gc_doubt_waits(struct node *node, uint32_t partition);
 
 /* node_gc_drop.c */

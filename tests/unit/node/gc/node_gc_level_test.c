@@ -636,9 +636,10 @@ TEST(test_D4_a_purge_finds_a_row_that_was_committed_during_its_read)
     net_delete(net);
 }
 
-/* Three of five replicas have voted in a round. The others recover, and have the only copies of a
- * key. */
-static void expect_after_three_votes(bool has_older_disks, enum status expected)
+/* Some of five replicas have voted in a round. The last two recover, and have the only copies of a
+ * key. The third may be down at first. */
+static void expect_after_votes(unsigned votes, bool has_older_disks, bool is_third_down,
+                               enum status expected)
 {
     struct net *net = net_formed(5, 5);
     struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = 5};
@@ -647,12 +648,25 @@ static void expect_after_three_votes(bool has_older_disks, enum status expected)
     vote.stamp = net->peers[0].node->clock.last;
     for (unsigned i = 0; i < 5; i++)
         vote.owners[i].id8 = gc_id(net, i);
-    for (unsigned i = 0; i < 3; i++)
+    if (is_third_down) {
+        net_kill(net, 2);
+        net_run(net, 20000);
+    }
+    for (unsigned i = 0; i < (is_third_down ? 2 : votes); i++)
         sync_ballot_set(net->peers[i].node->sync, gc_partition(net, "k0"), &vote);
     for (unsigned i = 3; i < 5; i++) {
         hand_old(net, i, 0);
         node_lack_all(net->peers[i].node);
         net->peers[i].node->is_outdated = has_older_disks;
+    }
+    if (is_third_down) {
+        net_run(net, 30000);
+        assert_int_equal(net->traces[TRACE_GC_PURGED], 0);
+        net_boot(net, 2);
+        while (!net->peers[2].node->is_booted)
+            net_run(net, 1);
+        if (votes == 3)
+            sync_ballot_set(net->peers[2].node->sync, gc_partition(net, "k0"), &vote);
     }
     net_run(net, 30000);
     for (unsigned i = 0; i < 5; i++) {
@@ -664,12 +678,18 @@ static void expect_after_three_votes(bool has_older_disks, enum status expected)
 
 TEST(test_D4_two_older_disks_yield_to_three_intact_replicas)
 {
-    expect_after_three_votes(true, STATUS_MISSING);
+    expect_after_votes(3, true, false, STATUS_MISSING);
+}
+
+TEST(test_D4_two_older_disks_wait_for_the_third_vote)
+{
+    expect_after_votes(3, true, true, STATUS_MISSING);
+    expect_after_votes(2, true, true, STATUS_OK);
 }
 
 TEST(test_D1_a_torn_log_does_not_yield_to_the_votes_of_a_failed_round)
 {
-    expect_after_three_votes(false, STATUS_OK);
+    expect_after_votes(3, false, false, STATUS_OK);
 }
 
 /* Ends a recovery of peer 2 during which no purge could start. */
