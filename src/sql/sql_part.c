@@ -272,6 +272,7 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
         }
     }
     x->header.counts[COUNT_DOCUMENTS]++;
+    x->header.counts[COUNT_SIBLINGS] += x->has_siblings;
     if (!is_ok)
         x->status = STATUS_TOO_LARGE;
 }
@@ -314,6 +315,11 @@ static bool extractor_show(struct sql_extractor *x)
     return crdt_object_types(object) != 0;
 }
 
+static bool row_has_siblings(const struct crdt_object *object)
+{
+    return object->value_count > 1 && crdt_object_live_count(object) > 1;
+}
+
 static void document_begin(struct sql_extractor *x, struct slice name)
 {
     struct crdt_object *object = &x->object;
@@ -334,8 +340,7 @@ static void document_begin(struct sql_extractor *x, struct slice name)
     if (!extractor_show(x) || !crdt_object_winner(object, &index))
         return;
     x->winner = object->values[index];
-    x->header.counts[COUNT_SIBLINGS] +=
-        object->value_count > 1 && crdt_object_live_count(object) > 1;
+    x->has_siblings = row_has_siblings(object);
     if (x->winner.kind == CRDT_SET || x->winner.kind == CRDT_MAP) {
         x->is_shown = extractor_needs_contents(x, x->winner.kind == CRDT_MAP) ||
                       extractor_needs(x, SQL_MODIFIED);
@@ -390,6 +395,7 @@ static void extractor_element(struct sql_extractor *x, struct slice name, struct
     extractor_digest(x, name);
     if (!x->is_shown || path.data[0] != x->winner.kind || !extractor_show(x))
         return;
+    x->has_siblings |= path.data[path.size - 1] == CRDT_MVREGISTER && row_has_siblings(&x->object);
     stamp = crdt_object_stamp_max(&x->object);
     x->winner.stamp = stamp > x->winner.stamp ? stamp : x->winner.stamp;
     if (!sql_json_element(&x->json, path, &x->object))

@@ -291,6 +291,7 @@ struct sql_extractor {
     struct buffer name, scratch, names;
     bool is_collection; /* its elements follow */
     bool is_shown;      /* and are added to `json` */
+    bool has_siblings;  /* it, or one of its fields, has concurrent values */
     struct sql_json json;
     struct crdt_value winner;
     struct slice *fields; /* the JSON text of each column */

@@ -37,6 +37,9 @@ void sql_fixture_row(struct sql_fixture *fixture, const char *ns, struct slice n
 
     crdt_object_clear(&object);
     ensure(crdt_object_write(&object, NULL, 1, fixture->stamp += 2, value) == STATUS_OK);
+    if (fixture->sibling)
+        ensure(crdt_object_write(&object, &(struct crdt_context){0}, 2, fixture->stamp += 2,
+                                 fixture->sibling) == STATUS_OK);
     record = store_record_new(crdt_object_size(&object), &out);
     ensure(crdt_object_encode(&object, &out) == STATUS_OK);
     rows[0].key = store_key_obj(prefix_of(&fixture->space.cut, hash_key_prefix(&hash), 0),

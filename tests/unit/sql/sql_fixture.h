@@ -10,6 +10,7 @@
 #define SQL_FIXTURE_NOW 1790000000000ull /* ms */
 
 struct sql_fixture {
+    const struct crdt_value *sibling; /* if set, new rows also get this concurrent value */
     struct store_memory *memory;
     struct store store;
     struct sql_space space;

@@ -781,3 +781,18 @@ TEST(test_a_join_finds_text_that_resembles_a_number)
     expect("SELECT count(*) FROM t a CROSS JOIN t b ON b.key = a.key", "[[7]]");
     sql_fixture_close(&fixture);
 }
+
+TEST(test_concurrent_values_in_a_map_get_a_warning)
+{
+    sql_fixture_open(&fixture);
+    ELEMENT("m", CRDT_MAP, "");
+    ELEMENT("n", CRDT_MAP, "");
+    fixture.sibling = &(struct crdt_value){.kind = CRDT_VALUE};
+    ELEMENT("m\0\4set\0\3x\10", CRDT_VALUE, "");
+    expect_warning("SELECT value FROM maps", NULL);
+    fixture.sibling = &(struct crdt_value){.kind = CRDT_MVREGISTER, .body = slice_text("other")};
+    ELEMENT("m\0\4a\0\10", CRDT_MVREGISTER, "new");
+    ELEMENT("m\0\4b\0\10", CRDT_MVREGISTER, "new");
+    expect_warning("SELECT a FROM maps", "1 key with concurrent values");
+    sql_fixture_close(&fixture);
+}
