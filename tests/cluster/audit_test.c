@@ -109,7 +109,8 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
     run("test -z \"$(" CURL "-XPOST $OTHER/v1/backup | grep -a _audit)\"");
     run("! gossamer sql 'SELECT * FROM _audit'");
     run("GOSSAMER_TOKEN=$(gossamer token add app read,write); "
-        "(gossamer audit 2>&1 || true) | grep 'scope admin'");
+        "(gossamer audit 2>&1 || true) | grep 'scope admin' && "
+        "(gossamer conflicts 2>&1 || true) | grep '^error.*scope admin'");
 }
 
 TEST(test_U9_an_entry_waits_for_a_quorum)

@@ -124,8 +124,13 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
     cli_reply_close(&reply);
     *answers = json_object();
     *silent = 0;
-    if (code == CLI_DONE)
-        peers_keep(*answers, cli_ask_peer(cli, "", path));
+    if (code == CLI_DONE) {
+        json_t *first = NULL;
+
+        code = cli_get_json(cli, path, &first, &reply); /* it reports a missing scope */
+        cli_reply_close(&reply);
+        peers_keep(*answers, first);
+    }
     json_array_foreach(json_object_get(json, "members"), at, member)
     {
         const char *name = json_string_value(json_object_get(member, "name"));
