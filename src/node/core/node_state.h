@@ -182,7 +182,8 @@ struct node {
     uint64_t life_write; /* the last write when it did */
     bool is_outdated;    /* others remember more than this opening began with; said once */
     bool is_torn; /* recovering, and the store may be one of before, not only without old rows */
-    bool has_unpurged; /* a recovery has ended before all outdated partitions were purged */
+    bool has_unpurged;       /* a recovery has ended before all outdated partitions were purged */
+    bool has_found_sequence; /* the store had a commit sequence at the start, so it is not new */
     bool is_booted, is_swimming, is_dirty; /* is_dirty: lists changed since they were written */
     uint64_t hlc_limit_ms;                 /* what `sys` says of our clock: a start begins there */
     struct crdt_clock clock;

@@ -42,6 +42,8 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
     if (!voter || voter->id8 == peer)
         return;
     *voter = (struct gc_voter){.id8 = peer, .confirmed = theirs->confirmed};
+    voter->is_adopted =
+        sync_ballot_judge(sync_ballot(node->sync, partition), theirs, peer, true) == SYNC_BEHIND;
     if (theirs->number >= sync_number(node->sync, partition))
         node_gc_level_send(node, peer, partition); /* it may be in doubt too */
 }
@@ -81,6 +83,12 @@ bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
     return false;
 }
 
+/* Returns whether nothing shows that the store has lost a commit, as after a power loss. */
+static bool doubt_seems_intact(const struct node *node)
+{
+    return node->has_found_sequence && !node->is_outdated && !node->is_damage_new;
+}
+
 bool node_gc_doubt_waits(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
@@ -102,6 +110,27 @@ bool node_gc_doubt_waits(struct node *node, uint32_t partition)
             waits = true;
         }
     }
-    /* If the reachable replicas disagree about the round, the one that is down decides. */
-    return waits || (node->is_outdated && is_denied && is_any_down);
+    /* A replica that is down may be the only one to deny the round, or may decide a dispute. */
+    return waits || (is_any_down && (doubt_seems_intact(node) || (node->is_outdated && is_denied)));
+}
+
+bool node_gc_doubt_is_unprovable(struct node *node, uint32_t partition,
+                                 const struct sync_ballot *theirs)
+{
+    struct place_owners owners;
+
+    if (!doubt_seems_intact(node) || !node->gc->voters ||
+        sync_ballot_judge(sync_ballot(node->sync, partition), theirs, node->self, true) ==
+            SYNC_BEHIND)
+        return false;
+    place_owners(node->place, partition, &owners);
+    for (unsigned i = 0; i < theirs->count; i++) {
+        int rank = place_owners_find(&owners, theirs->owners[i].id8);
+
+        /* The replicas that have yet to answer may still prove that this disk is older. */
+        if (rank < 0 || !owners.peers[rank].is_base ||
+            doubt_voter(node, partition, (unsigned)rank)->is_adopted)
+            return !node_gc_doubt_waits(node, partition);
+    }
+    return false;
 }

@@ -27,6 +27,10 @@ bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
                               const struct sync_ballot *theirs);
 /* Returns whether a purge must wait for the ballot of another replica, and asks for it. */
 bool node_gc_doubt_waits(struct node *node, uint32_t partition);
+/* Returns whether the store shows no loss, and a replica that could deny the round of `theirs` has
+ * lost its own record or is gone. The rows may then be the last copies, and must stay. */
+bool node_gc_doubt_is_unprovable(struct node *node, uint32_t partition,
+                                 const struct sync_ballot *theirs);
 
 /* node_gc_drop.c */
 void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync_ballot *ballot,

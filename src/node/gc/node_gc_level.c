@@ -83,7 +83,12 @@ static bool level_is_written(struct node *node, uint32_t partition)
 static void level_learn(struct node *node, uint64_t peer, uint32_t partition,
                         const struct sync_ballot *theirs)
 {
-    sync_ballot_set(node->sync, partition, theirs);
+    struct sync_ballot after = *theirs;
+
+    for (unsigned i = 0; i < after.count; i++)
+        if (after.owners[i].id8 == node->self)
+            after.owners[i].since = after.confirmed; /* the copy is no evidence of our own vote */
+    sync_ballot_set(node->sync, partition, &after);
     node_gc_level_write(node, partition);
     node_trace(node, TRACE_GC_LEARNED, partition, theirs->number, peer);
 }
@@ -212,6 +217,8 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
         if (rows == 0 && !level_is_written(node, partition) && !node_gc_round_of(node, partition))
             level_learn(node, peer, partition, &theirs);
         else if (is_owner && level_is_same(node, partition, held))
+            level_learn(node, peer, partition, &theirs);
+        else if (is_owner && !is_trusted && node_gc_doubt_is_unprovable(node, partition, &theirs))
             level_learn(node, peer, partition, &theirs);
         else if (is_owner || node->above->is_left_old(node, peer, partition))
             level_purge(node, peer, partition, &theirs);

@@ -96,6 +96,7 @@ struct gc_round {
 struct gc_voter {
     uint64_t id8;
     uint32_t confirmed;
+    bool is_adopted; /* it has only copied the ballot of another replica */
 };
 
 /* The search for expired keys (node_gc_expiry.c). */

@@ -50,6 +50,7 @@ void node_sequence_row(struct node *node, struct slice body)
     node->is_outdated |= own->is_rolled_back;
     node->has_unpurged = recovery == RECOVERY_UNPURGED;
     own->last = read_u64(&in);
+    node->has_found_sequence = own->last != 0;
     count = read_u8(&in);
     for (own->gap_count = 0; own->gap_count < count && own->gap_count < SEQUENCE_GAPS_MAX;) {
         own->gaps[own->gap_count].from = read_u64(&in);

@@ -740,3 +740,46 @@ TEST(test_D4_a_partition_stays_outdated_after_a_restart)
         net_delete(net);
     }
 }
+
+/* The coordinator of a failed round is peer 0, and all others except peer 2 have voted. Peer 2
+ * starts with a torn log and the only copy of a key. */
+static void expect_torn_log_to_stay(unsigned count, bool is_coordinator_down)
+{
+    struct net *net = net_formed(count, count);
+    struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = (uint8_t)count};
+    uint32_t partition = gc_partition(net, "k0");
+
+    assert_int_equal(net_put(net, 2, "other", "v")->status, STATUS_OK);
+    net_run(net, 2000);
+    net_kill(net, 2);
+    if (is_coordinator_down)
+        net_kill(net, 0);
+    net_boot(net, 2);
+    net_run(net, 20000);
+    vote.stamp = net->peers[1].node->clock.last;
+    for (unsigned i = 0; i < count; i++)
+        vote.owners[i].id8 = gc_id(net, i);
+    for (unsigned i = 1; i < count; i++)
+        if (i != 2)
+            sync_ballot_set(net->peers[i].node->sync, partition, &vote);
+    if (!is_coordinator_down) { /* it has lost its disk, and adopts the ballot */
+        node_lack_all(net->peers[0].node);
+        tell_drop(net, 0, partition, 512, vote.stamp);
+        assert_int_equal(sync_ballot(net->peers[0].node->sync, partition)->confirmed, 512);
+    }
+    hand_old(net, 2, 0);
+    node_lack_all(net->peers[2].node);
+    net_run(net, 30000);
+    if (is_coordinator_down)
+        net_boot(net, 0);
+    net_run(net, 30000);
+    for (unsigned i = 0; i < count; i++)
+        assert_int_equal(net_value(net, i, "k0")->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_D1_a_torn_log_does_not_yield_without_the_coordinator)
+{
+    expect_torn_log_to_stay(3, false);
+    expect_torn_log_to_stay(5, true);
+}
