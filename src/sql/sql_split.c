@@ -51,6 +51,7 @@ struct splitter {
     bool is_grouping; /* the map computes partial aggregates */
     bool is_ok;
     uint32_t partial_count;
+    const struct sql_token *extremes[SQL_COLUMNS_MAX]; /* by partial: its call of min or max */
     sqlite3_str *map, *reduce, *partials, *groups;
     sqlite3_str *merges; /* what the combiner selects in place of `partials` */
 };
@@ -268,11 +269,41 @@ static const char *partial_merge(const char *partial)
     return strcmp(partial, "moments") == 0 ? "moments_merge" : partial;
 }
 
+static bool calls_are_equal(struct span call, const struct sql_token *other)
+{
+    if (sql_aggregate_end(other) - other != call.to - call.from)
+        return false;
+    for (const struct sql_token *token = call.from; token < call.to; token++, other++)
+        if (sql_token_is_name(token) ? !sql_tokens_name(other, other + 1, token->name)
+                                     : !slice_equal(token->text, other->text))
+            return false;
+    return true;
+}
+
+/* SQLite evaluates equal calls once, and takes columns outside aggregates from the row of the last
+ * min or max. So equal calls must share a partial, or the map and the reduce would choose by
+ * different ones. Returns the number of that partial, or 0 if the call needs a new one. */
+static uint32_t split_repeated_extreme(struct splitter *splitter, struct span call)
+{
+    if (splitter->partial_count >= SQL_COLUMNS_MAX)
+        return 0;
+    for (uint32_t i = 0; i < splitter->partial_count; i++)
+        if (splitter->extremes[i] && calls_are_equal(call, splitter->extremes[i]))
+            return i + 1;
+    splitter->extremes[splitter->partial_count] = call.from;
+    return 0;
+}
+
 static void split_aggregate(struct splitter *splitter, const struct aggregate *aggregate,
                             struct span call)
 {
     char names[2][16] = {""};
+    uint32_t same = sql_token_is(call.from, "min max") ? split_repeated_extreme(splitter, call) : 0;
 
+    if (same > 0) {
+        sqlite3_str_appendf(splitter->reduce, "%s(\"#%u\")", aggregate->name, same);
+        return;
+    }
     if (sql_token_is(call.from + 2, "distinct")) { /* count: the map groups by the argument too */
         sql_tokens_put(splitter->partials, call.from + 3, call.to - 1);
         split_partial(splitter, names[0]);
