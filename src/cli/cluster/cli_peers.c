@@ -129,6 +129,7 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
 
         code = cli_get_json(cli, path, &first, &reply); /* it reports a missing scope */
         cli_reply_close(&reply);
+        (void)json_object_set_new(first, "at", json_string(cli->addresses));
         peers_keep(*answers, first);
     }
     json_array_foreach(json_object_get(json, "members"), at, member)
