@@ -763,8 +763,15 @@ static void expect_torn_log_to_stay(unsigned count, bool is_coordinator_down)
         if (i != 2)
             sync_ballot_set(net->peers[i].node->sync, partition, &vote);
     if (!is_coordinator_down) { /* it has lost its disk, and adopts the ballot */
+        struct message level = {.kind = MESSAGE_GC_LEVEL,
+                                .gc_level.partition = (uint16_t)partition};
+        uint8_t bytes[SYNC_BALLOT_SIZE_MAX];
+        struct writer out = writer_over(bytes, sizeof(bytes));
+
         node_lack_all(net->peers[0].node);
-        tell_drop(net, 0, partition, 512, vote.stamp);
+        sync_ballot_write(&vote, &out);
+        level.gc_level.ballot = writer_done(&out);
+        gc_hand(net, 0, 1, &level);
         assert_int_equal(sync_ballot(net->peers[0].node->sync, partition)->confirmed, 512);
     }
     hand_old(net, 2, 0);
