@@ -26,6 +26,7 @@ static inline struct etcd_peer *etcd_peer(const struct edge *edge)
 #define ETCD_KEY "v3"            /* of the table */
 #define ETCD_VERSION "3.4.0"     /* that clients are told */
 #define ETCD_BODY_MAX (1u << 20) /* bytes: what a table holds in base64, and more */
+#define MARK_TRIES_MAX 5u        /* attempts to read the mark (etcd_turn.c) */
 #define ETCD_ASK_MS 2500u        /* clients ask another peer after 3 s */
 #define ETCD_TTL_MIN_S 2         /* as in etcd */
 #define ETCD_TTL_MAX_S (TABLE_TTL_MAX_MS / 1000)

@@ -192,8 +192,8 @@ bool etcd_failure(const struct http_slot *slot, const struct result *result, enu
         *error = ETCD_NO_NAMESPACE;
     else if (result->status == STATUS_TYPE || (is_ours && result->status == STATUS_OK))
         *error = ETCD_OTHER_TYPE;
-    else if (result->status == STATUS_OK)
-        *error = ETCD_FULL; /* even the mark has no place */
+    else if (result->status == STATUS_OK && ask->mark_count < MARK_TRIES_MAX)
+        *error = ETCD_FULL; /* the table has no space even for the mark */
     else if (result->status == STATUS_QUOTA && !is_lost)
         *error = ETCD_QUOTA;
     else if (result->status == STATUS_NO_SPACE && !is_lost)

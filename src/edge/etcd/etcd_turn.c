@@ -13,8 +13,6 @@
 
 #include "etcd_impl.h"
 
-#define MARK_TRIES_MAX 5u
-
 static const uint8_t MARK[1];
 
 static struct op turn_op(const struct edge *edge, enum op_kind kind)

@@ -12,6 +12,7 @@ struct etcd {
     enum status refusal; /* of making it strong */
     bool is_waiting;     /* a read is held */
     bool is_repeated;    /* changes are told as done before */
+    bool is_else;        /* such a change reports that its condition was false */
     enum status status;  /* of all ops but those of namespaces; OK: they are done */
     struct table_core core;
     unsigned op_count; /* that the last request took */
@@ -61,7 +62,7 @@ static inline struct slice etcd_change(struct etcd *etcd, struct slice request)
 
     if (!etcd->is_repeated)
         return reply;
-    table_reply_repeated(etcd->core.latest, true, &again);
+    table_reply_repeated(etcd->core.latest, !etcd->is_else, &again);
     return writer_done(&again);
 }
 

@@ -74,6 +74,12 @@ TEST_ANEW(test_the_limit_of_namespaces_is_named)
     assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "at most 256 namespaces");
 }
 
+TEST_ANEW(test_retries_that_never_return_the_mark_are_not_a_full_table)
+{
+    etcd.is_repeated = etcd.is_else = true;
+    assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "HTTP/1.1 503 ");
+}
+
 TEST_ANEW(test_the_quota_is_named)
 {
     etcd.status = STATUS_QUOTA;
