@@ -743,10 +743,10 @@ TEST(test_D4_a_partition_stays_outdated_after_a_restart)
 
 /* The coordinator of a failed round is peer 0, and all others except peer 2 have voted. Peer 2
  * starts with a torn log and the only copy of a key. */
-static void expect_torn_log_to_stay(unsigned count, bool is_coordinator_down)
+static void expect_torn_log_to_stay(uint8_t count, bool is_coordinator_down)
 {
     struct net *net = net_formed(count, count);
-    struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = (uint8_t)count};
+    struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = count};
     uint32_t partition = gc_partition(net, "k0");
 
     assert_int_equal(net_put(net, 2, "other", "v")->status, STATUS_OK);
