@@ -69,14 +69,14 @@ static void sort_read(struct redis_call *call, struct sort *sort)
         sort->is_down = false;
 }
 
-/* As C reads numbers: nothing is 0, and spaces may stand in front. */
+/* Reads a weight as Redis does: an empty one is 0, and white space may precede a number. */
 static bool sort_score(struct slice text, double *score)
 {
     const uint8_t *end = text.size > 0 ? memchr(text.data, 0, text.size) : NULL;
 
     if (end)
         text.size = (size_t)(end - text.data);
-    while (text.size > 0 && (*text.data == ' ' || (*text.data >= '\t' && *text.data <= '\r')))
+    while (text.size > 1 && (*text.data == ' ' || (*text.data >= '\t' && *text.data <= '\r')))
         text = slice_of(text.data + 1, text.size - 1);
     *score = 0;
     return text.size == 0 || redis_double(text, score);

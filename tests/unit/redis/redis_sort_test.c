@@ -26,6 +26,7 @@ TEST(test_weights)
     SAYS("SORTED l b 0 -1 =3 '' =-2", "*3 $1 c $1 b $1 a");
     SAYS("SORTED l ab 0 -1 =x '' =-2", "*3 $1 b $1 c $1 a");
     SAYS("SORTED l b 0 -1 =3 =1", "-ERR syntax error");
+    SAYS("SORTED l b 0 -1 =3 =1 =\t\t", "-ERR One or more scores can't be converted into double");
     SAYS("SORTED l b 0 -1 =3 =1 =x", "-ERR One or more scores can't be converted into double");
 }
 
