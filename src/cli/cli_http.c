@@ -459,6 +459,14 @@ void cli_reply_close(struct cli_reply *reply)
     buffer_close(&reply->body);
 }
 
+int cli_reply_json(const struct cli_reply *reply, json_t **json)
+{
+    *json = json_loadb((const char *)reply->body.data, reply->body.size, JSON_ALLOW_NUL, NULL);
+    return *json ? CLI_DONE
+                 : cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
+                            "the response is not valid JSON");
+}
+
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,
                  struct cli_reply *reply)
 {
@@ -467,13 +475,7 @@ int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_
     *json = NULL;
     if (code == CLI_DONE && reply->status >= 400)
         code = cli_problem(cli, reply);
-    if (code != CLI_DONE)
-        return code;
-    *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
-    if (!*json)
-        return cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                        "the response is not valid JSON");
-    return CLI_DONE;
+    return code == CLI_DONE ? cli_reply_json(reply, json) : code;
 }
 
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply)

@@ -302,6 +302,8 @@ CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
 /* cli_unreachable prints why a request to a peer failed, and returns CLI_UNREACHABLE. */
 int cli_unreachable(const struct cli_peer *peer, CURLcode outcome);
 void cli_reply_close(struct cli_reply *reply);
+/* cli_reply_json parses the body, whose strings may contain zero bytes, or prints an error. */
+int cli_reply_json(const struct cli_reply *reply, json_t **json);
 /* cli_ask_json does the same, tells problems, and parses the answer; free with json_decref.
  * cli_get_json asks for a path. */
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,

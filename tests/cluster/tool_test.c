@@ -602,6 +602,18 @@ TEST_WITH(test_convert, find_tool, NULL)
            "weak already has settings and is not strong");
 }
 
+TEST_WITH(test_convert_copies_text_with_a_zero_byte, find_servers, NULL)
+{
+    char line[400];
+
+    snprintf(line, sizeof line,
+             "export GOSSAMER_ADDR=%u; gossamer set zero/x 1 && "
+             "printf '%%s\\n' 'SELECT zero' 'HSET h f \"a\\x00b\"' | redis-cli -p %u && "
+             "gossamer namespaces convert zero zero2 && gossamer crdt get zero2/h | tr '\\0' 0",
+             cluster.peers[3].http, copy_ports[0]);
+    expect(line, 0, "f\ta0b");
+}
+
 /* This test comes last, because the cluster requires a token afterwards. */
 TEST_WITH(test_redis_copy_stops_if_the_target_needs_a_token, find_servers, NULL)
 {

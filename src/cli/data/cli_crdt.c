@@ -42,7 +42,8 @@ static void crdt_show_line(const json_t *value)
     char *text;
 
     if (json_is_string(value)) {
-        printf("%s\n", json_string_value(value));
+        fwrite(json_string_value(value), 1, json_string_length(value), stdout);
+        putchar('\n');
         return;
     }
     text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);

@@ -17,7 +17,7 @@ struct watch {
 /* "put  img/7  48213", or the event as it is. */
 static void watch_line(struct watch *watch, const char *line, size_t size)
 {
-    json_t *event = json_loadb(line, size, 0, NULL);
+    json_t *event = json_loadb(line, size, JSON_ALLOW_NUL, NULL);
     const char *id = json_string_value(json_object_get(event, "id"));
     char room[32];
 

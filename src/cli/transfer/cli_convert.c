@@ -252,7 +252,7 @@ static int convert_page(struct convert *convert, const json_t *item, char *next,
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(convert->cli, &reply);
     if (code == CLI_DONE && reply.status != 404)
-        *page = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        code = cli_reply_json(&reply, page);
     if (json_is_string(json_object_get(*page, "next")))
         snprintf(next, CLI_NEXT_MAX, "%s", json_string_value(json_object_get(*page, "next")));
     cli_reply_close(&reply);
@@ -272,7 +272,7 @@ static int convert_make(struct convert *convert, const json_t *item, const json_
     (void)convert_path(path, "redis", convert->to, item);
     request.body = slice_text(text ? text : "");
     if (request.body.size > BODY_MAX)
-        convert_leave(convert, item, "it exceeds the maximum value size");
+        convert_leave(convert, item, "it exceeds 8 MiB as JSON; use `gossamer redis copy`");
     else
         code = convert_made(convert, item, &request);
     free(text);
@@ -408,7 +408,7 @@ static int convert_keys(struct convert *convert)
         if (code == CLI_DONE && reply.status >= 400)
             code = cli_problem(convert->cli, &reply);
         if (code == CLI_DONE)
-            page = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+            code = cli_reply_json(&reply, &page);
         cli_reply_close(&reply);
         if (code == CLI_DONE)
             code = convert_items(convert, json_object_get(page, "items"));
@@ -488,7 +488,7 @@ static int convert_settings(struct convert *convert, const char *ns, char path[C
     if (code == CLI_DONE)
         code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status == 200)
-        *settings = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        code = cli_reply_json(&reply, settings);
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(convert->cli, &reply);
     cli_reply_close(&reply);

@@ -151,7 +151,7 @@ void edge_batch_chunk(struct edge_answer *answer, const struct buffer *text, boo
         return;
     }
     buffer_init(&packed, EDGE_REPLY_MAX);
-    json = json_loadb((const char *)text->data + comma, text->size - comma, 0, NULL);
+    json = json_loadb((const char *)text->data + comma, text->size - comma, JSON_ALLOW_NUL, NULL);
     if (edge_msgpack_dump(&packed, json))
         edge_stream_chunk(answer, slice_of(packed.data, packed.size));
     else
