@@ -272,7 +272,7 @@ static int convert_make(struct convert *convert, const json_t *item, const json_
     (void)convert_path(path, "redis", convert->to, item);
     request.body = slice_text(text ? text : "");
     if (request.body.size > BODY_MAX)
-        convert_leave(convert, item, "it exceeds 8 MiB as JSON; use `gossamer redis copy`");
+        convert_leave(convert, item, "it exceeds 8 MiB as JSON");
     else
         code = convert_made(convert, item, &request);
     free(text);
