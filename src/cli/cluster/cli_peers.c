@@ -114,6 +114,19 @@ int cli_warn_of_shared_port(const struct cli *cli, int code)
     return code;
 }
 
+/* Prints an error and returns its exit code if the token lacks the scope for a path. */
+static int peers_check_scope(const struct cli *cli, const char *path)
+{
+    struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
+    struct cli_reply reply;
+    int code = CLI_DONE;
+
+    if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 403)
+        code = cli_problem(cli, &reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
 int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, unsigned *silent)
 {
     struct cli_reply reply;
@@ -124,14 +137,10 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
     cli_reply_close(&reply);
     *answers = json_object();
     *silent = 0;
-    if (code == CLI_DONE) {
-        json_t *first = NULL;
-
-        code = cli_get_json(cli, path, &first, &reply); /* it reports a missing scope */
-        cli_reply_close(&reply);
-        (void)json_object_set_new(first, "at", json_string(cli->addresses));
-        peers_keep(*answers, first);
-    }
+    if (code == CLI_DONE)
+        peers_keep(*answers, cli_ask_peer(cli, "", path));
+    if (code == CLI_DONE && json_object_size(*answers) == 0)
+        code = peers_check_scope(cli, path);
     json_array_foreach(json_object_get(json, "members"), at, member)
     {
         const char *name = json_string_value(json_object_get(member, "name"));
