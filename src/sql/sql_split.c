@@ -269,13 +269,22 @@ static const char *partial_merge(const char *partial)
     return strcmp(partial, "moments") == 0 ? "moments_merge" : partial;
 }
 
+static bool tokens_are_equal(const struct sql_token *a, const struct sql_token *b)
+{
+    static const char LITERALS[] = "true false null"; /* in quotes, these are columns */
+
+    if (!sql_token_is_name(a))
+        return slice_equal(a->text, b->text);
+    return sql_tokens_name(b, b + 1, a->name) &&
+           sql_token_is(a, LITERALS) == sql_token_is(b, LITERALS);
+}
+
 static bool calls_are_equal(struct span call, const struct sql_token *other)
 {
     if (sql_aggregate_end(other) - other != call.to - call.from)
         return false;
     for (const struct sql_token *token = call.from; token < call.to; token++, other++)
-        if (sql_token_is_name(token) ? !sql_tokens_name(other, other + 1, token->name)
-                                     : !slice_equal(token->text, other->text))
+        if (!tokens_are_equal(token, other))
             return false;
     return true;
 }

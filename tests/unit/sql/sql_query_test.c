@@ -796,3 +796,11 @@ TEST(test_concurrent_values_in_a_map_get_a_warning)
     expect_warning("SELECT a FROM maps", "1 key with concurrent values");
     sql_fixture_close(&fixture);
 }
+
+TEST(test_the_maximum_of_a_literal_differs_from_that_of_a_column_with_its_name)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"null\":7}");
+    expect("SELECT max(\"null\"), max(null) FROM t", "[[7,null]]");
+    sql_fixture_close(&fixture);
+}
