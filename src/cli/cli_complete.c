@@ -59,7 +59,7 @@ static json_t *names_ask(const struct wish *wish, const char *path)
     json_t *json = NULL;
 
     if (cli_ask(&wish->cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
     cli_reply_close(&reply);
     return json;
 }

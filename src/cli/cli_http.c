@@ -459,9 +459,14 @@ void cli_reply_close(struct cli_reply *reply)
     buffer_close(&reply->body);
 }
 
+json_t *cli_reply_parse(const struct cli_reply *reply)
+{
+    return json_loadb((const char *)reply->body.data, reply->body.size, JSON_ALLOW_NUL, NULL);
+}
+
 int cli_reply_json(const struct cli_reply *reply, json_t **json)
 {
-    *json = json_loadb((const char *)reply->body.data, reply->body.size, JSON_ALLOW_NUL, NULL);
+    *json = cli_reply_parse(reply);
     return *json ? CLI_DONE
                  : cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
                             "the response is not valid JSON");

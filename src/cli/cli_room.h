@@ -302,10 +302,12 @@ CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
 /* cli_unreachable prints why a request to a peer failed, and returns CLI_UNREACHABLE. */
 int cli_unreachable(const struct cli_peer *peer, CURLcode outcome);
 void cli_reply_close(struct cli_reply *reply);
-/* cli_reply_json parses the body, whose strings may contain zero bytes, or prints an error. */
+/* cli_reply_parse returns the body as JSON, or NULL. Its strings may contain zero bytes.
+ * cli_reply_json also prints an error if the body is not JSON. */
+json_t *cli_reply_parse(const struct cli_reply *reply);
 int cli_reply_json(const struct cli_reply *reply, json_t **json);
-/* cli_ask_json does the same, tells problems, and parses the answer; free with json_decref.
- * cli_get_json asks for a path. */
+/* cli_ask_json sends a request, and either parses the response or prints its error. Free the result
+ * with json_decref. cli_get_json does that for a GET of a path. */
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,
                  struct cli_reply *reply);
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply);

@@ -170,7 +170,7 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
 
 int cli_problem(const struct cli *cli, const struct cli_reply *reply)
 {
-    json_t *problem = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *problem = cli_reply_parse(reply);
     const char *title = json_string_value(json_object_get(problem, "title"));
     char said[2][CLI_SAY_MAX];
     const char *detail = cli_say(json_string_value(json_object_get(problem, "detail")), said[0]);

@@ -184,6 +184,15 @@ TEST_WITH(test_conflicts_are_resolved, find_tool, NULL)
     expect("gossamer resolve shop/list", 0, "has one value");
 }
 
+TEST_WITH(test_a_conflict_of_values_with_a_zero_byte_is_resolved, find_tool, NULL)
+{
+    expect("U=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/shop/zero; gossamer set shop/zero x; "
+           "C=$(curl -sI $U | grep Gossamer-Context | tr -d '\\r'); for n in 1 2; do "
+           "printf 'a\\0b%s' $n | curl -sf -X PUT --data-binary @- -H \"$C\" $U; done; "
+           "gossamer resolve shop/zero --keep 2 && gossamer get shop/zero | tr '\\0' 0",
+           0, "a0b");
+}
+
 /* The editor is slower than somebody else: nothing is lost. */
 TEST_WITH(test_editing, find_tool, NULL)
 {
@@ -612,6 +621,22 @@ TEST_WITH(test_convert_copies_text_with_a_zero_byte, find_servers, NULL)
              "gossamer namespaces convert zero zero2 && gossamer crdt get zero2/h | tr '\\0' 0",
              cluster.peers[3].http, copy_ports[0]);
     expect(line, 0, "f\ta0b");
+}
+
+TEST_WITH(test_convert_does_not_take_a_nested_map_for_bytes, find_servers, NULL)
+{
+    char line[600];
+
+    snprintf(line, sizeof line,
+             "export GOSSAMER_ADDR=%u; curl -sf 127.0.0.1:$GOSSAMER_ADDR/v1/crdt/nest/h -d "
+             "'{\"map\":{\"update\":{\"f\":{\"map\":{\"update\":"
+             "{\"b64\":{\"register\":{\"set\":\"/w==\"}}}}}}}}' && "
+             "printf '%%s\\n' 'SELECT nest' 'HSET h g \"\\xff\"' | redis-cli -p %u && "
+             "gossamer namespaces convert nest nest2",
+             cluster.peers[3].http, copy_ports[0]);
+    expect(line, 8, "types that Redis does not have");
+    snprintf(line, sizeof line, "curl -sf 127.0.0.1:%u/v1/crdt/nest2/h", cluster.peers[3].http);
+    expect(line, 0, "\"value\":{\"g\":{\"b64\":\"/w==\"}}");
 }
 
 /* This test comes last, because the cluster requires a token afterwards. */

@@ -119,7 +119,7 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
         json_t *json;
 
         code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
         is_valid = code == CLI_DONE && reply.status < 300;
         if (is_valid)
             *shown = json_incref(json);

@@ -25,9 +25,7 @@ static void namespace_trim(json_t *settings)
 /* Returns the settings that the namespace in a response has itself, as a new object. */
 static json_t *namespace_own(const struct cli_reply *reply)
 {
-    json_t *shown = reply->status < 300
-                        ? json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL)
-                        : NULL;
+    json_t *shown = reply->status < 300 ? cli_reply_parse(reply) : NULL;
     json_t *own = cli_space_own(shown);
 
     (void)json_object_set(own, "history", json_object_get(shown, "history"));

@@ -33,7 +33,7 @@ json_t *cli_census_counted(const struct cli *cli)
     json_t *json = NULL;
 
     if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
     cli_reply_close(&reply);
     return json;
 }
@@ -89,7 +89,7 @@ static json_t *census_page(const struct cli *cli, const char *ns)
     write_slice(&out, slice_text("?limit=1000"));
     path[out.size] = 0;
     if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        page = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        page = cli_reply_parse(&reply);
     cli_reply_close(&reply);
     return page;
 }

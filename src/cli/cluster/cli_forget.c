@@ -150,8 +150,7 @@ static void risk_preview(const struct forget_risk *risk)
 /* Writes the peer's reply (NULL: it was not asked) with the risk added to it. */
 static int forget_report_json(const struct forget_risk *risk, const struct cli_reply *reply)
 {
-    json_t *json =
-        reply ? json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL) : NULL;
+    json_t *json = reply ? cli_reply_parse(reply) : NULL;
 
     json = json ? json : json_object();
     (void)json_object_update_new(

@@ -47,7 +47,7 @@ json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
     asked.addresses = http[0] ? address : cli->addresses;
     asked.addresses = cli_secure_addresses(&asked, secure);
     if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
     if (json_is_object(json))
         (void)json_object_set_new(json, "at", json_string(asked.addresses));
     cli_reply_close(&reply);

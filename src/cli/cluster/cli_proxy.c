@@ -136,9 +136,7 @@ static int route_look(const struct cli *cli, const char *path, json_t **json)
     struct cli_reply reply;
     int code = cli_ask(cli, &request, &reply);
 
-    *json = code == CLI_DONE && reply.status == 200
-                ? json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL)
-                : NULL;
+    *json = code == CLI_DONE && reply.status == 200 ? cli_reply_parse(&reply) : NULL;
     cli_reply_close(&reply);
     return code;
 }

@@ -397,7 +397,7 @@ int cli_health(struct cli *cli)
 /* Prints a plain line on a terminal, and the JSON that scripts expect elsewhere. */
 static int version_show(const struct cli *cli, const struct cli_reply *reply)
 {
-    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *json = cli_reply_parse(reply);
     const char *version = json_string_value(json_object_get(json, "version"));
     int code = CLI_DONE;
 

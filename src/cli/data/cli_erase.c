@@ -101,7 +101,7 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
     if (code == CLI_DONE && reply->status >= 400)
         code = cli_problem(cli, reply);
     if (code == CLI_DONE)
-        *job = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+        *job = cli_reply_parse(reply);
     return code;
 }
 

@@ -46,7 +46,7 @@ static void history_note_off(const struct cli *cli)
     (void)snprintf(ns, sizeof ns, "%.*s", (int)strcspn(cli->arguments[0], "/"), cli->arguments[0]);
     if (cli_space_path(ns, path) == CLI_DONE && cli_ask(cli, &request, &reply) == CLI_DONE &&
         reply.status == 200)
-        shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        shown = cli_reply_parse(&reply);
     if (reply.status == 404 || (shown && !json_object_get(shown, "history_since")))
         fprintf(stderr,
                 "note: %s keeps no history; `gossamer namespaces set %s history=7d` turns it on\n",
@@ -138,7 +138,7 @@ static int purge_send(const struct cli *cli, const char *path)
         json_decref(body);
         cli_reply_close(&reply);
         code = cli_ask(cli, &request, &reply);
-        body = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        body = cli_reply_parse(&reply);
     } while (code == CLI_DONE && purge_is_unfinished(body) && attempts < PURGE_ATTEMPTS_MAX);
     (void)snprintf(done, sizeof done, "%s %s",
                    attempts > 1 || json_is_true(json_object_get(body, "purged"))

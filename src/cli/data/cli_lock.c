@@ -58,7 +58,7 @@ static void lock_learn(struct cli_lock *lock)
 
     if (cli_lock_ask(lock, &request, "", lock->cli->timeout_ms, &reply) == CLI_DONE &&
         reply.status == 200)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
     json_array_foreach(json_object_get(json, "members"), i, member)
     {
         const char *http = json_string_value(json_object_get(member, "http"));
@@ -153,7 +153,7 @@ static bool lock_draw(struct cli_lock *lock)
 
 static bool lock_got(struct cli_lock *lock, const struct cli_reply *reply)
 {
-    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *json = cli_reply_parse(reply);
     const char *token = json_string_value(json_object_get(json, "token"));
 
     snprintf(lock->token, sizeof(lock->token), "%s", token ? token : "");
@@ -179,7 +179,7 @@ static int lock_try(struct cli_lock *lock, long wait_ms, bool (*stops)(void),
 /* Says once whom we wait for. */
 static void lock_tell(const struct cli_lock *lock, const struct cli_reply *reply, bool *is_told)
 {
-    json_t *problem = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *problem = cli_reply_parse(reply);
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     if (!*is_told)

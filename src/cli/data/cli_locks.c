@@ -74,7 +74,7 @@ int cli_lock(struct cli *cli)
 /* One line for each new leader: when it asked, its token, its words. */
 static void observe_tell(const struct cli *cli, const struct cli_reply *reply)
 {
-    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *json = cli_reply_parse(reply);
     json_t *leader = json_array_get(json_object_get(json, "holders"), 0);
     char room[32];
 
@@ -181,7 +181,7 @@ static int locks_look(const struct cli *cli, const char *ns, const char *key, js
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 409)
         code = cli_problem(cli, &reply);
     if (code == CLI_DONE && reply.status == 200) {
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
         locks_add(rows, key, json_object_get(json, "holders"), "holds");
         locks_add(rows, key, json_object_get(json, "queue"), "waits");
         json_decref(json);

@@ -18,7 +18,7 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
     if (code == CLI_DONE && reply.status >= 400)
         code = cli_problem(cli, &reply);
     if (code == CLI_DONE && reply.status == 300)
-        siblings->json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        siblings->json = cli_reply_parse(&reply);
     json_array_foreach(json_object_get(siblings->json, "values"), at, value)
     {
         struct cli_sibling *one = &siblings->items[at];
@@ -34,7 +34,7 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
         cli_past(value, "modified");
         one->modified = json_string_value(json_object_get(value, "modified"));
         one->text = slice_of(data, json_string_length(json_object_get(value, "data")));
-        one->is_text = data != NULL;
+        one->is_text = data && strlen(data) == one->text.size;
         buffer_init(&one->bytes, CLI_BODY_MAX);
         if (base64 && !cli_base64_read(slice_text(base64), &one->bytes))
             code = cli_fail(CLI_FAILURE, NULL, "a value is damaged");

@@ -217,7 +217,7 @@ int cli_space_show(struct cli *cli)
     else if (code == CLI_DONE && reply.status >= 400)
         code = cli_problem(cli, &reply);
     else if (code == CLI_DONE)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
     cli_reply_close(&reply);
     if (code != CLI_DONE || cli->is_json)
         return code == CLI_DONE ? cli_put_json(json) : code;
@@ -294,7 +294,7 @@ static int space_read(const struct cli *cli, const char *path, json_t **own)
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(cli, &reply);
     if (code == CLI_DONE && reply.status == 200)
-        shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        shown = cli_reply_parse(&reply);
     *own = code == CLI_DONE ? cli_space_own(shown) : NULL;
     json_decref(shown);
     cli_reply_close(&reply);
@@ -379,7 +379,7 @@ static int space_put(const struct cli *cli, const char *path, json_t *patch,
                      struct cli_reply *reply)
 {
     int code = cli_space_patch(cli, path, patch, false, reply);
-    json_t *problem = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *problem = cli_reply_parse(reply);
     const char *hint = json_string_value(json_object_get(problem, "hint"));
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
@@ -401,7 +401,7 @@ static int space_send(const struct cli *cli, const char *path, json_t *patch)
     char done[CLI_SAY_MAX];
     struct cli_reply reply;
     int code = space_put(cli, path, patch, &reply);
-    json_t *shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    json_t *shown = cli_reply_parse(&reply);
 
     snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
     if (code == CLI_DONE)

@@ -180,7 +180,7 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
         cli_file_list_url(prefix, listing->is_recursive, after, url);
         client_select_past(client, url);
         outcome = client_ask(client, &request, &reply, &failures);
-        page = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        page = cli_reply_parse(&reply);
         if (reply.status == 404 && listing->is_bucket_optional && !after[0])
             code = CLI_DONE;
         else if ((code = client_check(client, outcome, &reply)) == CLI_DONE)
@@ -388,7 +388,7 @@ static int upload_finish(struct transfer *transfer, CURLcode outcome, json_t **f
     code = client_check(transfer->client, outcome, reply);
     if (code != CLI_DONE)
         return code;
-    *file = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    *file = cli_reply_parse(reply);
     if (json_integer_value(json_object_get(*file, "size")) != transfer->done ||
         !transfer_matches(transfer, cli_file_text(*file, "etag")))
         return transfer_fail(transfer, CLI_FAILURE, "upload",

@@ -36,7 +36,7 @@ int cli_site_route_read(struct site *site, bool must_be_free)
     struct cli_reply reply;
     int code = cli_file_ask(
         &site->client, &(struct cli_request){.method = "GET", .path = "/v1/routes"}, &reply, 0);
-    json_t *json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL), *route;
+    json_t *json = cli_reply_parse(&reply), *route;
     size_t at;
 
     cli_reply_close(&reply);

@@ -40,7 +40,7 @@ int cli_site_marker_read(struct site *site, const char *id, struct site_marker *
     snprintf(marker->id, sizeof(marker->id), "%s", id);
     if (code == CLI_DONE && reply.status == 200) {
         snprintf(marker->etag, sizeof(marker->etag), "%s", reply.etag);
-        marker->json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        marker->json = cli_reply_parse(&reply);
         if (!cli_file_text(marker->json, "state")[0])
             code = cli_fail(CLI_FAILURE, "delete it with `gossamer file rm`",
                             SITE_BUCKET "/%s/%s does not describe a deployment", site->host, id);

@@ -102,7 +102,7 @@ static void index_check_names(const struct cli *cli)
                                       .body = slice_text(body)},
                 &reply) == CLI_DONE &&
         reply.status == 400)
-        problem = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        problem = cli_reply_parse(&reply);
     detail = problem ? strstr(cli_text(problem, "detail", space), "no such ") : NULL;
     if (detail) {
         cli_paint(stderr, "yellow", "warning: ");

@@ -144,7 +144,7 @@ static void query_show_place(const struct query_stream *stream, const char *deta
 static int query_problem(const struct query_stream *stream, const struct cli *cli,
                          const struct cli_reply *reply)
 {
-    json_t *problem = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *problem = cli_reply_parse(reply);
     const char *detail = json_string_value(json_object_get(problem, "detail"));
     int code = cli_problem(cli, reply);
 

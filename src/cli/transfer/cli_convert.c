@@ -211,19 +211,20 @@ static int convert_value(struct convert *convert, const json_t *item)
 
 /* --- the types that many may change at once */
 
-/* Arguments of a command out of a page: members, or fields and their values. False: a field holds a
- * set or a map. */
-static bool convert_arguments(json_t *command, json_t *value)
+/* Appends a page's members, or its fields and their values, to a command. Returns false if it left
+ * out a field whose type Redis does not have. */
+static bool convert_arguments(json_t *command, const json_t *page)
 {
     const char *field;
-    json_t *held;
+    json_t *value = json_object_get(page, "value"), *held;
     bool is_whole = true;
 
     if (json_is_array(value))
         (void)json_array_extend(command, value);
     json_object_foreach(value, field, held)
     {
-        bool is_bytes = json_object_size(held) == 1 && json_object_get(held, "b64");
+        bool is_bytes = json_object_size(held) == 1 && json_object_get(held, "b64") &&
+                        !json_object_get(json_object_get(page, "b64_maps"), field);
 
         if (json_is_string(held) || json_is_integer(held) || is_bytes) {
             (void)json_array_append_new(command, json_string(field));
@@ -293,7 +294,7 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
         is_number = json_is_integer(value);
         if (is_number)
             snprintf(number, sizeof(number), "%lld", (long long)json_integer_value(value));
-        is_whole = convert_arguments(command, value) && is_whole;
+        is_whole = convert_arguments(command, page) && is_whole;
         if (json_object_get(page, "parts"))
             convert_leave(convert, item, "it holds values of several types");
         json_decref(page);
@@ -451,7 +452,7 @@ static unsigned long convert_count(const struct convert *convert)
     size_t at;
 
     if (cli_ask(convert->cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
     json_array_foreach(json_object_get(json, "namespaces"), at, row)
     {
         const char *name = json_string_value(json_object_get(row, "namespace"));

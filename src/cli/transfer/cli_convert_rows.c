@@ -60,7 +60,7 @@ static int converted_restore(const struct cli *cli, struct cli_converted *job, s
                                   .body = slice_of(rows->data, rows->size)};
     struct cli_reply reply;
     int code = cli_ask_patiently(cli, &request, &reply);
-    json_t *json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    json_t *json = cli_reply_parse(&reply);
 
     /* An older peer skips some absent keys, and reports them as unchanged. */
     if (code == CLI_DONE && !json_object_get(json, "kept"))

@@ -255,7 +255,7 @@ static void restore_name_kept(struct restore *restore, json_t *key)
 
 static void restore_count(struct restore *restore, const struct cli_reply *reply)
 {
-    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL), *key;
+    json_t *json = cli_reply_parse(reply), *key;
     size_t at;
 
     restore->is_old_peer |= !json_object_get(json, "kept");

@@ -365,7 +365,7 @@ static int bucket_has_chunks(struct cli_restored_files *files, struct slice ns, 
     path[out.size] = 0;
     code =
         cli_ask_patiently(files->cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
-    page = json_loadb((const char *)reply.body.data, reply.body.size, JSON_ALLOW_NUL, NULL);
+    page = cli_reply_parse(&reply);
     *has_chunks = !page || json_array_size(json_object_get(page, "items")) > 0 ||
                   json_is_string(json_object_get(page, "next"));
     (void)json_object_setn_new_nocheck(files->buckets, (const char *)ns.data, ns.size,

@@ -81,7 +81,7 @@ static int records_write(const struct cli *cli, const struct buffer *rows, size_
             count++;
         request.body = slice_of(rows->data + start, in.at - start);
         code = cli_ask_patiently(cli, &request, &reply);
-        json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+        json = cli_reply_parse(&reply);
         if (absent)
             *absent += count - json_integer_value(json_object_get(json, "unchanged"));
         json_decref(json);

@@ -28,7 +28,7 @@ json_t *cli_settings_list(const struct cli *cli, int *code)
         request = (struct cli_request){.method = "GET", .path = "/v1/namespaces"};
         *code = cli_ask_patiently(cli, &request, &reply);
     }
-    json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    json = cli_reply_parse(&reply);
     list = json_incref(json_object_get(json, "namespaces"));
     json_decref(json);
     cli_reply_close(&reply);
@@ -165,7 +165,7 @@ static int settings_read(const struct cli *cli, const char *name, const json_t *
     if (code == CLI_DONE)
         code = cli_ask_patiently(
             cli, &(struct cli_request){.method = "GET", .path = path, .expected = 404}, &reply);
-    shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    shown = cli_reply_parse(&reply);
     replicas = json_object_get(shown, "replicas");
     *has_history = json_object_get(shown, "history_since") != NULL;
     *would_resize =

@@ -83,7 +83,7 @@ static bool snapshot_start_keeper(struct cli_snapshot *snapshot)
 
 static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_reply *reply)
 {
-    json_t *body = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    json_t *body = cli_reply_parse(reply);
     const char *detail = json_string_value(json_object_get(body, "detail")), *at, *time;
     const char *type = json_string_value(json_object_get(body, "type"));
     char text[CLI_SAY_MAX];

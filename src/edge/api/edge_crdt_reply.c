@@ -109,6 +109,22 @@ static json_t *crdt_fields(const struct result *result)
     return map;
 }
 
+/* Adds "b64_maps" to the body if a nested map has a field `b64`, and so resembles a binary value.
+ */
+static void crdt_mark_b64_maps(json_t *body, const struct result *result)
+{
+    static const uint8_t NESTED[] = {0, TYPE_MAP, 'b', '6', '4', 0};
+
+    for (uint32_t i = 0; i < result->element_count; i++) {
+        struct slice path = result->elements[i].path;
+        const uint8_t *end = memmem(path.data, path.size, NESTED, sizeof NESTED);
+
+        if (end && end == memchr(path.data, 0, path.size))
+            edge_json_put(crdt_child(body, "b64_maps", TYPE_MAP), (const char *)path.data + 1,
+                          json_true());
+    }
+}
+
 /* "n2." and the last path in base64url. */
 static json_t *crdt_next(const struct result *result)
 {
@@ -328,6 +344,8 @@ static void crdt_answer(struct edge_answer *answer, const struct result *result)
     }
     body = json_object();
     edge_json_put(body, "type", json_string(edge_type_text(type)));
+    if (type == TYPE_MAP)
+        crdt_mark_b64_maps(body, result);
     if (answer->slot->form == FORM_ALL && type == TYPE_MAP) {
         crdt_one_field(answer, result, body);
         return;
