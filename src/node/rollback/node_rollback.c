@@ -62,7 +62,7 @@ static bool status_concerns_key(enum status status)
     return status == STATUS_MISSING || status == STATUS_TOO_LARGE || status == STATUS_CORRUPT ||
            status == STATUS_TYPE || status == STATUS_BAD || status == STATUS_PRECONDITION ||
            status == STATUS_SIBLING_LIMIT || status == STATUS_UNSUPPORTED ||
-           status == STATUS_HISTORY_BYTES;
+           status == STATUS_HISTORY_BYTES || status == STATUS_EXPIRED;
 }
 
 /* Schedules another attempt after an error. False: the error is final. */

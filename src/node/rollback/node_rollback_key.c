@@ -426,6 +426,9 @@ static bool key_version_read(struct flow *flow, const struct result *result)
         return rollback_key_finish(key, result->status);
     if (CRDT_ROOT_TYPES >> shown->type & 1) /* its elements have versions of their own */
         return rollback_key_finish(key, STATUS_TYPE);
+    if (!shown->is_tombstone && shown->expires_ms &&
+        shown->expires_ms <= node_wall_ms(flow->context)) /* writing it would delete the key */
+        return rollback_key_finish(key, STATUS_EXPIRED);
     if (!key_is_strong(key)) {
         key->at = key->request->rollback.version.stamp;
         key->at = key->at > horizon ? key->at : horizon;
