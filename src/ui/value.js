@@ -259,7 +259,11 @@ export function openEditor(root, { place, name, text, type, context, now, button
   const draft = draftOf(place),
     told = el("p", { role: "status", class: "warn" }),
     wasJson = jsonOf(text) !== undefined,
-    ends = text.match(/\r?\n|\r/g) ?? [];
+    ends = text.match(/\r?\n|\r/g) ?? [],
+    notice =
+      new Set(ends).size > 1
+        ? "This value has mixed line endings. If you change it, all lines get the ending of the first line."
+        : "";
   const field = el("textarea", {
     "aria-label": "Value",
     rows: Math.min(30, Math.max(6, (draft?.text ?? text).split("\n").length + 1)),
@@ -275,8 +279,6 @@ export function openEditor(root, { place, name, text, type, context, now, button
   const begun = field.value;
   /* A browser makes all ends of lines alike. */
   const typed = () => (field.value === begun ? text : field.value.replaceAll("\n", ends[0] ?? "\n"));
-  if (new Set(ends).size > 1)
-    told.textContent = "This value has mixed line endings. If you change it, all lines get the ending of the first line.";
   async function write(as = type ?? guessed(field.value)) {
     const fault = isJson(as) && faultOf(field.value.replace(/^\ufeff/, ""));
     if (fault) {
@@ -322,6 +324,7 @@ export function openEditor(root, { place, name, text, type, context, now, button
   show(
     root,
     field,
+    notice && el("p", { class: "warn" }, notice),
     told,
     el(
       "div",

@@ -211,6 +211,13 @@ def test_bytes(browser: Browser, cluster: Cluster) -> None:
         browser.wait(f"{TYPED} === undefined")
         assert ask(f"{url}/v1/kv/desk/bytes")[2] == begin + b"2]" + end
         browser.open("about:blank")
+    ask(f"{url}/v1/kv/desk/bytes", "PUT", b"a\nb\r\n")
+    browser.open(f"{url}/ui/#/key/desk/bytes")
+    browser.click("Edit")
+    write(browser, "a\nb\n")
+    browser.see("mixed line endings")
+    browser.click("Save")
+    browser.wait(f"{TYPED} === undefined")
     browser.quiet()
 
 
