@@ -41,8 +41,8 @@ mesh:
   # cell_max: 2048
 
 cluster:
-  # number of partitions that the key space is divided into; applies only when the cluster is
-  # created
+  # number of partitions that the key space is divided into; a power of two; applies only when the
+  # cluster is created
   # partitions: 16384
   # remove a peer from the cluster after it has been dead for this long; 0 disables automatic
   # removal
@@ -227,7 +227,7 @@ etcd:
   # addresses to listen on for the etcd API, such as 127.0.0.1:2379; the limits, timeouts and tokens
   # in the `http` settings also apply here
   # listen: []
-  # namespace for etcd keys; it becomes a strong namespace when the first key is written
+  # namespace for etcd keys; it becomes a strong namespace at the first request for a key
   # namespace: etcd
   # serve etcd.listen over TLS, with the certificate and client CA of http.tls; if unset, TLS is
   # used whenever http.tls.cert_file is set

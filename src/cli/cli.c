@@ -550,7 +550,7 @@ static const struct cli_command commands[] = {
      "gossamer jobs pause delete-peer-1", 0, 1, 1, cli_jobs_pause},
     {"jobs resume", "ID", "resume a paused job", "gossamer jobs resume delete-peer-1", 0, 1, 1,
      cli_jobs_resume},
-    {"jobs cancel", "ID", "cancel a bulk delete or a change of replicas",
+    {"jobs cancel", "ID", "cancel a bulk delete, a rollback or a change of replicas",
      "gossamer jobs cancel delete-peer-1", 0, 1, 1, cli_jobs_cancel},
     {"jobs", "", "show the progress of data transfers and bulk deletes", "gossamer jobs --watch",
      OPTION(WATCH), 0, 0, cli_jobs},

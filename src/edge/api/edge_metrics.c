@@ -106,7 +106,7 @@ static const struct {
     const char *name, *kind, *result, *help;
 } SERVICE_METRIC_ROWS[SERVICE_METRICS] = {
     [SERVICE_ANSWERED] = {"gossamer_proxy_service_requests_total", COUNTER, "answered",
-                          "Proxy requests by service and result."},
+                          "Proxy requests by service and `result` (answered or failed)."},
     [SERVICE_FAILED] = {"gossamer_proxy_service_requests_total", COUNTER, "failed", ""},
     [SERVICE_SECONDS] = {"gossamer_proxy_service_seconds_total", COUNTER, "",
                          "Total time that proxy requests waited for a response to start."},
