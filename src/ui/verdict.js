@@ -80,11 +80,12 @@ export function sentence({ cluster, peers, groups }) {
       "Your data is on one machine.",
       "Add two more peers to give every key three replicas.",
     ];
+  const full = cluster.warnings?.some(({ code }) => code === "disk-full") ? " or one on a full disk" : "";
   if (count("fewer"))
     return [
       "good",
       "Your data is safe.",
-      `${share("fewer")} of the keys have a missing replica${rest(away)}.`,
+      `${share("fewer")} of the keys have a missing replica${full}${rest(away)}.`,
     ];
   return [
     "good",

@@ -135,7 +135,7 @@ static void status_health(const json_t *json)
 static void status_keys(const json_t *json)
 {
     const json_t *keys = json_object_get(json, "keys");
-    const char *all = "all copies";
+    const char *all = "all copies", *fewer = "fewer";
     char room[4][32];
     json_t *warning;
     size_t at;
@@ -144,11 +144,13 @@ static void status_keys(const json_t *json)
     {
         if (strcmp(cli_text(warning, "code", room[0]), "too-few-peers") == 0)
             all = "a copy on each peer that stores data";
+        if (strcmp(cli_text(warning, "code", room[0]), "disk-full") == 0)
+            fewer = "fewer or a copy on a full disk";
     }
     if (json_integer_value(json_object_get(keys, "total")) > 0)
-        cli_print("keys        about %s with %s, %s with fewer, %s with one, %s with none\n"
+        cli_print("keys        about %s with %s, %s with %s, %s with one, %s with none\n"
                   "            (elements, chunks and idempotency records count as keys)\n",
-                  cli_text(keys, "full", room[0]), all, cli_text(keys, "fewer", room[1]),
+                  cli_text(keys, "full", room[0]), all, cli_text(keys, "fewer", room[1]), fewer,
                   cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
 }
 
