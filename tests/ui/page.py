@@ -108,9 +108,13 @@ def test_sentences(browser: Browser) -> None:
         const outages = [{{ namespace: "app", partitions: 10, unreadable: 3, unwritable: 0 }}];
         claims.push(sentence({{ groups: null, peers: [], cluster: {{ ...cluster, outages,
           keys: none, members: {{ active: 3, joining: 0 }} }} }})[2]);
+        claims.push(sentence({{ groups: null, peers: [], cluster: {{ ...cluster,
+          warnings: [{{ code: "disk-full" }}], keys: {{ ...none, fewer: 100 }},
+          members: {{ active: 3, joining: 0 }} }} }})[2]);
         return [claims, {json.dumps([merge[0] for merge in MERGES])}.map(merged)];
         }})()"""
     said, merged = browser.run(script)
+    assert said.pop().endswith("a missing replica or one on a full disk.")
     assert said.pop() == "app: 30% of the reads and 0% of the writes fail."
     assert said == [claim[3] for claim in CLAIMS], said
     assert merged == [merge[1] for merge in MERGES], merged
