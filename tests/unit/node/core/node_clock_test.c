@@ -448,10 +448,11 @@ TEST(test_a_minority_of_wrong_clocks_expires_nothing)
 }
 
 /* Two of three peers start after a power cut, and nothing shows which of their clocks is wrong. */
-TEST(test_a_disputed_time_refuses_listings_and_deletes)
+TEST(test_a_disputed_time_refuses_listings_queries_and_deletes)
 {
     struct net *net = net_formed(3, 3);
     struct op list = {.kind = OP_LIST, .ns = slice_text("n")}, del = net_op(OP_DELETE, "k", NULL);
+    struct op query = {.kind = OP_SQL, .sql.body = slice_text("{\"sql\":\"SELECT key FROM n\"}")};
 
     assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
     for (unsigned i = 0; i < 3; i++)
@@ -462,6 +463,7 @@ TEST(test_a_disputed_time_refuses_listings_and_deletes)
     net_run(net, 5000);
     assert_int_equal(net_do(net, 1, &list)->status, STATUS_UNREACHABLE);
     assert_int_equal(net_do(net, 1, &del)->status, STATUS_UNREACHABLE);
+    assert_int_equal(net_do(net, 1, &query)->status, STATUS_UNREACHABLE);
     net_boot(net, 2);
     net_run(net, 5000);
     assert_int_equal(listed(net, 1), 1);
