@@ -245,9 +245,12 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",
               "check the log and the free disk space");
     edge_warn_full(warnings, c);
-    edge_warn(warnings, c->is_recovering, "recovering",
-              "this peer is recovering its data from other replicas",
-              "wait; reads use the other replicas in the meantime");
+    edge_warn(
+        warnings, c->is_recovering, "recovering",
+        "this peer is recovering its data from other replicas",
+        c->is_founded
+            ? "wait; reads use the other replicas in the meantime"
+            : "start the other peers; if there are none, restore a backup into a new cluster");
     edge_warn(
         warnings, c->are_hints_lost, "hints-dropped",
         "a replica missed more writes than other peers can keep for it as hints, or was down for "
