@@ -88,7 +88,8 @@ struct store_range {
     /* is_joined: objects in which nothing lives at this wall clock reading are passed over, as far
      * as their index rows tell; the first index row so passed is given itself. 0: none is. */
     uint64_t gone_ms;
-    bool is_passing; /* what is read is not wanted again soon: caches stay as they are */
+    bool is_passing;   /* what is read is not wanted again soon: caches stay as they are */
+    bool drops_caches; /* the engine soon empties its caches, so that later reads check the disk */
 };
 
 /* Called per row in key order; false ends the scan. The row lives for the call. */

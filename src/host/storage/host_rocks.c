@@ -139,6 +139,8 @@ static enum status host_rocks_scan(void *context, const struct store_range *rang
     rocksdb_readoptions_set_verify_checksums(options, 1);
     if (range->is_passing)
         rocksdb_readoptions_set_fill_cache(options, 0);
+    if (range->drops_caches)
+        rocks->reclaim.is_cache_drop_due = true;
     if (range->until.size > 0)
         rocksdb_readoptions_set_iterate_upper_bound(options, (const char *)range->until.data,
                                                     range->until.size);

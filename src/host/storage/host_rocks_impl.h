@@ -24,6 +24,7 @@ struct host_reclaim {
     _Atomic uint64_t logged;       /* bytes written to the log since it was last trimmed */
     struct host_rocks_sizes sizes; /* reclaim thread: those that RocksDB has */
     _Atomic uint64_t row_cache;    /* the latest result of host_rocks_row_cache_size */
+    atomic_bool is_cache_drop_due; /* a scan had `drops_caches` */
     atomic_bool is_stopped;
     bool is_running;
     pthread_t thread;

@@ -4,11 +4,14 @@
  *
  * A compaction writes its output before it deletes its input. The thread therefore also scales all
  * compactions, RocksDB's own included, to the free space that is left. It enlarges the memtables
- * as the store grows, and keeps the write-ahead log short. */
+ * as the store grows, keeps the write-ahead log short, and empties the caches for the scrubber. */
+#include <dirent.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "bytes.h"
 #include "host_rocks_impl.h"
@@ -269,6 +272,30 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
 
 /* --- the thread */
 
+/* Empties the memtables, the kernel's page cache of the store's files, and RocksDB's cache, whose
+ * capacity the next reclaim_scale restores. */
+static void reclaim_drop_caches(struct host_rocks *rocks)
+{
+    const struct dirent *file;
+    DIR *files;
+
+    reclaim_flush(rocks, true);
+    files = opendir(rocks->database);
+    while (files && (file = readdir(files))) {
+        /* Closing the file LOCK would release RocksDB's lock on it. */
+        bool has_rows = strstr(file->d_name, ".sst") || strstr(file->d_name, ".blob");
+        int fd = has_rows ? openat(dirfd(files), file->d_name, O_RDONLY | O_CLOEXEC) : -1;
+
+        if (fd < 0)
+            continue;
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        close(fd);
+    }
+    if (files)
+        closedir(files);
+    rocksdb_cache_set_capacity(rocks->settings.cache, 0);
+}
+
 /* Waits for one tick. False: the thread is to stop. */
 static bool reclaim_wait(struct host_reclaim *reclaim)
 {
@@ -297,6 +324,8 @@ static void *reclaim_run(void *context)
 
         if (space < FLUSH_SPACE)
             continue;
+        if (atomic_exchange(&rocks->reclaim.is_cache_drop_due, false))
+            reclaim_drop_caches(rocks);
         reclaim_scale(rocks, space);
         if (rocks->reclaim.logged > rocks->reclaim.sizes.of[HOST_SIZE_MEMTABLE] / 2 * 3)
             reclaim_flush(rocks, false);

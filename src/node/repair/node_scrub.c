@@ -1,6 +1,7 @@
 /* node_scrub.c: reads every row once per period, although nobody asks for it. Damage that is found
  * while the other copies are sound costs a repair; found when they are gone it costs the row. Pages
- * are spread over the period, wait while the peer is busy, and pass by the block cache.
+ * are spread over the period, wait while the peer is busy, and do not fill the engine's caches. A
+ * cached block would hide damage on the disk, so each cycle ends by emptying those caches.
  *
  *   obj: rows that fail, and index rows without one -> node_quarantine.c
  *   idx: rows that fail, and objects without one: written again from the key
@@ -74,7 +75,8 @@ void node_scrub_tick(struct node *node)
                                 .from = scrub->next ? blob_slice(scrub->next) : SLICE_NONE,
                                 .rows_max = SCRUB_ROWS,
                                 .bytes_max = SCRUB_BYTES,
-                                .is_passing = true};
+                                .is_passing = true,
+                                .drops_caches = family == STORE_SYS && !scrub->next};
     struct node_read *read;
 
     if (node->phase != NODE_OPEN || scrub->is_reading)

@@ -2,6 +2,7 @@
  * reopening copies what can be read into a new store. */
 #include <dirent.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "test.h"
 #include "bytes.h"
@@ -182,6 +183,35 @@ TEST(test_an_interrupted_copy_of_a_store_with_several_logs_is_repeated)
     assert_int_equal(rows, 2 * BATCH);
     assert_int_not_equal(stat(to, &info), 0);
     assert_int_equal(stat(host_file_path(to, directory, "db.corrupt-1"), &info), 0);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
+TEST(test_dropping_the_caches_reveals_damage_to_a_cached_block)
+{
+    const struct host_rocks_options cached = {.cache_size = 64u << 20, .min_free = 1};
+    struct store_range all = {.family = STORE_OBJ, .rows_max = UINT32_MAX, .bytes_max = UINT32_MAX};
+    char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE];
+    struct host_rocks *rocks;
+    struct store store;
+    bool is_recovering;
+    unsigned rows = 0;
+
+    scratch_make(directory);
+    make(directory);
+    assert_int_equal(host_rocks_open(&rocks, directory, &cached, &is_recovering, detail),
+                     STATUS_OK);
+    store = host_rocks_ports_blocking(rocks);
+    assert_int_equal(store.scan(store.context, &all, count_row, &rows), STATUS_END);
+    rot(directory);
+    assert_int_equal(count(&store, STORE_OBJ, &rows), STATUS_END);
+    all.family = STORE_SYS;
+    all.drops_caches = true;
+    assert_int_equal(store.scan(store.context, &all, count_row, &rows), STATUS_END);
+    for (unsigned tries = 0; count(&store, STORE_OBJ, &rows) != STATUS_CORRUPT; tries++) {
+        assert_true(tries < 2000);
+        usleep(10000);
+    }
     host_rocks_close(rocks);
     scratch_remove(directory);
 }
