@@ -5,7 +5,7 @@
  *   db -> db.salvaging, opened for reading --rows that pass both checksums--> db, new
  *
  * Nobody knows which rows were in the hole; the peer is in recovery until it has compared itself.
- * Behind a hole the walk goes on at the next of 2^14 ranges of key hashes, the usual partitions.
+ * After a corrupt block, the copy continues at the next partition of the default layout.
  * Index rows are made from the objects. */
 #include "host_rocks_impl.h"
 
@@ -17,8 +17,6 @@
 #include "os/host_notify.h"
 
 #define SALVAGE_BATCH (1u << 20) /* bytes of one batch */
-#define RANGE_BITS 14            /* granularity behind a hole */
-#define RANGE_STEP ((uint64_t)1 << (64 - RANGE_BITS))
 
 struct salvage {
     struct host_rocks *rocks; /* the new store is open in it */
@@ -27,7 +25,7 @@ struct salvage {
     rocksdb_writeoptions_t *unsynced; /* flushed at the end */
     rocksdb_writebatch_t *batch;
     size_t batch_size;
-    uint64_t rows, holes;
+    uint64_t rows;
     bool is_failed;
 };
 
@@ -68,16 +66,18 @@ static void salvage_row(struct salvage *salvage, unsigned family, struct slice k
         salvage_put(salvage, STORE_IDX, index_key, SLICE_NONE);
 }
 
-/* Moves the iterator behind a hole. `prefix` is where the last row, or the last try, began. False:
- * there is nothing behind it. */
-static bool salvage_skip(struct salvage *salvage, rocksdb_iterator_t *at, uint64_t *prefix)
+/* Seeks to the partition after that of `prefix`, which is from the last row or the last attempt.
+ * Returns false if there is none. */
+static bool salvage_skip(rocksdb_iterator_t *at, uint64_t *prefix)
 {
+    static const struct prefix_cut cut = {.bits = 14};
+    uint32_t partition = prefix_partition(&cut, *prefix) + 1;
     uint8_t next[8];
+    uint64_t last;
 
-    salvage->holes++;
-    if (*prefix / RANGE_STEP == (UINT64_MAX / RANGE_STEP))
+    if (partition == prefix_count(&cut))
         return false;
-    *prefix = (*prefix / RANGE_STEP + 1) * RANGE_STEP;
+    prefix_range(&cut, partition, prefix, &last);
     bytes_store_u64(next, *prefix);
     rocksdb_iter_seek(at, (const char *)next, sizeof next);
     return true;
@@ -108,7 +108,7 @@ static void salvage_family(struct salvage *salvage, unsigned family)
         struct slice key, value;
 
         if (!rocksdb_iter_valid(at)) {
-            if (!salvage_is_hole(at) || family != STORE_OBJ || !salvage_skip(salvage, at, &prefix))
+            if (!salvage_is_hole(at) || family != STORE_OBJ || !salvage_skip(at, &prefix))
                 break;
             continue;
         }

@@ -25,7 +25,7 @@ static struct host_rocks *open_in(const char *directory, bool *is_recovering)
     return rocks;
 }
 
-static void put(const struct store *store, unsigned first, unsigned count)
+static void put(const struct store *store, unsigned class, unsigned first, unsigned count)
 {
     static uint8_t rooms[BATCH][STORE_KEY_SIZE_MAX];
     struct blob *records[BATCH];
@@ -36,13 +36,13 @@ static void put(const struct store *store, unsigned first, unsigned count)
     assert_true(count <= BATCH);
     for (unsigned i = 0; i < count; i++) {
         unsigned number = first + i;
+        uint64_t prefix = prefix_of(&(struct prefix_cut){14}, number * 0x9e3779b97f4a7c15u, class);
 
         snprintf(name, sizeof name, "key-%u", number);
         for (size_t at = 0; at < sizeof body; at++)
             body[at] = (uint8_t)(number * 31 + at * 7);
         rows[i] = (struct store_row){.family = STORE_OBJ};
-        rows[i].key = store_key_obj(number * 0x9e3779b97f4a7c15u, slice_text("ns"),
-                                    slice_text(name), rooms[i]);
+        rows[i].key = store_key_obj(prefix, slice_text("ns"), slice_text(name), rooms[i]);
         records[i] = store_record_write(STORE_OBJ, rows[i].key, slice_of(body, sizeof body));
         rows[i].value = blob_slice(records[i]);
     }
@@ -52,14 +52,14 @@ static void put(const struct store *store, unsigned first, unsigned count)
 }
 
 /* Fills a store and opens it again, so that its rows lie in a table. */
-static void make(const char *directory)
+static void make(const char *directory, unsigned class)
 {
     bool is_recovering;
     struct host_rocks *rocks = open_in(directory, &is_recovering);
     struct store store = host_rocks_ports_blocking(rocks);
 
     for (unsigned i = 0; i < ROWS; i += BATCH)
-        put(&store, i, BATCH);
+        put(&store, class, i, BATCH);
     host_rocks_close(rocks);
     rocks = open_in(directory, &is_recovering); /* replays its log into a table */
     assert_false(is_recovering);
@@ -119,7 +119,7 @@ static enum status count(const struct store *store, enum store_family family, un
     return store->scan(store->context, &all, count_row, rows);
 }
 
-TEST(test_what_can_be_read_is_kept)
+static void expect_readable_rows_to_be_kept(unsigned class)
 {
     char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE], aside[HOST_PATH_SIZE];
     struct host_rocks *rocks;
@@ -129,7 +129,7 @@ TEST(test_what_can_be_read_is_kept)
     struct stat info;
 
     scratch_make(directory);
-    make(directory);
+    make(directory, class);
     rot(directory);
     rocks = open_in(directory, &is_recovering);
     assert_false(is_recovering); /* nothing has looked at the block yet */
@@ -144,7 +144,7 @@ TEST(test_what_can_be_read_is_kept)
     assert_true(rows < ROWS && rows > ROWS * 9 / 10); /* one block, not the table */
     assert_int_equal(index, rows);
     assert_true(host_rocks_has_lost_commits(rocks));
-    put(&store, ROWS + 1, 1); /* and it takes writes */
+    put(&store, class, ROWS + 1, 1); /* and it takes writes */
     snprintf(aside, sizeof aside, "%s/db.corrupt-1", directory);
     assert_int_equal(stat(aside, &info), 0);
     host_rocks_close(rocks);
@@ -152,6 +152,12 @@ TEST(test_what_can_be_read_is_kept)
     assert_true(is_recovering); /* until it was compared with others */
     host_rocks_close(rocks);
     scratch_remove(directory);
+}
+
+TEST(test_what_can_be_read_is_kept)
+{
+    expect_readable_rows_to_be_kept(0);
+    expect_readable_rows_to_be_kept(1); /* a namespace with replicas=1 */
 }
 
 TEST(test_an_interrupted_copy_of_a_store_with_several_logs_is_repeated)
@@ -167,11 +173,11 @@ TEST(test_an_interrupted_copy_of_a_store_with_several_logs_is_repeated)
     scratch_make(directory);
     rocks = open_in(directory, &is_recovering);
     store = host_rocks_ports_blocking(rocks);
-    put(&store, 0, BATCH);
+    put(&store, 0, 0, BATCH);
     rocksdb_flush_cf(rocks->db, flush, rocks->families[STORE_OBJ], &error); /* starts a new log */
     rocksdb_flushoptions_destroy(flush);
     assert_null(error);
-    put(&store, BATCH, BATCH);
+    put(&store, 0, BATCH, BATCH);
     host_rocks_close(rocks);
     assert_int_equal(rename(host_file_path(from, directory, "db"),
                             host_file_path(to, directory, "db.salvaging")),
@@ -198,7 +204,7 @@ TEST(test_dropping_the_caches_reveals_damage_to_a_cached_block)
     unsigned rows = 0;
 
     scratch_make(directory);
-    make(directory);
+    make(directory, 0);
     assert_int_equal(host_rocks_open(&rocks, directory, &cached, &is_recovering, detail),
                      STATUS_OK);
     store = host_rocks_ports_blocking(rocks);
