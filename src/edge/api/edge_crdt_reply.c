@@ -109,8 +109,7 @@ static json_t *crdt_fields(const struct result *result)
     return map;
 }
 
-/* Adds "b64_maps" to the body if a nested map has a field `b64`, and so resembles a binary value.
- */
+/* Lists the nested maps that have a field `b64`, because they resemble binary values. */
 static void crdt_mark_b64_maps(json_t *body, const struct result *result)
 {
     static const uint8_t NESTED[] = {0, TYPE_MAP, 'b', '6', '4', 0};
