@@ -148,8 +148,8 @@ need_peer() {
     [[ -d $(peer_dir "$1") ]] || fail "there is no peer $1 in $RUN" "\`cluster-scripts/status\` lists the peers"
 }
 
-ask() { # ask I PATH: a short question, no talk
-    curl -s --noproxy '*' --max-time 2 "$(url "$1")$2"
+ask() { # ask I PATH: prints the response to a GET, which carries GOSSAMER_TOKEN if that is set
+    curl -s --noproxy '*' --max-time 2 -H @- "$(url "$1")$2" <<<"Authorization:${GOSSAMER_TOKEN:+ Bearer $GOSSAMER_TOKEN}"
 }
 is_ready() { [[ $(curl -s -o /dev/null -w '%{http_code}' --noproxy '*' --max-time 2 "$(url "$1")/readyz${2:-}") = 200 ]]; }
 alive_seen() { # how many members peer I sees alive; 0 when it does not answer

@@ -96,4 +96,19 @@ TEST(test_a_newcomer_that_is_known_stays)
     assert_said("all 4 peers were already running");
 }
 
+/* This test comes last, because the cluster requires a token afterwards. */
+TEST(test_up_uses_the_token)
+{
+    char line[400];
+    const char *const arguments[] = {"/bin/sh", "-c", line, NULL};
+
+    snprintf(line, sizeof(line),
+             "T=$(curl -s 127.0.0.1:%u/v1/tokens -d '{\"name\":\"a\",\"scopes\":[\"admin\"]}' | "
+             "jq -r .token) && GOSSAMER_TOKEN=$T cluster-scripts/up 4",
+             scripts_port(17001));
+    assert_int_equal(scripts_run(arguments, 100, said, sizeof(said)), 0);
+    assert_int_equal(script("up", "4", NULL), 1);
+    assert_said("requires a token");
+}
+
 TEST_FILE(set_up, tear_down);
