@@ -27,6 +27,24 @@ static void round_accept(struct node *node, struct node_task *round, const struc
 
 /* --- the local row decides the next phase */
 
+/* Returns whether the next batch restores a revision above `version`, from another cluster. That
+ * needs a new ballot, because revisions have the time of their ballot and must not decrease. */
+static bool round_restores_later(const struct node_task *round, uint64_t version)
+{
+    unsigned count = 0;
+
+    list_for_each (&round->round.waiting, link) {
+        const struct op *op = &list_entry(link, struct node_task, in_load)->op;
+
+        if (count++ == CRDT_ONCE_MAX)
+            break;
+        if (op->kind == OP_UPDATE && op->kv.update == UPDATE_RESTORE &&
+            op->kv.archived.revision > version)
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether this peer may continue from `version` without a prepare phase. A peer with an
  * outdated GC epoch may not, because it takes the epoch for its write from the promises. */
 static bool round_can_skip_prepare(struct node *node, struct node_task *round, uint64_t version)
@@ -37,6 +55,8 @@ static bool round_can_skip_prepare(struct node *node, struct node_task *round, u
     if (!node_strong_is_chosen(node, chosen, row, version) || !node_strong_may_vote(node, round))
         return false;
     if (sync_is_outdated(node->sync, place_partition(node->place, round->hash_prefix)))
+        return false;
+    if (round_restores_later(round, version))
         return false;
     round->round.version = version;
     round->round.ballot = crdt_order_ballot(version);

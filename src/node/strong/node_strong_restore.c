@@ -4,16 +4,27 @@
 #include "node_strong_impl.h"
 #include "table.h"
 
+/* Returns whether the first entry is the one that the etcd listener writes on any first request. */
+static bool has_etcd_mark(const struct table *table)
+{
+    return table->entry_count > 0 && slice_equal(table->entries[0].name, slice_of("", 1));
+}
+
+/* Returns the revision from which etcd clients count (etcd_revision.c), or 0. */
+static uint64_t etcd_origin(const struct table *table)
+{
+    return has_etcd_mark(table) && table->entries[0].value.size > 0 ? table->entries[0].created : 0;
+}
+
 /* A table without entries counts as absent: its row only remains for watchers. So does one with
- * only the entry named by a zero byte, which the etcd listener writes on any first request. */
+ * only the etcd mark. */
 static bool archived_is_absent(const struct crdt_object *object)
 {
     SCRATCH struct table table;
 
     return crdt_object_is_dead(object, 0) ||
            (object->values[0].kind == CRDT_TABLE && table_read(object->values[0].body, &table) &&
-            (table.entry_count == 0 ||
-             (table.entry_count == 1 && slice_equal(table.entries[0].name, slice_of("", 1)))));
+            (table.entry_count == 0 || (table.entry_count == 1 && has_etcd_mark(&table))));
 }
 
 /* Returns whether the key holds what the restore of an older backup wrote. */
@@ -92,6 +103,12 @@ static enum status archived_table(struct node *node, const struct node_task *tas
         return STATUS_BAD;
     if (table == &merged && !table_restore(&past, &present, &merged))
         return STATUS_TOO_LARGE;
+    if (has_etcd_mark(&present) && etcd_origin(&present) < etcd_origin(table)) {
+        table->size = table->size - table->entries[0].value.size + present.entries[0].value.size;
+        table->entries[0] = present.entries[0]; /* a later origin would lower the revisions */
+    }
+    if (etcd_origin(table) > task->coord.next.stamp)
+        return STATUS_MISDATED;
     if (is_table)
         table_restamp(table, &present, task->coord.next.stamp);
     table->compacted = task->coord.next.stamp;

@@ -411,6 +411,31 @@ TEST(test_the_etcd_marker_does_not_prevent_a_restore)
     net_delete(net);
 }
 
+TEST(test_a_newer_etcd_keyspace_lowers_the_revisions_of_neither_cluster)
+{
+    const struct table_op marker = {
+        .kind = TABLE_PUT, .range = {slice_of("", 1), SLICE_NONE}, .value = slice_of("", 1)};
+    struct net *net = strong_net(3);
+    static struct table table;
+    uint64_t archived, origin;
+
+    net_run(net, 5000);
+    assert_int_equal(table_do(net, 0, &marker, 0).status, STATUS_OK);
+    archived = table_put(net, 0, "a", "x", 0).reply.revision;
+    take(net, 0, LOCKS, 0);
+    net_delete(net);
+    net = strong_net(3);
+    assert_int_equal(restore(net, 0, archive_size)->status, STATUS_MISDATED);
+    origin = table_do(net, 0, &marker, 0).reply.revision;
+    net_run(net, 6000);
+    assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
+    assert_true(table_put(net, 0, "b", "y", 0).reply.revision > archived);
+    assert_true(table_read(strong_row(net, 0)->values[0].body, &table));
+    assert_int_equal(table.entry_count, 3);
+    assert_int_equal(table.entries[0].created, origin);
+    net_delete(net);
+}
+
 /* With a number what is there is superseded, also what was deleted since; rows that are not in the
  * archive stay; and the same number again changes nothing. */
 TEST(test_rows_may_be_superseded)
