@@ -191,6 +191,9 @@ def keys(call: Checker) -> None:
     call("POST /v1/crdt/app/brief?set=v&ttl=1h&return=body")
     call("GET /v1/crdt/app/set?member=a")
     call("GET /v1/crdt/app/map?field=f")
+    nested = {"map": {"update": {"b64": {"flag": True}}}}
+    call("POST /v1/crdt/app/map", {"map": {"update": {"nested": nested}}})
+    call("GET /v1/crdt/app/map")
     call("DELETE /v1/crdt/app/flag")
     call("PUT /v1/kv/app/set", "wrong type", fails=True)
     call("GET /v1/kv/app/k?consistancy=one", fails=True)
