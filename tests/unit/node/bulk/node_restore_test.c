@@ -425,7 +425,6 @@ TEST(test_a_newer_etcd_keyspace_lowers_the_revisions_of_neither_cluster)
     take(net, 0, LOCKS, 0);
     net_delete(net);
     net = strong_net(3);
-    assert_int_equal(restore(net, 0, archive_size)->status, STATUS_MISDATED);
     origin = table_do(net, 0, &marker, 0).reply.revision;
     net_run(net, 6000);
     assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
@@ -433,6 +432,21 @@ TEST(test_a_newer_etcd_keyspace_lowers_the_revisions_of_neither_cluster)
     assert_true(table_read(strong_row(net, 0)->values[0].body, &table));
     assert_int_equal(table.entry_count, 3);
     assert_int_equal(table.entries[0].created, origin);
+    net_delete(net);
+}
+
+TEST(test_an_etcd_keyspace_from_the_future_is_refused)
+{
+    const struct table_op marker = {
+        .kind = TABLE_PUT, .range = {slice_of("", 1), SLICE_NONE}, .value = slice_of("", 1)};
+    struct net *net = strong_net(3);
+
+    net_run(net, 600000);
+    assert_int_equal(table_do(net, 0, &marker, 0).status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    net_delete(net);
+    net = strong_net(3);
+    assert_int_equal(restore(net, 0, archive_size)->status, STATUS_MISDATED);
     net_delete(net);
 }
 
