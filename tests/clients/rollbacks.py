@@ -284,17 +284,20 @@ def test_one_key(c):
 
 
 def test_an_expired_version_is_refused(c):
-    for conflict in ("strong", "siblings"):
+    def check(conflict):
         ns = f"expired{conflict}"
         path = f"/v1/kv/{ns}/k"
         c.namespace(ns, conflict=conflict)
         c.fetch("PUT", f"{path}?ttl=1s", b"old")
-        wait_until("the key has expired", lambda path=path: not c.read(path))
+        wait_until("the key has expired", lambda: not c.read(path))
         c.fetch("PUT", path, b"new")
         version = c.json("GET", f"/v1/history/{ns}/k")["versions"][-1]["version"]
         refusal = c.json("POST", f"/v1/rollback/{ns}", {"key": "k", "version": version}, 409)
         assert "has expired" in refusal["detail"], refusal
         assert c.read(path)[0] == b"new"
+
+    check("strong")
+    check("siblings")
 
 
 def test_history_is_neither_free_nor_discarded_unasked(c):
