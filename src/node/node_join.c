@@ -106,18 +106,6 @@ void node_join_start(struct node *node)
     effects_push(node->fx, EFFECT_RESOLVE)->resolve.names = slice_text(node->seeds_text);
 }
 
-/* Tells whether a live member is known at this address already. */
-static bool join_is_known(const struct node *node, const struct address *address)
-{
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
-        if (view->rank == RANK_ALIVE && address_equal(&view->address, address))
-            return true;
-    }
-    return false;
-}
-
 void node_join_seeds(struct node *node, const struct event *event)
 {
     uint32_t known = event->seeds.count,
@@ -130,7 +118,7 @@ void node_join_seeds(struct node *node, const struct event *event)
     node->is_new_smallest = true;
     node->seeds_open = 1; /* held while dialling, so that nothing settles half-way */
     for (uint32_t i = 0; i < count; i++) {
-        if (node->is_joined && join_is_known(node, &node->seeds[i]))
+        if (node->is_joined && node_is_alive_at(node, &node->seeds[i]))
             continue;
 
         struct node_link *link = node_link_dial(node, &node->seeds[i]);

@@ -127,7 +127,7 @@ void node_query_cluster(struct node *node, struct result *result)
         .lease_ended_s = (node->now - node->lease_ended) / 1000000u,
         .blocked = node->blocked_count,
         .seeds = node->are_seeds_kept ? 0 : node->seed_count,
-        .seeds_silent = node->are_seeds_kept ? 0 : node->seeds_silent,
+        .seeds_silent = node->are_seeds_kept ? 0 : node_silent_seeds(node),
         .too_old = node->now < node->too_old_until && !cluster_is_upgraded(node)
                        ? node->too_old
                        : (struct label){0},

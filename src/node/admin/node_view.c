@@ -163,7 +163,7 @@ static void view_gossip(struct node *node, struct result *result)
                                      .news = work.news,
                                      .probes = work.probes,
                                      .seeds = node->seed_count,
-                                     .seeds_silent = node->seeds_silent,
+                                     .seeds_silent = node_silent_seeds(node),
                                      .suspicions = metrics[METRIC_SUSPICIONS],
                                      .refutations = metrics[METRIC_REFUTATIONS],
                                      .messages_in = metrics[METRIC_MESH_MESSAGES_IN],

@@ -65,6 +65,26 @@ bool node_is_expelled(const struct node *node, uint64_t id8)
     return token && token->is_revoked && token->scopes == 0;
 }
 
+bool node_is_alive_at(const struct node *node, const struct address *address)
+{
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        const struct swim_view *view = swim_at(node->swim, i);
+
+        if (view->rank == RANK_ALIVE && address_equal(&view->address, address))
+            return true;
+    }
+    return false;
+}
+
+uint32_t node_silent_seeds(const struct node *node)
+{
+    uint32_t absent = 0;
+
+    for (uint32_t i = 0; i < node->seed_count && absent < node->seeds_silent; i++)
+        absent += !node->is_joined || !node_is_alive_at(node, &node->seeds[i]);
+    return absent;
+}
+
 bool node_is_guest(const struct node *node)
 {
     return node->keyring.ticket.uses > 0;

@@ -50,6 +50,10 @@ uint64_t node_founding_hash(const struct node *node);
 bool node_is_expelled(const struct node *node, uint64_t id8);
 /* Tells whether this peer joins with an invite and has no key of the cluster yet. */
 bool node_is_guest(const struct node *node);
+/* Returns whether a live member has this address. */
+bool node_is_alive_at(const struct node *node, const struct address *address);
+/* Returns how many seeds failed in the last attempt, without those that have come up since. */
+uint32_t node_silent_seeds(const struct node *node);
 /* Wall clock as most peers have it, ms since 1970. */
 uint64_t node_wall_ms(const struct node *node);
 

@@ -15,6 +15,23 @@ TEST(test_a_peer_with_a_silent_seed_never_founds)
     net_delete(net);
 }
 
+TEST(test_a_seed_that_has_joined_is_not_reported_as_silent)
+{
+    static const char *const seeds[] = {"", "024", "0"};
+    static const struct op cluster = {.kind = OP_CLUSTER};
+    struct net *net = net_new(3, 3, seeds);
+
+    net_opened(net, 0);
+    net_opened(net, 1);
+    net_run(net, 15000);
+    assert_int_equal(net_do(net, 1, &cluster)->cluster.seeds_silent, 2);
+    net_opened(net, 2);
+    net_run(net, 1000);
+    assert_int_equal(net->peers[1].node->seeds_silent, 2); /* no new attempt yet */
+    assert_int_equal(net_do(net, 1, &cluster)->cluster.seeds_silent, 1);
+    net_delete(net);
+}
+
 TEST(test_of_two_new_peers_the_smaller_id_founds)
 {
     static const char *const seeds[] = {"01", "01"};
