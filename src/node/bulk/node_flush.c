@@ -15,6 +15,7 @@
 #define FLUSH_WANTED_MAX (1u << 20) /* keys; requests for further ones wait for the end */
 #define FLUSH_BYTES_MAX (32u << 20) /* of a queue */
 #define FLUSH_OPEN_MAX 128u         /* requests in flight, for each of the two queues */
+#define FLUSH_OPEN_BYTES (2u * VALUE_SIZE_MAX) /* of the values that the walk deletes at once */
 #define FLUSH_REQUEST_US INSTANT_S(10)
 #define FLUSH_RETRY_US INSTANT_MS(100)
 #define FLUSH_RETRIES_MAX 50u /* pauses for one page */
@@ -29,6 +30,7 @@ struct flush_queue {
     struct buffer keys; /* as written by node_flush_append */
     size_t at;          /* the next one */
     uint32_t open;      /* requests in flight */
+    uint32_t largest;   /* the size of the largest value in the page; 0 for urgent keys */
 };
 
 struct nslock_flush {
@@ -179,8 +181,11 @@ void node_flush_listed(struct nslock_flush *flush, const struct quorum_output *d
 {
     struct slice rest = flush->names, ns = node_nslock_next_name(&rest), last = SLICE_NONE;
 
+    flush->listed.largest = 0;
     for (uint32_t i = 0; i < done->item_count; i++) {
         last = done->items[i].key;
+        if (done->items[i].winner.body_size > flush->listed.largest)
+            flush->listed.largest = done->items[i].winner.body_size;
         if (!node_flush_append(&flush->listed.keys, ns, last))
             flush->status = STATUS_MEMORY;
     }
@@ -319,6 +324,7 @@ static void flush_delete(struct node *node, struct nslock_holder *holder, struct
     struct buffer *keys = &queue->keys;
 
     while (queue->at < keys->size && queue->open < FLUSH_OPEN_MAX &&
+           (uint64_t)queue->open * queue->largest < FLUSH_OPEN_BYTES &&
            node->now >= holder->flush->retry_at && holder->flush->status == STATUS_OK &&
            !flush_awaits_marker(holder->flush, queue))
         flush_delete_next(node, holder, queue);

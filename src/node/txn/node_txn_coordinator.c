@@ -311,6 +311,8 @@ void node_txn_responded(struct node *node, struct node_task *child,
     struct reader in;
     enum txn_response response;
 
+    if (txn && txn->is_delete)
+        node_txn_adjust_window(node, txn, node->now - child->started);
     node_task_end(node, child);
     if (!txn)
         return;

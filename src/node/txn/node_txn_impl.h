@@ -82,6 +82,7 @@ struct node_txn {
     uint32_t busy;       /* the first key that another transaction has locked */
     uint32_t next;       /* the key that gets the next message */
     uint32_t in_flight;  /* messages without a response */
+    uint32_t credit;     /* is_delete: messages that may be in flight beyond the minimum */
     uint32_t count;
     struct txn_key keys[]; /* sorted by namespace and key */
 };
@@ -185,6 +186,9 @@ void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phas
 
 /* --- node_txn_send.c */
 
+/* Adjusts a large deletion's window to the latency of a response. The coordinator does not know
+ * the sizes of the values, which the replicas may have to exchange. */
+void node_txn_adjust_window(struct node *node, struct node_txn *txn, uint64_t latency_us);
 /* Returns whether another message of the current phase should be sent now. */
 bool node_txn_can_send(const struct node *node, const struct node_txn *txn);
 void node_txn_send(struct node *node, struct node_txn *txn, struct txn_key *key);

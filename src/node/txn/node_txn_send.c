@@ -6,6 +6,8 @@
 #define IN_FLIGHT_MAX 64u   /* messages of one transaction */
 #define IN_FLIGHT_IDLE 512u /* if few tasks are in use; they share a disk commit */
 #define IN_FLIGHT_READS 16u /* of an optional transaction; the answers may be large */
+#define IN_FLIGHT_MIN 4u    /* of a large deletion, at first and while responses are slow */
+#define SLOW_US INSTANT_MS(250)
 
 /* The message that each phase sends. */
 static const enum txn_step STEPS[] = {
@@ -13,12 +15,22 @@ static const enum txn_step STEPS[] = {
     [PHASE_COMMIT] = TXN_COMMIT, [PHASE_APPLY] = TXN_APPLY,   [PHASE_UNLOCK] = TXN_UNLOCK,
     [PHASE_RECOVER] = TXN_ABORT, [PHASE_WAIT] = TXN_WAIT};
 
+void node_txn_adjust_window(struct node *node, struct node_txn *txn, uint64_t latency_us)
+{
+    if (latency_us > SLOW_US + node_txn_latency(node))
+        txn->credit -= txn->credit > 0;
+    else if (IN_FLIGHT_MIN + txn->credit < IN_FLIGHT_MAX)
+        txn->credit++;
+}
+
 bool node_txn_can_send(const struct node *node, const struct node_txn *txn)
 {
-    bool is_idle = !txn->is_delete && pool_used(&node->tasks) < node->tasks.capacity / 8;
+    bool is_idle = pool_used(&node->tasks) < node->tasks.capacity / 8;
     uint32_t most = is_idle ? IN_FLIGHT_IDLE : IN_FLIGHT_MAX;
     bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_RECOVER;
 
+    if (txn->is_delete)
+        most = IN_FLIGHT_MIN + txn->credit;
     if (txn->is_optional && txn->phase == PHASE_READ)
         most = IN_FLIGHT_READS;
     /* A transaction that finds no free task after its commit cannot report its outcome. */

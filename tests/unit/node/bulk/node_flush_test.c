@@ -521,3 +521,32 @@ TEST(test_of_two_holders_that_fence_each_other_one_keeps_its_lock)
     assert_int_equal(working, 1);
     net_delete(net);
 }
+
+TEST(test_few_large_values_are_deleted_at_once)
+{
+    static const uint8_t value[1u << 20];
+    struct net *net = strong_net(1);
+    struct op put = strong_op(OP_PUT, NULL), erase;
+    char key[16];
+
+    put.kv.body = slice_of(value, sizeof value);
+    for (unsigned i = 0; i < 40; i++) {
+        snprintf(key, sizeof key, "k%02u", i);
+        put.key = slice_text(key);
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    }
+    erase = flush_lock(net);
+    (void)net_ask(net, 0, &erase);
+    for (; !flush_holder(net)->is_flushed; net_run(net, 1)) {
+        const struct pool *tasks = &net->peers[0].node->tasks;
+        unsigned deleting = 0;
+
+        for (uint32_t i = 0; i < tasks->capacity; i++) {
+            const struct node_task *task = pool_at(tasks, i);
+
+            deleting += task->id != 0 && task->op.kind == OP_DELETE && task->op.lock != 0;
+        }
+        assert_in_range(deleting, 0, 17);
+    }
+    net_delete(net);
+}

@@ -176,16 +176,44 @@ TEST(test_a_deadlock_is_resolved_in_favour_of_the_deletion)
     net_delete(net);
 }
 
-/* The coordinator stalls after its first keys, and the history begins before it locks the rest. */
-TEST(test_the_past_never_shows_half_of_a_deletion)
+static enum status enable_history(struct net *net)
 {
-    struct net *net = strong_net(3);
-    struct op get = strong_op(OP_GET, NULL), del;
     struct op history = {.kind = OP_SPACE_PUT,
                          .ns = slice_text(LOCKS),
                          .space = {.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG},
                                    .history_ms = 3600000,
                                    .has_history = true}};
+
+    return net_do(net, 1, &history)->status;
+}
+
+/* With history, the replicas exchange each value. All of them at once would time out. */
+TEST(test_a_deletion_adapts_to_the_bandwidth)
+{
+    static const uint8_t value[20000];
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, NULL), del = each_of("del", KEY_COUNT);
+    ticket deleting;
+
+    assert_int_equal(enable_history(net), STATUS_OK);
+    net_run(net, 5000);
+    put.kv.body = slice_of(value, sizeof value);
+    for (unsigned i = 0; i < KEY_COUNT; i++) {
+        put.key = slice_text(key_name(i));
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    }
+    net->bytes_per_ms = 200;
+    deleting = net_ask(net, 0, &del);
+    wait_for(net, deleting);
+    assert_int_equal(net->reply.status, STATUS_OK);
+    net_delete(net);
+}
+
+/* The coordinator stalls after its first keys, and the history begins before it locks the rest. */
+TEST(test_the_past_never_shows_half_of_a_deletion)
+{
+    struct net *net = strong_net(3);
+    struct op get = strong_op(OP_GET, NULL), del;
     unsigned found = 0, refused = 0;
     ticket deleting;
 
@@ -193,7 +221,7 @@ TEST(test_the_past_never_shows_half_of_a_deletion)
     del = each_of("del", KEY_COUNT);
     deleting = net_ask(net, 0, &del);
     net->peers[0].sleeps_until = net->now + INSTANT_MS(1800);
-    assert_int_equal(net_do(net, 1, &history)->status, STATUS_OK);
+    assert_int_equal(enable_history(net), STATUS_OK);
     net_run(net, 2);
     get.at = op_time_of(net->peers[1].node->wall_ms);
     assert_true(net->now < net->peers[0].sleeps_until);
