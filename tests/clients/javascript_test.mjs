@@ -175,6 +175,15 @@ const tests = {
     const always = () => hasty.put("js/new", "theirs").then(() => "mine");
     await assert.rejects(hasty.change("js/new", always), { status: 412, outcome: "not-stored" });
   },
+  async "equal concurrent changes conflict unless they change nothing"() {
+    const plain = new Store("javascript", { peers });
+    const merging = new Store("javascript", { peers, merge: (values) => values.join("+") });
+    const race = (update) => plain.change("equal", () => plain.change("equal", update)).then(() => merging.get("equal"));
+    await plain.put("equal", "a");
+    assert.equal(await race((old) => old), "a");
+    assert.equal(await race((old) => `${old}b`), "ab+ab");
+    await assert.rejects(plain.change("equal", () => "lost"), { status: 409 });
+  },
   async "a change whose answer is lost is made once"() {
     for (const mine of [new Store("strong", { peers }), store])
       for (const wanted of ["x", "xx"]) {

@@ -97,6 +97,16 @@ static void test_values(struct gossamer *store)
     assert(gossamer_delete(store, "z") == GOSSAMER_OK);
 }
 
+/* Returns "c" after the client `context` has changed the key to the same value. */
+static bool becomes_c_twice(void *context, const struct gossamer_bytes *now,
+                            struct gossamer_bytes *made)
+{
+    char c[] = "c";
+
+    assert(gossamer_change(context, "k", becomes, c) == GOSSAMER_OK);
+    return becomes(c, now, made);
+}
+
 static void test_siblings(struct gossamer *store)
 {
     struct gossamer *other = opened(all, joined, NULL), *plain = opened(all, NULL, NULL);
@@ -105,9 +115,15 @@ static void test_siblings(struct gossamer *store)
     assert(gossamer_put(store, "k", gossamer_text("old"), NULL) == GOSSAMER_OK);
     assert(gossamer_change(store, "k", becomes_b_after_a, other) == GOSSAMER_OK);
     assert(gossamer_change(plain, "k", becomes, c) == GOSSAMER_REFUSED);
-    gossamer_close(plain);
     assert(holds(store, "k", "a+b"));
     assert(gossamer_change(store, "k", becomes, c) == GOSSAMER_OK && holds(other, "k", "c"));
+    assert(gossamer_change(store, "k", becomes_c_twice, other) == GOSSAMER_OK);
+    assert(holds(store, "k", "c")); /* neither has changed anything */
+    assert(gossamer_put(store, "k", gossamer_text("old"), NULL) == GOSSAMER_OK);
+    assert(gossamer_change(store, "k", becomes_c_twice, other) == GOSSAMER_OK);
+    assert(holds(store, "k", "c+c"));
+    assert(gossamer_change(plain, "k", becomes, c) == GOSSAMER_REFUSED);
+    gossamer_close(plain);
     gossamer_close(other);
 }
 

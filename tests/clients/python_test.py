@@ -74,6 +74,19 @@ class ClientTest(unittest.TestCase):
         self.store.change("list", lambda value: (value or b"") + b",d")
         self.assertEqual(Store("python", PEERS).get("list"), b"a,b,c,d")
 
+    def test_equal_concurrent_changes_conflict_unless_they_change_nothing(self):
+        plain = Store("python", PEERS)
+
+        def race(update):
+            plain.change("equal", lambda _: plain.change("equal", update))
+            return Store("python", PEERS, merge=b"+".join).get("equal")
+
+        plain.put("equal", "a")
+        self.assertEqual(race(lambda old: old), b"a")
+        self.assertEqual(race(lambda old: old + b"b"), b"ab+ab")
+        with self.assertRaisesRegex(Error, "no `merge` is set"):
+            plain.change("equal", lambda _: b"lost")
+
     def test_a_change_loses_no_write_to_a_key_that_is_new_or_strong(self) -> None:
         def check(namespace: str, key: str, wanted: list[bytes | None]) -> None:
             store, seen = Store(namespace, PEERS, merge=union), []

@@ -202,6 +202,7 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     snprintf(deadline, sizeof deadline, "%" PRId64,
              ask_clock_ms(CLOCK_REALTIME) + store->ahead_ms + LATE_MS + extra_ms);
     fields = ask_field(fields, "Gossamer-Deadline", ask->method ? deadline : NULL);
+    fields = ask_field(fields, "Gossamer-Meta-Change", ask->is_distinct ? once : NULL);
     curl_easy_reset(curl);
     if (ask_url(store, ask, url)) {
         curl_easy_setopt(curl, CURLOPT_URL, url);

@@ -32,6 +32,7 @@ struct ask {
     const char *ttl;
     const char *context; /* what a write replaces */
     bool is_once;        /* takes effect once, even in an eventual namespace */
+    bool is_distinct;    /* stays a sibling of a concurrent write, even of an equal one */
     bool is_first;       /* only if there is no value */
     struct gossamer_bytes body;
 };
@@ -41,7 +42,7 @@ struct answer {
     struct gossamer_bytes body;
     char context[ASK_FIELD_MAX];
     bool is_strong;      /* the key has a revision */
-    bool is_unmerged;    /* `body` is only the newest of several different values */
+    bool is_unmerged;    /* `body` is only the newest of several values */
     bool is_untrusted;   /* the peer's certificate failed verification */
     unsigned unanswered; /* copies of the request that were sent and got no response */
 };

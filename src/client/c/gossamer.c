@@ -124,9 +124,7 @@ static enum gossamer_outcome siblings_merge(struct gossamer *store, struct answe
 
     json_decref(document);
     gossamer_free(&answer->body);
-    for (unsigned i = 1; i < count && !store->options.merge; i++)
-        answer->is_unmerged |= values[i].size != values[0].size ||
-                               memcmp(values[i].data, values[0].data, values[0].size) != 0;
+    answer->is_unmerged = count > 1 && !store->options.merge;
     if (count > 1 && store->options.merge)
         is_made = store->options.merge(store->options.context, values, count, &merged);
     else if (count > 0)
@@ -196,7 +194,12 @@ enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
                                             .is_first = true});
 }
 
-/* Reads, changes and writes once. `is_late`: somebody else was first, and nothing is stored. */
+static bool bytes_are_equal(struct gossamer_bytes a, struct gossamer_bytes b)
+{
+    return a.data && b.data && a.size == b.size && memcmp(a.data, b.data, a.size) == 0;
+}
+
+/* Reads, changes and writes once. `is_late`: another write came first, so nothing was stored. */
 static enum gossamer_outcome store_change(struct gossamer *store, const char *key,
                                           gossamer_update *update, void *context, bool *is_late)
 {
@@ -217,8 +220,10 @@ static enum gossamer_outcome store_change(struct gossamer *store, const char *ke
     } else if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
         outcome = GOSSAMER_REFUSED;
         snprintf(store->error, sizeof store->error, "the update function returned no new value");
-        if (update(context, &shown.body, &ask.body) && ask.body.data)
+        if (update(context, &shown.body, &ask.body) && ask.body.data) {
+            ask.is_distinct = !shown.is_strong && !bytes_are_equal(shown.body, ask.body);
             outcome = ask_peers(store, &ask, &answer);
+        }
     }
     *is_late = ask.is_once && answer.status == 412;
     gossamer_free(&shown.body);

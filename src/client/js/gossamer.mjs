@@ -21,6 +21,7 @@ const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
 const NAMESPACE = Symbol(); // in place of a key
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
+const CHANGE_ID = "Gossamer-Meta-Change"; // keeps equal results of concurrent changes apart
 const UNMERGED = { type: "conflict", detail: "the key has concurrent values, but no `merge` is set" };
 const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };
 
@@ -90,6 +91,8 @@ export class Store {
       // Where it may be strong, a write that is repeated must not take itself for another's.
       const isOnce = value === null || headers.has("Gossamer-Revision");
       if (isOnce) fields["Idempotency-Key"] = number();
+      const isSame = typeof body === "string" && body === value; // bytes may have been changed in place
+      if (!isSame && !headers.has("Gossamer-Revision")) fields[CHANGE_ID] = number();
       const answer = await this.#ask("PUT", this.#path(key, { ttl }), { body, fields, also: isOnce ? [412] : [] });
       if (answer.status !== 412) return body;
       if (Date.now() + pause > end) throw new GossamerError(412, OVERTAKEN);
@@ -190,7 +193,7 @@ export class Store {
     if (status === 404) return { value: null, headers };
     if (status !== 300) return { value: this.#value(key, bytes), headers };
     const values = JSON.parse(text(bytes)).values.map((one) => this.#data(key, one)).filter((one) => one !== null);
-    if (mustMerge && !this.merge && new Set(values.map(String)).size > 1) throw new GossamerError(409, UNMERGED);
+    if (mustMerge && !this.merge && values.length > 1) throw new GossamerError(409, UNMERGED);
     return { value: values.length > 1 && this.merge ? this.merge(values) : values[0] ?? null, headers };
   }
 

@@ -49,6 +49,7 @@ QUIET_S = 25.0  # a live watch sends a heartbeat every 10 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
 MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
 ONCE_IF_STRONG = "Gossamer-Strong-Idempotency-Key"
+CHANGE_ID = "Gossamer-Meta-Change"  # keeps equal results of concurrent changes apart
 OVERTAKEN = b'{"type": "precondition-failed", "detail": "every attempt lost to a concurrent write"}'
 UNMERGED = b'{"type": "conflict", "detail": "the key has concurrent values, but no `merge` is set"}'
 
@@ -195,6 +196,8 @@ class Store:
             is_once = value is None or "Gossamer-Revision" in shown
             if is_once:
                 fields["Idempotency-Key"] = str(uuid.uuid4())
+            if made != value and "Gossamer-Revision" not in shown:
+                fields[CHANGE_ID] = uuid.uuid4().hex
             path = self._path(key, ttl=ttl)
             if self._write("PUT", path, made, fields, (412,) if is_once else ())[0] != 412:
                 return made
@@ -387,7 +390,7 @@ class Store:
         live = [value for value in values if value is not None]
         if len(live) > 1 and self.merge:
             return self.merge(live), fields
-        if len(set(live)) > 1 and must_merge:
+        if len(live) > 1 and must_merge:
             raise Error(409, UNMERGED)
         return (live[0] if live else None), fields
 
