@@ -133,7 +133,6 @@ static bool list_gather(struct http_slot *slot, struct consul_ask *ask, const st
         ask->keys.cursor = result->list.cursor;
     for (uint32_t i = 0; i < result->list.item_count && !ask->keys.is_full; i++) {
         const struct result_item *item = &result->list.items[i];
-        /* A small value has no body if its key was deleted before the value was read. */
         bool lacks_body = !ask->is_keys && item->value.body.size != item->value.size;
 
         if (!consul_item_is_key(item))

@@ -37,7 +37,7 @@ struct node_group {
     struct buffer after;   /* row name behind which the next page begins */
     struct buffer rows;    /* PAGE: gathered */
     uint32_t row_count;    /* in it */
-    uint32_t hidden_count; /* PAGE: rows in it that another type of their field hides */
+    uint32_t hidden_count; /* PAGE: rows in it that another type hides. VALUES: deleted keys */
     size_t last_row_at;    /* PAGE: the offset of its last row */
     uint32_t seen;         /* PAGE: rows that were read, with those that are gone */
     struct blob *hiding;   /* FIELDS: the path and type of a row that hides another */

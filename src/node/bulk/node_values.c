@@ -17,6 +17,7 @@
 struct values_row {
     uint32_t place; /* of the key in the page */
     uint32_t siblings;
+    bool is_gone; /* the key is left out of the page */
     struct result_value value;
 };
 
@@ -52,8 +53,7 @@ void node_values_listed(struct node_group *group, const struct quorum_output *do
     }
 }
 
-/* A value was read. A key that has gone meanwhile stays as the index told it: the page may end with
- * it. */
+/* Takes the value of a listed key, which may have been deleted or have expired since. */
 void node_values_read(struct node *node, struct node_group *group, const struct op *read,
                       const struct node_outcome *outcome)
 {
@@ -63,10 +63,13 @@ void node_values_read(struct node *node, struct node_group *group, const struct 
     if (outcome->status != STATUS_OK)
         return;
     node_reply_values(node, &group->parent->op, outcome->object, &result);
-    if (result.value_count == 0 || result.values[0].is_tombstone)
-        return;
-    row.value = result.values[0];
-    row.siblings = crdt_object_live_count(&node->object_c);
+    if (result.value_count == 0 || result.values[0].is_tombstone) {
+        row.is_gone = true;
+        group->hidden_count++;
+    } else {
+        row.value = result.values[0];
+        row.siblings = crdt_object_live_count(&node->object_c);
+    }
     values_keep(group, &row);
 }
 
@@ -119,20 +122,47 @@ static bool values_is_late(const struct node *node, const struct node_group *gro
            node->now > parent->started + (parent->deadline - parent->started) / 2;
 }
 
+static void values_list(struct node *node, struct node_group *group, struct slice after)
+{
+    struct op op = node_group_op(group, OP_LIST);
+
+    op.list.prefix = group->parent->op.list.prefix;
+    op.list.after = after;
+    op.list.cursor = group->parent->op.list.cursor;
+    op.list.limit = group->parent->op.list.limit;
+    if (op.list.limit > LIST_LIMIT_DEFAULT && group->parent->op.list.with_values)
+        op.list.limit = LIST_LIMIT_DEFAULT;
+    group->is_asked = node_group_child(node, group, &op);
+}
+
+/* Replaces a page whose keys are all gone by the next one, because an empty page ends a listing. */
+static void values_list_next(struct node *node, struct node_group *group)
+{
+    struct reader in = reader_over(slice_of(group->names.data, group->name_at));
+    struct slice last = SLICE_NONE;
+
+    while (reader_left(&in) > 0) {
+        (void)read_u8(&in);
+        last = read_slice(&in, read_u16(&in));
+    }
+    last = effects_copy(node->fx, last);
+    group->names.size = group->rows.size = group->at = group->name_at = 0;
+    group->row_count = group->hidden_count = 0;
+    values_list(node, group, last);
+}
+
 bool node_values_step(struct node *node, struct node_group *group)
 {
     struct reader in = reader_over(slice_of(group->names.data, group->names.size));
-    struct op op = node_group_op(group, group->is_asked ? OP_GET : OP_LIST);
+    struct op op = node_group_op(group, OP_GET);
     bool is_read;
 
     if (!group->is_asked) {
-        op.list.prefix = group->parent->op.list.prefix;
-        op.list.after = group->parent->op.list.after;
-        op.list.cursor = group->parent->op.list.cursor;
-        op.list.limit = group->parent->op.list.limit;
-        if (op.list.limit > LIST_LIMIT_DEFAULT && group->parent->op.list.with_values)
-            op.list.limit = LIST_LIMIT_DEFAULT;
-        group->is_asked = node_group_child(node, group, &op);
+        values_list(node, group, group->parent->op.list.after);
+        return false;
+    }
+    if (group->hidden_count > 0 && group->hidden_count == group->row_count && !group->is_last) {
+        values_list_next(node, group);
         return false;
     }
     if (group->after.size > 0)
@@ -157,7 +187,7 @@ bool node_values_step(struct node *node, struct node_group *group)
     return true;
 }
 
-/* The keys that were looked at, with what is known of them last. */
+/* Returns the keys that were read and still exist, each with its latest row. */
 static struct result_item *values_items(struct node *node, const struct node_group *group)
 {
     struct result_item *items = effects_alloc(node->fx, (group->row_count + 1) * sizeof(*items));
@@ -178,7 +208,12 @@ static struct result_item *values_items(struct node *node, const struct node_gro
         row.value.body = read_slice(&in, row.value.body.size);
         items[row.place].value = row.value;
         items[row.place].siblings = row.siblings;
+        if (row.is_gone)
+            items[row.place].key = SLICE_NONE;
     }
+    for (size_t i = 0, kept = 0; i < group->at; i++)
+        if (items[i].key.data)
+            items[kept++] = items[i];
     return items;
 }
 
@@ -196,7 +231,7 @@ bool node_values_show(struct node *node, struct node_group *group)
         result = node_reply_client(node, &parent->op, parent->ticket, &group->sum);
         node_pace_done(node, &parent->op, parent->started, STATUS_OK);
         result->list.items = values_items(node, group);
-        result->list.item_count = (uint32_t)group->at;
+        result->list.item_count = (uint32_t)group->at - group->hidden_count;
         result->list.is_truncated = !group->is_last || group->at < group->row_count;
         result->list.cursor = parent->op.list.cursor;
         result->took_ms = (uint32_t)((node->now - parent->started) / 1000u);

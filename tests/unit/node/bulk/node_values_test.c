@@ -88,3 +88,29 @@ TEST(test_no_value_is_left_out_without_a_quorum)
     assert_int_equal(net->reply.outcome, OUTCOME_NONE);
     net_delete(net);
 }
+
+/* One of these TTLs ends between the listing of the keys and the reads of their values. */
+TEST(test_a_key_that_expires_during_the_request_is_left_out)
+{
+    struct net *net = net_formed(3, 3);
+    unsigned listed = 0, runs = 0;
+
+    net->delay_ms = 5;
+    assert_int_equal(net_put(net, 0, "b", "b")->status, STATUS_OK);
+    assert_int_equal(net_put(net, 0, "c", "c")->status, STATUS_OK);
+    for (; runs < 200; runs++) {
+        struct op put = net_op(OP_PUT, "a", "a"), list = page_op("", 1 + runs % 2);
+
+        put.kv.ttl_ms = 1 + runs / 2;
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 0, &list)->status, STATUS_OK);
+        assert_in_range(net->reply.items, 1, list.list.limit);
+        for (unsigned i = 0; i < net->reply.items; i++)
+            assert_string_equal(net->reply.bodies[i], net->reply.names[i]);
+        assert_in_range(net->reply.names[0][0], 'a', 'b');
+        assert_int_equal(net->reply.is_truncated, net->reply.names[net->reply.items - 1][0] != 'c');
+        listed += net->reply.names[0][0] == 'a';
+    }
+    assert_in_range(listed, 1, runs - 1);
+    net_delete(net);
+}
