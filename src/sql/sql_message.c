@@ -4,8 +4,6 @@
 #include "sql_private.h"
 #include "text.h"
 
-#define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
-
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text)
 {
@@ -144,7 +142,8 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
 {
     if (!(column->seen & SEEN_IN_HASH))
         return false;
-    if ((column->uses & USE_RANGE_OF_TEXT) || (column->is_text && (column->seen & SEEN_NUMBER)))
+    if ((column->uses & USE_RANGE_OF_TEXT) ||
+        (sql_needs_text(column) && (column->seen & SEEN_NUMBER)))
         return true;
     if (sql_keeps_text(column))
         return column->uses & NEEDS_NUMBER;
@@ -164,8 +163,7 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *e
 
             if (!column_is_misread(plan, column))
                 continue;
-            if (!may_repeat || sql_keeps_text(column) ||
-                (column->uses & (NEEDS_NUMBER | USE_UNKNOWN | USE_RANGE_OF_TEXT))) {
+            if (!may_repeat || sql_keeps_text(column) || (column->uses & MAY_NEED_NUMBER)) {
                 (void)snprintf(
                     error->hint, sizeof(error->hint),
                     "write value ->> '$.\"%.32s\"' for the stored text; for the number, write "
@@ -311,12 +309,13 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
             "with several fields for one column, whose names differ at most in case"};
     const struct work *work = engine->work;
     bool is_ok = buffer_append(out, "[", 1), is_mixed = engine->has_mixed_types,
-         is_explained = false;
+         is_rounded = engine->has_rounded, is_explained = false;
 
     for (uint32_t t = 0; t < plan->input_count; t++) {
         const struct sql_input *input = &plan->inputs[t];
 
         is_mixed |= input->counts[COUNT_MIXED] > 0;
+        is_rounded |= input->counts[COUNT_ROUNDED] > 0;
         for (uint32_t i = 0; i < input->table.count; i++)
             is_explained |= column_fault(plan, &input->table.columns[i]) != NULL;
         for (unsigned i = COUNT_SIBLINGS; is_ok && i < COUNT_MIXED; i++) {
@@ -348,6 +347,9 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         is_ok =
             warning_put(out, "the statement compares a number with text such as '25', which "
                              "equals no number and counts as greater; CAST the text AS numeric");
+    if (is_ok && is_rounded)
+        is_ok = warning_put(out, "a JSON function reads numbers of more than 17 digits, which are "
+                                 "rounded; the operator -> returns their exact text");
     if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
         is_ok = warning_put(out, "GROUP BY key means the built-in column and not the alias, so "
                                  "choose another alias");

@@ -121,8 +121,8 @@ static bool fields_find(struct sql_extractor *x, struct slice value)
     return scratch && is_ok && (x->names.size == 0 || buffer_append(&x->names, "]", 1));
 }
 
-/* Converts a number to a real, and notes if it has more significant digits than any double. */
-static struct sql_cell field_real(struct sql_column *column, struct slice text)
+/* Returns whether a number has more significant digits than any double. */
+static bool number_is_long(struct slice text)
 {
     size_t digits = 0;
 
@@ -130,8 +130,14 @@ static struct sql_cell field_real(struct sql_column *column, struct slice text)
          i++) {
         digits += text.data[i] >= (digits > 0 ? '0' : '1');
         if (digits > DOUBLE_DIGITS && text.data[i] > '0')
-            column->seen |= SEEN_ROUNDED;
+            return true;
     }
+    return false;
+}
+
+static struct sql_cell field_real(struct sql_column *column, struct slice text)
+{
+    column->seen |= number_is_long(text) ? SEEN_ROUNDED : 0;
     return (struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(text)};
 }
 
@@ -149,6 +155,12 @@ static struct sql_cell field_number(struct sql_column *column, struct slice text
     }
     return (struct sql_cell){.type = SQLITE_INTEGER,
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
+}
+
+bool sql_is_rounded(struct slice number)
+{
+    return number_is_long(number) &&
+           field_number(&(struct sql_column){0}, number).type == SQLITE_FLOAT;
 }
 
 /* Returns whether the number of a decimal may be written in another way. SQLite writes a real with

@@ -2,7 +2,9 @@
  *
  * Before version 3.45, SQLite compares names byte by byte. Each function that looks up a name is
  * therefore replaced by one that follows the path itself, writes each name as the document does,
- * and calls the original. json_patch compares two documents, so their names are decoded instead. */
+ * and calls the original. json_patch compares two documents, so their names are decoded instead.
+ *
+ * The replacements also notice numbers that SQLite rounds, for which the query gets a warning. */
 #include "ensure.h"
 #include "sql_private.h"
 
@@ -15,6 +17,9 @@ struct path_builtin { /* the first fields of FuncDef */
     uint32_t flags;
     void *user_data, *next;
     sql_function *call;
+};
+struct path_context { /* the first field of sqlite3_context */
+    sqlite3_value *result;
 };
 struct path_builtin *sqlite3FindFunction(sqlite3 *db, const char *name, int arguments,
                                          uint8_t encoding, uint8_t creates);
@@ -193,12 +198,36 @@ static void path_free(int count, sqlite3_value **values, sqlite3_value **adapted
             sqlite3_value_free(adapted[i]);
 }
 
+/* Returns whether a document has a number that is rounded to `result`, or to anything if that is
+ * NULL. */
+static bool path_rounds(sqlite3_value *document, sqlite3_value *result)
+{
+    bool is_in_string = false;
+
+    for (const char *at = path_text_of(document); *at; at++) {
+        if (*at == '"') {
+            is_in_string = !is_in_string;
+        } else if (is_in_string) {
+            at += *at == '\\' && at[1];
+        } else if (*at == '-' || (*at >= '0' && *at <= '9')) {
+            struct slice number = slice_of(at, strspn(at, "0123456789+-.eE"));
+
+            if (sql_is_rounded(number) &&
+                (!result || sql_real(number) == sqlite3_value_double(result)))
+                return true;
+            at += number.size - 1;
+        }
+    }
+    return false;
+}
+
 /* --- scalar functions */
 
 static void path_call(unsigned index, enum path_form form, sqlite3_context *context, int count,
                       sqlite3_value **values)
 {
-    const struct sql_engine *engine = sql_engine_of(sqlite3_context_db_handle(context));
+    struct sql_engine *engine = sql_engine_of(sqlite3_context_db_handle(context));
+    sqlite3_value *result = ((const struct path_context *)context)->result;
     SCRATCH sqlite3_value *adapted[PATH_ARGUMENTS_MAX];
     int code = path_adapt_all(engine->work, form, count, values, adapted);
 
@@ -206,6 +235,8 @@ static void path_call(unsigned index, enum path_form form, sqlite3_context *cont
         engine->path_originals[index](context, count, adapted);
     else
         sqlite3_result_error_code(context, code);
+    if (!engine->has_rounded && sqlite3_value_type(result) == SQLITE_FLOAT)
+        engine->has_rounded = path_rounds(values[0], result);
     path_free(count, values, adapted);
 }
 
@@ -256,7 +287,7 @@ int sql_path_register(struct sql_engine *engine, sqlite3 *db)
 struct path_module {
     sqlite3_module module; /* first */
     const sqlite3_module *original;
-    const struct work *work;
+    struct sql_engine *engine;
 };
 
 static int path_filter(sqlite3_vtab_cursor *cursor, int plan, const char *plan_text, int count,
@@ -264,10 +295,12 @@ static int path_filter(sqlite3_vtab_cursor *cursor, int plan, const char *plan_t
 {
     const struct path_module *module = (const struct path_module *)cursor->pVtab->pModule;
     SCRATCH sqlite3_value *adapted[PATH_ARGUMENTS_MAX];
-    int code = path_adapt_all(module->work, FORM_PATHS, count, values, adapted);
+    int code = path_adapt_all(module->engine->work, FORM_PATHS, count, values, adapted);
 
     if (code == SQLITE_OK)
         code = module->original->xFilter(cursor, plan, plan_text, count, adapted);
+    if (code == SQLITE_OK && count > 0)
+        module->engine->has_rounded |= path_rounds(values[0], NULL);
     path_free(count, values, adapted);
     return code;
 }
@@ -277,7 +310,7 @@ int __wrap_sqlite3_create_module(sqlite3 *db, const char *name, const sqlite3_mo
 __attribute__((used)) int __wrap_sqlite3_create_module(sqlite3 *db, const char *name,
                                                        const sqlite3_module *original, void *data)
 {
-    const struct sql_engine *engine = sql_engine_of(db);
+    struct sql_engine *engine = sql_engine_of(db);
     struct path_module *module;
 
     if (!PATH_IS_NEEDED || !engine ||
@@ -285,7 +318,7 @@ __attribute__((used)) int __wrap_sqlite3_create_module(sqlite3 *db, const char *
         return sqlite3_create_module_v2(db, name, original, data, NULL);
     if (!(module = malloc(sizeof(*module))))
         return SQLITE_NOMEM;
-    *module = (struct path_module){*original, original, engine->work};
+    *module = (struct path_module){*original, original, engine};
     module->module.xFilter = path_filter;
     return sqlite3_create_module_v2(db, name, &module->module, module, free);
 }

@@ -6,7 +6,7 @@
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources; sql_real converts decimals
  *   sql_compare    notices comparisons of text with numbers while a statement runs
- *   sql_path       matches escaped names in JSON paths
+ *   sql_path       matches escaped names in JSON paths, and notices rounded results
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
 #define GOSSAMER_SQL_PRIVATE_H
@@ -77,6 +77,9 @@ enum {
     USE_DEFINES_DIGITS = 32768, /* defines it as an expression that may yield digits as text */
 };
 
+#define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
+#define MAY_NEED_NUMBER (NEEDS_NUMBER | USE_UNKNOWN | USE_RANGE_OF_TEXT)
+
 struct sql_column {
     char *name; /* owned */
     enum sql_column_state state;
@@ -111,11 +114,20 @@ static inline bool sql_is_declared(const struct sql_column *column)
     return column->state >= COLUMN_ASSUMED;
 }
 
+/* Returns whether a statement depends on the text of the strings in hashes. If it also returns
+ * them, the statement alone decides that, so that their type does not depend on other documents. */
+static inline bool sql_needs_text(const struct sql_column *column)
+{
+    unsigned both = USE_CHARACTERS | USE_RETURNED;
+
+    return column->is_text || (column->uses & (both | MAY_NEED_NUMBER)) == both;
+}
+
 /* Returns whether the strings in hashes are not converted to numbers: the statement needs their
  * text, or does nothing with them that a number would change. */
 static inline bool sql_keeps_text(const struct sql_column *column)
 {
-    return column->is_text || (column->uses & USE_EQUALS_TEXT) ||
+    return sql_needs_text(column) || (column->uses & USE_EQUALS_TEXT) ||
            !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_AS_ALIAS | USE_DEFINES_DIGITS));
 }
 
@@ -186,6 +198,7 @@ enum sql_count {
     COUNT_SHADOWED,  /* documents with a field that has the name of a needed built-in column */
     COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
     COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
+    COUNT_ROUNDED,   /* the same for `has_rounded` */
     SQL_COUNTS
 };
 
@@ -206,6 +219,7 @@ struct sql_engine {
     } guards[SQL_GUARDS];
     sql_function *path_originals[SQL_PATH_FUNCTIONS]; /* those that sql_path.c has replaced */
     bool has_mixed_types; /* a statement has compared a number with text that begins like one */
+    bool has_rounded;     /* a JSON function has read a number for which sql_is_rounded is true */
     uint64_t wall_ms, memory;
     struct work *work;
     struct sql_error *error;
@@ -307,6 +321,9 @@ void sql_extractor_begin(struct sql_extractor *extractor);
 void sql_extractor_row(struct sql_extractor *extractor, struct slice name);
 /* Returns the columns, or NULL if there is no source, no row, or `status` is set. */
 struct blob *sql_extractor_end(struct sql_extractor *extractor);
+
+/* Returns whether a JSON number loses digits when it becomes an SQL value. */
+bool sql_is_rounded(struct slice number);
 
 /* --- sql_read.c */
 

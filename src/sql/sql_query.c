@@ -390,7 +390,7 @@ static void query_plan(struct query *query)
     struct sql_plan *plan = &query->plan;
     struct sql_input *wanted;
 
-    query->is_listing = query->engine.has_mixed_types = false;
+    query->is_listing = query->engine.has_mixed_types = query->engine.has_rounded = false;
     for (uint32_t i = 0; i < plan->input_count; i++)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)

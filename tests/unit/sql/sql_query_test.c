@@ -581,6 +581,10 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT * FROM maps WHERE key = 'b'", "[['b','12','1.10','10']]"},
     {"SELECT w FROM (SELECT coalesce(v, '') w, key FROM maps) WHERE key = 'b'", "[['1.10']]"},
     {"SELECT v FROM maps WHERE zip > 9 AND v IS NOT NULL ORDER BY key", "[['1.10'],['2']]"},
+    /* Its type is the same whether or not the other keys are read. */
+    {"SELECT v FROM maps WHERE key = 'c' GROUP BY v", "[['2']]"},
+    {"SELECT v FROM maps WHERE upper(key) = 'C' GROUP BY v", "[['2']]"},
+    {"SELECT DISTINCT v, length(v) FROM maps WHERE key = 'c'", "[['2',1]]"},
     /* Different strings stay different. */
     {"SELECT count(*) FROM maps GROUP BY v", "[[1],[1],[1]]"},
     {"SELECT printf('%d%%%-4s', zip, v) FROM maps WHERE key = 'b'", "[['10%1.10']]"},
@@ -621,7 +625,8 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT max(month + 0), sum(month) FROM maps", "[[12,24]]"},
     {"SELECT max(month) FROM maps", NULL},
     {"SELECT key FROM maps WHERE month > zip", NULL},
-    {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z", "[[9,1.1],[10,3.1]]"},
+    {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z ORDER BY 2",
+     "[['9',1.1],['10',3.1]]"},
     {"SELECT count(*) FROM maps WHERE coalesce(zip, 0) > 9", "[[2]]"},
     {"SELECT v + 0 FROM maps WHERE zip = '10' ORDER BY v DESC", "[[2],[1.1]]"},
     {"SELECT max(zip) FROM maps WHERE strftime('%Y', modified) = '2026'", "[[10]]"},
@@ -745,6 +750,21 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
     }
     expect_error("SELECT json_object('\".', 1) ->> '$.\"\\\".\"'", STATUS_BAD, "JSON path error",
                  "");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_numbers_that_json_functions_round_get_warnings)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a",
+                    "{\"ids\":[1.5,18446744073709551615],\"exact\":"
+                    "[-9223372036854775808,0.30000000000000004,\"\\\"18446744073709551615\"]}");
+    expect_warning("SELECT count(DISTINCT ids ->> 1) FROM t", "more than 17 digits");
+    expect_warning("SELECT key FROM t WHERE json_extract(value, '$.ids[1]') > 0", "17 digits");
+    expect_warning("SELECT j.value FROM t, json_each(ids) j", "more than 17 digits");
+    expect_warning("SELECT '0.123456789012345678' ->> '$'", "more than 17 digits");
+    expect_field("SELECT ids ->> 0, ids -> 1, value ->> 'ids' FROM t", "warnings", "[]");
+    expect_field("SELECT j.value FROM t, json_each(exact) j", "warnings", "[]");
     sql_fixture_close(&fixture);
 }
 
