@@ -3,9 +3,11 @@
  * that node_gc_settle.c keeps. One owner away, and nothing begins. */
 #include "node_gc_impl.h"
 #include "hint/node_hint.h"
+#include "watch/node_watch.h"
 
 #define GC_MANY 256u /* dead rows from which rounds come faster */
 #define GC_FASTER 50u
+#define GC_OVERDUE_MS 2000u
 #define GC_DUE_MANY 16u  /* or partitions in which some may have expired */
 #define GC_TURNS 8u      /* one of so many spans of GC_AGAIN_US is each other owner's */
 #define GC_TRIES_MAX 16u /* partitions asked about in one tick for one we may collect */
@@ -172,19 +174,25 @@ static bool gc_next(struct node *node)
 
 /* --- time */
 
-/* Tells whether rows have expired in many partitions: nobody counts those one by one. */
-static bool gc_is_much_due(const struct node *node)
+/* Returns whether rows have expired in many partitions, or a watch may be waiting for an overdue
+ * one. At the normal rate, its round could wait for one round per tombstone. */
+static bool gc_is_much_due(struct node *node)
 {
     uint32_t due = 0, count = place_partition_count(node->place);
+    bool is_overdue = false;
 
-    for (uint32_t p = 0; p < count && due < GC_DUE_MANY; p++)
-        due += node_gc_is_due(node, p) && node->gc->again[p] <= node->now;
-    return due == GC_DUE_MANY;
+    for (uint32_t p = 0; p < count && due < GC_DUE_MANY; p++) {
+        if (!node_gc_is_due(node, p) || node->gc->again[p] > node->now)
+            continue;
+        due++;
+        is_overdue |= node->gc->due[p] > 1 && node->gc->due[p] + GC_OVERDUE_MS <= node->wall_ms;
+    }
+    return due == GC_DUE_MANY || (is_overdue && node_watch_is_asked(node));
 }
 
 /* Returns whether many rows are waiting, and clients leave capacity. A history keeps tombstones for
  * long, so their number alone does not show that there is work. */
-static bool gc_is_pressed(const struct node *node)
+static bool gc_is_pressed(struct node *node)
 {
     return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
            (node->gc->is_rich || gc_is_much_due(node) ||

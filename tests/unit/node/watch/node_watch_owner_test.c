@@ -78,6 +78,33 @@ TEST(test_expiry_is_told)
     net_delete(net);
 }
 
+TEST(test_expiry_does_not_wait_for_the_tombstones_of_other_partitions)
+{
+    struct net *net = net_new(1, 1, (const char *[]){""});
+    struct op watch = watch_all;
+    char key[16];
+    ticket asker;
+
+    net->peers[0].node->config.partition_bits = 10;
+    net_opened(net, 0);
+    net_run(net, 1000);
+    net_fill(net, 1, 200);
+    for (unsigned i = 0; i < 208; i++) {
+        (void)snprintf(key, sizeof(key), "%c%u", i < 200 ? 'k' : 'e', i);
+        struct op op = i < 200 ? net_op(OP_DELETE, key, NULL) : net_op(OP_PUT, key, "v");
+
+        op.kv.ttl_ms = i < 200 ? 0 : 5000;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    watch.watch.prefix = slice_text("e");
+    asker = watch_ready(net, 0, &watch);
+    net->peers[0].node->config.gc_interval_ms = 200;
+    node_gc_wake(net->peers[0].node);
+    watch_run(net, 0, asker, 9000);
+    assert_int_equal(watch_told(net, 0, asker, WATCH_DELETE, NULL), 8);
+    net_delete(net);
+}
+
 TEST(test_expiry_is_reported_although_the_watchers_clock_is_behind)
 {
     struct net *net = net_formed(5, 3);
