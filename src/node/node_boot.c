@@ -70,7 +70,10 @@ static void boot_finish(struct node *node)
     node_gone_boot(node);
     node_trail_all(node);
     if (node->is_founded && place_find(node->place, node->self)) {
-        node_place_start(node);
+        /* Without all settings, it would treat a strong namespace as an eventual one. */
+        node->awaits_lists = node->is_damage_new && swim_alive_count(node->swim) > 1;
+        if (!node->awaits_lists)
+            node_place_start(node);
         node_services_placed(node);
     }
     node_sequence_booted(node);

@@ -5,8 +5,8 @@
  *   db -> db.salvaging, opened for reading --rows that pass both checksums--> db, new
  *
  * Nobody knows which rows were in the hole; the peer is in recovery until it has compared itself.
- * After a corrupt block, the copy continues at the next partition of the default layout.
- * Index rows are made from the objects. */
+ * After a corrupt block, the copy continues at the next partition of the default layout, or in
+ * `sys` at the namespace settings or the API tokens. Index rows are made from the objects. */
 #include "host_rocks_impl.h"
 
 #include <stdlib.h>
@@ -83,6 +83,21 @@ static bool salvage_skip(rocksdb_iterator_t *at, uint64_t *prefix)
     return true;
 }
 
+/* Does the same in `sys`, where only these lists are valid without the rows before them. */
+static bool salvage_skip_sys(rocksdb_iterator_t *at, uint64_t *prefix)
+{
+    static const uint8_t lists[][8] = {"space/", "token/"};
+
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        if (bytes_load_u64(lists[i]) > *prefix) {
+            *prefix = bytes_load_u64(lists[i]);
+            rocksdb_iter_seek(at, (const char *)lists[i], strlen((const char *)lists[i]));
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool salvage_is_hole(rocksdb_iterator_t *at)
 {
     char *error = NULL;
@@ -108,9 +123,10 @@ static void salvage_family(struct salvage *salvage, unsigned family)
         struct slice key, value;
 
         if (!rocksdb_iter_valid(at)) {
-            if (!salvage_is_hole(at) || family != STORE_OBJ || !salvage_skip(at, &prefix))
-                break;
-            continue;
+            if (salvage_is_hole(at) && ((family == STORE_OBJ && salvage_skip(at, &prefix)) ||
+                                        (family == STORE_SYS && salvage_skip_sys(at, &prefix))))
+                continue;
+            break;
         }
         key.data = (const uint8_t *)rocksdb_iter_key(at, &key.size);
         value.data = (const uint8_t *)rocksdb_iter_value(at, &value.size);

@@ -173,6 +173,7 @@ struct node {
     bool is_full;           /* the disk refuses new values (node_full.c) */
     bool is_out_of_reserve; /* it refuses repairs too */
     bool has_lost_rows;     /* SELF_LOST_ROWS; until this process ends */
+    bool awaits_lists;      /* it started with a damaged store, which may lack tokens or settings */
     bool is_damage_new;     /* the store has lost rows, and its commit sequence does not say so */
     uint8_t lost_classes;   /* bits: replica classes of partitions that nobody could restore */
     uint8_t noted_classes;  /* those of them that history knows of */

@@ -84,6 +84,8 @@ static void cell_seek(struct node *node)
 
 void node_cell_tick(struct node *node)
 {
+    if (node->awaits_lists && swim_alive_count(node->swim) <= 1)
+        node_place_start(node); /* an operator must be able to forget the other peers */
     if (node->is_place_due) {
         cell_seek(node);
         return;

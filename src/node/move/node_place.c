@@ -298,7 +298,7 @@ void node_place_start(struct node *node)
 {
     if (node->is_place_due)
         node_move_wake(node);
-    node->is_place_due = false;
+    node->is_place_due = node->awaits_lists = false;
 
     const struct place_record *record = place_find(node->place, node->self);
     bool is_changed = record && (record->weight != node->config.weight ||

@@ -1,6 +1,7 @@
 /* host_rocks_salvage_test.c: a block of a table rots. The store opens, a scan finds the hole, and a
  * reopening copies what can be read into a new store. */
 #include <dirent.h>
+#include <sodium.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -158,6 +159,53 @@ TEST(test_what_can_be_read_is_kept)
 {
     expect_readable_rows_to_be_kept(0);
     expect_readable_rows_to_be_kept(1); /* a namespace with replicas=1 */
+}
+
+static void put_sys(const struct store *store, const char *name, size_t size)
+{
+    struct store_row row = {.family = STORE_SYS, .key = slice_text(name)};
+    static uint8_t body[40000];
+    struct blob *record;
+
+    randombytes_buf_deterministic(body, size, (uint8_t[randombytes_SEEDBYTES]){0});
+    record = store_record_write(STORE_SYS, row.key, slice_of(body, size));
+    row.value = blob_slice(record);
+    assert_int_equal(store->apply(store->context, &row, 1), STATUS_OK);
+    blob_drop(&record);
+}
+
+TEST(test_settings_and_tokens_after_a_corrupt_block_are_kept)
+{
+    static const char *const large[] = {"gc/1", "gc/2", "gc/3"}, *const kept[] = {"space/a",
+                                                                                  "token/a"};
+    char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE];
+    struct host_rocks *rocks;
+    bool is_recovering;
+    struct store store;
+    unsigned rows;
+
+    scratch_make(directory);
+    rocks = open_in(directory, &is_recovering);
+    store = host_rocks_ports_blocking(rocks);
+    for (unsigned i = 0; i < 3; i++)
+        put_sys(&store, large[i], 40000);
+    for (unsigned i = 0; i < 2; i++)
+        put_sys(&store, kept[i], 10);
+    host_rocks_close(rocks);
+    host_rocks_close(open_in(directory, &is_recovering));
+    rot(directory);
+    rocks = open_in(directory, &is_recovering);
+    store = host_rocks_ports_blocking(rocks);
+    assert_int_equal(count(&store, STORE_SYS, &rows), STATUS_CORRUPT);
+    assert_int_equal(host_rocks_reopen(rocks, &is_recovering, detail), STATUS_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        struct store_pin pin = {0};
+
+        assert_int_equal(store.get(store.context, STORE_SYS, slice_text(kept[i]), &pin), STATUS_OK);
+        store.release(store.context, &pin);
+    }
+    host_rocks_close(rocks);
+    scratch_remove(directory);
 }
 
 TEST(test_an_interrupted_copy_of_a_store_with_several_logs_is_repeated)
