@@ -321,7 +321,7 @@ static struct mention mention_at(const struct sql_token *name)
     if (!mention.is_consumed)
         uses |= usage_comparison(after, 1) | usage_comparison(before, -1);
     if (uses == 0 && sql_token_is(before, "distinct") && sql_token_is(before - 1, "("))
-        uses = USE_CHARACTERS;
+        uses = USE_CHARACTERS | (sql_token_is(before - 2, "json_group_array") ? USE_RETURNED : 0);
     if (name->open && sql_token_is(name->open - 1, "using"))
         uses |= USE_EXPRESSION | USE_CHARACTERS;
     if (uses == 0 && !mention.is_consumed && sql_token_is(before, "select distinct") &&

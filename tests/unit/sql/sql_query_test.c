@@ -585,6 +585,7 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT v FROM maps WHERE key = 'c' GROUP BY v", "[['2']]"},
     {"SELECT v FROM maps WHERE upper(key) = 'C' GROUP BY v", "[['2']]"},
     {"SELECT DISTINCT v, length(v) FROM maps WHERE key = 'c'", "[['2',1]]"},
+    {"SELECT json_group_array(DISTINCT v) ->> 0 FROM maps WHERE key = 'c'", "[['2']]"},
     /* Different strings stay different. */
     {"SELECT count(*) FROM maps GROUP BY v", "[[1],[1],[1]]"},
     {"SELECT printf('%d%%%-4s', zip, v) FROM maps WHERE key = 'b'", "[['10%1.10']]"},
