@@ -131,7 +131,8 @@ const uint64_t *node_script_flushes(const struct node *node);
 unsigned node_notify_mask(const struct node *node);
 /* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
 bool node_is_upgraded(const struct node *node);
-/* node_is_booted returns whether the node has read its stored state, including the API tokens. */
+/* node_is_booted returns whether the node has read its stored state, including the API tokens.
+ * If its store is damaged, it must also have compared those with another peer, or be alone. */
 bool node_is_booted(const struct node *node);
 /* node_config_in_effect sets `weight`, `replicas`, `partition_bits` and `defaults` to the values
  * that the cluster uses. The node must have joined. */

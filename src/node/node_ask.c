@@ -251,7 +251,8 @@ static const struct ask_kind {
     void (*answer)(struct node *node, const struct op *op, struct result *result);
     ask_begin *begin;
     void (*serve)(struct node *node, const struct op *op, ticket asker);
-    bool needs_open; /* `serve` runs only after ask_admit */
+    bool needs_open;  /* `serve` runs only after ask_admit */
+    bool needs_lists; /* it reads or changes the settings or tokens, which a joining peer lacks */
 } ask_kinds[OP_KINDS] = {
     [OP_GET] = {.serve = ask_get},
     [OP_PUT] = {.begin = ask_write},
@@ -271,10 +272,10 @@ static const struct ask_kind {
     [OP_PURGE] = {.begin = ask_row},
     [OP_SNAPSHOT] = {.begin = node_task_begin},
     [OP_ROLLBACK] = {.serve = node_rollback_ask, .needs_open = true},
-    [OP_SPACE_GET] = {.answer = node_space_query},
-    [OP_SPACE_PUT] = {.serve = ask_space},
-    [OP_SPACE_LIST] = {.serve = ask_space},
-    [OP_SPACE_DELETE] = {.begin = node_space_change},
+    [OP_SPACE_GET] = {.answer = node_space_query, .needs_lists = true},
+    [OP_SPACE_PUT] = {.serve = ask_space, .needs_lists = true},
+    [OP_SPACE_LIST] = {.serve = ask_space, .needs_lists = true},
+    [OP_SPACE_DELETE] = {.begin = node_space_change, .needs_lists = true},
     [OP_PUBLISH] = {.serve = node_publish, .needs_open = true},
     [OP_SUBSCRIBE] = {.serve = node_listen, .needs_open = true},
     [OP_CHANNELS] = {.begin = node_mesh_begin},
@@ -303,7 +304,7 @@ static const struct ask_kind {
     [OP_JOBS] = {.begin = node_jobs_begin},
     [OP_KEYS] = {.begin = node_keys_begin},
     [OP_INVITE] = {.answer = node_invite_make},
-    [OP_TOKENS] = {.begin = node_tokens_begin},
+    [OP_TOKENS] = {.begin = node_tokens_begin, .needs_lists = true},
     [OP_PAUSE] = {.serve = ask_pause},
 };
 
@@ -313,7 +314,9 @@ void node_ask(struct node *node, const struct op *op, ticket asker)
 
     ensure(op->kind > 0 && op->kind < OP_KINDS);
     kind = &ask_kinds[op->kind];
-    if (kind->answer)
+    if (kind->needs_lists && node->is_place_due)
+        ask_refuse(node, op, asker, STATUS_NOT_READY);
+    else if (kind->answer)
         kind->answer(node, op, ask_reply(node, op, asker));
     else if (kind->begin)
         ask_task(node, op, asker, kind->begin);

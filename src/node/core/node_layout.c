@@ -50,7 +50,7 @@ bool node_all_have(const struct node *node, uint32_t feature)
 
 bool node_is_booted(const struct node *node)
 {
-    return node->is_booted;
+    return node->is_booted && !node->awaits_lists;
 }
 
 void node_config_in_effect(const struct node *node, struct node_config *config)

@@ -141,11 +141,32 @@ TEST(test_a_damaged_peer_waits_for_the_tokens_unless_it_is_alone)
         if (is_alone)
             net_kill(net, 0);
         restart_without(net, 1, id);
-        for (unsigned ms = 0; !node_is_joined(net->peers[1].node); ms++) {
+        for (unsigned ms = 0; !node_is_booted(net->peers[1].node); ms++) {
             assert_true(ms < NET_FOREVER);
             net_run(net, 1);
         }
         assert_int_equal(state_at(net, 1, id), is_alone ? 0 : 'l');
         net_delete(net);
     }
+}
+
+TEST(test_a_joining_peer_refuses_to_use_its_incomplete_lists)
+{
+    static const enum op_kind kinds[] = {OP_TOKENS, OP_SPACE_GET, OP_SPACE_PUT, OP_SPACE_LIST,
+                                         OP_SPACE_DELETE};
+    struct net *net = net_new(2, 2, (const char *[]){"", "0"});
+
+    net->delay_ms = 20;
+    net_opened(net, 0);
+    net_opened(net, 1);
+    for (unsigned ms = 0; !net->peers[1].node->is_founded; ms++) {
+        assert_true(ms < NET_FOREVER);
+        net_run(net, 1);
+    }
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+        struct op op = {.kind = kinds[i], .ns = slice_text("n")};
+
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_NOT_READY);
+    }
+    net_delete(net);
 }
