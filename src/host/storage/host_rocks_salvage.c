@@ -83,15 +83,20 @@ static bool salvage_skip(rocksdb_iterator_t *at, uint64_t *prefix)
     return true;
 }
 
-/* Does the same in `sys`, where only these lists are valid without the rows before them. */
+/* Does the same in `sys`, where only these lists are valid without the rows before them. In a
+ * list, it steps through the first two bytes of the names. */
 static bool salvage_skip_sys(rocksdb_iterator_t *at, uint64_t *prefix)
 {
     static const uint8_t lists[][8] = {"space/", "token/"};
 
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        if (bytes_load_u64(lists[i]) > *prefix) {
-            *prefix = bytes_load_u64(lists[i]);
-            rocksdb_iter_seek(at, (const char *)lists[i], strlen((const char *)lists[i]));
+        uint64_t first = bytes_load_u64(lists[i]);
+        uint8_t next[8];
+
+        if (*prefix < first + UINT16_MAX) {
+            *prefix = *prefix < first ? first : *prefix + 1;
+            bytes_store_u64(next, *prefix);
+            rocksdb_iter_seek(at, (const char *)next, sizeof next - (next[7] == 0));
             return true;
         }
     }
@@ -121,6 +126,7 @@ static void salvage_family(struct salvage *salvage, unsigned family)
     rocksdb_iter_seek_to_first(at);
     while (!salvage->is_failed) {
         struct slice key, value;
+        uint8_t padded[8] = {0};
 
         if (!rocksdb_iter_valid(at)) {
             if (salvage_is_hole(at) && ((family == STORE_OBJ && salvage_skip(at, &prefix)) ||
@@ -130,8 +136,7 @@ static void salvage_family(struct salvage *salvage, unsigned family)
         }
         key.data = (const uint8_t *)rocksdb_iter_key(at, &key.size);
         value.data = (const uint8_t *)rocksdb_iter_value(at, &value.size);
-        if (key.size >= sizeof prefix)
-            prefix = bytes_load_u64(key.data);
+        prefix = bytes_load_u64(memcpy(padded, key.data, key.size < 8 ? key.size : 8));
         salvage_row(salvage, family, key, value);
         rocksdb_iter_next(at);
     }

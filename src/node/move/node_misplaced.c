@@ -17,6 +17,7 @@
  * or forgotten), it may be older than anybody's memory of it: it is deleted and not carried;
  * whatever was acknowledged, others have. */
 #include "node_move_impl.h"
+#include "txn.h"
 
 #define TICK_US INSTANT_MS(100)
 #define PAUSE_US INSTANT_MS(5)    /* between pages: clients first */
@@ -120,7 +121,19 @@ void node_misplaced_ended(struct node *node, struct node_task *child, enum statu
 
 /* --- a sweep */
 
-/* Sees to one row of a page. False: no more for now, it comes again. */
+/* Returns whether a row may only seem misplaced, because a corrupt block held the settings of its
+ * namespace. It may have no other replica. */
+static bool misplaced_lacks_settings(const struct node *node, struct slice row_key)
+{
+    struct slice ns, key;
+    uint64_t prefix;
+
+    return node->is_recovering && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
+           (txn_record_replicas(ns) > 0 ? node->is_place_due
+                                        : !place_spaces_find(node->spaces, ns));
+}
+
+/* Handles one row of a page. Returns false if it must be read again later. */
 static bool misplaced_row(struct node *node, const struct store_row *row)
 {
     struct place_owners owners;
@@ -132,9 +145,8 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
         store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
         crdt_object_decode(body, &node->object_a) != STATUS_OK)
         return true; /* of a damaged row the others have copies */
-    if (store_pending_get(node->pending, row->key)) {
-        node->misplaced->is_failed =
-            true; /* something newer is on its way to the disk, or its end */
+    if (store_pending_get(node->pending, row->key) || misplaced_lacks_settings(node, row->key)) {
+        node->misplaced->is_failed = true; /* a later sweep decides */
         return true;
     }
     partition = place_partition(node->place, bytes_load_u64(row->key.data));

@@ -109,6 +109,22 @@ void net_boot(struct net *net, unsigned index)
     net_opened(net, index);
 }
 
+void net_restart_without(struct net *net, unsigned index, struct slice name)
+{
+    struct net_peer *peer = &net->peers[index];
+    struct store memory = store_memory_ports(peer->memory);
+    struct store_row row = {.family = STORE_SYS, .key = name, .value = slice_text("damaged")};
+    struct event opened = {.kind = EVENT_OPENED,
+                           .opened = {.is_recovering = true, .is_damaged = true}};
+
+    net_kill(net, index);
+    assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
+    net_make(net, index);
+    opened.opened.boot_counter = ++peer->boots;
+    opened.opened.actor = hash_actor(&peer->identity.id, peer->boots, prng_next(&peer->entropy));
+    net_step(net, peer, &opened);
+}
+
 void net_kill(struct net *net, unsigned index)
 {
     node_delete(net->peers[index].node);

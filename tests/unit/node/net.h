@@ -231,6 +231,8 @@ void net_make(struct net *net, unsigned index);
 void net_boot(struct net *net, unsigned index);
 /* The process dies; its connections break, and what was not committed is lost. */
 void net_kill(struct net *net, unsigned index);
+/* Restarts a peer as if a corrupt block had held this row of `sys`. */
+void net_restart_without(struct net *net, unsigned index, struct slice name);
 /* `count` peers that are made, not opened. seeds[i] lists the digits of the peers i is told of. */
 struct net *net_new(unsigned count, uint8_t replicas, const char *const *seeds);
 void net_delete(struct net *net);

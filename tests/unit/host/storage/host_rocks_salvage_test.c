@@ -174,10 +174,9 @@ static void put_sys(const struct store *store, const char *name, size_t size)
     blob_drop(&record);
 }
 
-TEST(test_settings_and_tokens_after_a_corrupt_block_are_kept)
+static void expect_lists_to_be_kept(const char *const large[3])
 {
-    static const char *const large[] = {"gc/1", "gc/2", "gc/3"}, *const kept[] = {"space/a",
-                                                                                  "token/a"};
+    static const char *const kept[] = {"space/a", "token/a"};
     char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE];
     struct host_rocks *rocks;
     bool is_recovering;
@@ -206,6 +205,13 @@ TEST(test_settings_and_tokens_after_a_corrupt_block_are_kept)
     }
     host_rocks_close(rocks);
     scratch_remove(directory);
+}
+
+TEST(test_settings_and_tokens_after_a_corrupt_block_are_kept)
+{
+    expect_lists_to_be_kept((const char *[]){"gc/1", "gc/2", "gc/3"});
+    expect_lists_to_be_kept((const char *[]){"space/1", "space/2", "space/3"});
+    expect_lists_to_be_kept((const char *[]){"sums/1", "sums/2", "sums/3"});
 }
 
 TEST(test_an_interrupted_copy_of_a_store_with_several_logs_is_repeated)

@@ -111,36 +111,18 @@ TEST(test_a_change_is_answered_from_the_disk)
     net_delete(net);
 }
 
-/* Restarts a peer as if a corrupt block had held a token. */
-static void restart_without(struct net *net, unsigned index, uint64_t id)
-{
-    struct store memory = store_memory_ports(net->peers[index].memory);
-    uint8_t name[14] = NODE_SYS_TOKEN;
-    struct store_row row = {
-        .family = STORE_SYS, .key = {name, sizeof(name)}, .value = slice_text("damaged")};
-    struct event opened = {.kind = EVENT_OPENED,
-                           .opened = {.boot_counter = ++net->peers[index].boots,
-                                      .actor = 100,
-                                      .is_recovering = true,
-                                      .is_damaged = true}};
-
-    net_kill(net, index);
-    bytes_store_u64(name + strlen(NODE_SYS_TOKEN), id);
-    assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
-    net_make(net, index);
-    net_step(net, &net->peers[index], &opened);
-}
-
 TEST(test_a_damaged_peer_waits_for_the_tokens_unless_it_is_alone)
 {
     for (unsigned is_alone = 0; is_alone < 2; is_alone++) {
         struct net *net = net_formed(2, 2);
+        uint8_t name[14] = NODE_SYS_TOKEN;
         uint64_t id = add(net, 0, 0);
 
         net_run(net, 3000);
         if (is_alone)
             net_kill(net, 0);
-        restart_without(net, 1, id);
+        bytes_store_u64(name + strlen(NODE_SYS_TOKEN), id);
+        net_restart_without(net, 1, slice_of(name, sizeof(name)));
         for (unsigned ms = 0; !node_is_booted(net->peers[1].node); ms++) {
             assert_true(ms < NET_FOREVER);
             net_run(net, 1);

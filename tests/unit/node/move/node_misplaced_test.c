@@ -136,3 +136,30 @@ TEST(test_nothing_is_collected_before_all_have_swept)
     assert_int_equal(holders(net, row_of(net, "k", room)), 0); /* collected at last */
     net_delete(net);
 }
+
+TEST(test_rows_without_another_replica_outlast_the_loss_of_their_settings)
+{
+    for (unsigned run = 0; run < 4; run++) {
+        struct net *net = net_formed(3, 3);
+        char key[16];
+
+        if (run & 1) /* or else the peer knows of no other class */
+            assert_int_equal(set_replicas(net, 0, "other", 2), STATUS_OK);
+        assert_int_equal(set_replicas(net, 0, "n", 1), STATUS_OK);
+        net_fill(net, 3, 30);
+        net_run(net, 3000);
+        for (unsigned i = 0; i < 3; i++) {
+            for (unsigned j = 0; j < 3; j++)
+                net->cut[i][j] = net->cut[j][i] = i != j;
+            net_restart_without(net, i, slice_text(NODE_SYS_SPACE "n"));
+            net_run(net, run & 2 ? 30000 : 200);
+            memset(net->cut, 0, sizeof(net->cut));
+            net_run(net, 30000);
+        }
+        for (unsigned i = 0; i < 30; i++) {
+            (void)snprintf(key, sizeof(key), "k%u", i);
+            assert_int_equal(net_value(net, 0, key)->status, STATUS_OK);
+        }
+        net_delete(net);
+    }
+}
