@@ -110,7 +110,6 @@ const tests = {
     await binary.put("bytes", new Uint8Array([0, 255, 10]));
     assert.deepEqual(await binary.get("bytes"), new Uint8Array([0, 255, 10]));
     for await (const [key, value] of binary.items("bytes")) assert.deepEqual([key, value[1]], ["bytes", 255]);
-    await assert.rejects(store.put("a/../b", "x"), RangeError);
     await store.delete("a");
     assert.equal(await store.get("a"), null);
   },
@@ -183,6 +182,21 @@ const tests = {
     assert.equal(await race((old) => old), "a");
     assert.equal(await race((old) => `${old}b`), "ab+ab");
     await assert.rejects(plain.change("equal", () => "lost"), { status: 409 });
+  },
+  async "a buffer can be reused at once"() {
+    const session = store.session();
+    const buffer = Buffer.from("---").subarray(1);
+    await Promise.all(["a", "b"].map((letter) => session.put(`reused/${letter}`, buffer.fill(letter))));
+    assert.deepEqual([await store.get("reused/a"), await store.get("reused/b")], ["aa", "bb"]);
+  },
+  async "dot segments are part of a key"() {
+    const dots = new Store("javascript-dots", { peers });
+    const keys = [".", "..", "./b", "/.", "a/..", "a/../b", "b"];
+    const listed = [];
+    for (const key of keys) await dots.put(key, key);
+    for (const key of keys) assert.equal(await dots.get(key), key);
+    for await (const [key] of dots.items()) listed.push(key);
+    assert.deepEqual(listed, keys);
   },
   async "a change whose answer is lost is made once"() {
     for (const mine of [new Store("strong", { peers }), store])

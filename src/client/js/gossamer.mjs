@@ -179,10 +179,9 @@ export class Store {
 
   #path(key, query = {}, room = "kv") {
     const parts = key === NAMESPACE ? [] : (key ?? "").split("/");
-    if (parts.includes(".") || parts.includes(".."))
-      throw new RangeError(`the key "${key}" has a "." or ".." segment, which fetch would remove`);
+    const slash = parts.includes(".") || parts.includes("..") ? "%2F" : "/"; // fetch would remove such a segment
     const asked = new URLSearchParams(Object.entries(query).filter(([, value]) => value)).toString();
-    const place = key === NAMESPACE ? "" : `/${parts.map(escaped).join("/")}`;
+    const place = key === NAMESPACE ? "" : (parts.length === 1 ? slash : "/") + parts.map(escaped).join(slash);
     return `/v1/${room}/${encodeURIComponent(this.namespace)}${place}${asked ? `?${asked}` : ""}`;
   }
 
@@ -259,6 +258,7 @@ export class Store {
   }
 
   #ask(method, path, options = {}) {
+    options = { ...options, body: copied(options.body) };
     if (!this.seen) return this.#askPeers(method, path, options);
     const answer = this.#last.then(() => this.#askPeers(method, path, options));
     this.#last = answer.catch(() => {});
@@ -406,6 +406,12 @@ function stored(value) {
   if (value === undefined || value === null || typeof value === "function" || isObject)
     throw new TypeError("a value must be a string or bytes; use JSON.stringify to store an object");
   return value;
+}
+
+/* Copies bytes, which the caller may reuse before they are sent, or sent again. */
+function copied(body) {
+  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
+  return body instanceof ArrayBuffer ? body.slice(0) : body;
 }
 
 const random = globalThis.crypto ?? (await import("node:crypto")).webcrypto; // Node 18 hides it
