@@ -214,6 +214,27 @@ void node_clock_tell(const struct node *node, struct message_ack *ack)
     ack->agreed = node->clocks.is_known ? node_wall(node, ack->wall) : 0;
 }
 
+static bool clock_has_joined(const struct node *node, uint64_t id8)
+{
+    const struct place_record *record = node->place ? place_find(node->place, id8) : NULL;
+
+    return record && record->state != PLACE_JOINING && record->state != PLACE_OUT &&
+           record->state != PLACE_GONE;
+}
+
+/* Returns whether this peer has not joined yet and must adopt the time that a member uses. Without
+ * a majority, both would otherwise keep the different times that they knew before. */
+static bool clock_must_follow(const struct node *node, uint64_t id8, int64_t agreed)
+{
+    uint32_t agreeing;
+
+    if (clock_apart(agreed, node->clocks.agreed) < AGREE_MS || !clock_has_joined(node, id8) ||
+        clock_has_joined(node, node->self))
+        return false;
+    (void)clock_middle(&node->clocks, &agreeing);
+    return 2 * agreeing <= clock_voters(node);
+}
+
 void node_clock_heard(struct node *node, const struct swim_from *sender,
                       const struct message_ack *ack)
 {
@@ -238,7 +259,8 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
     *place =
         (struct node_clock_heard){.id8 = from, .began = (int64_t)ack->wall - then, .at = node->now};
     clock_compare(node);
-    if (!clock->is_known && ack->agreed > 0)
+    if (ack->agreed > 0 &&
+        (!clock->is_known || clock_must_follow(node, from, (int64_t)ack->agreed - then)))
         clock_agree(node, (int64_t)ack->agreed - then);
     else if (!clock->is_known && clock->kept_ms != 0 &&
              clock_apart(clock->own - clock->kept_ms, (int64_t)ack->wall - then) < NEAR_MS)

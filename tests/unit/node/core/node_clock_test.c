@@ -396,6 +396,29 @@ TEST(test_peers_that_have_left_do_not_vote)
     net_delete(net);
 }
 
+/* A peer has left and restarted. Before it joins again, the only member's clock is changed. */
+TEST(test_a_returning_peer_adopts_the_time_of_the_members)
+{
+    for (unsigned is_ahead = 0; is_ahead < 2; is_ahead++) {
+        struct net *net = net_formed(2, 2);
+
+        (void)net_do(net, 1, &(struct op){.kind = OP_LEAVE});
+        for (unsigned ms = 0; ms < 2 * NET_FOREVER && !net->peers[1].stops; ms += 100)
+            net_run(net, 100);
+        net_kill(net, 1);
+        net_boot(net, 1);
+        for (unsigned ms = 0; ms < NET_FOREVER && !net->peers[1].node->clocks.is_known; ms++)
+            net_run(net, 1);
+        assert_int_equal(node_place_state(net->peers[1].node), PLACE_OUT);
+        net->wall_ahead_ms[0] = is_ahead ? HOUR_MS : 0 - HOUR_MS;
+        net_run(net, 30000);
+        assert_int_equal(node_place_state(net->peers[1].node), PLACE_ACTIVE);
+        assert_int_equal(put_for(net, is_ahead, "lock", 60000)->status, STATUS_OK);
+        assert_int_equal(put_new(net, !is_ahead, "lock")->status, STATUS_PRECONDITION);
+        net_delete(net);
+    }
+}
+
 #define EXPIRING_KEYS 12u
 
 /* Sends an operation for each key of a namespace, and returns how many succeeded.
