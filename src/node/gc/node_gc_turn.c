@@ -187,7 +187,8 @@ static bool gc_is_much_due(struct node *node)
         due++;
         is_overdue |= node->gc->due[p] > 1 && node->gc->due[p] + GC_OVERDUE_MS <= node->wall_ms;
     }
-    return due == GC_DUE_MANY || (is_overdue && node_watch_is_asked(node));
+    return due == GC_DUE_MANY ||
+           (is_overdue && node_watch_is_asked(node) && node_gc_may_start(node));
 }
 
 /* Returns whether many rows are waiting, and clients leave capacity. A history keeps tombstones for
