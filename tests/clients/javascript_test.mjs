@@ -189,6 +189,19 @@ const tests = {
     await Promise.all(["a", "b"].map((letter) => session.put(`reused/${letter}`, buffer.fill(letter))));
     assert.deepEqual([await store.get("reused/a"), await store.get("reused/b")], ["aa", "bb"]);
   },
+  async "many calls wait for a few connections, and fail over together"() {
+    const ask = globalThis.fetch;
+    const many = new Store("javascript", { peers: [NOBODY, peers[0]] });
+    let [open, most] = [0, 0];
+    globalThis.fetch = (...request) => {
+      most = Math.max(most, ++open);
+      return ask(...request).finally(() => open--);
+    };
+    await store.put("many", "x");
+    const reads = Promise.all(Array.from({ length: 300 }, () => many.get("many")));
+    assert.deepEqual(await reads.finally(() => (globalThis.fetch = ask)), Array(300).fill("x"));
+    assert.equal(most, 64);
+  },
   async "dot segments are part of a key"() {
     const dots = new Store("javascript-dots", { peers });
     const keys = [".", "..", "./b", "/.", "a/..", "a/../b", "b"];

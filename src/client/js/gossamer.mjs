@@ -18,6 +18,7 @@ const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
 const LATE_MS = 3000; // a peer refuses a write that arrives later, so it cannot outlive ASK_MS
 const BYTES_PER_MS = 256; // both grow with the size of the value
 const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
+const IN_FLIGHT_MAX = 64; // each request needs a connection, and opening hundreds at once would exceed ASK_MS
 const NAMESPACE = Symbol(); // in place of a key
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
@@ -49,6 +50,8 @@ export class Store {
   #ca;
   #ahead = 0; // milliseconds by which the peers' clock is ahead of ours
   #last = Promise.resolve(); // requests of a session go one after the other
+  #inFlight = 0;
+  #waiting = []; // resumes the attempts that exceed IN_FLIGHT_MAX
 
   constructor(namespace, { peers, merge, token, ca, patience = 10000, seen = "", binary = false } = {}) {
     Object.assign(this, { namespace, merge, patience, seen, binary });
@@ -269,13 +272,19 @@ export class Store {
    * A write whose connection broke may still be on its way. Unless an idempotency key covers it, the call waits until
    * that attempt has expired, because it could undo a later write. */
   async #askPeers(method, path, { body, fields = {}, also = [] }) {
-    const end = Date.now() + this.patience;
+    let end = Date.now() + this.patience;
     let pause = PAUSE_MS;
     const extra = Math.floor((body?.byteLength ?? body?.size ?? body?.length ?? 0) / BYTES_PER_MS);
     let before;
     let untrusted = 0; // consecutive certificate errors; waiting does not fix those
     let abandonedUntil = 0;
     for (let tries = 1; ; tries++) {
+      if (++this.#inFlight > IN_FLIGHT_MAX) {
+        const left = end - Date.now();
+        await new Promise((resume) => this.#waiting.push(resume));
+        end = Date.now() + left;
+      }
+      const at = this.#at;
       const expiry = performance.now() + ASK_MS + extra;
       let status = 0;
       let problem = {};
@@ -302,6 +311,9 @@ export class Store {
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
         code = error.cause?.code ?? "";
+      } finally {
+        this.#inFlight--;
+        this.#waiting.shift()?.();
       }
       untrusted = UNTRUSTED.test(code) ? untrusted + 1 : 0;
       const isSent = code !== "ECONNREFUSED" && !untrusted;
@@ -309,7 +321,7 @@ export class Store {
       const failure = new GossamerError(status, problem, before ?? (untrusted ? "not-stored" : undefined));
       if ((status && !AGAIN.has(status)) || untrusted === this.#peers.length || Date.now() + pause > end) throw failure;
       if (isSent && failure.outcome !== "not-stored") before = failure.outcome;
-      this.#at++;
+      if (this.#at === at) this.#at++; // unless a concurrent call has already failed over
       if (tries % this.#peers.length === 0) pause = await relax(pause);
     }
   }
