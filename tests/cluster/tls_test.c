@@ -236,8 +236,8 @@ TEST(test_a_download_continues_after_a_partial_write)
     line_close(&line);
 }
 
-/* Runs the tool with four words, trusting a certificate, and returns its exit code. */
-static int tool_run(const char *const words[4], const char *trusted)
+/* Starts the tool with four words, trusting a certificate. */
+static pid_t tool_start(const char *const words[4], const char *trusted)
 {
     static char path[512], log[256];
     const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
@@ -249,7 +249,12 @@ static int tool_run(const char *const words[4], const char *trusted)
         (void)snprintf(path, sizeof path, "%s/gossamer", build);
     (void)snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
     (void)unlink(log);
-    return proc_wait(proc_start((char **)(uintptr_t)argv, log), 20000);
+    return proc_start((char **)(uintptr_t)argv, log);
+}
+
+static int tool_run(const char *const words[4], const char *trusted)
+{
+    return proc_wait(tool_start(words, trusted), 20000);
 }
 
 static int tool(const char *scheme, const char *trusted)
@@ -302,6 +307,27 @@ TEST(test_the_tool_trusts_whom_it_is_told)
     assert_int_equal(tool("https://", "missing.crt"), 5);
     assert_true(tool_printed("readable PEM file of certificates"));
     assert_false(tool_printed("is it running?"));
+}
+
+/* The test hangs up on the tool's first handshake, and only then starts the peer. */
+TEST(test_health_waits_for_a_peer_with_tls)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(peer->http)};
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    char addr[64];
+    pid_t health;
+
+    assert_int_equal(peer_stop(peer), 0);
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    (void)setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    (void)snprintf(addr, sizeof addr, "--addr=127.0.0.1:%u", peer->http);
+    health = tool_start((const char *[]){"health", addr, "--wait", "20s"}, "first.crt");
+    assert_int_equal(close(accept(listener, NULL, NULL)), 0);
+    close(listener);
+    start(NULL);
+    assert_int_equal(proc_wait(health, 30000), 0);
 }
 
 TEST(test_rtt_uses_tls)
