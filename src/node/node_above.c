@@ -13,9 +13,9 @@
 #include "sql/node_sql.h"
 #include "strong/node_strong.h"
 
-static void above_peer_lost(struct node *node, uint64_t id8, bool was_ready)
+static void above_peer_lost(struct node *node, uint64_t id8, link_id unsent)
 {
-    node_forward_lost(node, id8, was_ready);
+    node_forward_lost(node, id8, unsent);
     node_sql_lost(node, id8);
 }
 

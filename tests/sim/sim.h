@@ -394,6 +394,9 @@ void sim_samples(struct sim *sim, instant until);
 /* --- sim_fault.c */
 /* Injects one fault, chosen by the weights in the plan. */
 void sim_fault(struct sim *sim);
+/* If no majority of the wall clocks agrees, corrects them and returns true. Restarted peers would
+ * otherwise refuse TTLs and transactions. */
+bool sim_fault_heal_clocks(struct sim *sim);
 
 /* --- sim_peer.c */
 void sim_step(struct sim *sim, struct sim_node *peer, struct event *event);

@@ -214,6 +214,7 @@ static void front_inject_faults(struct front *front)
     }
     sim->is_faulty = false;
     sim_net_heal(sim);
+    (void)sim_fault_heal_clocks(sim);
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (!sim->nodes[i].node)
             sim_after(sim, prng_below(&sim->rng, INSTANT_S(1)), SIM_BOOT, SLICE_NONE)->node = i;

@@ -82,6 +82,24 @@ static void fault_skew(struct sim *sim)
         peer->wall_offset_ms = 0;
 }
 
+bool sim_fault_heal_clocks(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        uint32_t agreeing = 0;
+
+        for (uint32_t j = 0; j < sim->node_count; j++) {
+            int64_t ahead_ms = sim->nodes[j].wall_offset_ms - sim->nodes[i].wall_offset_ms;
+
+            agreeing += ahead_ms >= 0 && ahead_ms < 4500;
+        }
+        if (2 * agreeing > sim->node_count)
+            return false;
+    }
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        sim->nodes[i].wall_offset_ms = 0;
+    return true;
+}
+
 static void fault_churn(struct sim *sim)
 {
     uint32_t alive = sim->node_count - fault_down(sim);

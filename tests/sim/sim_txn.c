@@ -368,6 +368,8 @@ static void txn_rings(struct sim *sim, void (*samples)(struct sim *sim, instant 
 
 void sim_txn_final(struct sim *sim, void (*samples)(struct sim *sim, instant until))
 {
+    if (sim->txn && sim_fault_heal_clocks(sim))
+        samples(sim, sim->now + INSTANT_S(10));
     for (uint32_t i = 0; sim->txn && i < CLIENTS && !sim->failure[0]; i++) {
         struct txn_client *client = &sim->txn->clients[i];
         uint32_t at = i % sim->node_count;

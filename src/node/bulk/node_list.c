@@ -185,6 +185,18 @@ static void list_group(struct node *node, struct node_task *task, const struct q
     node_finish(node, task, outcome);
 }
 
+/* A listing may have begun when no other peer could be asked for the time. Returns true if it waits
+ * for their clocks, or has failed without them. */
+static bool list_lacks_time(struct node *node, struct node_task *task)
+{
+    if (node_clock_holds(node, task))
+        return true;
+    if (node_clock_is_known(node) || node_space_needs_one(node, &task->op))
+        return false;
+    node_task_fail(node, task, STATUS_UNREACHABLE);
+    return true;
+}
+
 bool node_list_repeats(struct node *node, struct node_task *task, enum status status)
 {
     int64_t corrected_ms = node->clocks.ahead_ms - task->list.ahead_ms;
@@ -196,8 +208,8 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
     else if (task->list.is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
-    else /* it may have begun when no other peer could be asked for the time */
-        return status == STATUS_OK && task->kind == TASK_CLIENT && node_clock_holds(node, task);
+    else
+        return status == STATUS_OK && task->kind == TASK_CLIENT && list_lacks_time(node, task);
     return true;
 }
 

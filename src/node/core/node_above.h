@@ -71,7 +71,7 @@ struct node_above {
     /* Sends a namespace's history policy to a peer, if it has one. */
     void (*policy_send)(struct node *node, uint64_t peer, struct slice ns);
     void (*member_changed)(struct node *node, uint64_t id8);
-    void (*peer_lost)(struct node *node, uint64_t id8, bool was_ready); /* its link */
+    void (*peer_lost)(struct node *node, uint64_t id8, link_id unsent); /* see node_peer_lost */
     void (*message)(struct node *node, struct node_link *link, const struct frame *frame,
                     const struct message *message);
     void (*linked)(struct node *node, struct node_link *link); /* a link is established */

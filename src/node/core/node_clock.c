@@ -12,7 +12,7 @@
  *
  * The median of the live peers' clocks is right if more than half of all members agree with it.
  * A peer whose own is a second or more away from that goes by the others' from then on, in all it
- * does, and says so. While no majority agrees everybody goes by what was agreed before.
+ * does, and says so. Without a majority, peers keep the time that they knew (see clock_adopts).
  *
  * After a start nothing is known yet. Then who coordinates asks, and waits: one answer of a peer
  * that knows is enough, or, when all had lost power, one that confirms how wrong our own clock was
@@ -39,13 +39,12 @@ static int64_t clock_apart(int64_t a, int64_t b)
     return a > b ? a - b : b - a;
 }
 
-/* The middle one of all clocks; of an even number the one that is behind. `agreeing`: how many say
- * the same. */
-static int64_t clock_middle(const struct node_clock *clock, uint32_t *agreeing)
+/* Sorts this peer's clock and those that it has sampled into `all`, and returns their number. */
+static uint32_t clock_sort(const struct node_clock *clock, int64_t all[NODE_CLOCKS_MAX + 1])
 {
-    int64_t all[NODE_CLOCKS_MAX + 1] = {clock->own};
     uint32_t count = 1;
 
+    all[0] = clock->own;
     ensure(clock->count <= NODE_CLOCKS_MAX);
     for (uint32_t i = 0; i < clock->count; i++, count++) {
         uint32_t at = count;
@@ -54,13 +53,7 @@ static int64_t clock_middle(const struct node_clock *clock, uint32_t *agreeing)
             all[at] = all[at - 1];
         all[at] = clock->heard[i].began;
     }
-
-    int64_t middle = all[(count - 1) / 2];
-
-    *agreeing = 0;
-    for (uint32_t i = 0; i < count; i++)
-        *agreeing += clock_apart(all[i], middle) < NEAR_MS;
-    return middle;
+    return count;
 }
 
 /* Returns the number of clocks of which a majority must agree: those of all members, but at most as
@@ -145,19 +138,37 @@ static void clock_agree(struct node *node, int64_t agreed)
     clock->is_told = is_wrong;
 }
 
-static void clock_compare(struct node *node)
+/* Finds the time of a majority of the clocks, and returns false if there is none. If clocks are
+ * missing or their number is even, several can be the median. The one nearest to `prior` wins. */
+static bool clock_vote(const struct node *node, const int64_t *prior, int64_t *median)
 {
-    struct node_clock *clock = &node->clocks;
-    uint32_t agreeing;
-    int64_t middle;
+    int64_t all[NODE_CLOCKS_MAX + 1];
+    uint32_t count = clock_sort(&node->clocks, all), majority = clock_voters(node) / 2 + 1;
+    uint32_t agreeing = 0;
+
+    *median = all[(count - 1) / 2];
+    for (uint32_t i = 0; i < count; i++)
+        agreeing += clock_apart(all[i], *median) < NEAR_MS;
+    if (agreeing < majority)
+        return false;
+    for (uint32_t i = count - majority; prior && i < majority; i++)
+        if (clock_apart(all[i], *prior) + AGAIN_MS < clock_apart(*median, *prior))
+            *median = all[i];
+    return true;
+}
+
+/* Updates the cluster's time. `adopted`, if not NULL, replaces the time that was known before. */
+static void clock_compare(struct node *node, const int64_t *adopted)
+{
+    const int64_t *prior = adopted || !node->clocks.is_known ? adopted : &node->clocks.agreed;
+    int64_t median;
 
     if (node->place)
         clock_prune(node);
-    middle = clock_middle(clock, &agreeing);
-    if (node->place && 2 * agreeing > clock_voters(node))
-        clock_agree(node, middle);
-    else if (clock->is_known)
-        clock_agree(node, clock->agreed);
+    if (node->place && clock_vote(node, prior, &median))
+        clock_agree(node, median);
+    else if (prior)
+        clock_agree(node, *prior);
 }
 
 /* Discards all samples. Until new ones arrive, the earlier of the two possible times is used. */
@@ -185,7 +196,7 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
         clock->own = own;
         if (has_jumped)
             clock_doubt(node);
-        clock_compare(node);
+        clock_compare(node, NULL);
     }
     return node_wall(node, wall_ms);
 }
@@ -203,7 +214,7 @@ enum status node_wall_status(const struct node *node, instant now, uint64_t wall
         return STATUS_OK; /* there are no peers to ask, and no keys */
     if (clock_apart((int64_t)wall_ms - (int64_t)(now / 1000u), clock->own) >= JUMP_MS)
         return STATUS_INCOMPLETE; /* the node notices the jump with its next event */
-    if (clock->is_known || clock->count + 1 >= clock_voters(node))
+    if (clock->is_known || clock_voters(node) == 1)
         return STATUS_OK;
     return clock_gave_up(node) ? STATUS_UNREACHABLE : STATUS_INCOMPLETE;
 }
@@ -222,17 +233,15 @@ static bool clock_has_joined(const struct node *node, uint64_t id8)
            record->state != PLACE_GONE;
 }
 
-/* Returns whether this peer has not joined yet and must adopt the time that a member uses. Without
- * a majority, both would otherwise keep the different times that they knew before. */
-static bool clock_must_follow(const struct node *node, uint64_t id8, int64_t agreed)
+/* Returns whether to prefer the time that another peer knows. Of two members, the one with the
+ * later time prevails, because a steady clock loses time while its machine is paused. */
+static bool clock_adopts(const struct node *node, uint64_t id8, int64_t theirs)
 {
-    uint32_t agreeing;
+    int64_t ours = node->clocks.own - node->clocks.ahead_ms;
 
-    if (clock_apart(agreed, node->clocks.agreed) < AGREE_MS || !clock_has_joined(node, id8) ||
-        clock_has_joined(node, node->self))
-        return false;
-    (void)clock_middle(&node->clocks, &agreeing);
-    return 2 * agreeing <= clock_voters(node);
+    return !node->clocks.is_known ||
+           (clock_apart(theirs, ours) >= AGREE_MS && clock_has_joined(node, id8) &&
+            (theirs > ours || !clock_has_joined(node, node->self)));
 }
 
 void node_clock_heard(struct node *node, const struct swim_from *sender,
@@ -243,6 +252,7 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
     struct node_clock_heard *place = clock->heard;
     uint64_t way = node->now - ack->sent;
     int64_t then = (int64_t)((ack->sent + way / 2) / 1000u);
+    int64_t theirs = (int64_t)(ack->agreed - (uint64_t)then), kept = clock->own - clock->kept_ms;
 
     if (ack->target != from)
         return; /* it attests another's life, and tells no time */
@@ -258,13 +268,12 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
         place = &clock->heard[clock->count++];
     *place =
         (struct node_clock_heard){.id8 = from, .began = (int64_t)ack->wall - then, .at = node->now};
-    clock_compare(node);
-    if (ack->agreed > 0 &&
-        (!clock->is_known || clock_must_follow(node, from, (int64_t)ack->agreed - then)))
-        clock_agree(node, (int64_t)ack->agreed - then);
-    else if (!clock->is_known && clock->kept_ms != 0 &&
-             clock_apart(clock->own - clock->kept_ms, (int64_t)ack->wall - then) < NEAR_MS)
-        clock_agree(node, clock->own - clock->kept_ms);
+    if (ack->agreed > 0 && clock_adopts(node, from, theirs))
+        clock_compare(node, &theirs);
+    else if (!clock->is_known && clock->kept_ms != 0 && clock_apart(kept, place->began) < NEAR_MS)
+        clock_compare(node, &kept);
+    else
+        clock_compare(node, NULL);
 }
 
 /* Asks some peers of the list, others each time. Over streams: datagrams of a peer whose clock was
@@ -289,20 +298,16 @@ static void clock_ask(struct node *node)
 bool node_clock_is_known(struct node *node)
 {
     if (!node->clocks.is_known)
-        clock_compare(node); /* perhaps nobody else is there */
+        clock_compare(node, NULL); /* perhaps nobody else is there */
     return node->clocks.is_known;
 }
 
-bool node_clock_is_pending(struct node *node)
-{
-    return !node_clock_is_known(node) && node->clocks.count + 1 < clock_voters(node);
-}
-
-bool node_clock_is_disputed(struct node *node)
+/* Returns whether the time is unknown, and another peer's clock contradicts this one. */
+static bool clock_is_disputed(struct node *node)
 {
     for (uint32_t i = 0; !node->clocks.is_known && i < node->clocks.count; i++)
         if (clock_apart(node->clocks.heard[i].began, node->clocks.own) >= NEAR_MS)
-            return node_clock_is_pending(node);
+            return !node_clock_is_known(node);
     return false;
 }
 
@@ -316,7 +321,7 @@ bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object
 
         if (crdt_value_is_live(object, value, 0) && crdt_value_expires(object, value) > 0 &&
             crdt_value_expires(object, value) <= until_ms)
-            return node_clock_is_pending(node);
+            return !node_clock_is_known(node);
     }
     return false;
 }
@@ -344,12 +349,20 @@ bool node_clock_waits(struct node *node)
     return true;
 }
 
+/* Once all members have reported their clocks, only an operator can end a dispute. A request for
+ * one key is then refused only if the key expires (node_clock_may_misjudge). */
+static bool clock_refuses(struct node *node, const struct op *op)
+{
+    return clock_is_disputed(node) && op->consistency != CONSISTENCY_ONE &&
+           op->kind != OP_SNAPSHOT && /* which reports the clock error itself */
+           (!op_is_kv(op) || node->clocks.count + 1 < clock_voters(node));
+}
+
 bool node_clock_holds(struct node *node, struct node_task *task)
 {
     if (node_clock_waits(node))
         node_task_pause_for(node, task, PAUSE_US);
-    else if (node_clock_is_disputed(node) && task->op.consistency != CONSISTENCY_ONE &&
-             task->op.kind != OP_SNAPSHOT) /* which reports the clock error itself */
+    else if (clock_refuses(node, &task->op))
         node_task_fail(node, task, STATUS_UNREACHABLE);
     else
         return false;
@@ -359,8 +372,9 @@ bool node_clock_holds(struct node *node, struct node_task *task)
 void node_clock_show(struct node *node, struct result_cluster *cluster)
 {
     const struct node_clock *clock = &node->clocks;
-    uint32_t agreeing;
-    int64_t middle = clock_middle(clock, &agreeing), most = clock->own;
+    int64_t all[NODE_CLOCKS_MAX + 1];
+    uint32_t count = clock_sort(clock, all);
+    int64_t middle = all[(count - 1) / 2], most = clock->own;
     uint64_t id8 = node->self;
 
     middle = clock->is_known ? clock->agreed : middle;

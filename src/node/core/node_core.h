@@ -84,19 +84,14 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
 bool node_clock_is_known(struct node *node);
 /* Another peer can be asked now. */
 void node_clock_reached(struct node *node);
-/* Returns whether the time is unknown, and some member has not reported its clock yet. If all have
- * and no majority agrees, waiting would not help, so each peer uses its own clock. */
-bool node_clock_is_pending(struct node *node);
-/* Returns whether the time is pending, and another peer's clock contradicts this one. */
-bool node_clock_is_disputed(struct node *node);
-/* Returns whether the time is pending and a value of the object expires, so that a request must be
+/* Returns whether the time is unknown and a value of the object expires, so that a request must be
  * refused. CONSISTENCY_ONE allows stale values, so it only counts values that appear expired. */
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
                              enum consistency consistency);
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. It also returns true after it has failed a
- * task that needs a quorum while the time is disputed. */
+ * task that needs a quorum while the time is unknown and the clocks differ. */
 bool node_clock_holds(struct node *node, struct node_task *task);
 /* The clock that is farthest from that of most, for people. */
 void node_clock_show(struct node *node, struct result_cluster *cluster);
@@ -291,8 +286,9 @@ bool node_is_too_old(const struct node *node, uint32_t features);
 bool node_peer_is_too_old(const struct node *node, uint64_t id8);
 /* Records for the status and the log that such a peer was refused. */
 void node_peer_refuse(struct node *node, uint64_t id8, struct label name);
-/* The way to a peer broke, or never stood: ends what waits for its answers. */
-void node_peer_lost(struct node *node, uint64_t id8, bool was_ready);
+/* Ends the waits for a peer's replies after a link has failed. `unsent` is that link if all its
+ * messages were still queued, and otherwise 0. */
+void node_peer_lost(struct node *node, uint64_t id8, bool was_ready, link_id unsent);
 /* The name of a member; of a stranger its id. */
 struct label node_peer_name(struct node *node, uint64_t id8);
 /* Finds a peer by name or by the first hex digits of its id. */

@@ -53,6 +53,7 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
 {
     uint64_t peer = link->peer;
     bool is_bulk = link->is_bulk, is_join = link->is_join, was_ready = link->state == LINK_READY;
+    link_id unsent = !was_ready && link->queue.size > 0 ? link->id : 0; /* see link_adopt */
     struct node_peer *known = peer ? node_peer(node, peer) : NULL;
 
     ensure(link->state != LINK_FREE);
@@ -76,7 +77,7 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
         node->above->seed_failed(node, reason);
     /* Bytes of a damaged stream may have been answers to what left by the other link. */
     if (known && !is_bulk && (!known->link || reason == STATUS_BAD_SEAL))
-        node_peer_lost(node, peer, was_ready);
+        node_peer_lost(node, peer, was_ready, unsent);
 }
 
 void node_link_close(struct node *node, struct node_link *link, enum status reason)

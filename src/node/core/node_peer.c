@@ -159,14 +159,14 @@ bool node_is_blocked(const struct node *node, uint64_t id8)
     return node_is_expelled(node, id8);
 }
 
-void node_peer_lost(struct node *node, uint64_t id8, bool was_ready)
+void node_peer_lost(struct node *node, uint64_t id8, bool was_ready, link_id unsent)
 {
     node_relay_lost(node, id8);
     balance_broken(node->balance, node->now, id8, !was_ready);
     quorum_peer_lost(node->quorum, node->now, id8);
     if (node->sync)
         sync_peer_lost(node->sync, id8);
-    node->above->peer_lost(node, id8, was_ready);
+    node->above->peer_lost(node, id8, unsent);
 }
 
 struct label node_peer_name(struct node *node, uint64_t id8)

@@ -193,7 +193,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     result->is_unchanged = outcome->is_unchanged;
     result->is_repeat = outcome->is_repeat;
     result->is_final = outcome->is_final;
-    result->lacks_time = outcome->status == STATUS_UNREACHABLE && node_clock_is_pending(node);
+    result->lacks_time = outcome->status == STATUS_UNREACHABLE && !node_clock_is_known(node);
     result->acks = outcome->acks;
     result->required = outcome->required;
     result->total = outcome->total;

@@ -68,7 +68,7 @@ struct task_away {
     instant turn_end;             /* until when nobody else gets it */
     uint64_t tried[REPLICAS_MAX]; /* owners it went to before */
     uint8_t tries, declines;      /* of them: owners that said no before anything was stored */
-    bool is_out;                  /* a link stood when it was sent, so it may have arrived */
+    link_id link;                 /* the main link to `to` when it was sent or queued */
 };
 
 /* The value of a write that replicas check for a second sequencer (node_sequencer.c). */

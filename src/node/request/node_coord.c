@@ -20,9 +20,8 @@ static bool coord_may_misdate(struct node *node, const struct node_task *task)
     bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
                     node_op_is_write(&task->op);
 
-    return !task->coord.is_written &&
-           (is_dated ? !node_clock_is_known(node)
-                     : task->op.kv.ttl_ms > 0 && node_clock_is_pending(node)) &&
+    return !task->coord.is_written && (is_dated || task->op.kv.ttl_ms > 0) &&
+           !node_clock_is_known(node) &&
            (is_dated || node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 

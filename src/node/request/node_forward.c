@@ -83,7 +83,7 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, boo
     if (left < 1000 || !node_away_send(node, task, to, until))
         return false;
     task->away.to = to;
-    task->away.is_out = node_peer(node, to)->link->state == LINK_READY;
+    task->away.link = node_peer(node, to)->link->id;
     task->away.sent = node->now;
     task->away.turn_end = node->now + turn;
     node_task_go(task, STEP_AWAY);
@@ -296,14 +296,14 @@ void node_forward_expired(struct node *node, struct node_task *task)
     }
 }
 
-void node_forward_lost(struct node *node, uint64_t peer, bool was_ready)
+void node_forward_lost(struct node *node, uint64_t peer, link_id unsent)
 {
     for (uint32_t i = 0; i < node->tasks.capacity; i++) {
         struct node_task *task = pool_at(&node->tasks, i);
 
         if (task->id == 0 || task->step != STEP_AWAY || !node_away_is_at(node, task, peer))
             continue;
-        if (task->away.is_out || was_ready) {
+        if (task->away.link != unsent) {
             if (forward_takes_turns(&task->op))
                 continue;
         } else if (node_op_is_eventual_write(&task->op)) { /* never sent */

@@ -429,7 +429,7 @@ void node_runs_tick(struct node *node)
     if (!list_is_empty(&sql->queued) && (node->is_place_due || node_clock_waits(node))) {
         node_sql_wake(node, node->now + CLOCK_WAIT_US);
         running = RUNNING_MAX;
-    } else if (!list_is_empty(&sql->queued) && node_clock_is_disputed(node)) {
+    } else if (!list_is_empty(&sql->queued) && !node_clock_is_known(node)) {
         list_for_each (&sql->queued, link)
             list_entry(link, struct sql_run, in_runs)->failure.status = STATUS_UNREACHABLE;
         running = RUNNING_MAX;

@@ -86,7 +86,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
 
     if (node_clock_holds(node, task))
         return;
-    if (node_clock_is_pending(node))
+    if (!node_clock_is_known(node))
         error = STATUS_UNREACHABLE; /* all replicas would judge expiry by this peer's time */
     else if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
         error = STATUS_TOO_LARGE;

@@ -419,6 +419,69 @@ TEST(test_a_returning_peer_adopts_the_time_of_the_members)
     }
 }
 
+static void assert_time_is_right(struct net *net, unsigned index)
+{
+    uint64_t right = NET_WALL_MS + net->now / 1000u;
+
+    assert_in_range(node_wall(net->peers[index].node, right + net->wall_ahead_ms[index]),
+                    right - 100, right + 100);
+}
+
+/* The two remaining clocks are close enough to form a majority. */
+TEST(test_a_failure_does_not_move_the_time)
+{
+    for (unsigned is_ahead = 0; is_ahead < 2; is_ahead++) {
+        struct net *net = net_formed(3, 3);
+
+        net->wall_ahead_ms[2] = is_ahead ? 4000 : 0 - 4000ull;
+        net_run(net, 10000);
+        net_kill(net, 1);
+        for (unsigned restarted = 0; restarted < 3; restarted += 2) {
+            net_run(net, 30000);
+            net_kill(net, restarted);
+            net_boot(net, restarted);
+            net_run(net, 5000);
+            assert_time_is_right(net, 0);
+            assert_time_is_right(net, 2);
+        }
+        net_delete(net);
+    }
+}
+
+/* While one peer is down, another one's machine is paused, and both of its clocks lose a minute. */
+TEST(test_a_paused_machine_catches_up_without_a_majority)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_kill(net, 1);
+    net_run(net, 30000);
+    net->wall_ahead_ms[2] = 0 - 60000ull;
+    net->peers[2].node->clocks.agreed -= 60000;
+    net_run(net, 5000);
+    assert_time_is_right(net, 0);
+    assert_time_is_right(net, 2);
+    net_delete(net);
+}
+
+TEST(test_two_peers_that_start_with_different_clocks_expire_nothing)
+{
+    struct net *net = net_formed(2, 2);
+
+    assert_int_equal(put_for(net, 0, "lock", 600000)->status, STATUS_OK);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net->wall_ahead_ms[1] = HOUR_MS;
+    net_boot(net, 0);
+    net_boot(net, 1);
+    net_run(net, 30000);
+    assert_int_equal(put_new(net, 1, "lock")->status, STATUS_UNREACHABLE);
+    assert_int_equal(wall_status(net, 1), STATUS_UNREACHABLE);
+    net->wall_ahead_ms[1] = 0;
+    net_run(net, 5000);
+    assert_int_equal(put_new(net, 1, "lock")->status, STATUS_PRECONDITION);
+    net_delete(net);
+}
+
 #define EXPIRING_KEYS 12u
 
 /* Sends an operation for each key of a namespace, and returns how many succeeded.

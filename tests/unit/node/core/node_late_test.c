@@ -1,7 +1,6 @@
 /* node_late_test.c: how late records are, whatever the two clocks show; and that an operation that
  * comes late is not done. */
-#include "net.h"
-#include "room.h"
+#include "gc_net.h"
 
 #define THERE 777000000000ull /* what the sender's clock shows when ours shows zero: us */
 
@@ -148,6 +147,27 @@ TEST(test_D11_what_an_owner_slept_through_is_not_done)
 }
 
 /* The link breaks while an owner sleeps: it may have got what was sent, so its turn is not over. */
+/* The failure of one link can send a request to the same peer again, on a new link. */
+TEST(test_a_failed_dial_says_nothing_about_the_next_link)
+{
+    struct net *net = net_formed(4, 3);
+    unsigned owners[3], edge = edge_of(net, owners);
+    struct node *node = net->peers[edge].node;
+    struct op add = net_op(OP_UPDATE, "k", NULL);
+
+    add.kv.update = TYPE_COUNTER;
+    add.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+    (void)net_ask(net, edge, &add);
+    node->fx = &net->fx;
+    for (unsigned i = 0; i < 3; i++)
+        node_peer_lost(node, net->peers[owners[i]].node->self, false, ++node->link_next);
+    gc_flush(net, edge);
+    net_run(net, 3000);
+    assert_int_equal(net->reply.outcome, OUTCOME_UNKNOWN);
+    assert_int_equal(net_value(net, edge, "k")->number, 1);
+    net_delete(net);
+}
+
 TEST(test_D11_a_broken_link_ends_no_turn)
 {
     struct net *net = net_formed(4, 3);
