@@ -211,6 +211,7 @@ static bool join_reconcile(struct node *node, struct slice bytes, uint64_t peer)
     if (node_is_counted(node) && node->keys == 0 && store_pending_count(node->pending) == 0 &&
         founding_precedes(&theirs, &node->founding)) {
         node_founding_adopt(node, &theirs); /* an empty cluster of one gives way */
+        node_clock_doubt(node);
         return true;
     }
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);

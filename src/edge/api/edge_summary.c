@@ -88,7 +88,7 @@ static void edge_warn_clock(json_t *warnings, const struct result_cluster *c)
                    ahead < 0 ? "behind" : "ahead of");
     edge_warn(warnings, c->clock_of.size > 0, "clock-wrong", text,
               "correct the clock, for example with NTP; until then all peers use the time on which "
-              "a majority agrees, and without one, writes with history fail with 503");
+              "a majority agrees, and without one, requests that need the time can fail");
 }
 
 static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)

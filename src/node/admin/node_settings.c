@@ -482,7 +482,7 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
     bool is_empty = done->item_count == 0 && !space_keeps_history(node, &task->op);
     enum status status = done->status;
 
-    if (node_list_repeats(node, task, status))
+    if (node_list_repeats(node, task, done))
         return;
     if (status == STATUS_OK && task->list.is_set && task->op.lock &&
         space_is_pending(node, &task->op)) {

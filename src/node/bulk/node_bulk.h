@@ -72,8 +72,8 @@ void node_list_begin(struct node *node, struct node_task *task);
 void node_list_done(struct node *node, struct node_task *task, const struct quorum_output *done);
 /* Sends a listing's query to one peer, which may be this one. */
 void node_list_send(struct node *node, const struct quorum_output *ask);
-/* Schedules another attempt of a listing that ended with `status`. False: the result is final. */
-bool node_list_repeats(struct node *node, struct node_task *task, enum status status);
+/* Returns false if `done` is the listing's result. Otherwise, it repeats or fails the task. */
+bool node_list_repeats(struct node *node, struct node_task *task, const struct quorum_output *done);
 
 /* --- node_nslock_holder.c, node_nslock_lease.c: the lock on whole namespaces (node_nslock.h) */
 

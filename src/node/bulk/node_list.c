@@ -130,6 +130,10 @@ void node_list_begin(struct node *node, struct node_task *task)
 
     node_task_go(task, STEP_LIST);
     task->list.ahead_ms = node->clocks.ahead_ms;
+    task->list.lacks_time =
+        !task->op.at && !node_clock_is_known(node) && !node_space_needs_one(node, &task->op);
+    if (task->list.lacks_time)
+        request.wall_ms = 1;
     list_awaits(node, task, &request);
     task->list.is_wide = node_span_is_wide(node, task);
     if (task->list.is_wide && task->op.at) {
@@ -185,20 +189,17 @@ static void list_group(struct node *node, struct node_task *task, const struct q
     node_finish(node, task, outcome);
 }
 
-/* A listing may have begun when no other peer could be asked for the time. Returns true if it waits
- * for their clocks, or has failed without them. */
-static bool list_lacks_time(struct node *node, struct node_task *task)
+static bool list_may_expire(const struct quorum_output *done)
 {
-    if (node_clock_holds(node, task))
-        return true;
-    if (node_clock_is_known(node) || node_space_needs_one(node, &task->op))
-        return false;
-    node_task_fail(node, task, STATUS_UNREACHABLE);
-    return true;
+    for (uint32_t i = 0; i < done->item_count; i++)
+        if (done->items[i].winner.expires > 0 || done->items[i].siblings > 1)
+            return true;
+    return false;
 }
 
-bool node_list_repeats(struct node *node, struct node_task *task, enum status status)
+bool node_list_repeats(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
+    enum status status = done->status;
     int64_t corrected_ms = node->clocks.ahead_ms - task->list.ahead_ms;
 
     ensure(task->step == STEP_LIST);
@@ -208,8 +209,12 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
     else if (task->list.is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
+    else if (status != STATUS_OK || !task->list.lacks_time || !list_may_expire(done))
+        return false;
+    else if (node_clock_waits(node) || node_clock_is_known(node))
+        node_task_pause(node, task);
     else
-        return status == STATUS_OK && task->kind == TASK_CLIENT && list_lacks_time(node, task);
+        node_task_fail(node, task, STATUS_UNREACHABLE);
     return true;
 }
 
@@ -221,7 +226,7 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
                                    .total = done->total};
 
     if (node_past_repeats(node, task, done->status, &task->list.asks_quorum) ||
-        node_list_repeats(node, task, done->status))
+        node_list_repeats(node, task, done))
         return;
     if (task->kind == TASK_SPAN) {
         node_span_done(node, task, done);

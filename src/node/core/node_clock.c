@@ -12,7 +12,7 @@
  *
  * The median of the live peers' clocks is right if more than half of all members agree with it.
  * A peer whose own is a second or more away from that goes by the others' from then on, in all it
- * does, and says so. Without a majority, peers keep the time that they knew (see clock_adopts).
+ * does, and says so. Without a majority, peers keep the time that they knew (see clock_reconcile).
  *
  * After a start nothing is known yet. Then who coordinates asks, and waits: one answer of a peer
  * that knows is enough, or, when all had lost power, one that confirms how wrong our own clock was
@@ -32,7 +32,10 @@
 #define PAUSE_US INSTANT_MS(2)   /* of what waits */
 #define PATIENCE_US INSTANT_S(1) /* then it goes on with what is known */
 #define ANSWERED_US 200000u      /* or sooner, when all have answered and none of them knows */
-#define ASKED_MAX 8u             /* peers of one question */
+#define CONTEST_US                                                                                 \
+    INSTANT_S(5)     /* a contested time is still reported, so that the rival notices              \
+                      */
+#define ASKED_MAX 8u /* peers of one question */
 
 static int64_t clock_apart(int64_t a, int64_t b)
 {
@@ -130,6 +133,7 @@ static void clock_agree(struct node *node, int64_t agreed)
         node->clock.last = stamp < node->clock.last ? stamp : node->clock.last;
     }
     clock->is_known = true;
+    clock->contested = 0;
     if (is_wrong == clock->is_told)
         return;
     node_persist_soon(node);
@@ -140,7 +144,7 @@ static void clock_agree(struct node *node, int64_t agreed)
 
 /* Finds the time of a majority of the clocks, and returns false if there is none. If clocks are
  * missing or their number is even, several can be the median. The one nearest to `prior` wins. */
-static bool clock_vote(const struct node *node, const int64_t *prior, int64_t *median)
+static bool clock_vote(const struct node *node, int64_t prior, int64_t *median)
 {
     int64_t all[NODE_CLOCKS_MAX + 1];
     uint32_t count = clock_sort(&node->clocks, all), majority = clock_voters(node) / 2 + 1;
@@ -151,31 +155,38 @@ static bool clock_vote(const struct node *node, const int64_t *prior, int64_t *m
         agreeing += clock_apart(all[i], *median) < NEAR_MS;
     if (agreeing < majority)
         return false;
-    for (uint32_t i = count - majority; prior && i < majority; i++)
-        if (clock_apart(all[i], *prior) + AGAIN_MS < clock_apart(*median, *prior))
+    for (uint32_t i = count - majority; i < majority; i++)
+        if (clock_apart(all[i], prior) + AGAIN_MS < clock_apart(*median, prior))
             *median = all[i];
     return true;
 }
 
-/* Updates the cluster's time. `adopted`, if not NULL, replaces the time that was known before. */
-static void clock_compare(struct node *node, const int64_t *adopted)
+/* Updates the cluster's time. `adopted`, if not NULL, replaces the time that was known before.
+ * Returns whether a majority of the clocks agrees. */
+static bool clock_compare(struct node *node, const int64_t *adopted)
 {
-    const int64_t *prior = adopted || !node->clocks.is_known ? adopted : &node->clocks.agreed;
-    int64_t median;
+    const struct node_clock *clock = &node->clocks;
+    int64_t prior = clock->is_known ? clock->agreed : clock->own - clock->kept_ms, median;
 
+    if (adopted)
+        prior = *adopted;
     if (node->place)
         clock_prune(node);
-    if (node->place && clock_vote(node, prior, &median))
+    if (node->place && place_count(node->place) > 0 && clock_vote(node, prior, &median)) {
         clock_agree(node, median);
-    else if (prior)
-        clock_agree(node, *prior);
+        return true;
+    }
+    if (adopted || clock->is_known)
+        clock_agree(node, prior);
+    return false;
 }
 
-/* Discards all samples. Until new ones arrive, the earlier of the two possible times is used. */
-static void clock_doubt(struct node *node)
+void node_clock_doubt(struct node *node)
 {
     struct node_clock *clock = &node->clocks;
 
+    if (!clock->is_known)
+        return;
     clock->kept_ms = clock->ahead_ms = clock->own - clock->agreed;
     clock->is_known = false;
     clock->went_on = true;
@@ -195,7 +206,7 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
 
         clock->own = own;
         if (has_jumped)
-            clock_doubt(node);
+            node_clock_doubt(node);
         clock_compare(node, NULL);
     }
     return node_wall(node, wall_ms);
@@ -221,8 +232,11 @@ enum status node_wall_status(const struct node *node, instant now, uint64_t wall
 
 void node_clock_tell(const struct node *node, struct message_ack *ack)
 {
-    ack->wall = node->clocks.wall_ms;
-    ack->agreed = node->clocks.is_known ? node_wall(node, ack->wall) : 0;
+    const struct node_clock *clock = &node->clocks;
+    bool is_contesting = clock->contested && node->now < clock->contested + CONTEST_US;
+
+    ack->wall = clock->wall_ms;
+    ack->agreed = clock->is_known || is_contesting ? node_wall(node, ack->wall) : 0;
 }
 
 static bool clock_has_joined(const struct node *node, uint64_t id8)
@@ -233,15 +247,20 @@ static bool clock_has_joined(const struct node *node, uint64_t id8)
            record->state != PLACE_GONE;
 }
 
-/* Returns whether to prefer the time that another peer knows. Of two members, the one with the
- * later time prevails, because a steady clock loses time while its machine is paused. */
-static bool clock_adopts(const struct node *node, uint64_t id8, int64_t theirs)
+/* Compares our time with that of a member. A small difference ends with the later time, because a
+ * paused machine loses time. Only a majority can settle a large one between two members. */
+static void clock_reconcile(struct node *node, int64_t theirs, bool has_majority)
 {
-    int64_t ours = node->clocks.own - node->clocks.ahead_ms;
+    int64_t ours = node->clocks.own - node->clocks.ahead_ms, apart = clock_apart(theirs, ours);
 
-    return !node->clocks.is_known ||
-           (clock_apart(theirs, ours) >= AGREE_MS && clock_has_joined(node, id8) &&
-            (theirs > ours || !clock_has_joined(node, node->self)));
+    if (apart < AGREE_MS)
+        return;
+    if (!clock_has_joined(node, node->self) || (apart < NEAR_MS && theirs > ours)) {
+        clock_compare(node, &theirs);
+    } else if (apart >= NEAR_MS && !has_majority) {
+        node_clock_doubt(node);
+        node->clocks.contested = node->now;
+    }
 }
 
 void node_clock_heard(struct node *node, const struct swim_from *sender,
@@ -268,12 +287,17 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
         place = &clock->heard[clock->count++];
     *place =
         (struct node_clock_heard){.id8 = from, .began = (int64_t)ack->wall - then, .at = node->now};
-    if (ack->agreed > 0 && clock_adopts(node, from, theirs))
+    if (clock->is_known || clock->contested) {
+        bool has_majority = clock_compare(node, NULL);
+
+        if (clock->is_known && ack->agreed > 0 && clock_has_joined(node, from))
+            clock_reconcile(node, theirs, has_majority);
+    } else if (ack->agreed > 0) {
         clock_compare(node, &theirs);
-    else if (!clock->is_known && clock->kept_ms != 0 && clock_apart(kept, place->began) < NEAR_MS)
-        clock_compare(node, &kept);
-    else
-        clock_compare(node, NULL);
+    } else {
+        clock_compare(node,
+                      clock->kept_ms && clock_apart(kept, place->began) < NEAR_MS ? &kept : NULL);
+    }
 }
 
 /* Asks some peers of the list, others each time. Over streams: datagrams of a peer whose clock was
@@ -283,7 +307,6 @@ static void clock_ask(struct node *node)
     uint32_t count = place_count(node->place), asked = 0;
     uint32_t first = (uint32_t)prng_below(&node->prng, count + 1);
 
-    ensure(count > 0);
     for (uint32_t i = 0; i < count && asked < ASKED_MAX; i++) {
         const struct place_record *record = place_at(node->place, (first + i) % count);
         uint64_t id8 = id_prefix(&record->id);
@@ -349,13 +372,14 @@ bool node_clock_waits(struct node *node)
     return true;
 }
 
-/* Once all members have reported their clocks, only an operator can end a dispute. A request for
- * one key is then refused only if the key expires (node_clock_may_misjudge). */
+/* Once all members have reported their clocks, only an operator can end a dispute. Reads, writes
+ * and listings are then refused only if they meet a value that expires. */
 static bool clock_refuses(struct node *node, const struct op *op)
 {
     return clock_is_disputed(node) && op->consistency != CONSISTENCY_ONE &&
            op->kind != OP_SNAPSHOT && /* which reports the clock error itself */
-           (!op_is_kv(op) || node->clocks.count + 1 < clock_voters(node));
+           (op->kind == OP_RESTORE || (op->kind == OP_SCAN && op->key.size == 0) ||
+            node->clocks.count + 1 < clock_voters(node));
 }
 
 bool node_clock_holds(struct node *node, struct node_task *task)

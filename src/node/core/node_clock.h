@@ -27,7 +27,8 @@ struct node_clock {
     int64_t ahead_ms; /* our wall clock is so far ahead of them; 0: it is right */
     struct node_clock_heard heard[NODE_CLOCKS_MAX];
     uint32_t count;
-    instant jumped;       /* when the wall clock last jumped forward; older answers are ignored */
+    instant jumped;       /* when the samples were last discarded; older answers are ignored */
+    instant contested;    /* when a member reported a different time; 0 once a majority agrees */
     instant asked, since; /* the last question about them; the first of this uncertainty, or 0 */
 };
 

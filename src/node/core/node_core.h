@@ -82,6 +82,8 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
                       const struct message_ack *ack);
 /* Tells whether it is known what time it is; brings what most clocks say up to date. */
 bool node_clock_is_known(struct node *node);
+/* Makes the time unknown and discards all samples. node_wall continues from the previous time. */
+void node_clock_doubt(struct node *node);
 /* Another peer can be asked now. */
 void node_clock_reached(struct node *node);
 /* Returns whether the time is unknown and a value of the object expires, so that a request must be

@@ -310,6 +310,7 @@ struct node_task {
                     uint64_t began;   /* a stamp */
                     uint64_t layout;  /* under which the peers were asked */
                     int64_t ahead_ms; /* the correction of this peer's clock at that time */
+                    bool lacks_time;  /* the time is unknown, so the page includes expired values */
                     bool is_wide;     /* of several cells */
                     bool asks_all, asks_quorum; /* as for a scan */
                     bool awaits_history;        /* settings are written, and history begins */

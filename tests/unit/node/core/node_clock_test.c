@@ -444,27 +444,83 @@ TEST(test_a_failure_does_not_move_the_time)
             assert_time_is_right(net, 0);
             assert_time_is_right(net, 2);
         }
+        net_kill(net, 0);
+        net_kill(net, 2);
+        net_boot(net, 0);
+        net_boot(net, 2);
+        net_run(net, 5000);
+        assert_time_is_right(net, 0);
+        assert_time_is_right(net, 2);
         net_delete(net);
     }
 }
 
-/* While one peer is down, another one's machine is paused, and both of its clocks lose a minute. */
-TEST(test_a_paused_machine_catches_up_without_a_majority)
+/* While one peer is down, both clocks of another one move, as when its machine is paused. */
+static struct net *net_shifted(int64_t ms)
 {
     struct net *net = net_formed(3, 3);
 
     net_kill(net, 1);
     net_run(net, 30000);
-    net->wall_ahead_ms[2] = 0 - 60000ull;
-    net->peers[2].node->clocks.agreed -= 60000;
-    net_run(net, 5000);
+    net->wall_ahead_ms[2] = (uint64_t)ms;
+    net->peers[2].node->clocks.own += ms;
+    net->peers[2].node->clocks.agreed += ms;
+    net_run(net, 15000);
+    return net;
+}
+
+TEST(test_a_paused_machine_catches_up_without_a_majority)
+{
+    struct net *net = net_shifted(-4000);
+
     assert_time_is_right(net, 0);
     assert_time_is_right(net, 2);
     net_delete(net);
 }
 
+TEST(test_members_with_very_different_times_wait_for_a_majority)
+{
+    for (int64_t sign = -1; sign <= 1; sign += 2) {
+        struct net *net = net_shifted(sign * (int64_t)HOUR_MS);
+
+        assert_int_equal(put_for(net, 0, "k", 1000)->status, STATUS_UNREACHABLE);
+        assert_int_equal(put_for(net, 2, "k", 1000)->status, STATUS_UNREACHABLE);
+        net_boot(net, 1);
+        net_run(net, 10000);
+        for (unsigned i = 0; i < 3; i++) {
+            assert_time_is_right(net, i);
+            assert_int_equal(put_for(net, i, "k", 1000)->status, STATUS_OK);
+        }
+        net_delete(net);
+    }
+}
+
+TEST(test_a_founder_that_joins_another_cluster_forgets_its_time)
+{
+    struct net *net = net_new(2, 3, (const char *[]){"", ""});
+    const struct node *node;
+
+    net->wall_ahead_ms[1] = HOUR_MS;
+    net_opened(net, 0);
+    net_opened(net, 1);
+    net_run(net, 3000);
+    assert_int_equal(put_for(net, 0, "lock", 600000)->status, STATUS_OK);
+    assert_int_equal(net_value(net, 1, "lock")->status, STATUS_MISSING);
+    node = net->peers[1].node;
+    net->peers[1].seeds = "0";
+    (void)net_ask(net, 1, &(struct op){.kind = OP_JOIN, .join.seeds = slice_text("seeds")});
+    for (unsigned ms = 0; ms < 15000; ms++) {
+        net_run(net, 1);
+        if (node->clocks.is_known && !id_equal(&node->founding.founder, node_self(node)))
+            assert_time_is_right(net, 1);
+    }
+    assert_int_equal(put_new(net, 1, "lock")->status, STATUS_PRECONDITION);
+    net_delete(net);
+}
+
 TEST(test_two_peers_that_start_with_different_clocks_expire_nothing)
 {
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n")};
     struct net *net = net_formed(2, 2);
 
     assert_int_equal(put_for(net, 0, "lock", 600000)->status, STATUS_OK);
@@ -476,6 +532,10 @@ TEST(test_two_peers_that_start_with_different_clocks_expire_nothing)
     net_run(net, 30000);
     assert_int_equal(put_new(net, 1, "lock")->status, STATUS_UNREACHABLE);
     assert_int_equal(wall_status(net, 1), STATUS_UNREACHABLE);
+    assert_int_equal(net_put(net, 1, "plain", "v")->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &list)->status, STATUS_UNREACHABLE);
+    list.list.prefix = slice_text("p");
+    assert_int_equal(net_do(net, 1, &list)->items, 1);
     net->wall_ahead_ms[1] = 0;
     net_run(net, 5000);
     assert_int_equal(put_new(net, 1, "lock")->status, STATUS_PRECONDITION);
