@@ -193,6 +193,8 @@ uint32_t node_partitions(const struct node *node);
 uint32_t node_partition_of(const struct node *node, struct slice ns, struct slice key);
 /* node_owners fills the ids of the base owners of a partition and returns how many. */
 unsigned node_owners(const struct node *node, uint32_t partition, struct node_id *owners);
+/* node_will_own returns whether a peer owns a partition once the current move has finished. */
+bool node_will_own(const struct node *node, uint32_t partition, const struct node_id *id);
 /* node_kad returns the overlay's room, whose views show the buckets. */
 const struct kad *node_kad(const struct node *node);
 /* node_cell_depth tells how many first bits the ids of all peers of this node's cell share. */

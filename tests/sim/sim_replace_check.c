@@ -101,6 +101,20 @@ bool sim_replace_was_unsure(const struct sim *sim, instant written)
     return sim->replace && sim->replace->sure_at > 0 && written <= sim->replace->sure_at;
 }
 
+/* Returns whether two future replicas of some partition are down. */
+static bool replace_lacks_targets(struct sim *sim, const struct sim_node *viewer)
+{
+    unsigned down = 0;
+
+    for (uint32_t p = 0; down < 2 && p < node_partitions(viewer->node); p++) {
+        down = 0;
+        for (uint32_t i = 0; i < sim->node_count; i++)
+            down += !sim_replace_is_well(sim, i) &&
+                    node_will_own(viewer->node, p, &sim->nodes[i].identity.id);
+    }
+    return down >= 2;
+}
+
 /* Tells whether moves have what they need: all who move are there, most of those that count (else
  * none begins), and all but one owner of each partition. A peer that is away in the middle of its
  * own move holds up the others (place.h). A change of weight waits for all who gain by it, and so
@@ -119,7 +133,8 @@ static bool replace_is_fair(struct sim *sim, const struct sim_node *viewer)
         listed += place_is_in_base(state);
         there += place_is_in_base(state) && is_well;
     }
-    return 2 * there > listed && (weighing == 0 || there == listed) && sim_replace_is_covered(sim);
+    return 2 * there > listed && (weighing == 0 || there == listed) &&
+           sim_replace_is_covered(sim) && !replace_lacks_targets(sim, viewer);
 }
 
 /* A disk that was lost is whole when its peer says so, and all but it were there. */

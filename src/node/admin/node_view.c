@@ -88,6 +88,16 @@ unsigned node_owners(const struct node *node, uint32_t partition, struct node_id
     return count;
 }
 
+bool node_will_own(const struct node *node, uint32_t partition, const struct node_id *id)
+{
+    struct place_owners owners;
+    int rank;
+
+    place_owners(node->place, partition, &owners);
+    rank = place_owners_find(&owners, id_prefix(id));
+    return rank >= 0 && owners.peers[rank].is_target;
+}
+
 const struct kad *node_kad(const struct node *node)
 {
     return node->kad;
