@@ -283,7 +283,7 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
     for (uint32_t i = 0; i < clock->count && place->id8 != from; i++)
         if (clock->heard[i].id8 == from || clock->heard[i].at < place->at)
             place = &clock->heard[i];
-    if (place->id8 != from && clock->count < NODE_CLOCKS_MAX)
+    if (clock->count == 0 || (place->id8 != from && clock->count < NODE_CLOCKS_MAX))
         place = &clock->heard[clock->count++];
     *place =
         (struct node_clock_heard){.id8 = from, .began = (int64_t)ack->wall - then, .at = node->now};

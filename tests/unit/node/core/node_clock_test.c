@@ -495,6 +495,18 @@ TEST(test_members_with_very_different_times_wait_for_a_majority)
     }
 }
 
+TEST(test_correcting_the_clock_ends_a_dispute)
+{
+    struct net *net = net_shifted(-(int64_t)HOUR_MS);
+
+    net->wall_ahead_ms[2] = 0;
+    net_run(net, 5000);
+    assert_int_equal(put_for(net, 0, "k", 1000)->status, STATUS_OK);
+    assert_int_equal(put_for(net, 2, "k", 1000)->status, STATUS_OK);
+    assert_time_is_right(net, 2);
+    net_delete(net);
+}
+
 TEST(test_a_founder_that_joins_another_cluster_forgets_its_time)
 {
     struct net *net = net_new(2, 3, (const char *[]){"", ""});
