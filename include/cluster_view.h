@@ -193,6 +193,7 @@ struct result_cluster {
     uint32_t blocked;
     struct label clock_of;  /* whose wall clock is farthest from most others', empty: all agree */
     int64_t clock_ahead_ms; /* by so much; below 0: it is behind */
+    bool lacks_time;        /* no majority agrees, so that clock may be the right one */
     uint32_t seeds, seeds_silent;
     struct label too_old; /* a peer that was recently refused because of its version, or empty */
     bool has_older_peer;  /* of release 27d4c119 or earlier */

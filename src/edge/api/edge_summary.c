@@ -80,12 +80,13 @@ static void edge_warn_parted(json_t *warnings, const struct result_cluster *c)
 static void edge_warn_clock(json_t *warnings, const struct result_cluster *c)
 {
     int64_t ahead = c->clock_ahead_ms;
-    char text[NAME_SIZE_MAX + 64];
+    char text[NAME_SIZE_MAX + 128];
 
-    (void)snprintf(text, sizeof(text), "the clock of %.*s is %lld s %s that of most peers",
+    (void)snprintf(text, sizeof(text), "the clock of %.*s is %lld s %s that of %s",
                    (int)c->clock_of.size, c->clock_of.text,
                    (long long)(ahead < 0 ? -ahead : ahead) / 1000,
-                   ahead < 0 ? "behind" : "ahead of");
+                   ahead < 0 ? "behind" : "ahead of",
+                   c->lacks_time ? "another peer, and either may be wrong" : "most peers");
     edge_warn(warnings, c->clock_of.size > 0, "clock-wrong", text,
               "correct the clock, for example with NTP; until then all peers use the time on which "
               "a majority agrees, and without one, requests that need the time can fail");

@@ -280,8 +280,8 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
         const char *repeat = result->kind == OP_PUT      ? "repeat the same PUT, or send it"
                              : result->kind == OP_DELETE ? "repeat the same DELETE, or send it"
                                                          : "retry, or read";
-        bool is_rows =
-            result->kind == OP_SCAN || result->kind == OP_RESTORE || result->kind == OP_VERSIONS;
+        bool is_rows = result->kind == OP_SCAN || result->kind == OP_RESTORE ||
+                       result->kind == OP_VERSIONS || result->kind == OP_SNAPSHOT;
 
         edge_fault_hint(fault,
                         is_rows ? "run `gossamer status` to see which peers are down, then retry"

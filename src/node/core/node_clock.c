@@ -418,4 +418,5 @@ void node_clock_show(struct node *node, struct result_cluster *cluster)
         return;
     cluster->clock_of = node_peer_name(node, id8);
     cluster->clock_ahead_ms = most - middle;
+    cluster->lacks_time = !clock->is_known;
 }

@@ -499,6 +499,7 @@ TEST(test_correcting_the_clock_ends_a_dispute)
 {
     struct net *net = net_shifted(-(int64_t)HOUR_MS);
 
+    assert_true(cluster_of(net, 0)->lacks_time);
     net->wall_ahead_ms[2] = 0;
     net_run(net, 5000);
     assert_int_equal(put_for(net, 0, "k", 1000)->status, STATUS_OK);
