@@ -15,11 +15,12 @@
  * does, and says so. Without a majority, peers keep the time that they knew (see clock_reconcile).
  *
  * After a start nothing is known yet. Then who coordinates asks, and waits: one answer of a peer
- * that knows is enough, or, when all had lost power, one that confirms how wrong our own clock was
- * before. But not for ever: the others may be away, or know no better; when one comes, it waits
- * once more. What others said is kept as a distance to our steady clock, so it holds when the own
- * wall clock is set back. A jump forward is ambiguous: the wall clock may be wrong, or a hypervisor
- * may have stopped the steady clock. The peer then learns the time again, as after a start. */
+ * that knows is enough, or, when all had lost power, a majority that confirms how wrong our own
+ * clock was before. But not for ever: the others may be away, or know no better; when one comes, it
+ * waits once more. What others said is kept as a distance to our steady clock, so it holds when the
+ * own wall clock is set back. A jump forward is ambiguous: the wall clock may be wrong, or a
+ * hypervisor may have stopped the steady clock. The peer then learns the time again, as after a
+ * start. */
 #include "node_core_impl.h"
 
 #define NEAR_MS 5000             /* clocks that differ by less support each other */
@@ -263,6 +264,16 @@ static void clock_reconcile(struct node *node, int64_t theirs, bool has_majority
     }
 }
 
+/* Returns whether this peer and the clocks that are near `time` form a majority. */
+static bool clock_is_confirmed(const struct node *node, int64_t time)
+{
+    uint32_t agreeing = 1;
+
+    for (uint32_t i = 0; i < node->clocks.count; i++)
+        agreeing += clock_apart(node->clocks.heard[i].began, time) < NEAR_MS;
+    return node->place && 2 * agreeing > clock_voters(node);
+}
+
 void node_clock_heard(struct node *node, const struct swim_from *sender,
                       const struct message_ack *ack)
 {
@@ -295,8 +306,7 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
     } else if (ack->agreed > 0) {
         clock_compare(node, &theirs);
     } else {
-        clock_compare(node,
-                      clock->kept_ms && clock_apart(kept, place->began) < NEAR_MS ? &kept : NULL);
+        clock_compare(node, clock->kept_ms && clock_is_confirmed(node, kept) ? &kept : NULL);
     }
 }
 

@@ -508,6 +508,22 @@ TEST(test_correcting_the_clock_ends_a_dispute)
     net_delete(net);
 }
 
+TEST(test_two_wrong_clocks_of_five_do_not_confirm_each_other)
+{
+    struct net *net = net_formed(5, 3);
+
+    net->wall_ahead_ms[4] = 1500;
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 5; i++)
+        net_kill(net, i);
+    net->wall_ahead_ms[3] = net->wall_ahead_ms[4] = HOUR_MS;
+    net_boot(net, 3);
+    net_boot(net, 4);
+    net_run(net, 10000);
+    assert_false(net->peers[4].node->clocks.is_known);
+    net_delete(net);
+}
+
 TEST(test_a_founder_that_joins_another_cluster_forgets_its_time)
 {
     struct net *net = net_new(2, 3, (const char *[]){"", ""});
