@@ -33,10 +33,8 @@
 #define PAUSE_US INSTANT_MS(2)   /* of what waits */
 #define PATIENCE_US INSTANT_S(1) /* then it goes on with what is known */
 #define ANSWERED_US 200000u      /* or sooner, when all have answered and none of them knows */
-#define CONTEST_US                                                                                 \
-    INSTANT_S(5)     /* a contested time is still reported, so that the rival notices              \
-                      */
-#define ASKED_MAX 8u /* peers of one question */
+#define CONTEST_US INSTANT_S(5)  /* how long a contested time is still reported to the rival */
+#define ASKED_MAX 8u             /* peers of one question */
 
 static int64_t clock_apart(int64_t a, int64_t b)
 {
