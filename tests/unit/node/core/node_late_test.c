@@ -155,7 +155,7 @@ TEST(test_a_failed_dial_says_nothing_about_the_next_link)
     struct node *node = net->peers[edge].node;
     struct op add = net_op(OP_UPDATE, "k", NULL);
 
-    add.kv.update = TYPE_COUNTER;
+    add.kv.update = UPDATE_COUNTER;
     add.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
     (void)net_ask(net, edge, &add);
     node->fx = &net->fx;
