@@ -74,14 +74,14 @@ async function sample(from, until) {
           .filter((found) => found.type === "value")
           .map(keyOf);
     for (const one of keys) {
-      const reply = await ask(
-        pathOf(ns, one),
-        {
+      const read = (query) =>
+        ask(pathOf(ns, one) + query, {
           method: "HEAD",
           at: baseOf(from),
           headers: { traceparent: `00-${hex(16)}-${hex(8)}-01` },
-        },
-      );
+        });
+      /* A quorum read skips the slowest replica, which may always be the other peer. */
+      const reply = await read("?consistency=all").catch(() => read(""));
       if (reply.headers.get("Gossamer-Route")?.includes(until)) return;
     }
   }
