@@ -592,6 +592,9 @@ TEST_WITH(test_convert, find_tool, NULL)
            0, "{\"results\":[42]}");
     expect("gossamer crdt get new/set -o json", 0, "\"value\":[\"a\",\"b c\"]");
     expect("gossamer crdt get new/hash -o json", 0, "{\"f\":\"v\",\"n\":\"5\"}");
+    expect("seq 1500 | xargs -n 100 gossamer crdt sadd pages/large 2>/dev/null;"
+           "gossamer crdt get pages/large -o json 2>&1 >/dev/null",
+           0, "note: this is one page");
     /* Again: what has changed there stays, what was missing comes. */
     expect("gossamer kv del new/text; gossamer namespaces convert old new -o json", 8,
            "\"copied\":1,\"there\":5,");

@@ -94,6 +94,8 @@ static int crdt_pages(struct cli *cli)
         goes_on = next && !cli->is_json;
         if (goes_on)
             snprintf(query, sizeof(query), "?next=%s", next); /* base64url */
+        else if (next)
+            fputs("note: this is one page of the value; omit -o json to print all of it\n", stderr);
         json_decref(page);
         cli_reply_close(&reply);
     }
