@@ -121,6 +121,7 @@ struct quorum_item {
     struct slice key;
     uint32_t siblings;        /* concurrent values */
     struct crdt_value winner; /* without body */
+    uint64_t next_expiry_ms;  /* the earliest expiry of its values, or UINT64_MAX */
     bool is_unsettled;        /* see quorum_list_request.settled_min */
 };
 

@@ -328,6 +328,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         item->siblings = crdt_object_live_count(&quorum->a);
         item->winner =
             is_live ? quorum->a.values[winner] : (struct crdt_value){.kind = CRDT_TOMBSTONE};
+        item->next_expiry_ms = crdt_object_next_expiry(&quorum->a, listing->wall_ms);
         item->is_unsettled = is_unsettled;
         count++;
     }

@@ -130,10 +130,9 @@ void node_list_begin(struct node *node, struct node_task *task)
 
     node_task_go(task, STEP_LIST);
     task->list.ahead_ms = node->clocks.ahead_ms;
-    task->list.lacks_time =
-        !task->op.at && !node_clock_is_known(node) && !node_space_needs_one(node, &task->op);
+    task->list.lacks_time = !task->op.at && !node_clock_is_known(node);
     if (task->list.lacks_time)
-        request.wall_ms = 1;
+        request.wall_ms = 1; /* before every expiry, so that no value is left out */
     list_awaits(node, task, &request);
     task->list.is_wide = node_span_is_wide(node, task);
     if (task->list.is_wide && task->op.at) {
@@ -189,10 +188,14 @@ static void list_group(struct node *node, struct node_task *task, const struct q
     node_finish(node, task, outcome);
 }
 
-static bool list_may_expire(const struct quorum_output *done)
+/* Applies the rule of node_clock_may_misjudge to a page. */
+static bool list_needs_time(const struct node *node, const struct node_task *task,
+                            const struct quorum_output *done)
 {
+    uint64_t until_ms = task->op.consistency == CONSISTENCY_ONE ? node->wall_ms : CRDT_EXPIRES_MAX;
+
     for (uint32_t i = 0; i < done->item_count; i++)
-        if (done->items[i].winner.expires > 0 || done->items[i].siblings > 1)
+        if (done->items[i].next_expiry_ms <= until_ms)
             return true;
     return false;
 }
@@ -209,7 +212,7 @@ bool node_list_repeats(struct node *node, struct node_task *task, const struct q
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
     else if (task->list.is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
-    else if (status != STATUS_OK || !task->list.lacks_time || !list_may_expire(done))
+    else if (status != STATUS_OK || !task->list.lacks_time || !list_needs_time(node, task, done))
         return false;
     else if (node_clock_waits(node) || node_clock_is_known(node))
         node_task_pause(node, task);

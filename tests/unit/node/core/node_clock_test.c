@@ -645,6 +645,24 @@ TEST(test_a_disputed_time_refuses_listings_queries_and_deletes)
     net_delete(net);
 }
 
+TEST(test_an_unconfirmed_clock_hides_no_key_from_a_listing)
+{
+    struct net *net = net_formed(3, 3);
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n"), .consistency = CONSISTENCY_ONE};
+
+    assert_int_equal(put_for(net, 0, "k", 600000)->status, STATUS_OK);
+    net_run(net, 5000);
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net_boot(net, 0);
+    net_run(net, 30000);
+    assert_int_equal(net_do(net, 0, &list)->status, STATUS_OK);
+    assert_int_equal(net->reply.items, 1);
+    net->wall_ahead_ms[0] = HOUR_MS;
+    assert_int_equal(net_do(net, 0, &list)->status, STATUS_UNREACHABLE);
+    net_delete(net);
+}
+
 TEST(test_a_peer_that_starts_alone_gives_no_strong_key_an_expiry)
 {
     struct net *net = strong_net_of(3, 1);
