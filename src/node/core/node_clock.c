@@ -14,13 +14,12 @@
  * A peer whose own is a second or more away from that goes by the others' from then on, in all it
  * does, and says so. Without a majority, peers keep the time that they knew (see clock_reconcile).
  *
- * After a start nothing is known yet. Then who coordinates asks, and waits: one answer of a peer
- * that knows is enough, or, when all had lost power, a majority that confirms how wrong our own
- * clock was before. But not for ever: the others may be away, or know no better; when one comes, it
- * waits once more. What others said is kept as a distance to our steady clock, so it holds when the
- * own wall clock is set back. A jump forward is ambiguous: the wall clock may be wrong, or a
- * hypervisor may have stopped the steady clock. The peer then learns the time again, as after a
- * start. */
+ * After a start, the time is unknown. A coordinator waits briefly for a peer that knows it, or for
+ * a majority of the clocks, and waits again when another peer connects. The clock error from before
+ * the restart is no evidence, because the clock may have been corrected since. What others said is
+ * kept as a distance to our steady clock, so it holds when the own wall clock is set back. A jump
+ * forward is ambiguous: the wall clock may be wrong, or a hypervisor may have stopped the steady
+ * clock. The peer then learns the time again, as after a start. */
 #include "node_core_impl.h"
 
 #define NEAR_MS 5000             /* clocks that differ by less support each other */
@@ -262,16 +261,6 @@ static void clock_reconcile(struct node *node, int64_t theirs, bool has_majority
     }
 }
 
-/* Returns whether this peer and the clocks that are near `time` form a majority. */
-static bool clock_is_confirmed(const struct node *node, int64_t time)
-{
-    uint32_t agreeing = 1;
-
-    for (uint32_t i = 0; i < node->clocks.count; i++)
-        agreeing += clock_apart(node->clocks.heard[i].began, time) < NEAR_MS;
-    return node->place && 2 * agreeing > clock_voters(node);
-}
-
 void node_clock_heard(struct node *node, const struct swim_from *sender,
                       const struct message_ack *ack)
 {
@@ -280,7 +269,7 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
     struct node_clock_heard *place = clock->heard;
     uint64_t way = node->now - ack->sent;
     int64_t then = (int64_t)((ack->sent + way / 2) / 1000u);
-    int64_t theirs = (int64_t)(ack->agreed - (uint64_t)then), kept = clock->own - clock->kept_ms;
+    int64_t theirs = (int64_t)(ack->agreed - (uint64_t)then);
 
     if (ack->target != from)
         return; /* it attests another's life, and tells no time */
@@ -301,10 +290,8 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
 
         if (clock->is_known && ack->agreed > 0 && clock_has_joined(node, from))
             clock_reconcile(node, theirs, has_majority);
-    } else if (ack->agreed > 0) {
-        clock_compare(node, &theirs);
     } else {
-        clock_compare(node, clock->kept_ms && clock_is_confirmed(node, kept) ? &kept : NULL);
+        clock_compare(node, ack->agreed > 0 ? &theirs : NULL);
     }
 }
 

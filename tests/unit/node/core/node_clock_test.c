@@ -184,7 +184,30 @@ TEST(test_a_start_alone_forgets_nothing)
     }
     net_boot(net, 1);
     net_run(net, 5000);
+    assert_int_equal(put_new(net, 2, "lock")->status, STATUS_UNREACHABLE);
+    net_boot(net, 0);
+    net_run(net, 5000);
     assert_int_equal(put_new(net, 2, "lock")->status, STATUS_PRECONDITION);
+    net_delete(net);
+}
+
+/* While all peers are down, one clock is corrected, and another gets the opposite error. */
+TEST(test_an_error_from_before_a_restart_is_no_vote)
+{
+    struct net *net = net_formed(3, 3);
+
+    net->wall_ahead_ms[0] = -HOUR_MS;
+    net_run(net, 10000);
+    assert_int_equal(put_for(net, 1, "lock", 600000)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net->wall_ahead_ms[0] = 0;
+    net->wall_ahead_ms[1] = HOUR_MS;
+    net_boot(net, 0);
+    net_boot(net, 1);
+    net_run(net, 5000);
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(put_new(net, i, "lock")->status, STATUS_UNREACHABLE);
     net_delete(net);
 }
 
@@ -206,6 +229,7 @@ TEST(test_an_unconfirmed_clock_dates_no_write)
     net_boot(net, 2);
     net_run(net, 3000);
     assert_int_equal(net_do(net, 2, &put)->outcome, OUTCOME_NOT_STORED);
+    net_boot(net, 0);
     net_boot(net, 1);
     net_run(net, 5000);
     assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
