@@ -165,9 +165,7 @@ static void ask_erase(struct node *node, const struct op *op, ticket asker)
 
 static void ask_space(struct node *node, const struct op *op, ticket asker)
 {
-    if (node_space_asks_all(node, op))
-        ask_task(node, op, asker, node_space_change);
-    else if (node_mesh_asks_all(node, op))
+    if (node_mesh_asks_all(node, op))
         ask_task(node, op, asker, node_mesh_begin);
     else
         node_space_query(node, op, ask_reply(node, op, asker));
@@ -273,7 +271,7 @@ static const struct ask_kind {
     [OP_SNAPSHOT] = {.begin = node_task_begin},
     [OP_ROLLBACK] = {.serve = node_rollback_ask, .needs_open = true},
     [OP_SPACE_GET] = {.answer = node_space_query, .needs_lists = true},
-    [OP_SPACE_PUT] = {.serve = ask_space, .needs_lists = true},
+    [OP_SPACE_PUT] = {.begin = node_space_put, .needs_lists = true},
     [OP_SPACE_LIST] = {.serve = ask_space, .needs_lists = true},
     [OP_SPACE_DELETE] = {.begin = node_space_change, .needs_lists = true},
     [OP_PUBLISH] = {.serve = node_publish, .needs_open = true},
@@ -303,7 +301,7 @@ static const struct ask_kind {
     [OP_WEIGHT] = {.begin = node_weight_begin},
     [OP_JOBS] = {.begin = node_jobs_begin},
     [OP_KEYS] = {.begin = node_keys_begin},
-    [OP_INVITE] = {.answer = node_invite_make},
+    [OP_INVITE] = {.begin = node_invite_make},
     [OP_TOKENS] = {.begin = node_tokens_begin, .needs_lists = true},
     [OP_PAUSE] = {.serve = ask_pause},
 };

@@ -47,6 +47,10 @@ static void op_begin(struct node *node, struct node_task *task)
         node_snapshot_begin(node, task);
     else if (op_changes_space(&task->op) && task->list.awaits_history)
         node_space_await_history(node, task);
+    else if (task->op.kind == OP_TOKENS)
+        node_tokens_begin(node, task);
+    else if (task->op.kind == OP_INVITE)
+        node_invite_make(node, task);
     else if (task->op.kind == OP_SCAN)
         node_scan_begin(node, task);
     else if (task->op.kind == OP_RESTORE)
@@ -63,6 +67,8 @@ static void op_stored(struct node *node, struct node_task *task, enum status sta
         node_update_committed(node, task, status);
     else if (task->op.kind == OP_TOKENS)
         node_tokens_stored(node, task, status);
+    else if (op_changes_space(&task->op))
+        node_space_reply(node, task, status);
     else if (task->op.kind == OP_FORGET)
         node_finish(node, task, &(struct node_outcome){.status = status});
     else if (task->op.kind == OP_SERVICE)

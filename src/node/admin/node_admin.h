@@ -87,10 +87,12 @@ void node_ring(struct node *node, const struct op *op, struct result *result);
 
 /* --- node_settings.c */
 
-/* Answers a request about namespace settings that needs no other peer. */
+/* Answers a read of namespace settings from this peer's copy. */
 void node_space_query(struct node *node, const struct op *op, struct result *result);
-/* Returns whether a change of settings needs a listing, and therefore node_space_change. */
-bool node_space_asks_all(struct node *node, const struct op *op);
+/* Stores settings, through node_space_change if that involves other peers. */
+void node_space_put(struct node *node, struct node_task *task);
+/* Replies to a change of settings that is durable or has failed, and ends its task. */
+void node_space_reply(struct node *node, struct node_task *task, enum status status);
 /* Changes or resets settings. A change that affects the meaning or placement of keys is made only
  * if a listing finds the namespace empty. */
 void node_space_change(struct node *node, struct node_task *task);

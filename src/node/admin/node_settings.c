@@ -297,26 +297,14 @@ static enum status space_saved(const struct node *node, const struct op *op, enu
                                                                                    : status;
 }
 
-static void space_put(struct node *node, const struct op *op, struct result *result)
-{
-    result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
-    result->status = space_saved(node, op, space_store(node, op, false));
-    if (result->status == STATUS_OK && !op->space.is_dry_run)
-        space_get(node, op->ns, result);
-    else if (result->status == STATUS_MISMATCH)
-        node_factor_others(node, op->ns, result);
-}
-
 void node_space_query(struct node *node, const struct op *op, struct result *result)
 {
     if (node->phase != NODE_OPEN || !node->is_founded)
         result->status = STATUS_NOT_READY;
     else if (op->kind == OP_SPACE_LIST)
         space_list(node, result);
-    else if (op->kind == OP_SPACE_GET)
-        space_get(node, op->ns, result);
     else
-        space_put(node, op, result);
+        space_get(node, op->ns, result);
 }
 
 static bool space_is_ordered(const struct op *op)
@@ -325,38 +313,13 @@ static bool space_is_ordered(const struct op *op)
            op->space.settings.conflict == CONFLICT_STRONG;
 }
 
-bool node_space_asks_all(struct node *node, const struct op *op)
+void node_space_reply(struct node *node, struct node_task *task, enum status status)
 {
-    return op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
-           space_check(node, op) == STATUS_OK &&
-           (op->space.is_patch || space_is_ordered(op) || space_sets_history(op) ||
-            space_needs_listing(node, op));
-}
+    struct node_outcome outcome = {.status = status};
+    bool is_stored = status == STATUS_OK && !task->op.space.is_dry_run;
 
-/* Returns INCOMPLETE until a quorum has synced the history policy, and the settings of a patch. */
-static enum status space_confirm(struct node *node, const struct op *op)
-{
-    if (!node_policy_confirm(node, op->ns))
-        return STATUS_INCOMPLETE;
-    return op->lock && op->space.is_patch ? node_nslock_save(node, op->lock) : STATUS_OK;
-}
-
-/* The end of a change that had to look first. */
-static void space_end(struct node *node, struct node_task *task, enum status stored)
-{
-    enum status status = space_saved(node, &task->op, stored);
-    struct node_outcome outcome;
-    bool is_stored =
-        task->op.kind == OP_SPACE_PUT && status == STATUS_OK && !task->op.space.is_dry_run;
-
-    if (is_stored && (status = space_confirm(node, &task->op)) == STATUS_INCOMPLETE) {
-        task->list.awaits_history = true;
-        node_task_pause_for(node, task, HISTORY_POLL_US);
-        return;
-    }
-    outcome = (struct node_outcome){.status = status};
-    if (task->op.kind == OP_SPACE_PUT &&
-        ((is_stored && status == STATUS_OK) || status == STATUS_MISMATCH) && !task->is_cancelled) {
+    if (task->op.kind == OP_SPACE_PUT && (is_stored || status == STATUS_MISMATCH) &&
+        !task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
         result->is_created = task->coord.is_created;
@@ -368,6 +331,37 @@ static void space_end(struct node *node, struct node_task *task, enum status sto
         return;
     }
     node_finish(node, task, &outcome);
+}
+
+/* Replies when this peer has synced the change. Under the lock, a quorum has already done so. */
+static void space_sync(struct node *node, struct node_task *task, enum status status)
+{
+    if (status == STATUS_OK && !task->op.space.is_dry_run && !task->op.lock)
+        node_persist_for(node, task);
+    else
+        node_space_reply(node, task, status);
+}
+
+/* Returns INCOMPLETE until a quorum has synced the history policy, and a change under the lock. */
+static enum status space_confirm(struct node *node, const struct op *op)
+{
+    if (!node_policy_confirm(node, op->ns))
+        return STATUS_INCOMPLETE;
+    return op->lock ? node_nslock_save(node, op->lock) : STATUS_OK;
+}
+
+/* Finishes a change that involves other peers. */
+static void space_end(struct node *node, struct node_task *task, enum status stored)
+{
+    enum status status = space_saved(node, &task->op, stored);
+
+    if (status == STATUS_OK && !task->op.space.is_dry_run &&
+        (status = space_confirm(node, &task->op)) == STATUS_INCOMPLETE) {
+        task->list.awaits_history = true;
+        node_task_pause_for(node, task, HISTORY_POLL_US);
+        return;
+    }
+    space_sync(node, task, status);
 }
 
 void node_space_await_history(struct node *node, struct node_task *task)
@@ -448,6 +442,20 @@ void node_space_change(struct node *node, struct node_task *task)
         node_list_begin(node, task);
     else
         space_change(node, task);
+}
+
+void node_space_put(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+
+    if (space_check(node, op) == STATUS_OK &&
+        (op->lock || op->space.is_patch || space_is_ordered(op) || space_sets_history(op) ||
+         space_needs_listing(node, op))) {
+        node_space_change(node, task);
+        return;
+    }
+    task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
+    space_sync(node, task, space_saved(node, op, space_store(node, op, false)));
 }
 
 static void space_files_listed(struct node *node, struct node_task *task,

@@ -209,7 +209,7 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
 enum status node_nslock_save(struct node *node, uint64_t id)
 {
     struct nslock_holder *holder = node_nslock_find(node, id);
-    bool is_pending = false;
+    bool is_pending = false, is_full = false;
     unsigned count = 0;
     uint64_t *saved;
 
@@ -218,14 +218,15 @@ enum status node_nslock_save(struct node *node, uint64_t id)
     saved = effects_alloc(node->fx, sizeof(*saved) * holder->peer_count);
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
         is_pending |= peer->is_member && peer->saved == NSLOCK_UNSAVED;
+        is_full |= peer->saved == NSLOCK_NO_SPACE;
         if (peer->saved == NSLOCK_SAVED)
             saved[count++] = peer->id8;
     }
     if (node_list_covers(node, node_class(node, holder->scope.names), CONSISTENCY_QUORUM, saved,
                          count))
         return STATUS_OK;
-    if (!is_pending)
-        return STATUS_NO_SPACE;
+    if (!is_pending) /* the members were a quorum before the number of replicas changed */
+        return is_full ? STATUS_NO_SPACE : STATUS_OK;
     if (!holder->is_saving || node->now >= holder->polled_at + DRAIN_POLL_US) {
         holder->is_saving = true;
         node_nslock_poll(node, holder);

@@ -25,6 +25,7 @@
 #define NEAR_MS 5000             /* clocks that differ by less support each other */
 #define AGREE_MS 1000            /* and those that do by less than this are right */
 #define JUMP_MS 2000             /* a larger change is neither drift nor a delayed sample */
+#define SET_BACK_MS 15000u       /* more than a restart moves the HLC ahead of the wall clock */
 #define AGAIN_MS 500             /* and who went by the others' goes by its own again */
 #define SAMPLE_MS 250            /* how far our own may have run since it was last compared */
 #define WAY_US INSTANT_S(1)      /* there and back; what took longer says too little */
@@ -57,9 +58,9 @@ static uint32_t clock_sort(const struct node_clock *clock, int64_t all[NODE_CLOC
     return count;
 }
 
-/* Returns the number of clocks of which a majority must agree: those of all members, but at most as
- * many as this peer remembers. This peer counts even if it is OUT. */
-static uint32_t clock_voters(const struct node *node)
+/* Counts the members, but at most as many as this peer remembers clocks. This peer counts even if
+ * it is OUT. */
+static uint32_t clock_members(const struct node *node)
 {
     uint32_t listed = 0;
 
@@ -69,6 +70,18 @@ static uint32_t clock_voters(const struct node *node)
         listed += (record->state != PLACE_OUT && record->state != PLACE_GONE) ||
                   id_prefix(&record->id) == node->self;
     }
+    return listed;
+}
+
+/* Returns the number of clocks of which a majority must agree. This peer may have missed joins, so
+ * the longest member list counts. */
+static uint32_t clock_voters(const struct node *node)
+{
+    uint32_t listed = clock_members(node);
+
+    for (uint32_t i = 0; i < node->clocks.count; i++)
+        if (node->clocks.heard[i].voters > listed)
+            listed = node->clocks.heard[i].voters;
     return listed > node->clocks.count ? listed : node->clocks.count + 1;
 }
 
@@ -234,6 +247,7 @@ void node_clock_tell(const struct node *node, struct message_ack *ack)
     bool is_contesting = clock->contested && node->now < clock->contested + CONTEST_US;
 
     ack->wall = clock->wall_ms;
+    ack->voters = node->place ? (uint8_t)clock_members(node) : 0;
     ack->agreed = clock->is_known || is_contesting ? node_wall(node, ack->wall) : 0;
 }
 
@@ -283,8 +297,8 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
             place = &clock->heard[i];
     if (clock->count == 0 || (place->id8 != from && clock->count < NODE_CLOCKS_MAX))
         place = &clock->heard[clock->count++];
-    *place =
-        (struct node_clock_heard){.id8 = from, .began = (int64_t)ack->wall - then, .at = node->now};
+    *place = (struct node_clock_heard){
+        .id8 = from, .began = (int64_t)ack->wall - then, .at = node->now, .voters = ack->voters};
     if (clock->is_known || clock->contested) {
         bool has_majority = clock_compare(node, NULL);
 
@@ -327,6 +341,12 @@ static bool clock_is_disputed(struct node *node)
         if (clock_apart(node->clocks.heard[i].began, node->clocks.own) >= NEAR_MS)
             return !node_clock_is_known(node);
     return false;
+}
+
+bool node_clock_is_suspect(struct node *node)
+{
+    return node->clocks.kept_ms != 0 || clock_is_disputed(node) ||
+           crdt_stamp_ms(node->clock.last) > node->wall_ms + SET_BACK_MS;
 }
 
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
@@ -386,6 +406,15 @@ bool node_clock_holds(struct node *node, struct node_task *task)
     else
         return false;
     return true;
+}
+
+bool node_clock_require(struct node *node, struct node_task *task)
+{
+    if (node_clock_is_known(node))
+        return true;
+    if (!node_clock_holds(node, task))
+        node_task_fail(node, task, STATUS_UNREACHABLE);
+    return false;
 }
 
 void node_clock_show(struct node *node, struct result_cluster *cluster)

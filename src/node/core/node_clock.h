@@ -14,6 +14,7 @@ struct node_clock_heard {
     uint64_t id8;
     int64_t began;
     instant at;
+    uint8_t voters; /* the number of members that it reported */
 };
 
 struct node_clock {

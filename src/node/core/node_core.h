@@ -86,6 +86,9 @@ bool node_clock_is_known(struct node *node);
 void node_clock_doubt(struct node *node);
 /* Another peer can be asked now. */
 void node_clock_reached(struct node *node);
+/* Returns whether there is evidence against an unconfirmed clock: it was wrong before the restart,
+ * another peer contradicts it, or it has gone back. */
+bool node_clock_is_suspect(struct node *node);
 /* Returns whether the time is unknown and a value of the object expires, so that a request must be
  * refused. CONSISTENCY_ONE allows stale values, so it only counts values that appear expired. */
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
@@ -95,6 +98,8 @@ bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. It also returns true after it has failed a
  * task that needs a quorum while the time is unknown and the clocks differ. */
 bool node_clock_holds(struct node *node, struct node_task *task);
+/* Returns whether the time is known. If it is not, the task has been paused or failed. */
+bool node_clock_require(struct node *node, struct node_task *task);
 /* The clock that is farthest from that of most, for people. */
 void node_clock_show(struct node *node, struct result_cluster *cluster);
 

@@ -59,20 +59,26 @@ static struct slice invite_seeds(struct node *node)
     return writer_done(&out);
 }
 
-void node_invite_make(struct node *node, const struct op *op, struct result *result)
+void node_invite_make(struct node *node, struct node_task *task)
 {
+    const struct op *op = &task->op;
+    struct result *result;
     struct writer out = effects_writer(node->fx, SEAL_INVITE_TEXT_MAX);
     struct seal_ticket made = {.expires = node_wall_ms(node) + op->invite.ttl_ms,
                                .uses = (uint16_t)op->invite.uses};
 
-    if (node->phase != NODE_OPEN || !node->is_founded) {
-        result->status = STATUS_NOT_READY;
+    if (!node_clock_require(node, task))
+        return;
+    if (task->is_cancelled) {
+        node_task_end(node, task);
         return;
     }
+    result = node_reply_client(node, op, task->ticket, &(struct node_outcome){.status = STATUS_OK});
     node->ports.entropy.fill(node->ports.entropy.context, made.number, sizeof(made.number));
     result->status = seal_invite_write(&node->keyring, &made, invite_seeds(node), &out);
     result->invite.secret = writer_done(&out);
     result->invite.expires_ms = made.expires;
+    node_task_end(node, task);
 }
 
 /* --- the member that is asked */

@@ -54,7 +54,7 @@ void node_expel_watch(struct node *node);
 /* --- node_invite.c */
 
 /* Makes an invite, as an operator asks. */
-void node_invite_make(struct node *node, const struct op *op, struct result *result);
+void node_invite_make(struct node *node, struct node_task *task);
 /* Somebody has proved the secret of an invite. The link carries one answer and ends. */
 enum status node_invite_shown(struct node *node, struct node_link *link, uint64_t id8);
 /* Asking again mends a member that is busy, and nothing else. */

@@ -111,6 +111,8 @@ static void tokens_add(struct node *node, struct node_task *task)
     char text[TOKEN_TEXT_SIZE];
 
     ensure(op->tokens.name.size <= TOKEN_NAME_MAX && op->tokens.prefix.size <= TOKEN_PREFIX_MAX);
+    if (op->tokens.ttl_ms > 0 && !node_clock_require(node, task))
+        return;
     token.name_size = tokens_text(token.name, op->tokens.name);
     token.prefix_size = tokens_text(token.prefix, op->tokens.prefix);
     node->ports.entropy.fill(node->ports.entropy.context, secret, sizeof(secret));

@@ -14,7 +14,7 @@ static const struct node_outcome OUTCOME_CONTESTED = {
 
 /* A wrong clock would make the value expire at once or give its version a wrong time, and the write
  * may be applied even if it fails. A write without history that needs no other peer goes ahead,
- * unless the clock was wrong before the restart. */
+ * unless there is evidence against the clock. */
 static bool coord_may_misdate(struct node *node, const struct node_task *task)
 {
     bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
@@ -22,7 +22,7 @@ static bool coord_may_misdate(struct node *node, const struct node_task *task)
 
     return !task->coord.is_written && (is_dated || task->op.kv.ttl_ms > 0) &&
            !node_clock_is_known(node) &&
-           (is_dated || node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
+           (is_dated || node_clock_is_suspect(node) || !node_space_needs_one(node, &task->op));
 }
 
 /* Returns whether a write must first read the values that it replaces, because this replica may

@@ -236,6 +236,69 @@ TEST(test_an_unconfirmed_clock_dates_no_write)
     net_delete(net);
 }
 
+/* The clock has gone back, or it is ahead and a second peer contradicts it. */
+TEST(test_a_suspect_clock_dates_no_write)
+{
+    for (unsigned started = 1; started <= 2; started++) {
+        struct net *net = net_formed(3, 3);
+        struct op put = net_op(OP_PUT, "k", "v");
+
+        put.kv.ttl_ms = 60000;
+        put.consistency = CONSISTENCY_ONE;
+        for (unsigned i = 0; i < 3; i++)
+            net_kill(net, i);
+        net->wall_ahead_ms[0] = started == 1 ? -HOUR_MS : HOUR_MS;
+        for (unsigned i = 0; i < started; i++)
+            net_boot(net, i);
+        net_run(net, 3000);
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_UNREACHABLE);
+        net_delete(net);
+    }
+}
+
+TEST(test_tokens_and_invites_that_expire_wait_for_the_time)
+{
+    const struct op ops[] = {{.kind = OP_TOKENS,
+                              .tokens = {.step = TOKENS_CREATE,
+                                         .name = slice_text("t"),
+                                         .scopes = TOKEN_READ,
+                                         .ttl_ms = 3000}},
+                             {.kind = OP_INVITE, .invite = {.uses = 1, .ttl_ms = 3000}}};
+    struct net *net = net_formed(3, 3);
+
+    for (unsigned i = 0; i < 2; i++) {
+        node_clock_doubt(net->peers[0].node);
+        assert_int_equal(net_do(net, 0, &ops[i])->status, STATUS_OK);
+    }
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net_boot(net, 0);
+    net_run(net, 3000);
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(net_do(net, 0, &ops[i])->status, STATUS_UNREACHABLE);
+    net_delete(net);
+}
+
+/* Two peers have joined while this one was down, so two clocks are no majority. */
+TEST(test_the_longest_member_list_sets_the_majority)
+{
+    struct net *net = net_formed(3, 3);
+    struct node *node = net->peers[0].node;
+    struct swim_from from = {.id8 = net->peers[1].node->self};
+    struct message_ack ack = {.target = from.id8, .sent = node->now};
+
+    node_clock_doubt(node);
+    node_clock_tell(node, &ack);
+    assert_int_equal(ack.voters, 3);
+    ack.voters = 5;
+    node_clock_heard(node, &from, &ack);
+    assert_false(node_clock_is_known(node));
+    ack.voters = 3;
+    node_clock_heard(node, &from, &ack);
+    assert_true(node_clock_is_known(node));
+    net_delete(net);
+}
+
 /* The virtual machine of one peer was paused for a minute. All wall clocks have advanced, but the
  * peer's steady clock has not, so its samples of the other clocks are a minute behind. */
 TEST(test_a_write_after_a_machine_pause_gets_its_whole_ttl)

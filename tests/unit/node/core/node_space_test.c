@@ -294,6 +294,47 @@ TEST(test_Q8_a_patch_is_acknowledged_when_a_quorum_has_synced_it)
     }
 }
 
+static void crash_after(struct net *net, unsigned peers, const struct op *op)
+{
+    for (unsigned i = 0; i < peers; i++)
+        net->peers[i].sync_ms = 200;
+    assert_int_equal(net_do(net, 0, op)->status, STATUS_OK);
+    for (unsigned i = 0; i < peers; i++)
+        net_kill(net, i);
+    for (unsigned i = 0; i < peers; i++)
+        net_boot(net, i);
+    net_run(net, 10000);
+}
+
+TEST(test_Q8_a_put_and_a_delete_survive_a_crash)
+{
+    for (unsigned way = 0; way < 4; way++) {
+        unsigned peers = way & 1 ? 3 : 1;
+        struct op put = {.kind = OP_SPACE_PUT, .ns = slice_text("n")};
+        struct net *net = net_formed(peers, 3);
+
+        put.space.settings = way & 2 ? strong : lww;
+        crash_after(net, peers, &put);
+        assert_int_equal(holds(net, 0, "n").conflict, put.space.settings.conflict);
+        crash_after(net, peers, &(struct op){.kind = OP_SPACE_DELETE, .ns = put.ns});
+        assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_SPACE_GET, .ns = put.ns})->status,
+                         STATUS_MISSING);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_namespace_gets_one_replica_while_a_peer_is_down)
+{
+    struct op patch =
+        space_patch("n", (struct space_settings){.set = SPACE_REPLICAS, .replicas = 1});
+    struct net *net = net_formed(3, 3);
+
+    net_kill(net, 2);
+    net_run(net, 30000);
+    assert_int_equal(net_do(net, 0, &patch)->status, STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_a_patch_needs_a_quorum_of_disks_with_space)
 {
     for (unsigned full = 1; full <= 2; full++) {

@@ -208,10 +208,10 @@ TEST(test_a_version_that_two_replicas_lack_is_read_from_the_third)
         node_cache_drop(net->peers[i].node, drop.key);
         buffer_close(&key);
     }
-    net->cut[0][2] = net->cut[2][0] = true;
+    net->cut[0][2] = net->cut[2][0] = net->cut[1][2] = net->cut[2][1] = true;
     assert_int_not_equal(history_do(net, OP_GET, "strong", "k", time)->status, STATUS_MISSING);
     assert_int_not_equal(net->reply.status, STATUS_OK);
-    net->cut[0][2] = net->cut[2][0] = false;
+    net->cut[0][2] = net->cut[2][0] = net->cut[1][2] = net->cut[2][1] = false;
     net_run(net, 10000);
     assert_string_equal(history_do(net, OP_GET, "strong", "k", time)->bodies[0], "old");
     net_delete(net);

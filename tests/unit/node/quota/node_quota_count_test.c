@@ -52,7 +52,10 @@ TEST(test_rows_written_meanwhile_count_once)
         put = net_op(OP_PUT, key, "a new value");
         (void)net_ask(net, 0, &put);
     }
-    quota_set(net, 0, 1u << 30);
+    (void)net_ask(net, 0,
+                  &(struct op){.kind = OP_SPACE_PUT,
+                               .ns = slice_text("n"),
+                               .space.settings = {.set = SPACE_QUOTA, .quota = 1u << 30}});
     net_run(net, 20);
     net->peers[0].is_held = false;
     net_run(net, 3000);
