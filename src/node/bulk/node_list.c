@@ -31,13 +31,14 @@ static void list_ask_all(struct node *node, struct node_task *task,
     bool *reachable = effects_alloc(node->fx, count + 1);
     struct place_owners owners;
     struct place_cell next;
-    bool is_resizing = place_resizing(node->place).replicas > 0;
+    bool is_resizing = place_resizing(node->place).replicas > 0, has_gone = false;
     uint8_t size, extra;
 
     for (uint32_t i = 0; i < count; i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
 
+        has_gone |= record->state == PLACE_GONE;
         if (record->state == PLACE_OUT || record->state == PLACE_GONE ||
             place_half(node->place, id8) != place_half(node->place, node->self))
             continue;
@@ -53,6 +54,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
                  &owners);
     size = is_resizing && owners.target_count < owners.base_count ? owners.target_count
                                                                   : owners.base_count;
+    if (!is_resizing && !owners.is_lost)
+        size = (uint8_t)(size + owners.gone_count); /* other partitions have all their owners */
     /* While a peer moves, a key has at most one owner more. A change of the replication factor adds
      * several, and a step of the cell changes all. */
     extra = is_resizing ? (uint8_t)(owners.count - size) : place_is_moving(node->place);
@@ -64,7 +67,9 @@ static void list_ask_all(struct node *node, struct node_task *task,
     request->has_epochs = !task->op.lock && node_all_have(node, FEATURE_REPLICAS);
     request->peers = peers;
     request->is_reachable = reachable;
-    request->may_miss = (uint16_t)(size - quorum_required(task->op.consistency, size));
+    /* The partitions of a forgotten peer have fewer owners, so only list_covers can decide. */
+    if (!has_gone)
+        request->may_miss = (uint16_t)(size - quorum_required(task->op.consistency, size));
     task->list.layout = place_layout(node->place);
     request->covers = list_covers;
     if (request->peer_count - up_count > request->may_miss &&

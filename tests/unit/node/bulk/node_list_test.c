@@ -122,3 +122,31 @@ TEST(test_a_silent_host_does_not_hold_up_a_listing)
     assert_int_not_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
 }
+
+/* Peer 3 misses the writes. Of the two other owners of some keys, one is then forgotten, and one
+ * answers late. */
+TEST(test_a_forgotten_peer_counts_as_missing)
+{
+    struct net *net = net_formed(5, 3);
+    struct op forget = {.kind = OP_FORGET, .forget.is_forced = true}, op = list_op("k", "", 100);
+
+    net_kill(net, 3);
+    fill(net);
+    net_kill(net, 4);
+    net_run(net, 30000);
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].sync_ms = 2000;
+    net_boot(net, 3);
+    net->peers[3].is_held = true;
+    net_run(net, 3000);
+    forget.forget.id = slice_of(net->peers[4].identity.id.bytes, NODE_ID_SIZE);
+    (void)net_ask(net, 0, &forget);
+    net_run(net, 20);
+    for (unsigned i = 0; i < 3; i++) {
+        net->peers[i].sleeps_until = net->now + INSTANT_MS(100);
+        assert_int_equal(net_do(net, (i + 1) % 3, &op)->status, STATUS_OK);
+        assert_int_equal(net->reply.items, 25);
+        net_run(net, 100);
+    }
+    net_delete(net);
+}
