@@ -262,6 +262,14 @@ def test_a_backup_without_a_snapshot_because_of_a_clock_is_partial(a, _):
     assert len(list(folder.iterdir())) == 2
 
 
+def test_no_backup_is_deleted_after_rows_were_lost(a, _):
+    folder, summary = a.directory("lost"), b'{"warnings": [{"code": "rows-lost"}]}'
+    a.tool("backup", folder)
+    with relay(a.http, lambda _, path: path == "/v1/cluster" and (200, summary)) as port:
+        assert "lost rows" in a.tool("backup", folder, "--keep", "1", port=port, code=8)
+    assert a.kinds(folder) == "1f 2f"
+
+
 def test_verify_selects_the_series_of_a_namespace(a, _):
     folder = a.directory("mixed")
     a.api("PUT", "/v1/kv/own/key", b"v")

@@ -403,6 +403,30 @@ static int backup_report(const struct backup *backup)
     return code;
 }
 
+/* Fails if the cluster has lost rows, which only the older backups may have. */
+static int backup_check_loss(const struct cli *cli)
+{
+    struct cli_reply reply;
+    json_t *cluster = NULL, *warning;
+    int code = cli_get_json(cli, "/v1/cluster", &cluster, &reply);
+    size_t at;
+
+    cli_reply_close(&reply);
+    json_array_foreach(json_object_get(cluster, "warnings"), at, warning)
+    {
+        const char *kind = json_string_value(json_object_get(warning, "code"));
+
+        if (kind && strcmp(kind, "rows-lost") == 0)
+            code = cli_fail(CLI_PARTIAL,
+                            "see `gossamer status`; restore what is missing, then restart the peer "
+                            "that it names",
+                            "the backup was written, but no older one was deleted, because the "
+                            "cluster may have lost rows");
+    }
+    json_decref(cluster);
+    return code;
+}
+
 /* A partial backup deletes no older ones, because those may be better. */
 static int backup_run(struct backup *backup)
 {
@@ -414,6 +438,8 @@ static int backup_run(struct backup *backup)
         code = backup_write(backup);
     if (code == CLI_DONE)
         code = backup_report(backup);
+    if (code == CLI_DONE && backup->keep > 0)
+        code = backup_check_loss(backup->cli);
     if (code == CLI_DONE && backup->keep > 0)
         code = destination_prune(&backup->destination, backup->keep);
     chain_writer_close(&backup->writer);
