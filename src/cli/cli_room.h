@@ -381,6 +381,10 @@ const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms)
 int cli_time(const char *text, char utc[CLI_TIME_SIZE]);
 /* cli_time_option replaces the value of --at, if there is one, by the result of cli_time. */
 int cli_time_option(struct cli *cli);
+/* cli_cluster_time returns the cluster's time in seconds, according to the last Date header that
+ * was passed to cli_time_note_date. Before that, it returns this machine's time. */
+time_t cli_cluster_time(void);
+void cli_time_note_date(const char *date);
 
 /* --- consent (cli_consent.c) */
 

@@ -145,3 +145,23 @@ int cli_time_option(struct cli *cli)
         cli->options[OPTION_AT] = cli->at;
     return code;
 }
+
+#define DATE_ERROR_S 2 /* rounding and latency explain a difference of this size */
+
+static _Atomic time_t cluster_ahead_s;
+
+time_t cli_cluster_time(void)
+{
+    return time(NULL) + cluster_ahead_s;
+}
+
+void cli_time_note_date(const char *date)
+{
+    time_t now = time(NULL), ahead;
+    uint64_t date_ms;
+
+    if (!date_read(slice_text(date), (uint64_t)now * 1000, &date_ms))
+        return;
+    ahead = (time_t)(date_ms / 1000) - now;
+    cluster_ahead_s = llabs(ahead) > DATE_ERROR_S ? ahead : 0;
+}

@@ -178,7 +178,7 @@ static bool store_is_abandoned(const json_t *row)
     struct tm utc = {0};
 
     return strptime(cli_file_text(row, "modified"), "%Y-%m-%dT%H:%M:%S", &utc) &&
-           time(NULL) - timegm(&utc) > ABANDONED_S;
+           cli_cluster_time() - timegm(&utc) > ABANDONED_S;
 }
 
 static const json_t *store_find(const json_t *rows, const char *id)

@@ -48,7 +48,7 @@ static bool seeded_is_same_cluster(const struct cli *cli, const json_t *header)
 void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, const json_t *header)
 {
     struct reader in = reader_over(slice_of(seeded->sketches.data, seeded->sketches.size));
-    bool may_be_retried = seeded->retries_until_ms > (uint64_t)time(NULL) * 1000;
+    bool may_be_retried = seeded->retries_until_ms > (uint64_t)cli_cluster_time() * 1000;
     char until[24];
 
     if ((!may_be_retried && seeded->sketches.size == 0) || seeded_is_same_cluster(cli, header))
