@@ -26,7 +26,7 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                        "check imported values (import), a file (backup) or replicas (ring lookup)"},
     [OPTION_CONNECTIONS] = {"connections", 0, "N", "number of concurrent requests (default 32)"},
     [OPTION_LIMIT] = {"limit", 0, "N",
-                      "maximum number of keys to list, or of clients that may hold a lock"},
+                      "maximum number of keys to list (ls: 100000), or of holders of a lock"},
     [OPTION_CONSISTENCY] = {"consistency", 0, "one|quorum|all", "how many replicas must respond"},
     [OPTION_CONTEXT] = {"context", 0, "TOKEN",
                         "causal context (ETag) of the values that this write replaces"},

@@ -554,7 +554,7 @@ static int restore_report(const struct restore *restore)
 /* The cluster's time decides which rows have expired. Later requests report an unreachable peer. */
 static void restore_learn_time(const struct cli *cli)
 {
-    const struct cli_request request = {.method = "GET", .path = "/healthz"};
+    const struct cli_request request = {.method = "GET", .path = "/livez"};
     struct cli_peer peers[CLI_ADDRESSES_MAX];
     unsigned count = cli_peers_parse(cli->addresses, peers);
     bool is_answered = false;
