@@ -750,6 +750,22 @@ TEST(test_an_unconfirmed_clock_hides_no_key_from_a_listing)
     net_delete(net);
 }
 
+TEST(test_a_quorum_listing_shows_no_expired_key_by_an_unconfirmed_clock)
+{
+    struct net *net = net_formed(2, 2);
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n")};
+
+    assert_int_equal(put_for(net, 0, "k", 1000)->status, STATUS_OK);
+    for (unsigned i = 0; i < 2; i++)
+        net_kill(net, i);
+    net->wall_ahead_ms[1] = -HOUR_MS;
+    for (unsigned i = 0; i < 2; i++)
+        net_boot(net, i);
+    net_run(net, 5000);
+    assert_int_equal(net_do(net, 1, &list)->status, STATUS_UNREACHABLE);
+    net_delete(net);
+}
+
 TEST(test_a_peer_that_starts_alone_gives_no_strong_key_an_expiry)
 {
     struct net *net = strong_net_of(3, 1);
