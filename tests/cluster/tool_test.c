@@ -592,7 +592,8 @@ TEST_WITH(test_convert, find_tool, NULL)
            0, "{\"results\":[42]}");
     expect("gossamer crdt get new/set -o json", 0, "\"value\":[\"a\",\"b c\"]");
     expect("gossamer crdt get new/hash -o json", 0, "{\"f\":\"v\",\"n\":\"5\"}");
-    expect("seq 1500 | xargs -n 100 gossamer crdt sadd pages/large 2>/dev/null;"
+    expect("for i in $(seq 21); do gossamer crdt sadd pages/large $(seq ${i}00 ${i}49); done "
+           "2>/dev/null;"
            "gossamer crdt get pages/large -o json 2>&1 >/dev/null",
            0, "note: this is one page");
     /* Again: what has changed there stays, what was missing comes. */
