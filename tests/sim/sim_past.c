@@ -337,6 +337,17 @@ static void past_check_replicas(struct sim *sim)
     }
 }
 
+/* Returns the default number of replicas, which an operator may have changed. */
+static uint64_t past_replicas(const struct sim *sim)
+{
+    struct node_config config = {0};
+
+    for (uint32_t i = 0; config.replicas == 0 && i < sim->node_count; i++)
+        if (sim->nodes[i].node)
+            node_config_in_effect(sim->nodes[i].node, &config);
+    return config.replicas;
+}
+
 static void past_audit(struct front_client *client)
 {
     struct past_world *world = client->state;
@@ -352,7 +363,7 @@ static void past_audit(struct front_client *client)
     past_read_again(world);
     past_check_reads(world);
     /* The limit is per namespace. A replica that gets a row from anti-entropy does not count it. */
-    past_await_collection(world, world->bytes_max ? 5 * sim->plan.replicas * world->bytes_max
+    past_await_collection(world, world->bytes_max ? 5 * past_replicas(sim) * world->bytes_max
                                                   : UINT64_MAX);
     past_check_replicas(sim);
     world->is_off = world->keep_ms == HISTORY_FOREVER_MS || sim->plan.skew;
