@@ -41,8 +41,9 @@ unsigned edge_auth_token(const struct edge *edge, struct slice given, const stru
     if (edge_auth_has_admin(config) && access_secret_equal(given, config->admin_token))
         return TOKEN_ALL;
     if (config->tokens)
-        *token = tokens_find(config->tokens, given, edge->wall_ms);
-    return edge_auth_granted(*token);
+        *token =
+            tokens_find(config->tokens, given, edge->wall_status == STATUS_OK ? edge->wall_ms : 0);
+    return *token && token_is_live(*token, edge->wall_ms) ? edge_auth_granted(*token) : 0;
 }
 
 bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault *fault)

@@ -232,7 +232,8 @@ bool edge_auth_is_pending(const struct edge_config *config);
  * every scope, and others have none. */
 bool edge_auth_is_required(const struct edge_config *config);
 /* edge_auth_token returns the scopes of the secret `given`. It sets `token` to the API token with
- * that secret, or to NULL. */
+ * that secret, or to NULL. A token that has expired by an unconfirmed clock is set, but has no
+ * scopes, so that the caller can ask the client to retry. */
 unsigned edge_auth_token(const struct edge *edge, struct slice given, const struct token **token);
 /* edge_auth_granted returns the scopes of an API token, which may be NULL. */
 unsigned edge_auth_granted(const struct token *token);

@@ -120,7 +120,7 @@ void etcd_self_reply(struct edge_answer *answer, const struct result *result)
 
 enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
 {
-    const struct token *token;
+    const struct token *token = NULL;
     struct slice password;
     struct etcd_in in;
     const json_t *text;
@@ -142,6 +142,8 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
         return VERDICT_OP;
     }
     etcd_in_close(&in, json);
+    if (token)
+        return edge_call_fault(call, PROBLEM_NOT_READY, "the peer cannot check the token yet");
     return edge_call_fault(call, PROBLEM_BAD_REQUEST, etcd_error_text(ETCD_BAD_PASSWORD));
 }
 

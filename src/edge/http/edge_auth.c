@@ -179,8 +179,7 @@ static bool edge_auth_scope(struct edge_call *call)
     enum edge_scope scope = call->route->scope;
     unsigned scopes = scope == SCOPE_NONE ? 0 : edge_auth_scopes(call);
 
-    if (scopes != 0 && call->token && call->token->expires_ms != 0 &&
-        call->edge->wall_status != STATUS_OK) {
+    if (call->token && call->token->expires_ms != 0 && call->edge->wall_status != STATUS_OK) {
         edge_fault_set(call->fault, PROBLEM_NOT_READY,
                        "the peer cannot check the token's expiry until it has compared its clock "
                        "with other peers",

@@ -413,8 +413,9 @@ bool resp_may_grow(const struct resp_command *command, const struct slice *args)
 /* --- resp_auth.c */
 /* resp_is_stranger tells whether the client has yet to show a token. */
 bool resp_is_stranger(const struct edge_conn *conn);
-/* resp_show takes the token a client shows; false: nobody knows it. */
-bool resp_show(struct edge_conn *conn, struct slice text);
+/* resp_show authenticates a connection with a token. MISSING: the token is invalid. NOT_READY: the
+ * peer cannot check it yet. */
+enum status resp_show(struct edge_conn *conn, struct slice text);
 /* resp_may tells whether the client may use a command; false: call->fault. */
 bool resp_may(struct resp_call *call);
 /* resp_may_also tells whether it may do something that wants another scope; false: call->fault. */

@@ -31,16 +31,17 @@ bool resp_is_stranger(const struct edge_conn *conn)
     return resp_scopes(conn, &token) == 0;
 }
 
-bool resp_show(struct edge_conn *conn, struct slice text)
+enum status resp_show(struct edge_conn *conn, struct slice text)
 {
     const struct token *token;
 
     if (!edge_auth_token(conn->edge, text, &token))
-        return false;
+        return token || edge_auth_is_pending(&conn->edge->config) ? STATUS_NOT_READY
+                                                                  : STATUS_MISSING;
     resp_of(conn)->is_admin = !token;
     resp_of(conn)->token = token ? token_id(token) : 0;
     conn->writer = token ? token_writer(token) : 0;
-    return true;
+    return STATUS_OK;
 }
 
 /* Returns whether the peer can check the expiry of the token. False: call->fault. */

@@ -79,11 +79,14 @@ static bool self_auth(struct resp_call *call, struct slice user, struct slice te
 {
     bool is_open =
         !edge_auth_is_required(&call->conn->edge->config) && !resp_is_stranger(call->conn);
+    enum status status = resp_show(call->conn, text);
 
-    if (resp_show(call->conn, text))
+    if (status == STATUS_OK)
         return true;
-    if (edge_auth_is_pending(&call->conn->edge->config))
-        EDGE_PUT(call->out, "-LOADING the peer cannot check the token until it has joined\r\n");
+    if (status == STATUS_NOT_READY)
+        EDGE_PUT(call->out,
+                 "-LOADING the peer cannot check the token until it has joined and confirmed its "
+                 "clock\r\n");
     else if (is_open && resp_is_word(user, "default"))
         return true;
     else

@@ -129,6 +129,13 @@ TEST(test_a_token_with_an_expiry_needs_a_checked_clock)
     edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
     assert_false(client_ask(&client, "GET /v1/kv/app/a", expiring));
     assert_non_null(strstr(client_take(&client), "HTTP/1.1 503 "));
+    edge_set_wall(client.edge, CLIENT_WALL_MS + 1); /* a clock that may be ahead */
+    assert_false(client_ask(&client, "GET /v1/kv/app/a", expiring));
+    assert_non_null(strstr(client_take(&client), "HTTP/1.1 503 "));
+    edge_set_wall_status(client.edge, STATUS_OK, 0);
+    assert_false(client_ask(&client, "GET /v1/kv/app/a", expiring));
+    assert_non_null(strstr(client_take(&client), "HTTP/1.1 401 "));
+    edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
     assert_true(client_ask(&client, "GET /v1/kv/app/a", lasting));
     assert_int_equal(client.op.kind, OP_GET);
     client_close(&client);

@@ -147,7 +147,13 @@ TEST(test_a_token_with_an_expiry_needs_a_confirmed_clock)
     assert_non_null(strstr(client_take(&client), "clock"));
     assert_false(redis_ask(&client, "CLIENT KILL ID 99"));
     assert_non_null(strstr(client_take(&client), "clock"));
+    edge_set_wall(client.edge, token.expires_ms); /* a clock that may be ahead */
+    assert_false(redis_ask(&client, "AUTH " SECRET));
+    assert_non_null(strstr(client_take(&client), "-LOADING"));
     edge_set_wall_status(client.edge, STATUS_OK, 0);
+    assert_false(redis_ask(&client, "AUTH " SECRET));
+    assert_non_null(strstr(client_take(&client), "-WRONGPASS"));
+    edge_set_wall(client.edge, CLIENT_WALL_MS);
     assert_true(redis_ask(&client, "GET k"));
     client_close(&client);
     tokens_delete(tokens);
