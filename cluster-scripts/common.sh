@@ -157,10 +157,10 @@ alive_seen() { # how many members peer I sees alive; 0 when it does not answer
     body=$(ask "$1" /v1/members) || body=
     [[ $body =~ \"alive\":\ *([0-9]+) ]] && printf '%s' "${BASH_REMATCH[1]}" || printf 0
 }
-is_known() { # whether a running peer counts peer I as a member
+is_known() { # whether a running peer lists a member with the name of peer I, or several
     local i
     for i in $(running_peers); do
-        [[ $i = "$1" || $(ask "$i" "/v1/members/peer-$1") != *'"id":'* ]] || return 0
+        [[ $i = "$1" || ! $(ask "$i" "/v1/members/peer-$1") =~ \"id\":|several\ members ]] || return 0
     done
     return 1
 }

@@ -80,8 +80,7 @@ TEST(test_the_directory_tells_what_runs)
     assert_said(path);
 }
 
-/* The others wait for it: without it they would wait for ever. */
-TEST(test_a_newcomer_that_is_known_stays)
+static void expect_failed_add_to_keep_its_peer(void)
 {
     assert_int_equal(script("kill", "2", "STOP"), 0);
     assert_int_equal(script("kill", "3", "STOP"), 0);
@@ -94,6 +93,14 @@ TEST(test_a_newcomer_that_is_known_stays)
     assert_int_equal(script("kill", "3", "CONT"), 0);
     assert_int_equal(script("up", "4", NULL), 0);
     assert_said("all 4 peers were already running");
+}
+
+/* The members wait for a joining peer, so its data must stay. The second one reuses the name. */
+TEST(test_a_newcomer_that_is_known_stays)
+{
+    expect_failed_add_to_keep_its_peer();
+    assert_int_equal(script("remove", "4", NULL), 0);
+    expect_failed_add_to_keep_its_peer();
 }
 
 /* This test comes last, because the cluster requires a token afterwards. */
