@@ -83,20 +83,26 @@ static void space_list(struct node *node, struct result *result)
     result->spaces.items = rows;
 }
 
+/* Describes a namespace. One without settings of its own has those of `_default`. */
+static void space_describe(struct node *node, struct slice name, struct result_space *shown)
+{
+    const struct space_record *record = place_spaces_find(node->spaces, name);
+    struct space_record unset = {.name_size = (uint8_t)name.size};
+
+    memcpy(unset.name, name.data, name.size);
+    space_show(node, space_is_there(record) ? record : &unset, shown);
+}
+
 static void space_get(struct node *node, struct slice name, struct result *result)
 {
-    static const struct space_record unset = {.name_size = sizeof(SPACE_DEFAULT) - 1,
-                                              .name = SPACE_DEFAULT};
-    const struct space_record *record = place_spaces_find(node->spaces, name);
     struct result_space *row = effects_alloc(node->fx, sizeof(*row));
 
-    if (!space_is_there(record) && slice_equal(name, slice_text(SPACE_DEFAULT)))
-        record = &unset; /* something always holds */
-    if (!space_is_there(record)) {
+    if (!space_is_there(place_spaces_find(node->spaces, name)) &&
+        !slice_equal(name, slice_text(SPACE_DEFAULT))) {
         result->status = STATUS_MISSING;
         return;
     }
-    space_show(node, record, row);
+    space_describe(node, name, row);
     result->spaces.items = row;
     result->spaces.count = 1;
 }
@@ -126,11 +132,27 @@ static bool space_resets_placement(const struct node *node, const struct op *op)
            (reset & SPACE_CONFLICT && place_spaces_is_strong(node->spaces, op->ns));
 }
 
+/* After a restart, members count as reachable until their probes have failed. */
+static bool space_peer_has_answered(struct node *node, uint64_t id8)
+{
+    const struct node_peer *peer = node_peer(node, id8);
+
+    return peer && peer->heard_at > 0 && node_peer_is_reachable(node, id8);
+}
+
+/* The latest timestamp wins. If this clock is ahead and no majority receives the change, the change
+ * would later undo those that a majority makes in the meantime. */
+static bool space_may_misdate(struct node *node)
+{
+    return !node_clock_is_known(node) && !node_has_majority(node, space_peer_has_answered);
+}
+
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. FOREIGN: a peer of an older
  * version would not know what is strong, or what to evict. BAD: eviction would free no space,
- * because the namespace keeps history. TYPE: see space_resets_placement. */
-static enum status space_check(const struct node *node, const struct op *op)
+ * because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
+ * space_may_misdate. */
+static enum status space_check(struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
     bool is_strong = op->space.settings.conflict == CONFLICT_STRONG;
@@ -140,6 +162,8 @@ static enum status space_check(const struct node *node, const struct op *op)
     if (op->condition & CONDITION_EXISTS &&
         !space_is_there(place_spaces_find(node->spaces, op->ns)))
         return STATUS_MISSING;
+    if (space_may_misdate(node))
+        return STATUS_UNREACHABLE;
     if (space_resets_placement(node, op))
         return STATUS_TYPE;
     if (is_strong && is_default)
@@ -313,6 +337,17 @@ static bool space_is_ordered(const struct op *op)
            op->space.settings.conflict == CONFLICT_STRONG;
 }
 
+static void space_reply_stored(struct node *node, const struct node_task *task,
+                               struct result *result)
+{
+    struct result_space *row = effects_alloc(node->fx, sizeof(*row));
+
+    memcpy(row, blob_slice(task->object).data, sizeof(*row));
+    row->name = effects_copy(node->fx, task->op.ns);
+    result->spaces.items = row;
+    result->spaces.count = 1;
+}
+
 void node_space_reply(struct node *node, struct node_task *task, enum status status)
 {
     struct node_outcome outcome = {.status = status};
@@ -324,7 +359,7 @@ void node_space_reply(struct node *node, struct node_task *task, enum status sta
 
         result->is_created = task->coord.is_created;
         if (status == STATUS_OK)
-            space_get(node, task->op.ns, result);
+            space_reply_stored(node, task, result);
         else
             node_factor_others(node, task->op.ns, result);
         node_task_end(node, task);
@@ -333,9 +368,21 @@ void node_space_reply(struct node *node, struct node_task *task, enum status sta
     node_finish(node, task, &outcome);
 }
 
+/* Keeps the settings for the reply, because another request may change them during the sync. */
+static void space_keep_stored(struct node *node, struct node_task *task)
+{
+    struct result_space shown = {0};
+
+    space_describe(node, task->op.ns, &shown);
+    blob_drop(&task->object);
+    task->object = blob_keep(slice_of(&shown, sizeof(shown)));
+}
+
 /* Replies when this peer has synced the change. Under the lock, a quorum has already done so. */
 static void space_sync(struct node *node, struct node_task *task, enum status status)
 {
+    if (status == STATUS_OK)
+        space_keep_stored(node, task);
     if (status == STATUS_OK && !task->op.space.is_dry_run && !task->op.lock)
         node_persist_for(node, task);
     else
@@ -376,7 +423,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
     enum status status;
 
     ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
-    if (op->lock && !node_nslock_is_held(node, op->lock)) {
+    if (space_may_misdate(node) || (op->lock && !node_nslock_is_held(node, op->lock))) {
         status = STATUS_UNREACHABLE;
     } else if (op->kind == OP_SPACE_DELETE) {
         if (is_empty) {

@@ -279,6 +279,30 @@ TEST(test_tokens_and_invites_that_expire_wait_for_the_time)
     net_delete(net);
 }
 
+TEST(test_a_peer_that_restarts_alone_changes_no_settings)
+{
+    struct op put = {.kind = OP_SPACE_PUT,
+                     .ns = slice_text("_default"),
+                     .space.settings = {.set = SPACE_TTL, .ttl_ms = 2000}};
+    struct net *net = net_formed(3, 3);
+
+    node_clock_doubt(net->peers[0].node); /* a majority receives this change */
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net_boot(net, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        net_run(net, 100 + i * 3000);
+        assert_int_not_equal(net_do(net, 0, &put)->status, STATUS_OK);
+        assert_int_not_equal(
+            net_do(net, 0, &(struct op){.kind = OP_SPACE_DELETE, .ns = put.ns})->status, STATUS_OK);
+    }
+    net_boot(net, 1);
+    net_run(net, 3000);
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    net_delete(net);
+}
+
 /* Two peers have joined while this one was down, so two clocks are no majority. */
 TEST(test_the_longest_member_list_sets_the_majority)
 {

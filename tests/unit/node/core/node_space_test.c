@@ -323,6 +323,23 @@ TEST(test_Q8_a_put_and_a_delete_survive_a_crash)
     }
 }
 
+TEST(test_a_put_replies_with_its_own_settings)
+{
+    for (unsigned is_deleted = 0; is_deleted < 2; is_deleted++) {
+        struct op put = {.kind = OP_SPACE_PUT, .ns = slice_text("n"), .space.settings = lww};
+        struct op next = {.kind = is_deleted ? OP_SPACE_DELETE : OP_SPACE_PUT, .ns = put.ns};
+        struct net *net = net_formed(1, 3);
+
+        net->peers[0].sync_ms = 200;
+        net->kept.ticket = net_ask(net, 0, &put);
+        assert_int_equal(net_do(net, 0, &next)->status, STATUS_OK);
+        assert_int_equal(net->kept.status, STATUS_OK);
+        assert_string_equal(net->kept.spaces[0].name, "n");
+        assert_int_equal(net->kept.spaces[0].set, lww.set);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_namespace_gets_one_replica_while_a_peer_is_down)
 {
     struct op patch =
