@@ -164,8 +164,6 @@ static size_t http_head(char *line, size_t one, size_t size, void *context)
             http_keep(fields[i].room, fields[i].size, line + name, size - name);
     }
     http_keep_stored(reply, line, size);
-    if (size <= 2) /* the end of the header section */
-        cli_time_note_date(reply->date);
     return size;
 }
 

@@ -381,10 +381,11 @@ const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms)
 int cli_time(const char *text, char utc[CLI_TIME_SIZE]);
 /* cli_time_option replaces the value of --at, if there is one, by the result of cli_time. */
 int cli_time_option(struct cli *cli);
-/* cli_cluster_time returns the cluster's time in seconds, according to the last Date header that
- * was passed to cli_time_note_date. Before that, it returns this machine's time. */
-time_t cli_cluster_time(void);
-void cli_time_note_date(const char *date);
+/* cli_cluster_ms returns the cluster's time in milliseconds since 1970, which decides what has
+ * expired. It returns this machine's time until cli_cluster_time_learn has found a peer whose
+ * clock is confirmed. */
+uint64_t cli_cluster_ms(void);
+void cli_cluster_time_learn(const struct cli *cli);
 
 /* --- consent (cli_consent.c) */
 

@@ -1,4 +1,4 @@
-/* cli_time.c: reads a point in time as a user writes it. */
+/* cli_time.c: reads a point in time as a user writes it, and learns the cluster's time. */
 #include "cli_room.h"
 
 #include <stdlib.h>
@@ -116,17 +116,21 @@ const char *cli_time_parse(const char *text, uint64_t now_ms, uint64_t *wall_ms)
     return time_reading(text, now_ms, &reading_ms) ? time_local(reading_ms, wall_ms) : TIME_INVALID;
 }
 
+static uint64_t time_local_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
 int cli_time(const char *text, char utc[CLI_TIME_SIZE])
 {
     char shown[64] = "";
-    const char *problem;
-    struct timespec now;
     struct tm local;
     uint64_t ms;
+    const char *problem = cli_time_parse(text, time_local_ms(), &ms);
 
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    problem =
-        cli_time_parse(text, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, &ms);
     if (problem)
         return cli_fail(CLI_USAGE, TIME_HINT, "\"%s\" %s", text, problem);
     date_rfc3339(ms, utc);
@@ -146,22 +150,32 @@ int cli_time_option(struct cli *cli)
     return code;
 }
 
-#define DATE_ERROR_S 2 /* rounding and latency explain a difference of this size */
+#define UNCONFIRMED "clock unconfirmed"
+#define DATE_ERROR_MS 3000 /* rounding and latency explain a difference of this size */
 
-static _Atomic time_t cluster_ahead_s;
+static int64_t cluster_ahead_ms;
 
-time_t cli_cluster_time(void)
+uint64_t cli_cluster_ms(void)
 {
-    return time(NULL) + cluster_ahead_s;
+    return time_local_ms() + (uint64_t)cluster_ahead_ms;
 }
 
-void cli_time_note_date(const char *date)
+void cli_cluster_time_learn(const struct cli *cli)
 {
-    time_t now = time(NULL), ahead;
-    uint64_t date_ms;
+    const struct cli_request request = {.method = "GET", .path = "/livez?verbose"};
+    struct cli_peer peers[CLI_ADDRESSES_MAX];
+    unsigned count = cli_peers_parse(cli->addresses, peers);
+    uint64_t date_ms = 0;
 
-    if (!date_read(slice_text(date), (uint64_t)now * 1000, &date_ms))
-        return;
-    ahead = (time_t)(date_ms / 1000) - now;
-    cluster_ahead_s = llabs(ahead) > DATE_ERROR_S ? ahead : 0;
+    for (unsigned i = 0; i < count && date_ms == 0; i++) {
+        struct cli_reply reply = {0};
+
+        if (cli_ask_at(cli, &request, &peers[i], &reply) == CURLE_OK && reply.body.size > 0 &&
+            !memmem(reply.body.data, reply.body.size, UNCONFIRMED, strlen(UNCONFIRMED)) &&
+            date_read(slice_text(reply.date), time_local_ms(), &date_ms))
+            cluster_ahead_ms = (int64_t)(date_ms - time_local_ms());
+        cli_reply_close(&reply);
+    }
+    if (llabs(cluster_ahead_ms) < DATE_ERROR_MS)
+        cluster_ahead_ms = 0;
 }

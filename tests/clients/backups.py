@@ -17,6 +17,7 @@ import sys
 import tempfile
 import threading
 import traceback
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -62,13 +63,15 @@ class Peer:
             link.sendall("".join(parts).encode())
             return link.makefile().readline().strip()
 
-    def tool(self, *words, code=0, port=None, **variables):
-        """Returns the JSON output, or the messages if the command is expected to fail."""
+    def tool(self, *words, code=0, port=None, clock=None, **variables):
+        """Returns the JSON output, or the messages if the command is expected to fail. `clock` is
+        the error of the tool's clock, such as "+2h"."""
+        program = ["faketime", "-f", clock, BUILD / "gossamer"] if clock else [TOOL]
         env = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
         env |= {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{self.s3}", "AWS_ACCESS_KEY_ID": "all",
                 "AWS_SECRET_ACCESS_KEY": SECRET} | variables
         done = subprocess.run(
-            [TOOL, "--addr", f"127.0.0.1:{port or self.http}", "-o", "json", *words],
+            [*program, "--addr", f"127.0.0.1:{port or self.http}", "-o", "json", *words],
             check=False, capture_output=True, text=True, env=env, stdin=subprocess.DEVNULL)
         assert done.returncode == code, done
         assert SECRET not in done.stdout + done.stderr
@@ -268,6 +271,33 @@ def test_no_backup_is_deleted_after_rows_were_lost(a, _):
     with relay(a.http, lambda _, path: path == "/v1/cluster" and (200, summary)) as port:
         assert "lost rows" in a.tool("backup", folder, "--keep", "1", port=port, code=8)
     assert a.kinds(folder) == "1f 2f"
+
+
+def test_a_wrong_clock_of_the_tool_changes_no_expiry(a, _):
+    def expiry(namespace):
+        status, headers, _ = fetch(a.http, "GET", f"/v1/kv/{namespace}/k")
+        assert status == 200
+        return datetime.fromisoformat(headers["Gossamer-Expires"]).timestamp()
+
+    folder = a.directory("clocks")
+    a.api("PUT", "/v1/kv/timed/k?ttl=1h", b"v")
+    for target, clock in (("ahead", "+2h"), ("behind", "-2h")):
+        a.tool("namespaces", "convert", "timed", target, clock=clock)
+        assert abs(expiry(target) - expiry("timed")) < 60
+    a.tool("backup", folder, "--ns", "timed", clock="+2h")
+    a.api("DELETE", "/v1/kv/timed/k")
+    a.tool("restore", folder, "--key", "timed/k", clock="+2h")
+    assert a.api("GET", "/v1/kv/timed/k") == b"v"
+
+
+def test_an_old_hyperloglog_is_reported_even_with_the_old_cluster_key(a, _):
+    archive = Path(__file__).parents[1] / "promises/27d4c119/hll.gossamer"
+    old_id = a.tool("backup", archive, "--verify")["cluster_id"]
+    own = json.dumps(json.loads(a.api("GET", "/v1/self")) | {"cluster_id": old_id}).encode()
+    with relay(a.http, lambda _, path: path == "/v1/self" and (200, own)) as port:
+        a.tool("restore", archive, port=port)
+    assert "counts twice" in a.messages
+    assert "seen/visitors" in a.messages
 
 
 def test_verify_selects_the_series_of_a_namespace(a, _):

@@ -61,10 +61,11 @@ proxy-cache: $(BUILD)/$(FLAVOR)/gossamerd ## revalidation in the proxy's cache, 
 
 CHECK_STEPS += backups
 LIMIT_backups := 300
+DEPS_TEST += faketime
 
 # Only the command line tool is under test, so the peers run without sanitizers.
 .PHONY: backups
-backups: $(BUILD)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## incremental and encrypted backups, to directories and S3
+backups: all $(BUILD)/$(FLAVOR)/gossamer ## incremental and encrypted backups, to directories and S3
 	@BUILD=$(BUILD) TOOL=$(BUILD)/$(FLAVOR)/gossamer python3 -B tests/clients/backups.py
 
 CHECK_STEPS += snapshots

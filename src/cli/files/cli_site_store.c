@@ -178,7 +178,7 @@ static bool store_is_abandoned(const json_t *row)
     struct tm utc = {0};
 
     return strptime(cli_file_text(row, "modified"), "%Y-%m-%dT%H:%M:%S", &utc) &&
-           cli_cluster_time() - timegm(&utc) > ABANDONED_S;
+           (time_t)(cli_cluster_ms() / 1000) - timegm(&utc) > ABANDONED_S;
 }
 
 static const json_t *store_find(const json_t *rows, const char *id)
@@ -199,6 +199,7 @@ int cli_site_prune(struct site *site, bool is_all)
     const char *previous;
     unsigned complete = 0;
 
+    cli_cluster_time_learn(site->client.cli);
     if (code == CLI_DONE)
         code = cli_site_route_read(site, false);
     previous = cli_file_text(store_find(rows, cli_site_live(site)), "previous");

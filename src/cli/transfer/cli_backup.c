@@ -121,7 +121,7 @@ const char *cli_backup_note(const struct archive_totals *totals, double started_
 /* What the archive says about itself. NULL: told already. */
 static json_t *backup_header(const struct cli *cli, int *code)
 {
-    time_t now = time(NULL);
+    time_t now = (time_t)(cli_cluster_ms() / 1000);
     struct cli_reply reply;
     struct tm utc;
     char date[32];
@@ -434,8 +434,10 @@ static int backup_run(struct backup *backup)
 
     if (code == CLI_DONE && !backup->has_destination)
         code = backup_consent(backup->cli);
-    if (code == CLI_DONE)
+    if (code == CLI_DONE) {
+        cli_cluster_time_learn(backup->cli);
         code = backup_write(backup);
+    }
     if (code == CLI_DONE)
         code = backup_report(backup);
     if (code == CLI_DONE && backup->keep > 0)

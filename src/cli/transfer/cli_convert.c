@@ -152,7 +152,6 @@ static int convert_made(struct convert *convert, const json_t *item,
 static bool convert_life(struct writer *out, const json_t *item)
 {
     const char *expires = json_string_value(json_object_get(item, "expires"));
-    struct timespec now;
     struct tm utc = {0};
     long ms = 0;
     long long left = 0;
@@ -162,8 +161,7 @@ static bool convert_life(struct writer *out, const json_t *item)
                           &utc.tm_mday, &utc.tm_hour, &utc.tm_min, &utc.tm_sec, &ms) == 7) {
         utc.tm_year -= 1900;
         utc.tm_mon -= 1;
-        clock_gettime(CLOCK_REALTIME, &now);
-        left = ((long long)timegm(&utc) - now.tv_sec) * 1000 + ms - now.tv_nsec / 1000000;
+        left = (long long)timegm(&utc) * 1000 + ms - (long long)cli_cluster_ms();
         snprintf(text, sizeof(text), "?ttl=%lldms", left > LEAST_MS ? left : LEAST_MS);
     }
     write_slice(out, slice_text(text));
@@ -582,6 +580,7 @@ int cli_space_convert(struct cli *cli)
     if (code == CLI_DONE)
         code = convert_space(&convert);
     if (code == CLI_DONE) {
+        cli_cluster_time_learn(cli);
         cli_bar_begin(&convert.bar, "convert", convert_count(&convert));
         code = convert_all(&convert);
         cli_bar_show(&convert.bar, convert.done, true);

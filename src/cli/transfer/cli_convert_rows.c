@@ -47,7 +47,7 @@ static bool converted_select(const struct cli_converted *job, const struct row *
     *value = (struct crdt_value){
         .body = winner->body, .meta = crdt_copy_meta(winner), .expires = winner->expires};
     if (value->expires == 0 && job->ttl_ms > 0)
-        value->expires = (uint64_t)cli_cluster_time() * 1000 + job->ttl_ms + 999;
+        value->expires = cli_cluster_ms() + job->ttl_ms;
     return job->size_min > 0 ? value->body.size >= job->size_min
                              : converted_has_hidden(value->meta);
 }

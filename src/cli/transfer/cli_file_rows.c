@@ -50,7 +50,7 @@ struct cli_file_row cli_file_row_of(const struct row *row)
         return file;
     file.kind = ROW_STRONG;
     file.revision = crdt_order_revision(&object);
-    is_live = !crdt_object_is_dead(&object, (uint64_t)cli_cluster_time() * 1000);
+    is_live = !crdt_object_is_dead(&object, cli_cluster_ms());
     if (is_live) {
         crdt_order_open(&object, &order);
         file.origin = crdt_order_origin(&order);

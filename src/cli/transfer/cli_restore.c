@@ -87,7 +87,7 @@ static bool restore_is_deletion(const struct row *row)
 
     return !txn_is_record(row->ns) && (row->name.size <= path || row->name.data[path] != 0) &&
            crdt_object_decode(row->object, &object) == STATUS_OK &&
-           crdt_object_is_dead(&object, (uint64_t)cli_cluster_time() * 1000) &&
+           crdt_object_is_dead(&object, cli_cluster_ms()) &&
            cli_file_row_of(row).kind != ROW_UNUSED;
 }
 
@@ -193,7 +193,7 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         if (crdt_object_decode(row.object, &object) != STATUS_OK)
             continue; /* the cluster will refuse it */
         /* Chunks and idempotency records have a second zero byte after the key. */
-        restore->live += !crdt_object_is_dead(&object, (uint64_t)cli_cluster_time() * 1000) &&
+        restore->live += !crdt_object_is_dead(&object, cli_cluster_ms()) &&
                          (row.name.size <= cli_row_key(row.name).size + 1 ||
                           row.name.data[cli_row_key(row.name).size + 1] != 0);
         cli_seeded_note(&restore->seeded, row, &object);
@@ -551,22 +551,6 @@ static int restore_report(const struct restore *restore)
     return code;
 }
 
-/* The cluster's time decides which rows have expired. Later requests report an unreachable peer. */
-static void restore_learn_time(const struct cli *cli)
-{
-    const struct cli_request request = {.method = "GET", .path = "/livez"};
-    struct cli_peer peers[CLI_ADDRESSES_MAX];
-    unsigned count = cli_peers_parse(cli->addresses, peers);
-    bool is_answered = false;
-
-    for (unsigned i = 0; i < count && !is_answered; i++) {
-        struct cli_reply reply = {0};
-
-        is_answered = cli_ask_at(cli, &request, &peers[i], &reply) == CURLE_OK;
-        cli_reply_close(&reply);
-    }
-}
-
 int cli_restore(struct cli *cli)
 {
     struct restore restore = {.cli = cli, .is_replacing = cli->options[OPTION_REPLACE] != NULL};
@@ -583,7 +567,7 @@ int cli_restore(struct cli *cli)
     buffer_init(&restore.markers, SIZE_MAX);
     code = restore_select(&restore);
     if (code == CLI_DONE)
-        restore_learn_time(cli);
+        cli_cluster_time_learn(cli);
     if (code == CLI_DONE)
         code = cli_archive_verify(cli, &restore.source, restore_survey, &restore);
     if (code == CLI_DONE)

@@ -35,11 +35,12 @@ void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crd
         (void)cli_rows_append(&seeded->sketches, &row);
 }
 
+/* A backup of 0.1.0 has no founding id, and its cluster id depends only on the cluster key. */
 static bool seeded_is_same_cluster(const struct cli *cli, const json_t *header)
 {
     json_t *self = cli_ask_peer(cli, "", "/v1/self");
-    const char *id = json_object_get(header, "founding_id") ? "founding_id" : "cluster_id";
-    bool is_same = json_equal(json_object_get(self, id), json_object_get(header, id));
+    bool is_same =
+        json_equal(json_object_get(self, "founding_id"), json_object_get(header, "founding_id"));
 
     json_decref(self);
     return is_same;
@@ -48,7 +49,7 @@ static bool seeded_is_same_cluster(const struct cli *cli, const json_t *header)
 void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, const json_t *header)
 {
     struct reader in = reader_over(slice_of(seeded->sketches.data, seeded->sketches.size));
-    bool may_be_retried = seeded->retries_until_ms > (uint64_t)cli_cluster_time() * 1000;
+    bool may_be_retried = seeded->retries_until_ms > cli_cluster_ms();
     char until[24];
 
     if ((!may_be_retried && seeded->sketches.size == 0) || seeded_is_same_cluster(cli, header))
@@ -56,15 +57,15 @@ void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, c
     if (may_be_retried) {
         date_rfc3339(seeded->retries_until_ms, until);
         fprintf(stderr,
-                "warning: an older version took part in writes with an Idempotency-Key in another "
-                "cluster. Until %.24s, their clients may still retry them. "
-                "Do not let them retry here: the writes would be applied again.\n",
+                "warning: an older version took part in writes with an Idempotency-Key, which "
+                "their clients may retry until %.24s. If the backup is from another cluster, do "
+                "not let them retry here: the writes would be applied again.\n",
                 until);
     }
     if (seeded->sketches.size > 0)
-        fputs("warning: an older version created these HyperLogLogs in another cluster. Their "
-              "counts are correct, but an element that is added again counts twice. Delete and "
-              "rebuild those that still receive elements:\n",
+        fputs("warning: an older version created these HyperLogLogs. Their counts are correct, "
+              "but if the backup is from another cluster, an element that is added again counts "
+              "twice. In that case, delete and rebuild those that still receive elements:\n",
               stderr);
     for (struct row row; row_read(&in, &row) == STATUS_OK;) {
         struct slice key = cli_row_key(row.name);

@@ -48,7 +48,12 @@ static void edge_page_plain(struct edge_answer *answer, const char *text)
 void edge_page_live(struct edge_answer *answer, const struct result *result)
 {
     (void)result;
-    edge_page_plain(answer, answer->slot->is_verbose ? "[+]loop ok\nok\n" : "ok\n");
+    if (!answer->slot->is_verbose)
+        edge_page_plain(answer, "ok\n");
+    else if (answer->edge->wall_status == STATUS_OK)
+        edge_page_plain(answer, "[+]loop ok\nok\n");
+    else /* gossamer then ignores the Date header */
+        edge_page_plain(answer, "[+]loop ok\n[+]clock unconfirmed\nok\n");
 }
 
 void edge_page_allow(struct edge_answer *answer, const struct result *result)

@@ -75,13 +75,3 @@ TEST(test_a_local_time_needs_a_known_zone)
     unsetenv("TZ");
     assert_null(cli_time_parse("14:30", NOW_MS, &ms));
 }
-
-TEST(test_the_cluster_time_follows_the_date_header)
-{
-    time_t before = time(NULL), seen;
-
-    cli_time_note_date("Sun, 09 Sep 2001 01:46:40 GMT");
-    cli_time_note_date("");
-    seen = cli_cluster_time();
-    assert_in_range(seen, 1000000000, 1000000000 + time(NULL) - before);
-}

@@ -16,7 +16,10 @@ TEST(test_pages)
 
     client_open(&client, NULL);
     assert_has(ask("GET /livez"), "\r\n\r\nok\n");
-    assert_has(ask("GET /livez?verbose"), "[+]loop ok\n");
+    assert_has(ask("GET /livez?verbose"), "[+]loop ok\nok\n");
+    edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
+    assert_has(ask("GET /livez?verbose"), "[+]clock unconfirmed\nok\n");
+    edge_set_wall_status(client.edge, STATUS_OK, 0);
     assert_has(ask("GET /livez?verbose&exclude=loop"), "\r\n\r\nok\n");
     assert_has(ask("GET /livez?exclude=quorum"), "HTTP/1.1 400 ");
     assert_has(ask("GET /"), "curl http://HERE/v1/members\n");
