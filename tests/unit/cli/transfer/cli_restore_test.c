@@ -155,7 +155,7 @@ TEST(test_an_idempotency_key_of_another_cluster_is_reported_until_it_expires)
         tool(&told, "restore", name, "--addr", stub.addr, NULL);
         assert_string_equal(received_keys(), "k ");
         assert_int_equal(strstr(told.err, "Idempotency-Key") != NULL, is_live);
-        assert_int_equal(strstr(told.err, "Until 2100-01-01T00:00:00.000Z") != NULL, is_live);
+        assert_int_equal(strstr(told.err, "until 2100-01-01T00:00:00.000Z") != NULL, is_live);
         stub_close(&stub);
         stub_restored = NULL;
         unlink(name);
