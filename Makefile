@@ -18,7 +18,7 @@
 #   CHECK_BESIDE += x           the same, for a step that ignores the clock and gets the spare CPU time
 #   LIMIT_x := 40               seconds after which the step fails (600)
 #   CHECK_BUILDS += file        what `make check` builds beforehand, in parallel
-#   PROVIDES += x               when x is one of bench fuzz chaos soak mutants
+#   PROVIDES += x               when x is one of bench fuzz chaos soak
 # and the rule for x. A step ends with the line `N passed, N failed` (tests/run prints it), or its
 # exit status counts as one test. `SKIP name: reason` at the start of a line is a named skip.
 # Objects of any .c file: $(BUILD)/asan/obj/<path>.o and $(BUILD)/release/obj/<path>.o.
@@ -161,7 +161,7 @@ HUGE_PAGES := GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 .SECONDARY:
 .DELETE_ON_ERROR:
 .PHONY: all lib release-lib unit laws sim deps deps-test deps-build up down check check-all tidy tidy-report bench \
-	fuzz chaos soak mutants install clean help asan-bins FORCE
+	fuzz chaos soak install clean help asan-bins FORCE
 
 all: $(BUILD)/gossamerd $(BUILD)/gossamer ## the daemon and the command line tool (release build)
 
@@ -353,7 +353,7 @@ quick-steps:
 	@$(RUN) -j $(JOBS) $(call check_item,tidy) 'sim=$(BUILD)/release/simtest --seeds 1-20' \
 		$(foreach m,$(QUICK_MODULES),$(call unit_items,$(m),%))
 
-MISSING_TARGETS := $(filter-out $(PROVIDES),bench fuzz chaos soak mutants)
+MISSING_TARGETS := $(filter-out $(PROVIDES),bench fuzz chaos soak)
 $(MISSING_TARGETS):
 	@echo "make $@: not part of this tree yet (it would come from tests/*/rules.mk)"; false
 

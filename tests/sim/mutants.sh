@@ -1,172 +1,81 @@
 #!/usr/bin/env bash
-# tests/sim/mutants.sh check [NAME...]    every mutant must be found by one of its recorded killers
-# tests/sim/mutants.sh apply [NAME...]    every patch must still apply; nothing is compiled
-# tests/sim/mutants.sh search [NAME...]   looks for killer seeds among random ones, prints them
+# tests/sim/mutants.sh search [NAME...]   finds a seed that detects each planted bug
+# tests/sim/mutants.sh apply [NAME...]    checks that each patch still applies, and compiles nothing
 #
-# A mutant is a planted bug: mutants/NAME.patch changes a scratch copy of one file of the core. Its
-# object is linked in front of libcore.a, so the archive's own member is never taken; the product
-# has no seam for this. The simulator (or the unit test that mutants.def names) must then fail.
+# A planted bug is a patch, mutants/NAME.patch (docs/internals/simulator.md). It is applied to scratch
+# copies of the files. Their objects are linked before libcore.a, and so replace those in the archive.
 #
-# A bug that the product guards against twice names two files, separated by a comma.
-#
-# A killer `sim:PROFILE` runs its seeds under that profile. For a unit test file, the seed is `-` or
-# the name of the only test to run.
-#
-# From the environment: BUILD; CC and FLAGS as the release build has them; LIBS, TEST_LIBS;
-# JOBS mutants at a time; for `search` SEARCH_SECONDS per mutant and SEARCH_FROM, the first seed.
+# The Makefile sets BUILD, CC, FLAGS and LIBS as for the release build, and JOBS.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2
 
-mode=${1:-check}
-shift || true
-def=tests/sim/mutants.def
-build=${BUILD:-build}
-scratch=$build/mutants
-release=$build/release
-jobs=${JOBS:-2}
-seed_limit=60 # seconds of processor time for one seed; a mutant that never ends is found, too
-within() {
-    (ulimit -c 0 -t "$seed_limit" && exec timeout $((10 * seed_limit)) "$@")
+mode=$1
+shift
+release=${BUILD:-build}/release
+scratch=${BUILD:-build}/mutants
+limit=${MUTANT_SECONDS:-600}
+
+header() { # name field
+    sed -n "s/^$2: //p" "tests/sim/mutants/$1.patch"
 }
 
-# Compiles one mutant and links the program its killers run in. Prints why if that fails.
-build_mutant() { # name files killer
-    local name=$1 files=${2//,/ } killer=$3 dir=$scratch/$1 file objects libs
-    rm -rf "$dir"
+apply() { # name
+    patch -s -f -p1 --dry-run <"tests/sim/mutants/$1.patch" ||
+        { echo "FAIL $1: the patch no longer applies"; return 1; }
+}
+
+# shellcheck disable=SC2086 # the environment gives lists of words
+compile() { # name
+    local dir=$scratch/$1 patch=tests/sim/mutants/$1.patch files file
+    files=$(sed -n 's|^+++ b/\([^[:space:]]*\).*|\1|p' "$patch")
+    rm -rf "$dir" && mkdir -p "$dir" && cp --parents $files "$dir" && patch -s -f -p1 -d "$dir" <"$patch" || return
     for file in $files; do
-        mkdir -p "$dir/$(dirname "$file")"
-        cp "$file" "$dir/$file"
+        $CC $FLAGS -iquote "$(dirname "$file")" -w -c "$dir/$file" -o "$dir/$(basename "$file" .c).o" || return
     done
-    # Only the scratch copies are in $dir: a patch that touches another file finds nothing.
-    if ! patch -s -f -p1 -d "$dir" <"tests/sim/mutants/$name.patch" >"$dir/patch.log" 2>&1; then
-        echo "the patch does not apply any more: $(tr '\n' ' ' <"$dir/patch.log")"
-        return 1
-    fi
-    for file in $files; do
-        # shellcheck disable=SC2086 # the environment gives lists of words
-        if ! $CC $FLAGS -iquote "$(dirname "$file")" -w -c "$dir/$file" \
-            -o "$dir/$(basename "$file" .c).o" 2>"$dir/cc.log"; then
-            echo "does not compile: $(head -3 "$dir/cc.log" | tr '\n' ' ')"
+    $CC "$dir"/*.o "$release"/obj/tests/sim/*.o "$release/libtest.a" "$release/libcore.a" -o "$dir/simtest" $LIBS
+}
+
+# A run that uses a minute of CPU time or 4 GB of memory fails.
+simulate() { # program options...
+    (ulimit -c 0 -t 60 -v 4000000 && exec "$@")
+}
+
+# The CPU time of this shell's finished children, in seconds.
+children_seconds() { # pid
+    awk -v hertz="$(getconf CLK_TCK)" '{print int(($16 + $17) / hertz)}' "/proc/$1/stat"
+}
+
+search() { # name
+    local dir=$scratch/$1 self=$BASHPID profile seed options cause
+    compile "$1" || { echo "FAIL $1: the patch does not apply or compile"; return 1; }
+    profile=$(header "$1" Profile)
+    for ((seed = 1; $(children_seconds "$self") < limit; seed++)); do
+        options=(--seed "$seed" ${profile:+--profile "$profile"})
+        simulate "$dir/simtest" "${options[@]}" >"$dir/run.log" 2>&1 && continue
+        if ! simulate "$release/simtest" "${options[@]}" >/dev/null 2>&1; then
+            echo "FAIL $1: simtest ${options[*]} also fails without the planted bug"
             return 1
         fi
+        cause=$(grep -m1 -oE '[A-Z][A-Z0-9]*: .*|broken invariant.*' "$dir/run.log" | cut -c1-70)
+        printf 'ok   %-32s seed %4d after %3d s: %s\n' "$1" "$seed" "$(children_seconds "$self")" "${cause:-crash}"
+        rm "$dir/simtest"
+        return
     done
-    if [ "${killer%%:*}" = sim ]; then
-        objects=$(ls "$release"/obj/tests/sim/*.o)
-        libs=${LIBS:?}
-    else
-        objects=$release/obj/tests/unit/$killer.o
-        libs=${TEST_LIBS:?}
-    fi
-    # shellcheck disable=SC2086 # the environment gives lists of words
-    if ! $CC "$dir"/*.o $objects "$release/libtest.a" "$release/libcore.a" -o "$dir/program" \
-        $libs 2>"$dir/link.log"; then
-        echo "does not link: $(head -3 "$dir/link.log" | tr '\n' ' ')"
-        return 1
-    fi
-}
-
-profile_of() { # killer
-    [ "${1#sim:}" = "$1" ] || echo "--profile ${1#sim:}"
-}
-
-# True: this run noticed the bug. `code` is how the program ended.
-code=0
-run_kills() { # name killer seed
-    local dir=$scratch/$1
-    if [ "${2%%:*}" = sim ]; then
-        # shellcheck disable=SC2046 # two words or none
-        within "$dir/program" --seed "$3" $(profile_of "$2") >"$dir/run.log" 2>&1
-    else
-        # The first failed test ends the program.
-        TEST_ONLY=${3#-} CMOCKA_TEST_ABORT=1 within "$dir/program" >"$dir/run.log" 2>&1
-    fi
-    code=$?
-    [ "$code" -ne 0 ] && [ "$code" -ne 2 ] # 2: the program ran no test
-}
-
-# How the killer said it: the broken invariant, the failed test, or the way the process ended.
-cause() { # name
-    local dir=$scratch/$1 line
-    line=$(sed -n 's/^\[ RUN      \] //p' "$dir/run.log" | tail -1)
-    [ -n "$line" ] || line=$(grep -m1 -oE '(: [A-Z][A-Z0-9]*: .*)|(broken invariant.*)' "$dir/run.log" | head -1)
-    echo "${line:-ended with status $code}" | sed 's/^: //' | cut -c1-70
-}
-
-apply_one() { # name
-    if ! patch -s -f -p1 --dry-run <"tests/sim/mutants/$1.patch"; then
-        echo "FAIL $1: the patch does not apply any more"
-        return 1
-    fi
-}
-
-check_one() { # name file killer seeds
-    local name=$1 file=$2 killer=$3 seed why tried=0 seeds=$4
-    if ! why=$(build_mutant "$name" "$file" "$killer"); then
-        echo "FAIL $name: $why"
-        return 1
-    fi
-    for seed in $seeds; do
-        tried=$((tried + 1))
-        if run_kills "$name" "$killer" "$seed"; then
-            [ "${killer%%:*}" = sim ] && seed="seed $seed" || seed=$killer
-            printf 'ok   %-24s %s: %s\n' "$name" "$seed" "$(cause "$name")"
-            return 0
-        fi
-    done
-    echo "FAIL $name: survived $tried of its recorded killers ($killer)"
+    echo "FAIL $1: seeds 1-$((seed - 1)) do not detect it"
     return 1
 }
 
-# Tries seeds in order. A seed that fails on the unchanged program as well proves nothing.
-search_one() { # name file killer
-    local name=$1 file=$2 killer=$3 run=$3 seed found=() tried=0 until
-    [ "${run%%:*}" = sim ] || run=sim
-    build_mutant "$name" "$file" sim || { echo "FAIL $name"; return 1; }
-    seed=${SEARCH_FROM:-$((RANDOM * 32768 + RANDOM))}
-    until=$((SECONDS + ${SEARCH_SECONDS:-200}))
-    while [ "${#found[@]}" -lt "${SEARCH_KILLERS:-3}" ] && [ "$SECONDS" -lt "$until" ]; do
-        tried=$((tried + 1))
-        # shellcheck disable=SC2046 # two words or none
-        if run_kills "$name" "$run" "$seed" &&
-            within "$release/simtest" --seed "$seed" $(profile_of "$run") \
-                >/dev/null 2>&1; then
-            found+=("$seed")
-            last=$(run_kills "$name" "$run" "$seed"; cause "$name")
-        fi
-        seed=$((seed + 1))
-    done
-    if [ "${#found[@]}" -gt 0 ]; then
-        echo "ok   $name: ${found[*]} (of $tried): $last"
-    elif [ "$killer" = "$run" ]; then
-        echo "FAIL $name: none of $tried seeds from ${SEARCH_FROM:-a random one} on kills it"
-        return 1
-    else
-        echo "ok   $name: not by $tried seeds; its killer is $killer"
-    fi
-}
-
-# Starts `jobs` mutants at a time and prints each verdict once it is there.
+names=("$@")
+[ $# -gt 0 ] || mapfile -t names < <(basename -s .patch tests/sim/mutants/*.patch)
 mkdir -p "$scratch"
-rm -f "$scratch"/*.verdict
-started=0
-while IFS='|' read -r name file killer seeds _; do
-    name=${name//[[:space:]]/} file=${file//[[:space:]]/} killer=${killer//[[:space:]]/}
-    case $name in '' | '#'*) continue ;; esac
-    if [ $# -gt 0 ] && [[ " $* " != *" $name "* ]]; then
-        continue
-    fi
-    while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do
+rm -f "$scratch"/*.passed
+for name in "${names[@]}"; do
+    while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-2}" ]; do
         wait -n
     done
-    "${mode}_one" "$name" "$file" "$killer" "$seeds" </dev/null >"$scratch/$name.verdict" 2>&1 &
-    started=$((started + 1))
-done <"$def"
+    { "$mode" "$name" </dev/null && touch "$scratch/$name.passed"; } &
+done
 wait
-if [ "$started" -eq 0 ]; then
-    echo "no such mutant"
-    exit 2
-fi
-grep -hE '^(ok|FAIL)' "$scratch"/*.verdict | sort
-failed=$(cat "$scratch"/*.verdict | grep -c '^FAIL')
-echo "$((started - failed)) passed, $failed failed"
-[ "$failed" -eq 0 ]
+passed=$(find "$scratch" -maxdepth 1 -name '*.passed' | wc -l)
+echo "$passed passed, $((${#names[@]} - passed)) failed"
+[ "$passed" -eq "${#names[@]}" ]

@@ -2,13 +2,12 @@
 #
 #   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-335   what sim-check runs
 #   SIM_SCALE=5       multiplies its seeds of single profiles; BRIEF runs a fifth, without sanitizers
-#   SOAK_HOURS=8      MUTANT_SECONDS=200       lengths of `make soak` and, per mutant, `make mutants`
-#   FROM=12345        first seed of both, else a random one
+#   SOAK_HOURS=8      FROM=12345               the length and the first seed of `make soak`
+#   MUTANTS="a b"     MUTANT_SECONDS=600       the planted bugs of sim-mutants, and the CPU time for each
 SIM_SEEDS ?= $(if $(BRIEF),1-60,1-300)
 SIM_ASAN_SEEDS ?= 301-335
 SIM_SCALE ?= $(if $(BRIEF),1,5)
 SOAK_HOURS ?= 8
-MUTANT_SECONDS ?= 200
 
 CHECK_STEPS += sim-meta
 CHECK_BESIDE += sim-check $(if $(BRIEF),sim-patches,sim-mutants)
@@ -16,26 +15,19 @@ LIMIT_sim-meta := 120
 # These steps get only the CPU time that the others leave. mutants.sh limits each seed separately.
 LIMIT_sim-check := 3000
 LIMIT_sim-mutants := 3000
-PROVIDES += soak mutants
+PROVIDES += soak
 .PHONY: deletes replay day year
 
 SIM_RELEASE := $(BUILD)/release/simtest
 SIM_ASAN := $(BUILD)/asan/simtest
 SIM_CHECKED := $(SIM_RELEASE) $(if $(BRIEF),,$(SIM_ASAN))
-# Unit tests that mutants.def names as killers.
-SIM_KILLERS := $(shell awk -F'|' '/^[a-z]/ && $$3 !~ / sim[ :]/ {gsub(/ /, "", $$3); print $$3}' \
-	tests/sim/mutants.def 2>/dev/null | sort -u)
-SIM_KILLER_OBJECTS := $(SIM_KILLERS:%=$(BUILD)/release/obj/tests/unit/%.o)
-SIM_MUTANT_NEEDS := $(SIM_RELEASE) $(BUILD)/release/libtest.a $(SIM_KILLER_OBJECTS)
-CHECK_BUILDS += $(SIM_CHECKED) $(if $(BRIEF),,$(SIM_KILLER_OBJECTS))
-# Optimising them takes longer than they run. The sanitizer build reports their warnings.
-$(SIM_KILLER_OBJECTS): private UNIT_release := -O0 -g0 -w
+CHECK_BUILDS += $(SIM_CHECKED)
 
 # A mutant runs only briefly, so it is built for a short compilation and link.
 MUTANT_LINK := $(LLD) -s -no-pie -Wl,--build-id=none
 SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
 	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -Og -isystem $(LLHTTP_INCLUDE) -Isrc/node -Isrc/edge' \
-	LIBS='$(MUTANT_LINK) $(LIBS_core)' TEST_LIBS='$(MUTANT_LINK) $(LIBS_test) $(LIBS_core)'
+	LIBS='$(MUTANT_LINK) $(LIBS_core)'
 
 .PHONY: sim-check sim-meta sim-mutants sim-patches
 sim-check: $(SIM_CHECKED) ## the simulator over its fixed seeds, both builds
@@ -44,11 +36,11 @@ sim-check: $(SIM_CHECKED) ## the simulator over its fixed seeds, both builds
 sim-meta: $(SIM_CHECKED) ## tests of the simulator: canary, equal runs, rare paths
 	@tests/sim/swarm.sh meta $(BUILD)
 
-sim-mutants: $(SIM_MUTANT_NEEDS) ## every planted bug dies by its recorded killers
-	@$(SIM_MUTANT_ENV) tests/sim/mutants.sh check
+sim-mutants: $(SIM_RELEASE) ## find a seed that detects each planted bug; MUTANTS=NAME: only that one
+	@$(HUGE_PAGES) $(SIM_MUTANT_ENV) tests/sim/mutants.sh search $(MUTANTS)
 
 sim-patches: ## the patch of every planted bug still applies
-	@BUILD='$(BUILD)' tests/sim/mutants.sh apply
+	@tests/sim/mutants.sh apply
 
 deletes: $(SIM_RELEASE) ## seeds of profile deletes until DELETES (10000000) rows were deleted
 	@DELETES=$(DELETES) FROM=$(FROM) tests/sim/swarm.sh deletes $(BUILD)
@@ -65,6 +57,3 @@ year: $(SIM_RELEASE) ## seeds of profile all, until their clocks have advanced b
 
 soak: $(SIM_RELEASE) $(SIM_ASAN) ## fresh simulator seeds for SOAK_HOURS
 	@SOAK_HOURS=$(SOAK_HOURS) FROM=$(FROM) tests/sim/swarm.sh soak $(BUILD)
-
-mutants: $(SIM_MUTANT_NEEDS) ## look for new seeds that kill the planted bugs
-	@$(SIM_MUTANT_ENV) SEARCH_SECONDS=$(MUTANT_SECONDS) SEARCH_FROM=$(FROM) tests/sim/mutants.sh search
