@@ -43,12 +43,34 @@ FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 # The directory with the programs for tests that put real peers under load.
 LOAD_BUILD := $(if $(BRIEF),$(BUILD),$(BUILD)/$(FLAVOR))
 
+# ---------------------------------------------------------------- libraries
+# What the build needs, and the Debian package that provides it. .ci/libraries explains the notation.
+LLHTTP := /usr/share/llhttp
+LIBRARIES := libsodium=libsodium-dev msgpack-c|msgpack=libmsgpack-c-dev|libmsgpack-dev ev.h=libev-dev \
+	libllhttp|$(LLHTTP)/llhttp.c=libllhttp-dev|node-llhttp libnghttp2=libnghttp2-dev openssl=libssl-dev \
+	libcurl=libcurl4-openssl-dev jansson=libjansson-dev libfyaml=libfyaml-dev expat=libexpat1-dev \
+	libmd=libmd-dev libxxhash=libxxhash-dev libzstd=libzstd-dev zlib=zlib1g-dev uthash.h=uthash-dev \
+	hiredis=libhiredis-dev smartcols=libsmartcols-dev libedit=libedit-dev \
+	lua5.1=liblua5.1-0-dev liblua5.1.a=liblua5.1-0-dev sqlite3=libsqlite3-dev libsqlite3.a=libsqlite3-dev \
+	rocksdb=librocksdb-dev librocksdb.a=librocksdb-dev
+PKG_CONFIG ?= $(if $(filter %-linux-gnu-gcc,$(CC)),$(CC:%gcc=%))pkg-config
+pkg_config = $(strip $(shell $(PKG_CONFIG) $(1) 2>/dev/null))
+INSTALLED := $(call pkg_config,--list-all | cut -d ' ' -f 1)
+MODULES := $(foreach l,$(LIBRARIES),$(firstword $(filter $(INSTALLED),$(subst |, ,$(firstword $(subst =, ,$(l)))))))
+libs = $(call pkg_config,--libs $(filter $(MODULES),$(1)))
+# Debian 12 has llhttp only as source code, which is then compiled with the core.
+LLHTTP_FILES := $(if $(filter libllhttp,$(MODULES)),,$(wildcard $(LLHTTP)/*.c))
+INCLUDES := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include -I/usr/include/$(ARCHITECTURE)-%, \
+	$(sort $(call pkg_config,--cflags-only-I $(MODULES)))) $(if $(LLHTTP_FILES),-I/usr/share/include/llhttp))
+# Some files depend on the internals of these libraries, so an upgrade recompiles everything.
+STATIC_VERSIONS := $(call pkg_config,--modversion lua5.1 sqlite3 rocksdb)
+
 # ---------------------------------------------------------------- flags
 # `make check` and `make quick` set WERROR=-Werror. Every compilation saves its diagnostics beside its
 # output. With WERROR, only the files that had any are compiled again, so none is hidden by an earlier `make`.
 WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wvla -Wformat=2 $(WERROR) -Werror=format-security
 SAVE_WARNINGS = 2>$@.new; status=$$?; cat $@.new >&2; mv $@.new $@.warnings; exit $$status
-COMMON := -std=c11 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Iproto -MMD -MP -g
+COMMON := -std=c11 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Iproto $(INCLUDES) -MMD -MP -g
 CC_release = $(CC)
 CC_lto = $(CC)
 CC_trial = $(CC)
@@ -89,11 +111,9 @@ LINK_hardened := -pie -Wl,--as-needed,-z,relro,-z,now,-z,noexecstack
 LINK_release := $(LLD) $(LINK_hardened)
 LINK_trial := $(LINK_release)
 LINK_lto := $(LINK_hardened) $(if $(LTO),-flto=auto $(FLAGS_lto))
-LLHTTP := /usr/share/llhttp
-LLHTTP_INCLUDE := /usr/share/include/llhttp
-# Only edge may reach the parser's header, only tests may reach tests/lib; a unit test may reach
-# the private headers of its own room, and so may the directories a large room is divided into.
-extra_flags = $(if $(filter src/node/% src/edge/% src/host/% src/cli/%,$(1)),-Isrc/$(word 2,$(subst /, ,$(1)))) $(if $(filter src/edge/% tests/%,$(1)),-isystem $(LLHTTP_INCLUDE)) \
+# Only tests may include the headers of tests/lib. The private headers of a module are also visible to
+# its unit tests and its subfolders.
+extra_flags = $(if $(filter src/node/% src/edge/% src/host/% src/cli/%,$(1)),-Isrc/$(word 2,$(subst /, ,$(1)))) \
 	$(if $(filter tests/%,$(1)),-Itests/lib) \
 	$(if $(filter tests/unit/%,$(1)),$(foreach d,src tests/unit,-I$(d)/$(word 3,$(subst /, ,$(1))))) \
 	$(if $(filter tests/store/%,$(1)),-Isrc/host)
@@ -106,8 +126,9 @@ LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:l
 SQLITE_WRAPPED := sqlite3AtoF sqlite3MemCompare sqlite3VdbeFindCompare sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit \
 	sqlite3_create_module
 LIBS_sqlite := $(foreach f,$(SQLITE_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:libsqlite3.a
-LIBS_core := -lsodium -lmd -lexpat -lxxhash -lmsgpackc -ljansson $(LIBS_sqlite) -lzstd -lz $(LIBS_lua) -lm
-LIBS_host := -lev -lnghttp2 -lrocksdb -lfyaml -lssl -lcrypto $(LIBS_core) -lpthread
+LIBS_core := $(LIBS_sqlite) $(LIBS_lua) -lm \
+	$(call libs,libsodium libmd expat libxxhash msgpack-c msgpack jansson libllhttp libzstd zlib)
+LIBS_host := -lev $(call libs,libnghttp2 rocksdb libfyaml openssl) $(LIBS_core) -lpthread
 # RocksDB is a part of the daemon (docs/internals/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
 # Its checksum is replaced by host_rocks_crc.c.
 ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
@@ -115,16 +136,14 @@ ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) \
 	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
 ROCKSDB_lto := $(ROCKSDB_release)
 ROCKSDB_trial := $(ROCKSDB_release)
-LIBS_cli := -lcurl -lexpat -lhiredis -lsmartcols -ledit -ljansson -lfyaml -lzstd -lz -lsodium -lmd -lxxhash $(LIBS_lua) -lm
+LIBS_cli := $(LIBS_lua) -lm \
+	$(call libs,libcurl expat hiredis smartcols libedit jansson libfyaml libzstd zlib libsodium libmd libxxhash)
 LIBS_test := -lcmocka -lm
 
 # ---------------------------------------------------------------- packages
-DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsodium-dev \
-	libedit-dev libmd-dev libexpat1-dev \
-	libmsgpack-dev libsqlite3-dev librocksdb-dev node-llhttp libjansson-dev libfyaml-dev uthash-dev \
-	libcurl4-openssl-dev libsmartcols-dev libssl-dev libxxhash-dev libzstd-dev zlib1g-dev libnghttp2-dev \
-	liblua5.1-0-dev libhiredis-dev
-DEPS_TEST := clang lld llvm libclang-rt-14-dev clang-format libcmocka-dev python3 jq iproute2 shellcheck \
+DEPS_BUILD := gcc libc6-dev binutils make pkgconf bash mawk procps curl \
+	$(sort $(foreach l,$(LIBRARIES),$(word 2,$(subst =, ,$(l)))))
+DEPS_TEST := clang lld llvm libclang-rt-dev clang-format libcmocka-dev python3 jq iproute2 shellcheck \
 	python3-venv mypy bind9-dnsutils nghttp2-client redis-tools util-linux xdg-utils zsh fish chromium docker-compose
 # Debian's packages of these programs conflict with their makers' own, so any installed version is accepted.
 unless_installed = $(if $(shell command -v $(1)),,$(2))
@@ -136,7 +155,7 @@ TEST_TOOLS := $(TOOLS)/installed $(TOOLS)/bin/promtool
 core_sources = $(foreach r,$(ROOMS),$(wildcard src/$(r)/*.c src/$(r)/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/$(1)/obj/%.o,$(2))
 CORE_SOURCES := $(core_sources)
-LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(wildcard $(LLHTTP)/*.c))
+LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(LLHTTP_FILES))
 UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S src/edge/resp/programs.S)
 HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
 CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
@@ -173,7 +192,8 @@ asan-bins: $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer ## both programs with 
 # An archive depends on the list of its objects too, so that another ROOMS or a removed file counts;
 # an object on the flags it was compiled with. Those are compared while this file is read, because make 4.3
 # can rebuild every object that depends on a forced file, even if that file has not changed.
-flags_text = $(strip $(subst ',,$(subst ",,$(CC_$(1)) $(COMMON) $(filter-out -Werror,$(WARNINGS)) $(FLAGS_$(1)) $(UNIT_$(1)))))
+flags_text = $(strip $(subst ',,$(subst ",,$(CC_$(1)) $(COMMON) $(filter-out -Werror,$(WARNINGS)) $(FLAGS_$(1)) $(UNIT_$(1)) $(STATIC_VERSIONS))))
+quoted = $(patsubst %,'%',$(1))
 force_unless_saved = $(if $(subst <$(1)>,,<$(strip $(file <$(2)))>),FORCE)
 define flavor_rules
 $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
@@ -190,7 +210,7 @@ $(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1
 $(BUILD)/$(1)/obj/llhttp/%.o: $(LLHTTP)/%.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
-	@$$(CC_$(1)) -std=gnu11 -w -g -MMD -MP -DLLHTTP_STRICT_MODE=1 -I$(LLHTTP_INCLUDE) \
+	@$$(CC_$(1)) -std=gnu11 -w -g -MMD -MP -DLLHTTP_STRICT_MODE=1 $(INCLUDES) \
 		$$(FLAGS_$(1)) $$(UNIT_$(1)) -c $$< -o $$@
 
 LIBCORE_$(1) := $$(call product_objects,$(1),$$(CORE_SOURCES)) \
@@ -210,6 +230,7 @@ $(BUILD)/$(1)/%.a:
 	@rm -f $$@
 	@$$(AR) rcD $$(AR_$(1)) $$@ $$(filter %.o,$$^)
 $(BUILD)/$(1)/flags.list: $(call force_unless_saved,$(call flags_text,$(1)),$(BUILD)/$(1)/flags.list)
+	@CC='$(CC)' PKG_CONFIG='$(PKG_CONFIG)' .ci/libraries $(call quoted,$(LIBRARIES))
 	@mkdir -p $$(@D)
 	@echo '$(call flags_text,$(1))' >$$@
 $(BUILD)/$(1)/libcore.list: OBJECTS = $$(LIBCORE_$(1))
@@ -361,21 +382,21 @@ $(MISSING_TARGETS):
 deps: deps-test ## install the missing packages, for building and testing
 	@$(SELF) -s $(TEST_TOOLS)
 deps-test:
-	@.ci/deps $(DEPS_BUILD) $(DEPS_TEST) $(DEPS_PROGRAMS)
+	@.ci/deps $(call quoted,$(DEPS_BUILD) $(DEPS_TEST) $(DEPS_PROGRAMS))
 deps-build:
-	@.ci/deps $(DEPS_BUILD)
+	@.ci/deps $(call quoted,$(DEPS_BUILD))
 
 $(TOOLS)/installed: tests/requirements.txt
 	@echo "  PIP   $(TOOLS)"
 	@python3 -m venv $(TOOLS)
 	@$(TOOLS)/bin/pip install -q --disable-pip-version-check --no-compile --only-binary :all: -r $<
 	@touch $@
-# Installing the package would also start a Prometheus server, so only this program is unpacked.
+# On Debian 12, installing the package would also start a Prometheus server, so the program is only unpacked.
 $(TOOLS)/bin/promtool:
 	@echo "  APT   $@"
-	@mkdir -p $(@D) && cd $(TOOLS) && apt-get -qq download prometheus
-	@dpkg-deb --fsys-tarfile $(TOOLS)/prometheus_*.deb | tar -x -C $(TOOLS) --strip-components 2 ./usr/bin/promtool
-	@rm $(TOOLS)/prometheus_*.deb
+	@mkdir -p $(@D) && cd $(TOOLS) && { apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus; }
+	@dpkg-deb --fsys-tarfile $(TOOLS)/prom*.deb | tar -x -C $(TOOLS) --strip-components 2 ./usr/bin/promtool
+	@rm $(TOOLS)/prom*.deb
 
 up: deps-build ## build and start five peers on this machine
 	@$(HUGE_PAGES) $(SELF) -j$(JOBS) $(if $(wildcard $(BUILD)/lto/gossamerd),,PROGRAMS=trial) all

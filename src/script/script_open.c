@@ -8,7 +8,7 @@
  * random as the input */
 #include "script_lua.h"
 #include <limits.h>
-#include <lua5.1/lualib.h>
+#include <lualib.h>
 
 #define ARGUMENTS_MAX 8000
 #define LOAD_PART 256u /* bytes */

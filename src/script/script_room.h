@@ -3,8 +3,8 @@
 #ifndef GOSSAMER_SCRIPT_ROOM_H
 #define GOSSAMER_SCRIPT_ROOM_H
 
-#include <lua5.1/lua.h>
-#include <lua5.1/lauxlib.h>
+#include <lua.h>
+#include <lauxlib.h>
 #include <ucontext.h>
 #include "bytes.h"
 #include "hash.h"
