@@ -151,6 +151,7 @@ static size_t http_head(char *line, size_t one, size_t size, void *context)
                   {"ETag:", reply->etag, sizeof(reply->etag)},
                   {"Content-Type:", reply->type, sizeof(reply->type)},
                   {"Date:", reply->date, sizeof(reply->date)},
+                  {"Gossamer-Clock:", reply->clock, sizeof(reply->clock)},
                   {"Gossamer-Expires:", reply->expires, sizeof(reply->expires)},
                   {"Gossamer-Next:", reply->next, sizeof(reply->next)},
                   {"Gossamer-Later-Rows:", reply->later_rows, sizeof(reply->later_rows)},

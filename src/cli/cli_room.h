@@ -269,6 +269,7 @@ struct cli_reply {
     struct buffer body;
     char context[2100], siblings[24], route[512], etag[48];
     char type[128], date[32], expires[32];
+    char clock[16];  /* Gossamer-Clock: not empty if `date` is unconfirmed */
     char kept[3600]; /* the other fields that are stored with a value, as `fields` of a request */
     char next[CLI_NEXT_MAX], partitions[32], later_rows[16]; /* of a backup */
 };
@@ -386,6 +387,9 @@ int cli_time_option(struct cli *cli);
  * clock is confirmed. */
 uint64_t cli_cluster_ms(void);
 void cli_cluster_time_learn(const struct cli *cli);
+/* cli_reply_time sets `ms` to the time in the Date header of a reply. If there is none, or if the
+ * peer's clock is unconfirmed, it returns false and sets `ms` to cli_cluster_ms. */
+bool cli_reply_time(const struct cli_reply *reply, uint64_t *ms);
 
 /* --- consent (cli_consent.c) */
 

@@ -150,8 +150,8 @@ int cli_time_option(struct cli *cli)
     return code;
 }
 
-#define UNCONFIRMED "clock unconfirmed"
-#define DATE_ERROR_MS 3000 /* rounding and latency explain a difference of this size */
+#define UNCONFIRMED "clock unconfirmed" /* version 0.2.0 has this, but no Gossamer-Clock */
+#define DATE_ERROR_MS 3000              /* rounding and latency explain a difference of this size */
 
 static int64_t cluster_ahead_ms;
 
@@ -160,19 +160,30 @@ uint64_t cli_cluster_ms(void)
     return time_local_ms() + (uint64_t)cluster_ahead_ms;
 }
 
+bool cli_reply_time(const struct cli_reply *reply, uint64_t *ms)
+{
+    if (!reply->clock[0] && date_read(slice_text(reply->date), time_local_ms(), ms))
+        return true;
+    *ms = cli_cluster_ms();
+    return false;
+}
+
 void cli_cluster_time_learn(const struct cli *cli)
 {
     const struct cli_request request = {.method = "GET", .path = "/livez?verbose"};
     struct cli_peer peers[CLI_ADDRESSES_MAX];
     unsigned count = cli_peers_parse(cli->addresses, peers);
-    uint64_t date_ms = 0;
+    bool is_found = false;
 
-    for (unsigned i = 0; i < count && date_ms == 0; i++) {
+    for (unsigned i = 0; i < count && !is_found; i++) {
         struct cli_reply reply = {0};
+        uint64_t date_ms;
 
-        if (cli_ask_at(cli, &request, &peers[i], &reply) == CURLE_OK && reply.body.size > 0 &&
-            !memmem(reply.body.data, reply.body.size, UNCONFIRMED, strlen(UNCONFIRMED)) &&
-            date_read(slice_text(reply.date), time_local_ms(), &date_ms))
+        is_found = cli_ask_at(cli, &request, &peers[i], &reply) == CURLE_OK &&
+                   reply.body.size > 0 &&
+                   !memmem(reply.body.data, reply.body.size, UNCONFIRMED, strlen(UNCONFIRMED)) &&
+                   cli_reply_time(&reply, &date_ms);
+        if (is_found)
             cluster_ahead_ms = (int64_t)(date_ms - time_local_ms());
         cli_reply_close(&reply);
     }

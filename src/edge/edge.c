@@ -105,6 +105,8 @@ void edge_set_wall(struct edge *edge, uint64_t wall_ms)
 
 void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
 {
+    if (edge->born_ms && wall_us / 1000 > edge->wall_ms)
+        edge->uptime_ms += wall_us / 1000 - edge->wall_ms;
     edge->wall_us = wall_us;
     edge->wall_ms = wall_us / 1000;
     edge->work = 0;

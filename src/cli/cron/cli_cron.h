@@ -104,7 +104,7 @@ json_t *cron_record_encode(const struct cron_job *job);
 /* cron_record_decode returns false if the text is not a record that this version understands. */
 bool cron_record_decode(struct slice text, struct cron_job *job);
 /* cron_record_now returns the time in the Date header of a reply, which a peer takes from the
- * majority of the cluster's clocks. Without that header, it returns this machine's time. */
+ * majority of the cluster's clocks. Without a confirmed one, it returns this machine's time. */
 int64_t cron_record_now(const struct cli_reply *reply);
 /* cron_record_time formats a time as RFC 3339 and returns `text`. */
 const char *cron_record_time(int64_t time, char text[32]);

@@ -112,10 +112,10 @@ bool cron_record_decode(struct slice text, struct cron_job *job)
 
 int64_t cron_record_now(const struct cli_reply *reply)
 {
-    uint64_t local_ms = (uint64_t)time(NULL) * 1000, peer_ms;
+    uint64_t ms;
 
-    return (int64_t)(date_read(slice_text(reply->date), local_ms, &peer_ms) ? peer_ms : local_ms) /
-           1000;
+    (void)cli_reply_time(reply, &ms);
+    return (int64_t)(ms / 1000);
 }
 
 const char *cron_record_time(int64_t time, char text[32])

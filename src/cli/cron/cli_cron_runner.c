@@ -71,10 +71,16 @@ static long cron_ask(struct cron *cron, const struct cli_request *request, const
 {
     long timeout_ms = cron->lock_cli.timeout_ms;
     long status = cli_lock_ask(&cron->lock, request, query, timeout_ms, reply) ? 0 : reply->status;
+    bool is_expected = status && (status / 100 == 2 || status == request->expected);
 
-    if (status && (status / 100 == 2 || status == request->expected))
+    /* A read supplies the time, and a wrong one would run ticks early or skip them. */
+    if (is_expected && !(reply->clock[0] && strcmp(request->method, "GET") == 0))
         return status;
-    if (status != cron->logged && !status)
+    if (is_expected)
+        status = 503;
+    if (status != cron->logged && is_expected)
+        (void)cli_fail(0, NULL, "the peer's clock is unconfirmed; retrying");
+    else if (status != cron->logged && !status)
         (void)cli_fail(0, NULL, "no peer responds at %s; retrying", cron->cli->addresses);
     else if (status != cron->logged)
         (void)cli_problem(cron->cli, reply);

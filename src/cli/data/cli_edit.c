@@ -135,14 +135,15 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
 static void edit_ttl(const struct cli_reply *reply, char query[40])
 {
     const int64_t least = TTL_MIN_MS / 1000, most = TTL_MAX_MS / 1000;
-    struct tm ends = {0}, now = {0};
+    struct tm ends = {0};
+    uint64_t now_ms;
     int64_t left;
 
     snprintf(query, 40, "%s", reply->status == 0 ? "" : "?ttl=none");
     if (!strptime(reply->expires, "%Y-%m-%dT%H:%M:%S", &ends))
         return;
-    left = timegm(&ends) -
-           (strptime(reply->date, "%a, %d %b %Y %H:%M:%S", &now) ? timegm(&now) : time(NULL));
+    (void)cli_reply_time(reply, &now_ms);
+    left = timegm(&ends) - (int64_t)(now_ms / 1000);
     snprintf(query, 40, "?ttl=%llds",
              (long long)(left < least  ? least
                          : left > most ? most
@@ -164,6 +165,9 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
     }
     if (code == CLI_DONE && old.status >= 400 && old.status != 404)
         code = cli_problem(cli, &old);
+    if (code == CLI_DONE && old.expires[0] && old.clock[0])
+        code = cli_fail(cli_exit_of_status(503), "try again, or use another peer",
+                        "cannot keep the TTL, because the peer's clock is unconfirmed");
     if (code == CLI_DONE && old.status != 404) {
         edit_ttl(&old, query);
         snprintf(path, sizeof(path), "%s%s", request->path, query);

@@ -155,6 +155,7 @@ struct edge {
     bool is_leaving;           /* the driver is stopping */
     uint64_t wall_ms, wall_us; /* the wall clock */
     uint64_t born_ms;          /* its first value */
+    uint64_t uptime_ms;        /* how far it has advanced since; setting it back has no effect */
     enum status wall_status;   /* edge_set_wall_status */
     uint64_t unconfirmed_ms;   /* the machine's own time, while that may be the right one; else 0 */
     uint64_t work;             /* units of computation that requests did in this loop iteration */

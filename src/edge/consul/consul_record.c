@@ -122,8 +122,7 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
  * ago that its tombstone is gone. */
 static bool record_is_collected(const struct edge *edge, uint64_t stamp)
 {
-    return catalog_marked(edge->config.catalog) > stamp &&
-           edge->wall_ms > edge->born_ms + STARTED_MS;
+    return catalog_marked(edge->config.catalog) > stamp && edge->uptime_ms > STARTED_MS;
 }
 
 static bool record_is_deregistered(const struct edge *edge, uint64_t id8, uint64_t registered)

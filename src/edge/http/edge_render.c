@@ -78,7 +78,7 @@ void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status)
 
     ensure(answer->status == 0);
     answer->status = status;
-    if (peer->date_s != answer->edge->wall_ms / 1000) {
+    if (peer->date_s != answer->edge->wall_ms / 1000 || !peer->date[0]) {
         peer->date_s = answer->edge->wall_ms / 1000;
         date_http(answer->edge->wall_ms, peer->date);
     }
@@ -86,6 +86,8 @@ void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status)
     EDGE_PUT(out, "Date: ");
     edge_put(out, peer->date, sizeof peer->date);
     edge_put(out, peer->common, peer->common_size);
+    if (answer->edge->wall_status != STATUS_OK)
+        EDGE_PUT(out, "Gossamer-Clock: unconfirmed\r\n");
     if (answer->slot->is_last || answer->edge->is_leaving)
         EDGE_PUT(out, "Connection: close\r\n");
     if (answer->edge->config.origin_count || answer->slot->origin.size)

@@ -159,7 +159,7 @@ static void info_server(struct edge_out *out, const struct resp_call *call)
 {
     const struct edge *edge = call->conn->edge;
     const struct edge_config *config = &edge->config;
-    uint64_t seconds = (edge->wall_ms - edge->born_ms) / 1000;
+    uint64_t seconds = edge->uptime_ms / 1000;
     char run_id[41];
 
     (void)snprintf(run_id, sizeof run_id, "%016llx%024llx", (unsigned long long)config->id8,

@@ -77,6 +77,12 @@ static inline void stub_kv(int fd, const char *method, const char *path, const c
                    : is_known                  ? "204 Replaced"
                                                : "201 Created",
                    "Gossamer-Siblings: 2\r\nGossamer-Context: both\r\n", NULL, 0);
+    } else if (strstr(path, "untimed") && strcmp(method, "HEAD") == 0 && strchr(path, '?')) {
+        stub_reply(fd, "200 OK",
+                   "Gossamer-Expires: 2030-01-01T00:00:00.000Z\r\nGossamer-Clock: unconfirmed\r\n",
+                   NULL, 0);
+    } else if (strstr(path, "untimed") && strcmp(method, "GET") == 0) {
+        stub_reply(fd, "200 OK", "ETag: \"abcdefghijk\"\r\n", "old", 3);
     } else if (strcmp(method, "HEAD") == 0) {
         char name[200];
 

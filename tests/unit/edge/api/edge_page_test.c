@@ -19,7 +19,9 @@ TEST(test_pages)
     assert_has(ask("GET /livez?verbose"), "[+]loop ok\nok\n");
     edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
     assert_has(ask("GET /livez?verbose"), "[+]clock unconfirmed\nok\n");
+    assert_has(ask("GET /version"), "\r\nGossamer-Clock: unconfirmed\r\n");
     edge_set_wall_status(client.edge, STATUS_OK, 0);
+    assert_null(strstr(ask("GET /version"), "Gossamer-Clock"));
     assert_has(ask("GET /livez?verbose&exclude=loop"), "\r\n\r\nok\n");
     assert_has(ask("GET /livez?exclude=quorum"), "HTTP/1.1 400 ");
     assert_has(ask("GET /"), "curl http://HERE/v1/members\n");
