@@ -16,9 +16,10 @@
 /* --- hybrid clock (crdt_clock.c), docs/internals/versions.md#clock */
 
 #define CRDT_CLOCK_AHEAD_MS 60000u /* a stamp further ahead than this does not move our clock */
+#define CRDT_CLOCK_ERROR_MS 2000u  /* the wall clocks of two peers may differ by so much */
 #define CRDT_STAMP_MAX (INT64_MAX) /* largest stamp an object or a context may name */
 
-/* A clock starts as {0} or at a stamp known to be unused; it never goes back. */
+/* A clock starts as {0} or at a stamp known to be unused; these functions never set it back. */
 struct crdt_clock {
     uint64_t last; /* what packets carry: largest stamp taken from the wall, a peer or a write */
     uint64_t far;  /* largest stamp issued beyond the limit on behalf of a key from the future */
@@ -144,6 +145,7 @@ struct crdt_order {
     uint64_t forgotten;                 /* the same for all other actors; 0: none */
     struct dot fence; /* lock of the last write that was made under one, and the latest token */
     struct dot lock;  /* the transaction that has the key: nobody else reads or changes it */
+    struct dot date;  /* a revision and when it was written, if its other timestamps are wrong */
     /* These are 0 unless the namespace has history (docs/internals/history.md#strong-keys). */
     uint64_t time;       /* from which this revision is current */
     uint64_t closed;     /* the next revision is later than this too */
@@ -158,6 +160,9 @@ uint64_t crdt_order_ballot(uint64_t version);
 uint64_t crdt_order_promised(const struct crdt_object *object);
 /* crdt_order_latest returns the largest stamp in a row, those of operations among them. */
 uint64_t crdt_order_latest(const struct crdt_object *object);
+/* crdt_order_date records `now` as the date of a new revision if it would otherwise be shown with a
+ * date after `limit`. Ballots and ids must keep rising even after a clock was far ahead. */
+void crdt_order_date(struct crdt_order *order, uint64_t now, uint64_t limit);
 /* crdt_order_promise notes a ballot above that (ensured). */
 void crdt_order_promise(struct crdt_object *object, uint64_t ballot);
 /* crdt_order_open turns a row into what clients see, an ordinary object with one value or none;

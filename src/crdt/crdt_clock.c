@@ -41,10 +41,12 @@ static uint64_t clock_odd_above(uint64_t stamp)
 
 uint64_t crdt_clock_next(struct crdt_clock *clock, uint64_t wall_ms, uint64_t above)
 {
-    uint64_t limit = clock_max(crdt_stamp_of(wall_ms), clock->last);
+    uint64_t now = clock_max(crdt_stamp_of(wall_ms), clock->last);
+    uint64_t latest = crdt_stamp_of(wall_ms + CRDT_CLOCK_ERROR_MS);
+    /* Bounded by the wall clock, or a series of keys could pull the clock ahead step by step. */
+    uint64_t limit = (now < latest ? now : latest) + crdt_stamp_of(CRDT_CLOCK_AHEAD_MS);
 
-    limit += crdt_stamp_of(CRDT_CLOCK_AHEAD_MS);
-    if (above > limit) {
+    if (above > clock_max(limit, clock->last)) {
         clock->far = clock_odd_above(clock_max(clock->far, above));
         return clock->far;
     }

@@ -16,6 +16,8 @@
  *
  * The m dots end with those of `time`, `closed`, `previous` (two) and `purged` that are not 0,
  * under the actors ORDER_TIMES + 0 to 4. Older releases read them as forgotten ids.
+ * The last dot may be `date`. Older releases carry it over to later revisions, so its actor is
+ * ORDER_DATE plus the low 48 bits of the revision to which it applies.
  *
  * Stamps and revisions of operations are differences to the operation before, those of the first to
  * the value's revision; the lowest bit is the sign. Each write carries up to 32 of them: that is
@@ -36,6 +38,7 @@
 #define ORDER_DOT 16
 #define ORDER_TIMES UINT64_C(0xD47E000000000000)
 #define ORDER_TIMES_COUNT 5u
+#define ORDER_DATE UINT64_C(0xD47F000000000000)
 #define ORDER_FENCED 0x80u
 #define ORDER_SHORT 0x80u  /* with the number of operations: they are written as above */
 #define ORDER_LOCKED 0x40u /* same: a transaction has the key */
@@ -44,6 +47,16 @@
 #define ONCE_NUMBER 2u
 #define ONCE_ANSWERS 4u
 #define ONCE_SAME 8u /* and above: how far before it is one of the same actor */
+
+static uint64_t order_date_actor(uint64_t revision)
+{
+    return ORDER_DATE | (revision << 16 >> 16);
+}
+
+static bool order_has_date(const struct crdt_order *order)
+{
+    return order->date.stamp != 0 && order->date.actor == order->revision;
+}
 
 /* No actor is above these: their entries and values are the last. NULL: the row has no version. */
 static const struct crdt_value *order_value(const struct crdt_object *object)
@@ -189,7 +202,9 @@ static void order_read(struct slice *meta, struct crdt_order *order)
 
         if (dot.actor - ORDER_TIMES < ORDER_TIMES_COUNT)
             *times[dot.actor - ORDER_TIMES] = dot.stamp;
-        else if (order->forgot_count < CRDT_FORGOT_MAX)
+        else if (dot.actor == order_date_actor(order->revision))
+            order->date = (struct dot){order->revision, dot.stamp};
+        else if (dot.actor >> 48 != ORDER_DATE >> 48 && order->forgot_count < CRDT_FORGOT_MAX)
             order->forgot[order->forgot_count++] = dot;
     }
     if (flags & ORDER_FENCED)
@@ -207,7 +222,7 @@ static struct crdt_value order_show(const struct crdt_value *value, struct crdt_
     order->version = order->revision = value->stamp; /* the lists are too large to clear */
     order->count = order->forgot_count = 0;
     order->forgotten = order->time = order->closed = order->purged = 0;
-    order->fence = order->lock = order->previous = (struct dot){0};
+    order->fence = order->lock = order->previous = order->date = (struct dot){0};
     if (shown.meta.size > 0)
         order_read(&shown.meta, order);
     shown.actor = CRDT_SHOWN_ACTOR;
@@ -224,12 +239,27 @@ static uint64_t order_changed(const struct crdt_order *order)
 
     if (order->time != 0)
         return order->time;
+    if (order_has_date(order))
+        return order->date.stamp;
     for (unsigned i = order->count; i-- > 0;)
         if (order->done[i].revision == order->revision)
             return order->done[i].id.stamp;
     for (unsigned i = 0; i < order->forgot_count; i++)
         changed = changed > order->forgot[i].stamp ? changed : order->forgot[i].stamp;
     return changed > order->revision ? changed : order->revision;
+}
+
+void crdt_order_date(struct crdt_order *order, uint64_t now, uint64_t limit)
+{
+    /* order_changed uses any of these, depending on which ids are still listed. */
+    bool is_ahead = order->revision > limit || order->forgotten > limit;
+
+    for (unsigned i = 0; i < order->count; i++)
+        is_ahead |= order->done[i].id.stamp > limit;
+    for (unsigned i = 0; i < order->forgot_count; i++)
+        is_ahead |= order->forgot[i].stamp > limit;
+    if (is_ahead && order->time == 0)
+        order->date = (struct dot){order->revision, now};
 }
 
 void crdt_order_open(struct crdt_object *object, struct crdt_order *order)
@@ -611,7 +641,7 @@ void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint
 {
     const uint64_t stamps[] = {order->time, order->closed, order->previous.actor,
                                order->previous.stamp, order->purged};
-    unsigned times = 0;
+    unsigned times = order_has_date(order);
     struct crdt_value *value = &object->values[0];
     struct writer meta = writer_over(room, META_SIZE_MAX);
 
@@ -644,6 +674,8 @@ void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint
     for (unsigned i = 0; i < ORDER_TIMES_COUNT; i++)
         if (stamps[i] != 0)
             order_write_dot(&meta, &(struct dot){ORDER_TIMES + i, stamps[i]});
+    if (order_has_date(order))
+        order_write_dot(&meta, &(struct dot){order_date_actor(order->revision), order->date.stamp});
     if (order->fence.stamp)
         order_write_dot(&meta, &order->fence);
     if (order->lock.stamp)

@@ -55,6 +55,15 @@ TEST(test_a_key_from_the_future_does_not_move_the_clock)
     assert_int_equal(crdt_stamp_ms(clock.last), 30000);
 }
 
+TEST(test_a_series_of_keys_does_not_pull_the_clock_ahead)
+{
+    struct crdt_clock clock = {0};
+
+    for (uint64_t ms = 30000; ms < 600000; ms += 30000)
+        assert_true(crdt_clock_next(&clock, 1000, crdt_stamp_of(ms)) > crdt_stamp_of(ms));
+    assert_int_equal(crdt_stamp_ms(clock.last), 60000);
+}
+
 TEST(test_the_top_of_the_range_does_not_wrap)
 {
     struct crdt_clock clock = {0};

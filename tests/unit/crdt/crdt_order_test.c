@@ -302,3 +302,25 @@ TEST(test_times_fit_beside_the_largest_metadata)
     for (uint64_t actor = 1; actor <= CRDT_ONCE_MAX; actor++)
         assert_true(crdt_order_forgot(&order, actor) >= BALLOT(actor));
 }
+
+TEST(test_a_date_applies_to_one_revision)
+{
+    static uint8_t rooms[2][META_SIZE_MAX];
+    static struct crdt_object object;
+    struct crdt_order order = {.revision = BALLOT(900000)};
+
+    crdt_order_date(&order, BALLOT(1), BALLOT(900000));
+    assert_int_equal(order.date.stamp, 0);
+    crdt_order_date(&order, BALLOT(1), BALLOT(60000));
+    row(&object, &order, "first", BALLOT(900000), rooms[0]);
+    crdt_order_open(&object, &order);
+    assert_int_equal(object.values[0].changed, BALLOT(1));
+    assert_int_equal(order.forgot_count, 0);
+    /* An older release carries the dot along as a forgotten id. */
+    order.forgot[order.forgot_count++] =
+        (struct dot){UINT64_C(0xD47F000000000000) | BALLOT(900000), BALLOT(1)};
+    row(&object, &order, "second", BALLOT(900001), rooms[1]);
+    crdt_order_open(&object, &order);
+    assert_int_equal(object.values[0].changed, BALLOT(900001));
+    assert_int_equal(order.forgot_count, 0);
+}
