@@ -191,9 +191,11 @@ struct result_cluster {
     uint64_t leases_ended;  /* by this peer, because nobody renewed them */
     uint64_t lease_ended_s; /* since the last one did */
     uint32_t blocked;
-    struct label clock_of;  /* whose wall clock is farthest from most others', empty: all agree */
-    int64_t clock_ahead_ms; /* by so much; below 0: it is behind */
-    bool lacks_time;        /* no majority agrees, so that clock may be the right one */
+    struct label clock_of;    /* whose wall clock is farthest from most others', empty: all agree */
+    int64_t clock_ahead_ms;   /* by so much; below 0: it is behind */
+    bool lacks_time;          /* no majority agrees, so that clock may be the right one */
+    uint64_t stamps_ahead_ms; /* how far a wrong clock has left new timestamps ahead, or 0 */
+    struct label future_history; /* a namespace whose history begins in the future, or empty */
     uint32_t seeds, seeds_silent;
     struct label too_old; /* a peer that was recently refused because of its version, or empty */
     bool has_older_peer;  /* of release 27d4c119 or earlier */

@@ -77,7 +77,7 @@ struct self_record {
     uint16_t http_port;
     struct label name, host, zone;
     struct slice tags; /* a decoded record: in the bytes it was read from */
-    uint32_t features; /* FEATURE_*; bits 17-31 reserved */
+    uint32_t features; /* FEATURE_*; other bits are reserved */
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
 #define FEATURE_LABELS 1u             /* reads placement records with labels to come: gos-place-5 */
@@ -104,6 +104,7 @@ struct self_record {
 #define FEATURE_LARGE_TXN 65536u /* recovers transactions of more than TXN_PARTS_MAX keys */
 #define FEATURE_RETRY_TEXT FEATURE_LARGE_TXN /* knows struct row_retry; same release */
 #define FEATURE_CHECKSUMS FEATURE_LARGE_TXN  /* restores a DUMP with a checksum; same release */
+#define FEATURE_REWIND 524288u               /* drops a history floor that is far in the future */
 #define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                         /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */

@@ -164,10 +164,12 @@ enum status seal_datagram_open(struct seal *seal, struct slice packet, uint8_t *
                                struct seal_opened *opened) MUST_USE;
 
 /* seal_floor tells that packets stamped below `stamp` are old, for all peers or for that of `id8`
- * (0: all); it only ever rises. What is old and of an epoch that is not verified is a recording
+ * (0: all); it never lowers one. What is old and of an epoch that is not verified is a recording
  * unless it echoes a cookie: it is opened as stale, takes no place in the table, and pushes no
  * younger candidate out. */
 void seal_floor(struct seal *seal, uint64_t id8, uint64_t stamp);
+/* seal_lower_floors lowers all floors that a wrong clock has raised above `stamp`. */
+void seal_lower_floors(struct seal *seal, uint64_t stamp);
 
 /* seal_cookie returns what to put into a PING to this peer; 0 when the peer is not known. It stays
  * the same until it is echoed. */

@@ -22,6 +22,9 @@
 #include "sql/node_sql.h"
 #include "strong/node_strong.h"
 
+#define SPIN_RUNS 1000u             /* a timer that stays due for so many runs is stuck */
+#define SPIN_PAUSE_US INSTANT_MS(1) /* the timers then run at most this often */
+
 /* What each peer looks at once a second. */
 static void node_second(struct node *node)
 {
@@ -124,10 +127,23 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
     }
 }
 
+static instant node_first_due(const struct node *node)
+{
+    instant due = heap_deadline(&node->timers);
+
+    due = instant_min(due, swim_deadline(node->swim));
+    due = instant_min(due, kad_deadline(node->kad));
+    due = instant_min(due, quorum_deadline(node->quorum));
+    return node->sync ? instant_min(due, sync_deadline(node->sync)) : due;
+}
+
+/* No timer fires twice without time passing. A handler that sets its timer to the present or the
+ * past therefore returns control to the driver, which serves other events and reads the clocks. */
 static void node_expire(struct node *node)
 {
     struct heap_node *first;
 
+    node->expired = node->now;
     if (instant_is_due(swim_deadline(node->swim), node->now))
         swim_expire(node->swim, node->now, node_stamp(node));
     node_settle(node);
@@ -139,10 +155,20 @@ static void node_expire(struct node *node)
         sync_expire(node->sync, node->now);
     node_settle(node);
     while ((first = heap_first(&node->timers)) && first->when <= node->now) {
+        struct node_timer *timer = list_entry(first, struct node_timer, in_timers);
+
+        if (timer->fired == node->now) {
+            heap_set(&node->timers, first, node->now + 1);
+            continue;
+        }
+        timer->fired = node->now;
         heap_remove(&node->timers, first);
-        node_timer_due(node, list_entry(first, struct node_timer, in_timers));
+        node_timer_due(node, timer);
         node_settle(node);
     }
+    node->overdue_runs = node_first_due(node) <= node->now + 1 ? node->overdue_runs + 1 : 0;
+    if (node->overdue_runs == SPIN_RUNS)
+        node_trace(node, TRACE_TIMER_SPINS, SPIN_RUNS, 0, 0);
 }
 
 static void node_cancel(struct node *node, ticket asker)
@@ -257,6 +283,7 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     node->wall_ms = node_clock_take(node, event->wall_ms);
     node->script_clock.wall_us = node->wall_ms * 1000 + event->wall_us;
     node->unproved.address.family = 0;
+    node_rewind(node);
     node_handle(node, event);
     if (node->is_recovering)
         node_available_recovers(node);
@@ -276,14 +303,12 @@ void node_flush(struct node *node, struct effects *effects)
 
 instant node_deadline(const struct node *node)
 {
-    instant due = heap_deadline(&node->timers);
+    instant earliest = node->expired + (node->overdue_runs < SPIN_RUNS ? 1 : SPIN_PAUSE_US), due;
 
     if (node->phase == NODE_STOPPED || node->phase == NODE_CLOSED)
         return INSTANT_NEVER;
-    due = instant_min(due, swim_deadline(node->swim));
-    due = instant_min(due, kad_deadline(node->kad));
-    due = instant_min(due, quorum_deadline(node->quorum));
-    return node->sync ? instant_min(due, sync_deadline(node->sync)) : due;
+    due = node_first_due(node);
+    return due > earliest ? due : earliest;
 }
 
 void node_configure(struct node *node, const struct node_config *config)

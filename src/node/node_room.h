@@ -91,4 +91,9 @@ enum status node_join_through(struct node *node, struct slice seeds);
 /* node_rooms.c */
 bool node_rooms_found(struct node *node);
 
+/* --- node_rewind.c */
+
+/* Sets the HLC back if it is far ahead of the confirmed time. */
+void node_rewind(struct node *node);
+
 #endif

@@ -49,6 +49,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
     record->features |= FEATURE_SQL | FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK |
                         FEATURE_REPLICAS | FEATURE_HISTORY | FEATURE_LARGE_TXN |
                         node->config.features;
+    record->features |= FEATURE_REWIND;
     record->features &= ~node->config.withheld;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));

@@ -154,6 +154,19 @@ void seal_floor(struct seal *seal, uint64_t id8, uint64_t stamp)
         *floor = stamp;
 }
 
+void seal_lower_floors(struct seal *seal, uint64_t stamp)
+{
+    const struct map_entry *at = NULL;
+    void *value;
+
+    seal->floor = seal->floor < stamp ? seal->floor : stamp;
+    while ((at = map_next(&seal->by_id8, at, NULL, &value))) {
+        struct seal_peer *peer = value;
+
+        peer->floor = peer->floor < stamp ? peer->floor : stamp;
+    }
+}
+
 /* --- pair keys */
 
 static void pair_make(const struct seal *seal, const struct seal_peer *peer,

@@ -37,6 +37,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "a peer is refused because its version is too old";
     if (cluster->is_read_only)
         return "this peer takes no writes";
+    if (cluster->lacks_time)
+        return "the clocks disagree, so requests that need the time fail";
     if (cluster->suspect || cluster->dead)
         return "every key is served; some peers are missing";
     if (cluster->full_count)
@@ -45,6 +47,10 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "every key is served; some peers are recovering their data";
     if (cluster->partitions_under)
         return "every key is served; some partitions have too few owners";
+    if (cluster->stamps_ahead_ms > 0)
+        return "every key is served; after a clock error, new writes are dated in the future";
+    if (cluster->future_history.size > 0)
+        return "every key is served; after a clock error, some history cannot be read";
     if (cluster->partitions_moving || cluster->joining || cluster->leaving || cluster->forgotten)
         return "healthy; data is moving to its new owners";
     return "healthy";
@@ -90,6 +96,26 @@ static void edge_warn_clock(json_t *warnings, const struct result_cluster *c)
     edge_warn(warnings, c->clock_of.size > 0, "clock-wrong", text,
               "correct the clock, for example with NTP; until then all peers use the time on which "
               "a majority agrees, and without one, requests that need the time can fail");
+}
+
+static void edge_warn_future(json_t *warnings, const struct result_cluster *c)
+{
+    char text[NAME_SIZE_MAX + 128];
+
+    (void)snprintf(
+        text, sizeof(text),
+        "timestamps are %llu s ahead of the clock, so new writes are dated in the future, "
+        "and a backup may not be a snapshot",
+        (unsigned long long)c->stamps_ahead_ms / 1000);
+    edge_warn(warnings, c->stamps_ahead_ms > 0, "timestamps-ahead", text,
+              "wait; this ends a minute after a majority of the clocks is right. If it stays, "
+              "correct the clocks, and upgrade any older peers");
+    (void)snprintf(text, sizeof(text), "the history of %.*s begins in the future",
+                   (int)c->future_history.size, c->future_history.text);
+    edge_warn(
+        warnings, c->future_history.size > 0, "history-in-future", text,
+        "if the clocks are behind, correct them. If they were ahead, set history=off for that "
+        "namespace, which discards its history, and then turn it on again");
 }
 
 static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
@@ -240,6 +266,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn_lost(warnings, c);
     edge_warn_too_old(warnings, c);
     edge_warn_clock(warnings, c);
+    edge_warn_future(warnings, c);
     edge_warn_consul(warnings, edge, c);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
               "unblock it with `DELETE /v1/self/block`");

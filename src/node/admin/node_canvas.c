@@ -279,7 +279,8 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
     struct canvas canvas = {.node = node,
                             .mesh = mesh,
                             .since = task->op.mesh.since,
-                            .last = (node->wall_ms - SETTLED_MS) / MESH_SAMPLE_MS - 1};
+                            .last =
+                                node_wall_ago(node, SETTLED_MS + MESH_SAMPLE_MS) / MESH_SAMPLE_MS};
     struct reader all = node_mesh_facts(node, task), in, *pasts;
     uint64_t peer, first = UINT64_MAX;
 

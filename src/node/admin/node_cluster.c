@@ -13,23 +13,22 @@ void node_query_member(struct node *node, const struct swim_view *view,
     const struct place_record *place = node->place ? place_find(node->place, id8) : NULL;
     uint64_t ago_ms = (node->now - view->changed) / 1000u;
 
-    *member = (struct result_member){
-        .id = view->id,
-        .name = view->record->name,
-        .host = view->record->host,
-        .zone = view->record->zone,
-        .tags = effects_copy(node->fx, view->record->tags),
-        .rank = node_rank_told(node, view),
-        .place_state = place ? place->state : 0,
-        .incarnation = view->incarnation,
-        .weight = place ? place->weight : 0,
-        .mesh = view->address,
-        .http_port = view->record->http_port,
-        .rtt_us = view->rtt_us,
-        .rtt_var_us = view->rtt_var_us,
-        .since_ms = view->changed && node->wall_ms > ago_ms ? node->wall_ms - ago_ms : 0,
-        .is_self = id8 == node->self,
-        .is_blocked = node_is_blocked(node, id8)};
+    *member = (struct result_member){.id = view->id,
+                                     .name = view->record->name,
+                                     .host = view->record->host,
+                                     .zone = view->record->zone,
+                                     .tags = effects_copy(node->fx, view->record->tags),
+                                     .rank = node_rank_told(node, view),
+                                     .place_state = place ? place->state : 0,
+                                     .incarnation = view->incarnation,
+                                     .weight = place ? place->weight : 0,
+                                     .mesh = view->address,
+                                     .http_port = view->record->http_port,
+                                     .rtt_us = view->rtt_us,
+                                     .rtt_var_us = view->rtt_var_us,
+                                     .since_ms = view->changed ? node_wall_ago(node, ago_ms) : 0,
+                                     .is_self = id8 == node->self,
+                                     .is_blocked = node_is_blocked(node, id8)};
     node_lag_of(node, id8, &member->hints, &member->lag_ms);
 }
 

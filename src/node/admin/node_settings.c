@@ -132,26 +132,11 @@ static bool space_resets_placement(const struct node *node, const struct op *op)
            (reset & SPACE_CONFLICT && place_spaces_is_strong(node->spaces, op->ns));
 }
 
-/* After a restart, members count as reachable until their probes have failed. */
-static bool space_peer_has_answered(struct node *node, uint64_t id8)
-{
-    const struct node_peer *peer = node_peer(node, id8);
-
-    return peer && peer->heard_at > 0 && node_peer_is_reachable(node, id8);
-}
-
-/* The latest timestamp wins. If this clock is ahead and no majority receives the change, the change
- * would later undo those that a majority makes in the meantime. */
-static bool space_may_misdate(struct node *node)
-{
-    return !node_clock_is_known(node) && !node_has_majority(node, space_peer_has_answered);
-}
-
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. FOREIGN: a peer of an older
  * version would not know what is strong, or what to evict. BAD: eviction would free no space,
  * because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
- * space_may_misdate. */
+ * node_clock_may_misorder. */
 static enum status space_check(struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -162,7 +147,7 @@ static enum status space_check(struct node *node, const struct op *op)
     if (op->condition & CONDITION_EXISTS &&
         !space_is_there(place_spaces_find(node->spaces, op->ns)))
         return STATUS_MISSING;
-    if (space_may_misdate(node))
+    if (node_clock_may_misorder(node))
         return STATUS_UNREACHABLE;
     if (space_resets_placement(node, op))
         return STATUS_TYPE;
@@ -423,7 +408,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
     enum status status;
 
     ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
-    if (space_may_misdate(node) || (op->lock && !node_nslock_is_held(node, op->lock))) {
+    if (node_clock_may_misorder(node) || (op->lock && !node_nslock_is_held(node, op->lock))) {
         status = STATUS_UNREACHABLE;
     } else if (op->kind == OP_SPACE_DELETE) {
         if (is_empty) {

@@ -95,12 +95,15 @@ static void list_ask_all(struct node *node, struct node_task *task,
 static void list_awaits(struct node *node, struct node_task *task,
                         struct quorum_list_request *request)
 {
+    uint64_t began_ms;
+
     if (!node_is_ordered(node, task->op.ns) || task->op.lock || task->op.at ||
         node->now - task->started >= TAKEN_US || node->now + TAKEN_US >= task->deadline)
         return;
     if (task->list.began == 0)
         task->list.began = node_stamp(node);
-    request->taken_from = crdt_stamp_of(crdt_stamp_ms(task->list.began) - TAKEN_OLD_MS);
+    began_ms = crdt_stamp_ms(task->list.began);
+    request->taken_from = crdt_stamp_of(began_ms > TAKEN_OLD_MS ? began_ms - TAKEN_OLD_MS : 1);
     request->taken_to = task->list.began;
 }
 
@@ -209,10 +212,12 @@ bool node_list_repeats(struct node *node, struct node_task *task, const struct q
 {
     enum status status = done->status;
     int64_t corrected_ms = node->clocks.ahead_ms - task->list.ahead_ms;
+    bool is_in_doubt = !task->op.at && !task->list.lacks_time && !node->clocks.is_known;
 
     ensure(task->step == STEP_LIST);
-    if (status == STATUS_OK && (corrected_ms >= CORRECTED_MS || corrected_ms <= -CORRECTED_MS))
-        node_task_pause(node, task); /* a wrong clock has decided which values have expired */
+    if (status == STATUS_OK &&
+        (is_in_doubt || corrected_ms >= CORRECTED_MS || corrected_ms <= -CORRECTED_MS))
+        node_task_pause(node, task); /* a wrong clock may have decided which values have expired */
     else if (status == STATUS_LAYOUT || status == STATUS_CONFLICT)
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
     else if (task->list.is_wide && status != STATUS_OK)

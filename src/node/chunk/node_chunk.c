@@ -193,7 +193,8 @@ static void chunk_write(void *context, struct slice bytes, uint8_t name[CHUNK_NA
     struct node *node = reader->node;
     struct blob *chunk = blob_keep(bytes);
 
-    bytes_store_u64(name, node->actor);
+    /* An actor has 48 bits. Timestamps can repeat once the HLC has been set back. */
+    bytes_store_u64(name, node->actor ^ (uint64_t)node->rewinds << 48);
     bytes_store_u64(name + 8, node_stamp(node));
     chunks_add(chunks_of(reader->round), name, CHUNK_NEW)->bytes = chunk;
     cache_put(node, name, chunk);

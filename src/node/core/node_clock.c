@@ -129,14 +129,14 @@ static bool clock_gave_up(const struct node *node)
 static void clock_agree(struct node *node, int64_t agreed)
 {
     struct node_clock *clock = &node->clocks;
-    int64_t apart = clock_apart(clock->own, agreed), before = clock->ahead_ms;
-    bool is_wrong = apart >= (before ? AGAIN_MS : AGREE_MS);
+    int64_t apart = clock_apart(clock->own, agreed);
+    bool is_wrong = apart >= (clock->ahead_ms ? AGAIN_MS : AGREE_MS);
 
     clock->agreed = agreed;
     clock->ahead_ms = is_wrong ? clock->own - agreed : 0;
     /* The same event may hold further messages, such as the reply that completes a read. */
-    node->wall_ms -= (uint64_t)(clock->ahead_ms - before);
-    node->script_clock.wall_us -= (uint64_t)(clock->ahead_ms - before) * 1000;
+    node->wall_ms = node_wall(node, clock->wall_ms);
+    node->script_clock.wall_us = node->wall_ms * 1000 + node->script_clock.wall_us % 1000;
     if (!clock->is_known && clock->ahead_ms > 0 && !clock->went_on && !clock_gave_up(node)) {
         uint64_t stamp = crdt_stamp_of(node_wall(node, clock->wall_ms));
 
@@ -218,6 +218,8 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
         clock->own = own;
         if (has_jumped)
             node_clock_doubt(node);
+        else if (!clock->is_known && clock->ahead_ms != 0) /* the previous time continues */
+            clock->ahead_ms = clock_apart(own, clock->agreed) < AGAIN_MS ? 0 : own - clock->agreed;
         clock_compare(node, NULL);
     }
     return node_wall(node, wall_ms);
@@ -225,7 +227,14 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
 
 uint64_t node_wall(const struct node *node, uint64_t wall_ms)
 {
-    return wall_ms - (uint64_t)node->clocks.ahead_ms;
+    int64_t ms = (int64_t)wall_ms - node->clocks.ahead_ms;
+
+    return ms > 0 ? (uint64_t)ms : 1; /* in rows and messages, 0 stands for no time */
+}
+
+uint64_t node_wall_ago(const struct node *node, uint64_t ms)
+{
+    return node->wall_ms > ms ? node->wall_ms - ms : 0;
 }
 
 enum status node_wall_status(const struct node *node, instant now, uint64_t wall_ms)
@@ -246,7 +255,7 @@ void node_clock_tell(const struct node *node, struct message_ack *ack)
     const struct node_clock *clock = &node->clocks;
     bool is_contesting = clock->contested && node->now < clock->contested + CONTEST_US;
 
-    ack->wall = clock->wall_ms;
+    ack->wall = clock->wall_ms > 0 ? clock->wall_ms : 1; /* older versions send 0 */
     ack->voters = node->place ? (uint8_t)clock_members(node) : 0;
     ack->agreed = clock->is_known || is_contesting ? node_wall(node, ack->wall) : 0;
 }
@@ -364,6 +373,20 @@ bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object
     return false;
 }
 
+/* After a restart, members count as reachable until their probes have failed. */
+static bool clock_peer_has_answered(struct node *node, uint64_t id8)
+{
+    const struct node_peer *peer = node_peer(node, id8);
+
+    return peer && peer->heard_at > 0 && node_peer_is_reachable(node, id8);
+}
+
+bool node_clock_may_misorder(struct node *node)
+{
+    return node->place && !node_clock_is_known(node) &&
+           !node_has_majority(node, clock_peer_has_answered);
+}
+
 void node_clock_reached(struct node *node)
 {
     if (node->clocks.is_known || !clock_gave_up(node))
@@ -417,6 +440,23 @@ bool node_clock_require(struct node *node, struct node_task *task)
     return false;
 }
 
+/* Reports what a wrong clock has left behind, even if all clocks agree by now. */
+static void clock_show_aftermath(const struct node *node, struct result_cluster *cluster)
+{
+    const struct node_history *history = &node->history;
+    uint64_t latest = history->floor > node->clock.last ? history->floor : node->clock.last;
+
+    if (crdt_stamp_ms(latest) > node->wall_ms + SET_BACK_MS)
+        cluster->stamps_ahead_ms = crdt_stamp_ms(latest) - node->wall_ms;
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct history_policy *policy = history->policies[i];
+
+        if (!node_policy_is_backup(policy) && node_policy_is_complete(policy) &&
+            node_history_is_far(node, node_policy_since(policy)))
+            cluster->future_history = label_make(slice_of(policy->name, policy->name_size));
+    }
+}
+
 void node_clock_show(struct node *node, struct result_cluster *cluster)
 {
     const struct node_clock *clock = &node->clocks;
@@ -425,6 +465,7 @@ void node_clock_show(struct node *node, struct result_cluster *cluster)
     int64_t middle = all[(count - 1) / 2], most = clock->own;
     uint64_t id8 = node->self;
 
+    clock_show_aftermath(node, cluster);
     middle = clock->is_known ? clock->agreed : middle;
     for (uint32_t i = 0; i < clock->count; i++) {
         const struct node_clock_heard *heard = &clock->heard[i];

@@ -75,6 +75,8 @@ bool node_row_is_misplaced(const struct node *node, struct slice row_key);
 
 /* Takes the wall clock of an event. What it returns is what everything in the node goes by. */
 uint64_t node_clock_take(struct node *node, uint64_t wall_ms);
+/* Returns the time `ms` milliseconds ago, or 0 if that was before 1970. */
+uint64_t node_wall_ago(const struct node *node, uint64_t ms);
 /* Tells what time it is here, and by most clocks. */
 void node_clock_tell(const struct node *node, struct message_ack *ack);
 /* An answer to a PING of ours. */
@@ -93,6 +95,9 @@ bool node_clock_is_suspect(struct node *node);
  * refused. CONSISTENCY_ONE allows stale values, so it only counts values that appear expired. */
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
                              enum consistency consistency);
+/* Returns whether a change that wins by its timestamp must be refused. If this clock is ahead and
+ * no majority receives the change, it would later undo the changes that a majority makes. */
+bool node_clock_may_misorder(struct node *node);
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. It also returns true after it has failed a
@@ -361,6 +366,8 @@ void node_history_save_floor(struct node *node);
 enum status node_history_admits(struct node *node, struct slice ns, uint64_t time);
 /* Returns whether only a wrong wall clock can have given a time that far in the future. */
 bool node_history_is_far(const struct node *node, uint64_t time);
+/* Gives a new revision of a strong key the present date if its ballot or ids are that far ahead. */
+void node_order_date(const struct node *node, struct crdt_order *order);
 /* Returns a time after every write that the peers had dated when they last sent a message, except
  * those with a far time. */
 uint64_t node_history_latest(struct node *node);

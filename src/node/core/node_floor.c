@@ -1,11 +1,12 @@
 /* node_floor.c: raises the floor for a read of the past, and stores it (node_history.h). */
 #include "node_core_impl.h"
 
-/* A floor that wrong clocks have left far ahead would date all later versions. It can go while no
- * history depends on it. */
+/* A floor that wrong clocks have left far ahead would date all later versions, and prevent
+ * snapshots. While a history is on, older peers keep such a floor and reject versions below it. */
 static bool floor_is_void(const struct node *node, uint64_t floor)
 {
-    return node->history.on_count == 0 && node->clocks.is_known && node_history_is_far(node, floor);
+    return node->clocks.is_known && node_history_is_far(node, floor) &&
+           (node->history.on_count == 0 || node_all_have(node, FEATURE_REWIND));
 }
 
 void node_history_save_floor(struct node *node)
@@ -15,8 +16,9 @@ void node_history_save_floor(struct node *node)
     struct node_write *write;
     uint8_t body[8];
 
+    /* No read with the right time was further ahead than an HLC can be. */
     if (node->phase == NODE_OPEN && floor_is_void(node, history->floor))
-        history->floor = 0;
+        history->floor = history->on_count ? crdt_stamp_of(node->wall_ms + CRDT_CLOCK_AHEAD_MS) : 0;
     if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
         node->is_read_only || node->phase != NODE_OPEN)
         return;

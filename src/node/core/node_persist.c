@@ -136,15 +136,19 @@ void node_persist_soon(struct node *node)
     node->is_dirty = true;
 }
 
-/* Promises go as far as our clock may. If that was set back, earlier ones still count. */
+/* Stores the bound for promises that are kept in memory (node_strong_absent.c). It can never be
+ * lowered, and after a restart all new keys need a ballot above it. So it follows only a confirmed
+ * clock. */
 static uint64_t persist_promised(struct node *node, struct store_row *row)
 {
     uint64_t limit = crdt_stamp_of(node->hlc_limit_ms);
 
-    if (limit < node->promised_before)
-        limit = node->promised_before;
-    persist_number(node, row, NODE_SYS_PROMISED, limit);
-    return limit;
+    if (node->clocks.is_known && !node_history_is_far(node, limit) && limit > node->promised_limit)
+        node->promised_limit = limit;
+    if (node->promised_limit < node->promised_before)
+        node->promised_limit = node->promised_before;
+    persist_number(node, row, NODE_SYS_PROMISED, node->promised_limit);
+    return node->promised_limit;
 }
 
 /* Returns where the HLC begins after a restart. The jumps of several restarts must not add up, or
@@ -173,8 +177,9 @@ static struct node_write *persist_due(struct node *node)
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
-    bool is_clock_due =
-        crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms || node->is_full;
+    bool is_clock_due = crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms ||
+                        (clock->is_known && crdt_stamp_ms(node->promised_limit) < node->wall_ms) ||
+                        node->is_full;
 
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))

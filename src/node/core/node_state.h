@@ -186,11 +186,15 @@ struct node {
     bool has_unpurged;       /* a recovery has ended before all outdated partitions were purged */
     bool has_found_sequence; /* the store had a commit sequence at the start, so it is not new */
     bool is_booted, is_swimming, is_dirty; /* is_dirty: lists changed since they were written */
+    instant expired;                       /* when the timers last ran */
+    uint32_t overdue_runs;                 /* consecutive runs that left a timer due at once */
+    uint16_t rewinds;                      /* how often the HLC was set back (node_rewind.c) */
     uint64_t hlc_limit_ms;                 /* what `sys` says of our clock: a start begins there */
     struct crdt_clock clock;
     /* Stamps above all that was promised for rows that are not there: by earlier starts, and as far
      * as the disk knows it (node_strong_absent.c). */
     uint64_t promised_before, promised_synced;
+    uint64_t promised_limit;                 /* the latest such bound that was written */
     uint64_t places_changed, places_synced;  /* changes of the placement list: applied, durable */
     uint64_t spaces_changed, spaces_synced;  /* the same for the settings of namespaces */
     bool awaits_handoff;                     /* of some partition (node_owed.c) */

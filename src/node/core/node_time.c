@@ -14,6 +14,11 @@ bool node_history_is_far(const struct node *node, uint64_t time)
     return time_is_ahead(node, time, FAR_MS);
 }
 
+void node_order_date(const struct node *node, struct crdt_order *order)
+{
+    crdt_order_date(order, crdt_stamp_of(node->wall_ms), crdt_stamp_of(node->wall_ms + FAR_MS));
+}
+
 uint64_t node_history_latest(struct node *node)
 {
     uint64_t time = node_stamp(node);

@@ -32,6 +32,7 @@ enum node_timer_kind {
 struct node_timer {
     struct heap_node in_timers;
     enum node_timer_kind kind;
+    instant fired; /* when it last fired; it does not fire again until time has passed */
 };
 
 #endif

@@ -77,7 +77,7 @@ static void version_of_strong(struct node *node, struct crdt_object *object,
     version->previous = order.previous;
     order.count = order.forgot_count = 0;
     order.forgotten = order.closed = 0;
-    order.lock = (struct dot){0};
+    order.lock = order.date = (struct dot){0};
     crdt_order_close(object, &order, order.revision, effects_alloc(node->fx, META_SIZE_MAX));
 }
 

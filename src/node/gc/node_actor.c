@@ -2,7 +2,8 @@
  * counts every earlier one of that row as met (crdt_dvv.c): what is not listed is discarded. That
  * is so as long as the writer's own row holds all it wrote there. An actor therefore ends
  *
- *   for all partitions   with the opening of the store: rollback, wipe, a commit that failed
+ *   for all partitions   with the opening of the store: rollback, wipe, a commit that failed;
+ *                        when the clock is set back (node_rewind.c)
  *   for one partition    when a row of it is found damaged, is purged, or is given up to its
  * owners; when a write went to the others and could not be stored here
  *
@@ -53,6 +54,12 @@ void node_actor_end(struct node *node, uint32_t partition)
         return; /* nothing was written yet */
     node->gc->ended[partition]++;
     node_trace(node, TRACE_ACTOR_ENDED, partition, node->gc->ended[partition], 0);
+}
+
+void node_actors_end(struct node *node)
+{
+    for (uint32_t p = 0; node->gc && p < place_partition_max(node->place); p++)
+        node->gc->ended[p]++;
 }
 
 bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t actor)

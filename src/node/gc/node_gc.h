@@ -33,6 +33,8 @@ void node_gc_stored(struct node *node, const struct node_write *done, enum statu
 struct dot node_actor_dot(struct node *node, const struct node_task *task, uint64_t above);
 /* This peer may have lost a row of the partition, or what it wrote to it. */
 void node_actor_end(struct node *node, uint32_t partition);
+/* Does the same for all partitions, because the timestamps of this peer are about to fall. */
+void node_actors_end(struct node *node);
 /* Tells whether an actor wrote in this opening of the store. */
 bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t actor);
 

@@ -21,9 +21,12 @@
 #define ANEW_ROWS 256u /* ballots written in one batch */
 #define ANEW_UNSEEN 2u /* as many owners may have been all that held an acknowledged write */
 
+/* The result stops rising in the year 2109, and leaves space for callers to add 1. */
 static uint32_t anew_span(uint64_t stamp)
 {
-    return (uint32_t)(crdt_stamp_ms(stamp) / SYNC_BEGUN_MS);
+    uint64_t span = crdt_stamp_ms(stamp) / SYNC_BEGUN_MS;
+
+    return span < UINT32_MAX ? (uint32_t)span : UINT32_MAX - 1;
 }
 
 /* When the last of those who are being given up was. */

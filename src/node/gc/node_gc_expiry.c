@@ -83,11 +83,13 @@ static void expiry_continue(struct node *node, uint32_t first)
 void node_gc_expiry_tick(struct node *node)
 {
     struct gc_expiry *expiry = node->gc && node->config.gc_interval_ms ? &node->gc->expiry : NULL;
+    uint64_t began_ms;
 
     if (!expiry || expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known)
         return;
     /* Older values may have been counted before a restart, or by a former replica. */
-    expiry->since_ms = (expiry->began_ms ? expiry->began_ms : node->wall_ms) - EXPIRY_GRACE_MS;
+    began_ms = expiry->began_ms ? expiry->began_ms : node->wall_ms;
+    expiry->since_ms = began_ms > EXPIRY_GRACE_MS ? began_ms - EXPIRY_GRACE_MS : 0;
     expiry->began_ms = node->wall_ms;
     if (!node_watch_is_asked(node) && !expiry_has_history_limit(node))
         return;

@@ -95,7 +95,7 @@ void node_hint_spread(struct node *node, const struct quorum_output *spread)
     prefix = node_key_prefix(node, spread->ns, spread->key);
     row.key = store_key_obj(prefix, spread->ns, spread->key, room);
     row.partition = place_partition(node->place, prefix);
-    row.made_ms = node->wall_ms - (node->now - spread->told) / 1000u;
+    row.made_ms = node_wall_ago(node, (node->now - spread->told) / 1000u);
     row.is_saved = false;
     for (uint8_t i = 0; i < spread->role_count; i++) {
         row.owner = spread->roles[i].id8;

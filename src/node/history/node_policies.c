@@ -562,7 +562,8 @@ static void policy_tick(struct node *node, struct history_policy *policy)
         policy->held = policy->released = 0;
     node_policy_add_up(node, policy, 0);
     if (node_policy_is_backup(policy)) {
-        if (crdt_stamp_ms(policy->stamp) + policy->keep_ms < node->wall_ms)
+        if (crdt_stamp_ms(policy->stamp) + policy->keep_ms < node->wall_ms ||
+            node_history_is_far(node, policy->stamp))
             (void)node_policy_set(node, policy_name(policy), 0, 0);
     } else if (!node_policy_is_complete(policy)) {
         if (node->now >= policy->changed_at + TAKE_OVER_US)

@@ -76,7 +76,7 @@ void node_gone_watch(struct node *node)
 {
     struct node_forget *forget = node->forget;
     uint64_t lag_us = KNOWN_TIMES * profile_numbers(node->config.profile)->differ_us;
-    uint64_t before_ms = node->wall_ms - lag_us / 1000;
+    uint64_t before_ms = node_wall_ago(node, lag_us / 1000);
 
     if (forget->has_majority && node->now >= node->majority_since + lag_us &&
         crdt_stamp_of(before_ms) > forget->known)

@@ -192,6 +192,17 @@ static void checks_find(struct node *node)
     }
 }
 
+/* Returns a timestamp above all reports on an instance, even if a wrong clock has dated them. */
+static uint64_t check_stamp(struct node *node, const struct catalog_instance *instance)
+{
+    struct message_health report;
+    uint64_t latest = 0;
+
+    for (unsigned i = 0; catalog_said(instance, i, &report); i++)
+        latest = report.stamp > latest ? report.stamp : latest;
+    return crdt_clock_next(&node->clock, node->wall_ms, latest);
+}
+
 /* --- what they say */
 
 /* Tells everybody how all our checks of an instance stand. */
@@ -217,7 +228,7 @@ static void checks_tell(struct node *node, const struct catalog_instance *instan
     message.health = (struct message_health){.home = instance->home,
                                              .id = instance->id,
                                              .checker = node->self,
-                                             .stamp = node_stamp(node),
+                                             .stamp = check_stamp(node, instance),
                                              .states = writer_done(&out)};
     node_send_all(node, &message);
     node_services_news(node);

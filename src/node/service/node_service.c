@@ -412,6 +412,8 @@ static enum status service_route(struct node *node, const struct op *op,
     const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, op->service.id);
 
     *is_created = !known || known->flags & SERVICE_GONE;
+    if (node_clock_may_misorder(node))
+        return STATUS_UNREACHABLE;
     if (!op->service.is_enabled && *is_created)
         return STATUS_MISSING;
     if (!op->service.is_enabled)
@@ -585,8 +587,8 @@ void node_services_tick(struct node *node)
     next = instant_min(next, node_service_waits_run(node));
     next = instant_min(next, node_drains_run(node));
     next = instant_min(next, catalog_load_end(node->catalog, node->now));
-    if (services->forget_at <= node->now && node->wall_ms > KEPT_MS) {
-        old = crdt_stamp_of(node->wall_ms - KEPT_MS);
+    if (services->forget_at <= node->now) {
+        old = node->clocks.is_known ? crdt_stamp_of(node_wall_ago(node, KEPT_MS)) : 0;
         services->forget_at = node->now + FORGET_US;
     }
     services_forget(node, catalog_crowd(node->catalog, old));

@@ -58,6 +58,7 @@ static void immediate_close(struct node *node, struct node_task *task, struct cr
     crdt_order_note(order, &once);
     order->revision = once.revision;
     node_created_fence(&node->object_a, order);
+    node_order_date(node, order);
     crdt_order_close(&node->object_a, order, once.revision, meta);
 }
 

@@ -83,6 +83,7 @@ void node_strong_date(struct node *node, struct node_task *round, const struct s
         order->closed = round->dated == 0 ? 0 : time_closed(order);
         order->time = 0;
         order->previous = (struct dot){0};
+        node_order_date(node, order);
         return;
     }
     if (op->kind == OP_DELETE && base->by && op->kv.time != 0)

@@ -46,6 +46,8 @@ void node_watch_asked(struct node *node, uint64_t id8, const struct message_watc
 bool node_watch_is_asked(struct node *node);
 /* A row is durable here. */
 void node_watch_stored(struct node *node, const struct node_write *done, struct slice row_key);
+/* Discards the log of changes, which is sorted by the HLC, after that was set back. */
+void node_watch_rewound(struct node *node);
 /* Reports a row whose last value has expired, which causes no commit. `is_before_gc`: no GC round
  * has found it yet. */
 void node_watch_expired(struct node *node, uint32_t partition, struct slice row_key,

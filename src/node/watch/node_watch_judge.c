@@ -62,7 +62,9 @@ static void watch_count_peer(struct node *node, const struct node_watch *watch, 
     }
     count->heard++;
     count->heard_hash = hash_xxh64(count->heard_hash, &id8, sizeof(id8));
-    count->known += tells->floor <= watch->start.stamp;
+    /* A cursor from a clock that was far ahead would skip the changes made since. */
+    count->known +=
+        tells->floor <= watch->start.stamp && !node_history_is_far(node, watch->start.stamp);
     if (watch->turn && tells->turn > watch->turn)
         return;
     count->whole += watch->turn != 0;

@@ -46,6 +46,12 @@ uint64_t node_watch_layout(struct node *node)
     return watches->layout;
 }
 
+void node_watch_rewound(struct node *node)
+{
+    if (node->watches->log.floor != CRDT_STAMP_MAX)
+        node_watch_log_restart(node);
+}
+
 static bool owner_is_in_base(struct node *node, uint32_t partition)
 {
     struct place_owners owners;

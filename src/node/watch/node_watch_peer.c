@@ -111,7 +111,8 @@ static void watch_follow(struct node *node, struct node_watch_peer *watch,
         watch->again = ++node->watches->number;
         node_watch_ask(node);
     } else if (watch->since && !has_row && changed->number >= watch->again) {
-        if (changed->floor > watch->since)
+        /* Its log does not reach back so far, or its clock has been set back. */
+        if (changed->floor > watch->since || changed->stamp < watch->since)
             watch->turn = ++node->watches->turn;
         watch->since = 0;
     }

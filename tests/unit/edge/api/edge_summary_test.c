@@ -190,3 +190,21 @@ TEST(test_peers_without_weight_hold_no_replicas)
     assert_has(ask("GET /v1/cluster", &result), "have a weight above 0");
     client_close(&client);
 }
+
+TEST(test_a_clock_error_is_not_healthy)
+{
+    struct result_cluster cluster = {
+        .alive = 3, .active = 3, .replicas = 3, .is_founded = true, .is_ready = true};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
+
+    client_open(&client, NULL);
+    cluster.future_history = label_make(slice_text("app"));
+    assert_has(ask("GET /v1/cluster", &result), "some history cannot be read");
+    assert_has(ask("GET /v1/cluster", &result), "the history of app begins in the future");
+    cluster.stamps_ahead_ms = 59000;
+    assert_has(ask("GET /v1/cluster", &result), "\"health\":\"every key is served; after a clock");
+    assert_has(ask("GET /v1/cluster", &result), "timestamps are 59 s ahead");
+    cluster.lacks_time = true;
+    assert_has(ask("GET /v1/cluster", &result), "\"health\":\"the clocks disagree");
+    client_close(&client);
+}

@@ -383,6 +383,27 @@ TEST(test_a_listing_is_repeated_when_the_clock_is_corrected)
     net_delete(net);
 }
 
+TEST(test_a_listing_is_refused_when_the_time_becomes_unknown_meanwhile)
+{
+    struct net *net = net_formed(3, 3);
+    struct node *node = net->peers[2].node;
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n"), .consistency = CONSISTENCY_ONE};
+
+    assert_int_equal(put_for(net, 0, "k", 600000)->status, STATUS_OK);
+    net_run(net, 5000);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net_run(net, 30000);
+    net->wall_ahead_ms[2] = HOUR_MS; /* both of its clocks have jumped, so it has noticed nothing */
+    node->clocks.own += (int64_t)HOUR_MS;
+    node->clocks.agreed += (int64_t)HOUR_MS;
+    (void)net_ask(net, 2, &list);
+    node_clock_doubt(node);
+    net_run(net, 1900);
+    assert_int_equal(net->reply.status, STATUS_UNREACHABLE);
+    net_delete(net);
+}
+
 /* One event can hold both the answer that corrects the clock and the reply that completes a read.
  */
 TEST(test_a_correction_applies_to_the_rest_of_its_event)
