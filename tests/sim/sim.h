@@ -39,8 +39,7 @@
 #define SIM_PARTS_MAX 13  /* sim_all.c */
 #define SIM_KEYS_MAX 4096 /* keys written once */
 #define SIM_REGISTERS_MAX 64
-#define SIM_WRITE_US INSTANT_S(1)      /* clients of registers wait so long */
-#define SIM_WALL_BASE 1790000000000ull /* ms: the simulated world starts here */
+#define SIM_WRITE_US INSTANT_S(1) /* clients of registers wait so long */
 
 struct sim;
 
@@ -150,6 +149,7 @@ struct sim_node {
     struct seal_keyring keyring; /* its key file */
     struct store store;          /* what the node is given: may answer COLD */
     struct sim_event *timer;
+    uint32_t overdue_runs; /* consecutive timer events after which the next was due at once */
     instant paused_until;
     int64_t wall_offset_ms;
     int32_t drift; /* per thousand */
@@ -214,10 +214,11 @@ struct sim_plan {
     bool has_full_disks;                     /* profile `all` */
     bool has_rot;                            /* sim_rot.c */
     bool has_group_commit;                   /* batches that wait for the disk share a sync */
-    bool has_stale_reads;  /* writes may commit between a read and the delivery of its result */
-    bool has_exact_delay;  /* no write joins an earlier delivery; only without faults */
-    bool has_equal_clocks; /* otherwise they differ by up to 2 s from the start */
-    bool is_immediate;     /* stores may take a write within a step */
+    bool has_stale_reads;   /* writes may commit between a read and the delivery of its result */
+    bool has_exact_delay;   /* no write joins an earlier delivery; only without faults */
+    bool has_equal_clocks;  /* otherwise they differ by up to 2 s from the start */
+    uint64_t wall_start_ms; /* the true time at which the run starts */
+    bool is_immediate;      /* stores may take a write within a step */
     uint32_t fault_every_ms;
     uint32_t safety_s;
     bool has_reader;        /* profile rows: somebody reads all rows */
@@ -380,6 +381,9 @@ struct sim {
 /* --- sim_plan.c */
 /* Draws the plan of a seed; with a NULL profile the seed chooses one. */
 void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan);
+/* Returns a start time: in 1970 for era 1, just before the seconds overflow 31 bits (2038) for era
+ * 2 or 32 bits (2106) for era 3, and otherwise in 2026. */
+uint64_t sim_plan_era(uint64_t era);
 
 /* --- sim_swarm.c */
 /* Opens `sim` and runs one seed; returns whether it passed. The caller closes `sim`. */
@@ -415,6 +419,8 @@ struct sim_event *sim_after(struct sim *sim, uint64_t delay_us, enum sim_kind ki
 void sim_skip(struct sim *sim, uint64_t ms);
 /* Like sim_skip, but `sim->now` advances too, and events that become overdue happen at once. */
 void sim_suspend(struct sim *sim, uint64_t us);
+/* Returns the true wall time of a moment, in milliseconds since 1970. */
+uint64_t sim_true_ms(const struct sim *sim, instant when);
 uint64_t sim_wall_ms(const struct sim *sim, const struct sim_node *peer);
 instant sim_mono(const struct sim *sim, const struct sim_node *peer); /* the peer's own clock */
 struct address sim_address(uint32_t node);

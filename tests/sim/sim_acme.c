@@ -235,7 +235,7 @@ static void acme_finalize(struct acme_authority *ca, uint32_t id, const json_t *
         sim_fail(ca->sim, "C2: name %u gets a second certificate", order->name);
     (void)acme_decode(front_text(json_object_get(payload, "csr")), request);
     (void)snprintf(order->chain, sizeof order->chain, "%.60s%" PRIu64, request,
-                   (uint64_t)(SIM_WALL_BASE + ca->sim->now / 1000));
+                   sim_true_ms(ca->sim, ca->sim->now));
     order->status = ORDER_VALID;
     *issued = ca->sim->now;
     ca->names[order->name].is_ordered = false;

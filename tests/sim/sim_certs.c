@@ -298,7 +298,7 @@ static bool certs_lack(const struct sim *sim, bool only_expired)
         uint64_t served = certs_world(sim)->peers[i / ACME_NAMES].served[i % ACME_NAMES];
 
         if (sim->nodes[i / ACME_NAMES].node && (served || !only_expired) &&
-            served + ACME_LIFETIME_MS <= SIM_WALL_BASE + sim->now / 1000)
+            served + ACME_LIFETIME_MS <= sim_true_ms(sim, sim->now))
             return true;
     }
     return false;

@@ -211,7 +211,7 @@ static void dialog_continue(struct front_client *client)
     char text[FRONT_TEXT_SIZE] = "";
 
     if (dialog->step->mark == DIALOG_PAUSE) {
-        date_rfc3339(SIM_WALL_BASE + (sim->now + PAUSE_US / 2) / 1000, dialog->time);
+        date_rfc3339(sim_true_ms(sim, sim->now + PAUSE_US / 2), dialog->time);
         client->rest_until = sim->now + PAUSE_US;
         dialog->step++;
         return;

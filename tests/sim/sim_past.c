@@ -260,7 +260,7 @@ static void past_read_again(struct past_world *world)
         ms = op_time_ms(world->moments[reader->moment].time);
         if (world->moments[reader->moment].opened == 0 &&
             past_run(world, reader, i % 4 < 2 ? OP_SCAN : OP_LIST) == STATUS_OK &&
-            ms + age < past_ms(reader->begun))
+            ms + age < sim_true_ms(world->sim, reader->begun))
             sim_fail(world->sim, "Y6: moment %u is too old, and can still be read", reader->moment);
     }
 }

@@ -142,11 +142,6 @@ uint32_t past_pick_moment(struct past_world *world);
 int64_t past_number(struct slice text);
 
 /* --- sim_past_model.c */
-/* Returns the true time in milliseconds. */
-static inline uint64_t past_ms(instant when)
-{
-    return SIM_WALL_BASE + when / 1000u;
-}
 /* Returns how far the time of a version may be from the true time of its write. */
 uint64_t past_clock_error_ms(const struct past_world *world);
 /* Returns whether the policy must still cover a time. */

@@ -37,7 +37,7 @@ uint32_t past_pick_moment(struct past_world *world)
 {
     struct prng *rng = &world->rng;
     uint32_t count = world->moment_count;
-    uint64_t ms = past_ms(world->sim->now) - 1;
+    uint64_t ms = sim_true_ms(world->sim, world->sim->now) - 1;
 
     if (count > RECENT_MOMENTS && prng_chance(rng, 3, 4)) {
         uint32_t back = (uint32_t)prng_below(rng, prng_chance(rng, 2, 3) ? RECENT_MOMENTS : count);

@@ -44,9 +44,9 @@ bool past_is_kept(const struct past_world *world, enum past_space space, uint64_
 
     return space != PAST_PLAIN && world->on_at[space] != 0 && world->bytes_max == 0 &&
            !world->is_off &&
-           ms > past_ms(world->on_at[space]) + error +
+           ms > sim_true_ms(world->sim, world->on_at[space]) + error +
                     (world->sim->plan.skew ? CRDT_CLOCK_AHEAD_MS : 0) &&
-           ms + world->keep_ms > past_ms(world->sim->now) + error;
+           ms + world->keep_ms > sim_true_ms(world->sim, world->sim->now) + error;
 }
 
 /* Returns whether reads of a key must match its versions exactly. */
@@ -184,9 +184,9 @@ static void model_check_counter(struct past_world *world, const struct past_read
 
         if (write->key != read->key || write->state == WRITE_REFUSED)
             continue;
-        most += past_ms(write->begun) <= ms + error;
+        most += sim_true_ms(world->sim, write->begun) <= ms + error;
         least += write->done != 0 && write->done < read->begun &&
-                 (past_ms(write->done) + error < ms ||
+                 (sim_true_ms(world->sim, write->done) + error < ms ||
                   (write->done < moment->opened && PAST_NAMES[read->key].space != PAST_EVENTUAL));
     }
     /* An eventual increment without an idempotency key may count twice after a failover. */
@@ -201,8 +201,9 @@ static void model_check_value(struct past_world *world, const struct past_read *
     const struct past_write *write = &world->writes[read->value];
     uint64_t ms = op_time_ms(world->moments[read->moment].time);
 
-    if (read->value != 0 && ((write->time_ms > ms && write->etag == read->etag) ||
-                             past_ms(write->begun) > ms + past_clock_error_ms(world)))
+    if (read->value != 0 &&
+        ((write->time_ms > ms && write->etag == read->etag) ||
+         sim_true_ms(world->sim, write->begun) > ms + past_clock_error_ms(world)))
         sim_fail(world->sim, "Y1: %s/%s at moment %u is %" PRId64 ", which was written later",
                  NAME(read->key), read->moment, read->value);
     if (PAST_NAMES[read->key].space == PAST_EVENTUAL)
@@ -280,10 +281,10 @@ static void model_note_write(struct past_world *world, const struct past_actor *
     if (world->sim->plan.skew && write->begun < world->on_at[PAST_NAMES[walker->key].space])
         return; /* a write from before the history has the time of an HLC, which may be far ahead */
     /* If the HLC is ahead when history is turned on, the history begins that much later. */
-    if (ms + error < past_ms(write->begun) ||
-        (ms > past_ms(write->done) + error && since != 0 && ms > since))
+    if (ms + error < sim_true_ms(world->sim, write->begun) ||
+        (ms > sim_true_ms(world->sim, write->done) + error && since != 0 && ms > since))
         sim_fail(world->sim, "Y5: write %td is dated %" PRId64 " ms after it began",
-                 write - world->writes, (int64_t)(ms - past_ms(write->begun)));
+                 write - world->writes, (int64_t)(ms - sim_true_ms(world->sim, write->begun)));
 }
 
 static void model_keep_version(struct past_world *world, uint32_t index,
@@ -338,7 +339,8 @@ void past_note_version(struct past_world *world, struct past_actor *walker,
     /* The replicas of an eventual key answer at different times, so a list may have a version that
      * was written during the walk, and lack the one before. */
     if (PAST_NAMES[walker->key].space == PAST_EVENTUAL &&
-        op_time_ms(listed.until) + past_clock_error_ms(world) >= past_ms(walker->begun))
+        op_time_ms(listed.until) + past_clock_error_ms(world) >=
+            sim_true_ms(world->sim, walker->begun))
         listed.until = 0;
     if (model_is_exact(world, walker->key))
         model_keep_version(world, walker->key, &listed);
@@ -362,7 +364,7 @@ void past_check_walk(struct past_world *world, const struct past_actor *walker)
         if (write->key == walker->key && !write->is_delete && write->done != 0 &&
             write->done < walker->begun && write->listed < walker->walk &&
             (write->time_ms > model_horizon_ms(world, name->space) ||
-             past_is_kept(world, name->space, past_ms(write->begun))))
+             past_is_kept(world, name->space, sim_true_ms(world->sim, write->begun))))
             sim_fail(world->sim, "Y4: the versions of %s/%s lack write %u", NAME(walker->key), id);
     }
 }

@@ -7,6 +7,7 @@
 #include "sim_replace.h"
 #include "sim_services.h"
 
+#define OVERDUE_MAX 500u       /* timer events in a row that leave a timer due */
 #define STORM_MAX 200000000ull /* steps of one run: more is a livelock */
 
 /* --- the three things a node is given */
@@ -280,6 +281,19 @@ static void peer_timer(struct sim *sim, struct sim_node *peer)
     peer->timer->boot = peer->boot;
 }
 
+/* The node lets a microsecond pass before a timer fires again, so a stuck timer does not hang it.
+ */
+static void peer_check_timers(struct sim *sim, struct sim_node *peer, instant now)
+{
+    instant due = node_deadline(peer->node);
+
+    peer->overdue_runs = due <= now + 1 ? peer->overdue_runs + 1 : 0;
+    if (due <= now)
+        sim_fail(sim, "T8: a timer of peer-%u is due again before time has passed", peer->index);
+    else if (peer->overdue_runs == OVERDUE_MAX)
+        sim_fail(sim, "T8: a timer of peer-%u keeps firing without a pause", peer->index);
+}
+
 void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
 {
     struct effects *fx = &sim->fx;
@@ -292,6 +306,8 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
     event->wall_ms = sim_wall_ms(sim, peer);
     node_step(peer->node, event, fx);
     node_flush(peer->node, fx);
+    if (event->kind == EVENT_TIMER)
+        peer_check_timers(sim, peer, event->now);
     /* The peer may announce an incarnation and stop before the next check of M6. */
     incarnation = node_member_incarnation(peer->node, &peer->identity.id);
     if (incarnation > peer->disk.incarnation_used)

@@ -8,10 +8,12 @@
 #include "sim_upkeep.h"
 #include "sim_replace.h"
 
+#define ERAS_FROM 2000000u        /* smaller seeds start in 2026, except in the profile `clocks` */
 #define STALE_READS_FROM 1000000u /* the seeds that are recorded for planted bugs are smaller */
 
 static const char *const plan_profiles[] = {"store", "membership", "rebalance", "routing"};
 
+extern const struct sim_profile SIM_CLOCKS;
 extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK, SIM_ALL, SIM_DIALOGS;
 extern const struct sim_profile SIM_RESIZE, SIM_REGAIN, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS;
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
@@ -19,10 +21,10 @@ extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
-    &SIM_FRONTEND, &SIM_UPKEEP,   &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,  &SIM_RESIZE,
-    &SIM_REGAIN,   &SIM_TRIPS,    &SIM_QUERY,    &SIM_FILES,   &SIM_SITES, &SIM_AUDIT,
-    &SIM_HISTORY,  &SIM_ROLLBACK, &SIM_VERSIONS, &SIM_CERTS,   &SIM_LOCKS, &SIM_EVICT,
-    &SIM_SCRIPTS,  &SIM_TRACKING, &SIM_ALL,      &SIM_DIALOGS, NULL,
+    &SIM_FRONTEND, &SIM_UPKEEP,   &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,   &SIM_RESIZE,
+    &SIM_REGAIN,   &SIM_TRIPS,    &SIM_QUERY,    &SIM_FILES,   &SIM_SITES,  &SIM_AUDIT,
+    &SIM_HISTORY,  &SIM_ROLLBACK, &SIM_VERSIONS, &SIM_CERTS,   &SIM_LOCKS,  &SIM_EVICT,
+    &SIM_SCRIPTS,  &SIM_TRACKING, &SIM_ALL,      &SIM_DIALOGS, &SIM_CLOCKS, NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */
@@ -135,6 +137,13 @@ static void plan_draw_hooks(uint64_t seed, struct sim_plan *plan)
         plan->hooks.draw(seed, plan);
 }
 
+uint64_t sim_plan_era(uint64_t era)
+{
+    static const uint64_t starts_s[] = {1790000000, 1, (1ull << 31) - 25, (1ull << 32) - 25};
+
+    return starts_s[era < 4 ? era : 0] * 1000; /* clocks are up to a second behind */
+}
+
 void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
 {
     struct prng rng;
@@ -164,6 +173,7 @@ void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
                               .skew = plan_maybe(&rng, 1, 4),
                               .fault_every_ms = (uint32_t)prng_between(&rng, 500, 6000),
                               .safety_s = 30};
+    plan->wall_start_ms = sim_plan_era(seed >= ERAS_FROM ? seed / 3 % 4 : 0);
     plan->hosts = prng_chance(&rng, 1, 3) ? (plan->peers + 1) / 2 : plan->peers;
     if (prng_chance(&rng, 1, 8))
         plan->replicas = prng_chance(&rng, 1, 2) ? 1 : 5;

@@ -43,9 +43,17 @@ instant sim_mono(const struct sim *sim, const struct sim_node *peer)
     return 1000000u + lived + (uint64_t)((int64_t)lived * peer->drift / 1000);
 }
 
+uint64_t sim_true_ms(const struct sim *sim, instant when)
+{
+    return sim->plan.wall_start_ms + when / 1000u;
+}
+
+/* No clock can be set to before 1970. One that would be shows the time since the run began. */
 uint64_t sim_wall_ms(const struct sim *sim, const struct sim_node *peer)
 {
-    return (uint64_t)((int64_t)(SIM_WALL_BASE + sim->now / 1000u) + peer->wall_offset_ms);
+    int64_t ms = (int64_t)sim_true_ms(sim, sim->now) + peer->wall_offset_ms;
+
+    return ms >= 0 ? (uint64_t)ms : sim->now / 1000u;
 }
 
 void sim_skip(struct sim *sim, uint64_t ms)
