@@ -12,11 +12,12 @@ from __future__ import annotations
 import json
 import math
 import re
+import warnings
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from gossamer import Cell, Store
+from gossamer import Cell, QueryWarning, Store
 from pyspark.sql import types
 from pyspark.sql.datasource import DataSource, DataSourceReader, InputPartition
 
@@ -56,8 +57,15 @@ class GossamerDataSource(DataSource):
     def schema(self) -> types.StructType:
         """Computes the schema from every document. Spark calls this if the user gives none."""
         source = _Source(self.options)
-        rows = source.store().map_reduce(SCHEMA_MAP.format(table=source.table), SCHEMA_REDUCE,
-                                         timeout=source.timeout).rows
+        with warnings.catch_warnings():
+            # They concern SCHEMA_MAP. Those that concern the data come again when it is read.
+            warnings.simplefilter("ignore", QueryWarning)
+            result = source.store().map_reduce(SCHEMA_MAP.format(table=source.table),
+                                               SCHEMA_REDUCE, timeout=source.timeout)
+        for text in result.warnings:
+            if text.startswith("no such namespace"):
+                raise ValueError(text)
+        rows = result.rows
         kinds: defaultdict[str, set[Cell]] = defaultdict(set)
         for _, _, field, kind in rows:
             if isinstance(field, bytes):
@@ -122,6 +130,9 @@ class _Reader(DataSourceReader):
         source, store = self.source, self.source.store()
         store._at = partition.value  # assigns the splits to the peers round-robin
         statement = f"SELECT {', '.join(self.selected)} FROM {source.table}"
+        # Fields such as `key` are read from the value, so the built-in columns do not hide them.
+        warnings.filterwarnings("ignore", ".* has the name of a built-in column", QueryWarning,
+                                re.escape(__name__))
         for cells in store.sql_rows(statement, timeout=source.timeout,
                                     split=(partition.value, source.splits)):
             try:

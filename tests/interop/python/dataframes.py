@@ -4,6 +4,7 @@ import os
 import sys
 import tempfile
 import unittest
+import warnings
 from pathlib import Path
 
 import pandas
@@ -80,6 +81,14 @@ class SparkTest(unittest.TestCase):
             "c": {"key": "c"},
             "d": {"key": "d"}})
 
+    def test_loading_causes_no_warnings(self):
+        source = GossamerDataSource({"peers": peers, "path": "odd-ones"})
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            reader = source.reader(source.schema())
+            rows = [row for partition in reader.partitions() for row in reader.read(partition)]
+        self.assertEqual((len(rows), [str(w.message) for w in caught]), (len(ODD), []))
+
     def test_binary_keys_and_values_and_counters(self):
         binary = Store("binary", peers)
         binary.put("\udcff", b"\xfe\x00")
@@ -116,7 +125,7 @@ class SparkTest(unittest.TestCase):
     def test_mistakes_in_names_are_errors(self):
         with self.assertRaisesRegex(Exception, "unknown option 'peer'"):
             load("users", peer="x")
-        with self.assertRaisesRegex(Exception, r"\(400\).*users"):
+        with self.assertRaisesRegex(Exception, "no such namespace.*users"):
             load("usres")
 
     def test_with_a_dead_peer(self):
