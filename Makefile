@@ -122,9 +122,9 @@ extra_flags = $(if $(filter src/node/% src/edge/% src/host/% src/cli/%,$(1)),-Is
 LUA_WRAPPED := luaS_newlstr luaH_next luaH_set luaH_setnum luaD_precall luaC_step luaC_fullgc luaL_pushresult \
 	lua_rawgeti lua_checkstack lua_lessthan lua_isnumber lua_tonumber lua_tointeger luaK_concat luaK_infix
 LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:liblua5.1.a
-# So is SQLite, parts of which sql_real.c, sql_compare.c, sql_path.c and sql_omit.c in src/sql replace.
+# So is SQLite, parts of which src/sql replaces (docs/internals/sql.md#private-parts-of-sqlite).
 SQLITE_WRAPPED := sqlite3AtoF sqlite3MemCompare sqlite3VdbeFindCompare sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit \
-	sqlite3_create_module
+	sqlite3_create_module sqlite3FpDecode
 LIBS_sqlite := $(foreach f,$(SQLITE_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:libsqlite3.a
 LIBS_core := $(LIBS_sqlite) $(LIBS_lua) -lm \
 	$(call libs,libsodium libmd expat libxxhash msgpack-c msgpack jansson libllhttp libzstd zlib)

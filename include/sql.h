@@ -82,6 +82,10 @@ void sql_map_init(struct sql_map *map);
 struct sql_part *sql_map_part(const struct sql_map *map, uint32_t partition);
 /* sql_part_differs returns whether a part lacks the digest that is expected of it. */
 bool sql_part_differs(const struct sql_part *part);
+/* sql_output_is_refusal returns whether a peer has mapped nothing, because it might compute other
+ * results than the entry peer: it has another version of SQLite, of the C library or of this
+ * module. */
+bool sql_output_is_refusal(struct slice output);
 /* sql_space_is_scanned returns whether maps read the rows of all namespaces to find those of this
  * one. Only then do they obtain sync digests. */
 bool sql_space_is_scanned(const struct sql_space *space);
@@ -121,7 +125,7 @@ struct sql_query {
     struct work work;
     /* set by the caller before each run */
     struct slice namespaces; /* n x (length u8 | name), for suggestions */
-    struct slice indexes;    /* n x (length u8 | namespace | length u8 | field), for EXPLAIN */
+    struct slice indexes;    /* n x (length u8 | namespace | length u8 | field), for the plan */
     bool is_lookup;          /* the gather has read only some keys */
     bool is_gathered;        /* the gather is complete, and has not just paused */
     bool is_configured;      /* its namespace has settings, so it exists without keys too */

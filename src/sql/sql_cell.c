@@ -1,7 +1,10 @@
 /* sql_cell.c: the encodings of cells and sources, and the columns of a table.
  *
  *   source   wall ms u64 | width u16 | length u32 | map | shape
- *   shape    has star u8 | length u16 | prefix | n x (flags u8 | length u16 | column name) */
+ *   shape    has star u8 | length u16 | prefix | n x (flags u8 | length u16 | column name) |
+ * version version  0 u8 | 65535 u16 | sql_dialect_version u64
+ *
+ * Peers of 0.2.0 send no version, and refuse a source with one because it is no valid column. */
 #include <sodium.h>
 #include <stdio.h>
 
@@ -9,6 +12,8 @@
 #include "text.h"
 
 #define SOURCE_HEADER 14u
+#define VERSION_MARK 0xffffu
+#define VERSION_SIZE 11u
 #define FLAG_STATE 3u
 #define FLAG_HIDDEN 4u
 #define FLAG_NEEDED 8u
@@ -201,7 +206,7 @@ void sql_table_close(struct sql_table *table)
 bool sql_source_put(struct buffer *out, const struct sql_source *source,
                     const struct sql_table *table)
 {
-    size_t size = SOURCE_HEADER + source->map.size + 3 + source->prefix.size;
+    size_t size = SOURCE_HEADER + source->map.size + 3 + source->prefix.size + VERSION_SIZE;
     struct writer writer;
 
     for (uint32_t i = 0; i < table->count; i++)
@@ -228,6 +233,9 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
     }
+    write_u8(&writer, 0);
+    write_u16(&writer, VERSION_MARK);
+    write_u64(&writer, sql_dialect_version());
     out->size += writer.size;
     return true;
 }
@@ -243,9 +251,15 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
     source->prefix = read_slice(&in, read_u16(&in));
     while (reader_left(&in) > 0) {
         uint8_t flags = read_u8(&in);
-        struct sql_column *column =
-            sql_column_add(table, read_slice(&in, read_u16(&in)), flags & FLAG_STATE);
+        uint16_t size = read_u16(&in);
+        struct sql_column *column;
 
+        if (flags == 0 && size == VERSION_MARK) {
+            if (read_u64(&in) != sql_dialect_version())
+                return false;
+            break;
+        }
+        column = sql_column_add(table, read_slice(&in, size), flags & FLAG_STATE);
         if (!column)
             return false;
         column->is_key = table->count == SQL_KEY + 1;

@@ -3,28 +3,7 @@
  * In SQLite, `trim(age) > 30` is true of every row, because all text is greater than every number.
  * Only the running statement knows the type of such an expression. So the linker directs SQLite's
  * two comparison functions here, and the query gets a warning. Results do not change. */
-#include "sql_private.h"
-
-#if SQLITE_VERSION_NUMBER < 3039000
-#error "SQLite 3.39 or later is required"
-#endif
-
-/* The first members of SQLite's Mem and UnpackedRecord (vdbeInt.h, sqliteInt.h). */
-struct vdbe_value {
-    int64_t number;
-    char *text;
-    int size;
-    uint16_t flags;
-    uint8_t encoding, subtype;
-    sqlite3 *db;
-};
-
-struct vdbe_key {
-    void *info;
-    sqlite3_value *first;
-};
-
-typedef int vdbe_compare(int size, const void *record, struct vdbe_key *key);
+#include "sql_sqlite.h"
 
 static bool type_is_number(int type)
 {
@@ -52,9 +31,6 @@ static struct slice value_text(sqlite3_value *value)
     return slice_of(inner->text, (size_t)inner->size);
 }
 
-int __real_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b, const void *collation);
-int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b, const void *collation);
-
 /* SQLite calls this for operators, CASE, min, max and nullif. */
 __attribute__((used)) int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b,
                                                    const void *collation)
@@ -67,9 +43,6 @@ __attribute__((used)) int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_val
         compare_notice(b, value_text(b));
     return __real_sqlite3MemCompare(a, b, collation);
 }
-
-vdbe_compare *__real_sqlite3VdbeFindCompare(struct vdbe_key *key);
-vdbe_compare *__wrap_sqlite3VdbeFindCompare(struct vdbe_key *key);
 
 /* Examines the first field of a record (https://www.sqlite.org/fileformat.html#record_format), if
  * the size of the header and the field's serial type have one byte each. */

@@ -73,14 +73,30 @@ struct sql_engine *sql_engine_of(sqlite3 *db)
     return vfs && vfs->xOpen == engine_open_file ? (struct sql_engine *)vfs : NULL;
 }
 
-static int engine_authorize(void *work, int action, const char *first, const char *second,
+static void engine_observe(struct sql_engine *engine, const char *table, const char *name)
+{
+    for (uint32_t i = 0; i < engine->observed_count; i++) {
+        struct sql_column *column = strcasecmp(engine->observed[i].name, table) == 0
+                                        ? sql_column_find(&engine->observed[i], slice_text(name))
+                                        : NULL;
+
+        if (column)
+            column->is_needed = true;
+    }
+}
+
+static int engine_authorize(void *context, int action, const char *first, const char *second,
                             const char *database, const char *view)
 {
+    struct sql_engine *engine = context;
+
     (void)database, (void)view;
-    if (((struct work *)work)->is_cancelled) /* nothing else interrupts the planner */
+    if (engine->work->is_cancelled) /* nothing else interrupts the planner */
         return SQLITE_DENY;
     if (action == SQLITE_FUNCTION)
-        return strcasecmp(second, "load_extension") ? SQLITE_OK : SQLITE_DENY;
+        return sql_dialect_has(second) ? SQLITE_OK : SQLITE_DENY;
+    if (action == SQLITE_READ)
+        engine_observe(engine, first, second);
     /* SQLite asks for these when a virtual table declares its columns. */
     if (action == SQLITE_UPDATE || action == SQLITE_INSERT || action == SQLITE_CREATE_INDEX)
         return strncmp(first, "sqlite_", 7) == 0 ? SQLITE_OK : SQLITE_DENY;
@@ -102,6 +118,8 @@ bool sql_engine_open(struct sql_engine *engine)
 
     if (!system)
         return sql_engine_fail(engine);
+    if (!sql_dialect_open(engine->error))
+        return false;
     (void)sqlite3_hard_heap_limit64((sqlite3_int64)(engine->memory / 2)); /* of the process */
     (void)snprintf(engine->vfs_name, sizeof(engine->vfs_name), "%p", (void *)engine);
     engine->vfs = (sqlite3_vfs){.iVersion = 2,
@@ -121,8 +139,8 @@ bool sql_engine_open(struct sql_engine *engine)
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
         sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
-        sql_path_register(engine, db) || sql_guard_register(engine) ||
-        sqlite3_set_authorizer(db, engine_authorize, engine->work))
+        sql_sum_register(db) || sql_dialect_register(db) || sql_path_register(engine, db) ||
+        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine))
         return sql_engine_fail(engine);
     return true;
 }

@@ -128,6 +128,8 @@ static void guard_call(sqlite3_context *context, int count, sqlite3_value **valu
                                SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, engine->vfs_name);
         if (code == SQLITE_OK)
             code = sql_path_register(engine, engine->unguarded);
+        if (code == SQLITE_OK)
+            code = sql_dialect_register(engine->unguarded);
     }
     if (code == SQLITE_OK)
         code = guard_prepare(guard, function, count, values);
@@ -154,9 +156,9 @@ int sql_guard_register(struct sql_engine *engine)
 
     for (unsigned i = 0; code == SQLITE_OK && i < SQL_GUARDS; i++) {
         engine->guards[i].engine = engine;
-        code = sqlite3_create_function(engine->db, GUARDED[i].name, GUARDED[i].arguments,
-                                       SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_SUBTYPE,
-                                       &engine->guards[i], guard_call, NULL, NULL);
+        code =
+            sqlite3_create_function(engine->db, GUARDED[i].name, GUARDED[i].arguments,
+                                    SQL_JSON_FUNCTION, &engine->guards[i], guard_call, NULL, NULL);
     }
     return code;
 }

@@ -8,6 +8,9 @@
 #define PART_BYTES (6u << 20)    /* a larger part must be read in pages by the entry peer */
 #define OUTPUT_BYTES (12u << 20) /* fits in one message */
 
+/* Older peers send this text too, so it must not change. */
+#define REFUSAL "a peer cannot read the plan of the query"
+
 struct mapping {
     struct sql_map *map;
     struct sql_source source;
@@ -68,13 +71,26 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
     return is_ok && put_u32(out, 0);
 }
 
+/* If ORDER BY repeats GROUP BY, SQLite relies on a table to deliver the groups sorted, but does not
+ * tell it so. Hashing is therefore used only for statements without any ORDER BY. */
+static int map_prepare(struct sql_engine *engine, struct slice map, sqlite3_stmt **statement)
+{
+    struct sql_text text;
+    int code;
+
+    engine->may_hash_groups =
+        sql_text_open(&text, map) && !sql_tokens_find(text.first, text.end, "order");
+    sql_text_close(&text);
+    code = sqlite3_prepare_v2(engine->db, (const char *)map.data, (int)map.size, statement, NULL);
+    engine->may_hash_groups = false;
+    return code;
+}
+
 bool sql_map_evaluate(struct sql_engine *engine, struct slice map, uint32_t width,
                       struct buffer *out, uint32_t *rows)
 {
     sqlite3_stmt *statement = NULL;
-    int code =
-        sqlite3_prepare_v2(engine->db, (const char *)map.data, (int)map.size, &statement, NULL);
-    int count = sqlite3_column_count(statement);
+    int code = map_prepare(engine, map, &statement), count = sqlite3_column_count(statement);
     bool is_ok = true;
 
     if (code == SQLITE_OK && (count < (int)width || !statement))
@@ -194,7 +210,7 @@ void sql_map_run(struct sql_map *map, const struct store *store, struct sql_engi
     if (map->source.size == 0) {
         extractor = sql_extractor_new(&map->space, NULL, NULL);
     } else if (!sql_source_take(map->source, &mapping.source, &mapping.table)) {
-        (void)sql_fail(engine->error, STATUS_BAD, "a peer cannot read the plan of the query");
+        (void)sql_fail(engine->error, STATUS_BAD, REFUSAL);
     } else {
         engine->wall_ms = mapping.source.wall_ms;
         if (engine->db || sql_engine_open(engine))
@@ -227,6 +243,12 @@ static void map_run(struct work *work, const struct store *store)
     map->output.max = OUTPUT_BYTES > map->output.max ? OUTPUT_BYTES : map->output.max;
     if (buffer_append(&map->output, (uint8_t[]){(uint8_t)error.status}, 1))
         (void)buffer_append(&map->output, error.detail, strlen(error.detail));
+}
+
+bool sql_output_is_refusal(struct slice output)
+{
+    return output.size > 0 && output.data[0] == STATUS_BAD &&
+           slice_equal(slice_of(output.data + 1, output.size - 1), slice_text(REFUSAL));
 }
 
 static int part_compare(const void *partition, const void *part)

@@ -4,6 +4,8 @@
 #include "sql_private.h"
 #include "text.h"
 
+#define NO_COLUMN "no such column: "
+
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text)
 {
@@ -26,10 +28,64 @@ bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
         (void)snprintf(engine->error->hint, sizeof(engine->error->hint),
                        "the dialect is SQLite's; a name that is a keyword or contains \"-\" needs "
                        "double quotes");
+    if (strstr(message, "not authorized to use function"))
+        (void)snprintf(engine->error->hint, sizeof(engine->error->hint),
+                       "every peer offers the functions of SQLite 3.40, except load_extension");
     if (plan->is_map_reduce)
         stage = text == &plan->given ? "map, " : "reduce, ";
     return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: %s", stage, line, column,
                     message);
+}
+
+/* Returns the longest name of a statement with which a part of a message ends. */
+static const struct sql_token *message_name(const struct sql_text *text, const char *message,
+                                            const char *end)
+{
+    const struct sql_token *found = NULL;
+
+    for (const struct sql_token *token = text->first; end && token < text->end; token++) {
+        const char *start =
+            token->name.size < (size_t)(end - message) ? end - token->name.size : NULL;
+
+        if (start && sql_token_is_name(token) &&
+            memcmp(start, token->name.data, token->name.size) == 0 &&
+            (start[-1] == ' ' || start[-1] == '.') &&
+            (!found || token->name.size > found->name.size))
+            found = token;
+    }
+    return found;
+}
+
+static bool message_begins(const char *message, const char *start)
+{
+    return strncmp(message, start, strlen(start)) == 0;
+}
+
+const struct sql_token *sql_unknown_column(const struct sql_text *text, const char *message)
+{
+    /* Newer versions write: no such column: "x" - should this be a string literal...? */
+    const char *advice = strstr(message, "\" - should this be a string literal");
+    const struct sql_token *found = NULL;
+
+    if (message_begins(message, "cannot join using column "))
+        return message_name(text, message, strstr(message, " - column not present"));
+    if (advice && message_begins(message, NO_COLUMN "\"")) {
+        const char *name = message + strlen(NO_COLUMN) + 1;
+
+        found = advice < name ? NULL
+                              : sql_tokens_name(text->first, text->end,
+                                                slice_of(name, (size_t)(advice - name)));
+    }
+    return found || !message_begins(message, NO_COLUMN)
+               ? found
+               : message_name(text, message, message + strlen(message));
+}
+
+const struct sql_token *sql_ambiguous_column(const struct sql_text *text, const char *message)
+{
+    return message_begins(message, "ambiguous column name: ")
+               ? message_name(text, message, message + strlen(message))
+               : NULL;
 }
 
 /* The best match for a misspelled name so far. */
@@ -69,35 +125,43 @@ static void suggestion_put(const struct suggestion *suggestion, struct sql_error
         (void)snprintf(error->hint, sizeof(error->hint), "%s", otherwise);
 }
 
-void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
-                        const struct sql_token *name)
+static struct suggestion suggestion_of_column(const struct sql_plan *plan, struct slice name)
 {
-    struct suggestion suggestion = {.wanted = name->name};
+    struct suggestion suggestion = {.wanted = name};
 
     for (uint32_t t = 0; t < plan->input_count; t++) {
         const struct sql_table *table = &plan->inputs[t].table;
 
         for (uint32_t i = 0; i < table->count; i++)
             if (i != SQL_FIELDS && table->columns[i].state != COLUMN_WATCHED &&
-                table->columns[i].name[0] != '$')
+                table->columns[i].name[0] != '$' && !table->columns[i].is_absent)
                 suggestion_consider(&suggestion, slice_text(table->columns[i].name));
     }
+    return suggestion;
+}
+
+void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
+                        const struct sql_token *name)
+{
+    struct suggestion suggestion = suggestion_of_column(plan, name->name);
+
     suggestion_put(&suggestion, error,
                    sql_token_is(name - 1, ".")
                        ? "check the name before the dot; a nested field is written a ->> 'b'"
                        : "SELECT * shows the fields of a namespace; a string needs single quotes");
 }
 
-bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces)
+void sql_describe_unknown(struct sql_input *input, struct slice namespaces)
 {
-    struct suggestion suggestion = {.wanted = slice_text(name)};
+    struct suggestion suggestion = {.wanted = slice_text(input->table.name)};
     struct reader in = reader_over(namespaces);
 
     while (reader_left(&in) > 0)
         suggestion_consider(&suggestion, read_slice(&in, read_u8(&in)));
-    suggestion_put(&suggestion, error, SQL_LIST_HINT);
-    return sql_fail(error, STATUS_BAD, "no such namespace: %s (it has no keys and no settings)",
-                    name);
+    suggestion_put(&suggestion, &input->unknown, SQL_LIST_HINT);
+    (void)sql_fail(&input->unknown, STATUS_BAD,
+                   "no such namespace: %s (it has no keys and no settings), so it counts as empty",
+                   input->table.name);
 }
 
 static bool input_needs_fields(const struct sql_input *input)
@@ -111,6 +175,38 @@ static bool input_needs_fields(const struct sql_input *input)
 static bool warning_put(struct buffer *out, const char *text)
 {
     return (out->size == 1 || buffer_append(out, ",", 1)) && jsonscan_quote(out, slice_text(text));
+}
+
+static bool warning_put_error(struct buffer *out, const struct sql_error *error)
+{
+    char text[sizeof(error->detail) + sizeof(error->hint) + 2];
+
+    (void)snprintf(text, sizeof(text), "%s; %s", error->detail, error->hint);
+    return warning_put(out, text);
+}
+
+/* Warns of a namespace that does not exist, or of the fields that none of its documents has. */
+static bool warn_of_absence(struct buffer *out, const struct sql_plan *plan,
+                            const struct sql_input *input)
+{
+    if (input->unknown.status != STATUS_OK && input->counts[COUNT_DOCUMENTS] == 0)
+        return warning_put_error(out, &input->unknown);
+    for (uint32_t i = 0; !input->is_empty && i < input->table.count; i++) {
+        const struct sql_column *column = &input->table.columns[i];
+        struct suggestion suggestion;
+        struct sql_error error = {0};
+
+        if (!column->is_absent || !sql_is_declared(column) || column->seen)
+            continue;
+        suggestion = suggestion_of_column(plan, slice_text(column->name));
+        suggestion_put(&suggestion, &error, "SELECT * shows the fields of a namespace");
+        (void)sql_fail(&error, STATUS_BAD,
+                       NO_COLUMN "%.64s (no document of %s has this field), so it counts as NULL",
+                       column->name, input->table.name);
+        if (!warning_put_error(out, &error))
+            return false;
+    }
+    return true;
 }
 
 static bool table_compares_digits(const struct sql_table *table, const struct sql_column *other)
@@ -298,6 +394,25 @@ static bool plan_pairs_other_fields(const struct sql_plan *plan)
     return false;
 }
 
+static bool warn_of_statement(struct buffer *out, const struct sql_plan *plan)
+{
+    bool is_ok = true;
+
+    if (plan_pairs_other_fields(plan))
+        is_ok = warning_put(out, "SELECT * gives these namespaces different columns, or another "
+                                 "order, and a compound statement pairs them by position; name the "
+                                 "columns");
+    if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
+        is_ok = warning_put(out, "GROUP BY key means the built-in column and not the alias, so "
+                                 "choose another alias");
+    if (is_ok &&
+        (sql_dialect_uses_zone(&plan->bound) || sql_dialect_uses_zone(&plan->bound_reduce)))
+        is_ok =
+            warning_put(out, "'localtime' and 'utc' change nothing, because local time is UTC at "
+                             "every peer; write an offset such as '+9 hours'");
+    return is_ok;
+}
+
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out)
 {
     static const char *const TEXTS[COUNT_MIXED] = {
@@ -314,6 +429,7 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
     for (uint32_t t = 0; t < plan->input_count; t++) {
         const struct sql_input *input = &plan->inputs[t];
 
+        is_ok = is_ok && warn_of_absence(out, plan, input);
         is_mixed |= input->counts[COUNT_MIXED] > 0;
         is_rounded |= input->counts[COUNT_ROUNDED] > 0;
         for (uint32_t i = 0; i < input->table.count; i++)
@@ -339,10 +455,6 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
                   warn_of_aliases(out, work, &plan->given_reduce, &input->output))) &&
                 warn_of_aliases(out, work, &plan->given, &input->table);
     }
-    if (is_ok && plan_pairs_other_fields(plan))
-        is_ok = warning_put(out, "SELECT * gives these namespaces different columns, or another "
-                                 "order, and a compound statement pairs them by position; name the "
-                                 "columns");
     if (is_ok && is_mixed && !is_explained)
         is_ok =
             warning_put(out, "the statement compares a number with text such as '25', which "
@@ -350,8 +462,5 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
     if (is_ok && is_rounded)
         is_ok = warning_put(out, "a JSON function reads numbers of more than 17 digits, which are "
                                  "rounded; the operator -> returns their exact text");
-    if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
-        is_ok = warning_put(out, "GROUP BY key means the built-in column and not the alias, so "
-                                 "choose another alias");
-    return is_ok && buffer_append(out, "]", 1);
+    return is_ok && warn_of_statement(out, plan) && buffer_append(out, "]", 1);
 }

@@ -1,31 +1,15 @@
 /* sql_path.c: makes JSON paths match names that are written with escapes, such as "K\u00f6ln".
  *
- * Before version 3.45, SQLite compares names byte by byte. Each function that looks up a name is
- * therefore replaced by one that follows the path itself, writes each name as the document does,
- * and calls the original. json_patch compares two documents, so their names are decoded instead.
+ * Before version 3.45, SQLite compares names byte by byte, and later versions expand the short
+ * paths of -> and ->> in another way. Each function that looks up a name is therefore replaced by
+ * one that follows the path itself, writes each name as the document does, and calls the original.
+ * json_patch compares two documents, so their names are decoded instead.
  *
  * The replacements also notice numbers that SQLite rounds, for which the query gets a warning. */
 #include "ensure.h"
-#include "sql_private.h"
+#include "sql_sqlite.h"
 
-#define PATH_IS_NEEDED (SQLITE_VERSION_NUMBER < 3045000)
-#define PATH_ARGUMENTS_MAX 127 /* SQLite's limit */
-
-/* Private parts of SQLite, as they are in the affected versions. */
-struct path_builtin { /* the first fields of FuncDef */
-    int8_t arguments;
-    uint32_t flags;
-    void *user_data, *next;
-    sql_function *call;
-};
-struct path_context { /* the first field of sqlite3_context */
-    sqlite3_value *result;
-};
-struct path_builtin *sqlite3FindFunction(sqlite3 *db, const char *name, int arguments,
-                                         uint8_t encoding, uint8_t creates);
-sqlite3_value *sqlite3ValueNew(sqlite3 *db);
-void sqlite3ValueSetStr(sqlite3_value *value, int size, const void *text, uint8_t encoding,
-                        void (*release)(void *));
+#define PATH_DECODES_NAMES (SQLITE_VERSION_NUMBER >= 3045000)
 
 /* --- one path */
 
@@ -70,6 +54,30 @@ static bool walk_find(struct path_walk *walk, struct slice label, struct jsonsca
     return false;
 }
 
+/* Appends the label that SQLite matches with a name, which is given with its quotes. */
+static void walk_put_name(struct path_walk *walk, struct slice name)
+{
+    struct slice label = slice_of(name.data + 1, name.size - 2);
+
+    if (!memchr(label.data, '"', label.size)) {
+        sqlite3_str_appendf(walk->out, ".%.*s", (int)name.size, name.data);
+    } else if (memchr(label.data, '.', label.size) || memchr(label.data, '[', label.size)) {
+        /* SQLite accepts a quote only in an unquoted label, and a dot or bracket only in a quoted
+         * one. For a name with both, the path gets a syntax error. */
+        sqlite3_str_appendf(walk->out, "%c.%.*s", PATH_DECODES_NAMES ? '!' : '[', (int)label.size,
+                            label.data);
+    } else if (PATH_DECODES_NAMES) {
+        sqlite3_str_appendall(walk->out, ".\"");
+        for (size_t i = 0; i < label.size; i++)
+            sqlite3_str_append(walk->out,
+                               label.data[i] == '"' ? "u0022" : (const char *)&label.data[i],
+                               label.data[i] == '"' ? 5 : 1);
+        sqlite3_str_appendall(walk->out, "\"");
+    } else {
+        sqlite3_str_appendf(walk->out, ".%.*s", (int)label.size, label.data);
+    }
+}
+
 /* Follows a label, which may be in quotes. Returns false if there is no such field. */
 static bool walk_label(struct path_walk *walk, const char *begin)
 {
@@ -87,21 +95,13 @@ static bool walk_label(struct path_walk *walk, const char *begin)
           walk_find(walk, jsonscan_unquote(label, walk->scratch + walk->value.size), &scan)) &&
         !walk_find(walk, is_quoted ? slice_of(begin + 1, label.size - 2) : label, &scan))
         return false;
-    /* SQLite accepts a quote only in an unquoted label, and a dot or bracket only in a quoted one.
-     * For a name with both, the path gets a syntax error. */
-    label = slice_of(scan.name.data + 1, scan.name.size - 2);
-    if (!memchr(label.data, '"', label.size))
-        label = scan.name;
-    else if (memchr(label.data, '.', label.size) || memchr(label.data, '[', label.size))
-        sqlite3_str_appendchar(walk->out, 1, '[');
-    sqlite3_str_appendf(walk->out, ".%.*s", (int)label.size, label.data);
+    walk_put_name(walk, scan.name);
     walk->rest = end;
     walk->value = scan.value;
     return true;
 }
 
-/* Returns a value that owns `text`, or NULL if that is NULL or memory runs out. */
-static sqlite3_value *path_value_of(void *text)
+sqlite3_value *sql_value_of(void *text)
 {
     sqlite3_value *value = text ? sqlite3ValueNew(NULL) : NULL;
 
@@ -121,6 +121,20 @@ static const char *path_text_of(sqlite3_value *value)
     return text ? text : "";
 }
 
+/* Expands an operator's path as 3.40 does, unless all versions agree on it. */
+static sqlite3_value *path_expand(sqlite3_value *value)
+{
+    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
+    int type = sqlite3_value_type(value);
+    const char *path = (const char *)sqlite3_value_text(value);
+    bool is_index = path && *path >= '0' && *path <= '9';
+
+    if (!PATH_DECODES_NAMES || !path || *path == '$' ||
+        (*path && !path[strspn(path, PLAIN)] && is_index == (type == SQLITE_INTEGER)))
+        return value;
+    return sql_value_of(sqlite3_mprintf(is_index ? "$[%s]" : *path == '[' ? "$%s" : "$.%s", path));
+}
+
 /* Returns a path with the escapes that the document uses. The result is the argument, a new value,
  * or NULL if memory runs out. An operator's path needs no "$." */
 static sqlite3_value *path_adapt(const struct work *work, const char *document,
@@ -132,11 +146,11 @@ static sqlite3_value *path_adapt(const struct work *work, const char *document,
     bool is_found;
 
     if (*path != '$' && (!is_operator || !*path))
-        return value;
+        return is_operator ? path_expand(value) : value;
     /* SQLite takes ->> '2024' for an index even in an object. */
     if (*path >= '0' && *path <= '9' ? !jsonscan_open(&scan, walk.value, '{')
                                      : !strchr(document, '\\') && !strchr(path, '\\'))
-        return value;
+        return is_operator ? path_expand(value) : value;
     if (!(walk.scratch = sqlite3_malloc64(walk.value.size + strlen(path))))
         return NULL;
     walk.out = sqlite3_str_new(NULL);
@@ -149,7 +163,7 @@ static sqlite3_value *path_adapt(const struct work *work, const char *document,
                                      : *walk.rest == '.' && walk_label(&walk, walk.rest + 1);
     sqlite3_str_appendall(walk.out, walk.rest);
     sqlite3_free(walk.scratch);
-    return path_value_of(sqlite3_str_finish(walk.out));
+    return sql_value_of(sqlite3_str_finish(walk.out));
 }
 
 /* Returns a document without optional escapes in its names, in the same way as path_adapt. */
@@ -162,7 +176,7 @@ static sqlite3_value *path_unescape(sqlite3_value *value)
         return value;
     if ((copy = sqlite3_malloc64(strlen(text) + 1)))
         copy[jsonscan_unescape_names(slice_text(text), copy)] = 0;
-    return path_value_of(copy);
+    return sql_value_of(copy);
 }
 
 /* --- the arguments of a call */
@@ -176,7 +190,7 @@ static int path_adapt_all(const struct work *work, enum path_form form, int coun
 {
     bool is_ok = true;
 
-    ensure(count <= PATH_ARGUMENTS_MAX);
+    ensure(count <= SQL_ARGUMENTS_MAX);
     for (int i = 0; i < count; i++) {
         /* A removal shifts the indexes of the next path, which then cannot be followed here. */
         if (form == FORM_DOCUMENT || (form == FORM_REMOVALS && count > 2 && i == 0))
@@ -227,8 +241,8 @@ static void path_call(unsigned index, enum path_form form, sqlite3_context *cont
                       sqlite3_value **values)
 {
     struct sql_engine *engine = sql_engine_of(sqlite3_context_db_handle(context));
-    sqlite3_value *result = ((const struct path_context *)context)->result;
-    SCRATCH sqlite3_value *adapted[PATH_ARGUMENTS_MAX];
+    sqlite3_value *result = ((const struct vdbe_context *)context)->result;
+    SCRATCH sqlite3_value *adapted[SQL_ARGUMENTS_MAX];
     int code = path_adapt_all(engine->work, form, count, values, adapted);
 
     if (code == SQLITE_OK)
@@ -270,13 +284,12 @@ int sql_path_register(struct sql_engine *engine, sqlite3 *db)
 {
     int code = SQLITE_OK;
 
-    for (unsigned i = 0; PATH_IS_NEEDED && code == SQLITE_OK && i < SQL_PATH_FUNCTIONS; i++) {
+    for (unsigned i = 0; code == SQLITE_OK && i < SQL_PATH_FUNCTIONS; i++) {
         const char *name = PATH_REPLACED[i].name;
-        const struct path_builtin *builtin = sqlite3FindFunction(db, name, 2, SQLITE_UTF8, 0);
+        const struct vdbe_function *builtin = sqlite3FindFunction(db, name, 2, SQLITE_UTF8, 0);
 
         engine->path_originals[i] = builtin->call;
-        code = sqlite3_create_function(db, name, builtin->arguments,
-                                       SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_SUBTYPE,
+        code = sqlite3_create_function(db, name, builtin->arguments, SQL_JSON_FUNCTION,
                                        builtin->user_data, PATH_REPLACED[i].call, NULL, NULL);
     }
     return code;
@@ -294,7 +307,7 @@ static int path_filter(sqlite3_vtab_cursor *cursor, int plan, const char *plan_t
                        sqlite3_value **values)
 {
     const struct path_module *module = (const struct path_module *)cursor->pVtab->pModule;
-    SCRATCH sqlite3_value *adapted[PATH_ARGUMENTS_MAX];
+    SCRATCH sqlite3_value *adapted[SQL_ARGUMENTS_MAX];
     int code = path_adapt_all(module->engine->work, FORM_PATHS, count, values, adapted);
 
     if (code == SQLITE_OK)
@@ -313,8 +326,7 @@ __attribute__((used)) int __wrap_sqlite3_create_module(sqlite3 *db, const char *
     struct sql_engine *engine = sql_engine_of(db);
     struct path_module *module;
 
-    if (!PATH_IS_NEEDED || !engine ||
-        (strcmp(name, "json_each") != 0 && strcmp(name, "json_tree") != 0))
+    if (!engine || (strcmp(name, "json_each") != 0 && strcmp(name, "json_tree") != 0))
         return sqlite3_create_module_v2(db, name, original, data, NULL);
     if (!(module = malloc(sizeof(*module))))
         return SQLITE_NOMEM;

@@ -4,7 +4,7 @@
  * table" or "no such column" adds what was missing. With one namespace, an unknown name is assumed
  * to be a field. Otherwise, and for SELECT *, the fields of the namespaces must be listed first.
  * The maps report which names of the statement really occur, and sql_query.c plans again if that
- * differs from the plan. */
+ * differs from the plan. sql_doubt.c decides whether they must check all documents for that. */
 #include <stdio.h>
 
 #include "sql_private.h"
@@ -17,14 +17,23 @@ static const char *const BUILT_IN[SQL_BUILT_IN] = {"key",  "value",   "modified"
 
 /* --- namespaces */
 
-/* Returns whether a token may be the name of a column. */
-static bool token_may_be_column(const struct sql_token *token)
+static bool name_is_keyword(struct slice name)
 {
+    return sqlite3_keyword_check((const char *)name.data, (int)name.size);
+}
+
+/* Returns whether a token is probably a column or an alias. sql_doubt.c finds any other that
+ * matters. */
+static bool token_is_watched(const struct sql_token *token)
+{
+    if (token->kind == TOKEN_WORD && name_is_keyword(token->text))
+        return sql_token_may_be_column(token) && !sql_token_is(token + 1, "by") &&
+               (token[-1].kind == TOKEN_SYMBOL ||
+                sql_token_is(token - 1, "select distinct where having on and or by case when then "
+                                        "else between is"));
     return sql_token_is_name(token) && !sql_token_is(token + 1, "( .") &&
            !sql_token_is(token - 1, "as") && !sql_token_is_from(token - 1) &&
-           !sql_token_is(token, "true false") &&
-           !(token->kind == TOKEN_WORD &&
-             sqlite3_keyword_check((const char *)token->text.data, (int)token->text.size));
+           (!sql_token_is(token, "true false") || sql_token_is(token - 1, "."));
 }
 
 static bool name_is_namespace(struct slice name)
@@ -47,6 +56,12 @@ static bool plan_authorize(const struct sql_plan *plan, struct sql_input *input)
     if (scope.size > ns.size)
         input->prefix = slice_of(scope.data + ns.size + 1, scope.size - ns.size - 1);
     return token_covers(&token, ns, input->prefix);
+}
+
+static bool plan_fail_names(struct sql_error *error)
+{
+    return sql_fail(error, STATUS_TOO_LARGE, "a statement may have at most %u names",
+                    SQL_COLUMNS_MAX - SQL_BUILT_IN);
 }
 
 static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_error *error)
@@ -85,11 +100,10 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
         if (sql_name_equal(token->name, name) && !slice_equal(token->name, slice_text(name)) &&
             sql_token_is_table(token))
             return sql_fail(error, STATUS_BAD, "the namespace %s appears in two spellings", name);
-        if (token_may_be_column(token) && !sql_column_find(&input->table, token->name))
+        if (token_is_watched(token) && !sql_column_find(&input->table, token->name))
             is_ok = sql_column_add(&input->table, token->name, COLUMN_WATCHED);
     }
-    return is_ok || sql_fail(error, STATUS_TOO_LARGE, "a statement may have at most %u names",
-                             SQL_COLUMNS_MAX - SQL_BUILT_IN);
+    return is_ok || plan_fail_names(error);
 }
 
 bool sql_plan_check_reserved(const struct sql_text *text, struct sql_error *error)
@@ -141,12 +155,19 @@ static void plan_learn_column(struct sql_plan *plan, struct sql_table *table, st
     }
 }
 
+/* Returns whether a column of this name would replace the statement's literal TRUE or FALSE. */
+static bool plan_has_literal(const struct sql_plan *plan, struct slice name)
+{
+    return (sql_name_equal(name, "true") || sql_name_equal(name, "false")) &&
+           sql_tokens_name(plan->given.first, plan->given.end, name);
+}
+
 void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field)
 {
     const struct sql_column *column = sql_column_find(&input->table, field);
-    bool is_reserved = (column && column < &input->table.columns[SQL_BUILT_IN]) ||
-                       slice_has_prefix(field, slice_text("$.")) ||
-                       slice_has_prefix(field, slice_text("#"));
+    bool is_reserved =
+        (column ? column < &input->table.columns[SQL_BUILT_IN] : plan_has_literal(plan, field)) ||
+        slice_has_prefix(field, slice_text("$.")) || slice_has_prefix(field, slice_text("#"));
     char *path = sqlite3_mprintf("$.%.*s", (int)field.size, field.data);
 
     if (path && !memchr(field.data, 0, field.size)) {
@@ -155,29 +176,6 @@ void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice
         plan_learn_column(plan, &input->table, slice_text(path), plan->has_star && is_reserved);
     }
     sqlite3_free(path);
-}
-
-/* Returns the name that an error of SQLite reports as an unknown column, or NULL. */
-static const struct sql_token *plan_unknown_column(const struct sql_text *text, const char *message)
-{
-    static const char UNKNOWN[] = "no such column: ", USING[] = "cannot join using column ";
-    const struct sql_token *found = NULL;
-    const char *end = message + strlen(message);
-
-    if (strncmp(message, USING, sizeof(USING) - 1) == 0)
-        end = strstr(message, " - column not present");
-    else if (strncmp(message, UNKNOWN, sizeof(UNKNOWN) - 1) != 0)
-        return NULL;
-    for (const struct sql_token *token = text->first; end && token < text->end; token++) {
-        const char *start = end - token->name.size;
-
-        if (sql_token_is_name(token) && token->name.size < (size_t)(end - message) &&
-            memcmp(start, token->name.data, token->name.size) == 0 &&
-            (start[-1] == ' ' || start[-1] == '.') &&
-            (!found || token->name.size > found->name.size))
-            found = token;
-    }
-    return found;
 }
 
 /* Declares an unknown name as a column if that is allowed. Otherwise it finds an input whose fields
@@ -195,7 +193,7 @@ static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_inp
         }
         if (!column || sql_is_declared(column))
             continue;
-        is_known = input->is_empty || column < &input->table.columns[SQL_BUILT_IN];
+        is_known = column < &input->table.columns[SQL_BUILT_IN];
         if (is_known || (plan->may_assume && plan->input_count == 1)) {
             column->state = is_known ? COLUMN_KNOWN : COLUMN_ASSUMED;
             *wanted = NULL;
@@ -228,7 +226,8 @@ static bool plan_is_simple(const struct sql_text *text)
 static void plan_assume_operands(const struct sql_text *text, struct sql_table *table)
 {
     for (uint32_t i = SQL_BUILT_IN; i < table->count; i++)
-        table->columns[i].state = COLUMN_ASSUMED;
+        if (!name_is_keyword(slice_text(table->columns[i].name)))
+            table->columns[i].state = COLUMN_ASSUMED;
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         struct sql_column *column = sql_column_find(table, token->name);
 
@@ -255,13 +254,13 @@ static bool plan_check_alias(const struct sql_plan *plan, struct slice name,
 
 /* --- preparing */
 
-static int plan_attach(struct sql_plan *plan, struct sql_engine *engine)
+int sql_plan_prepare(struct sql_plan *plan, struct sql_engine *engine, sqlite3_stmt **statement)
 {
     int code = SQLITE_OK;
 
     for (uint32_t i = 0; code == SQLITE_OK && i < plan->input_count; i++)
         code = sql_table_attach(engine, &plan->inputs[i].table);
-    return code;
+    return code ? code : sqlite3_prepare_v2(engine->db, plan->given.text, -1, statement, NULL);
 }
 
 static bool plan_has_input(const struct sql_plan *plan, const char *name)
@@ -277,11 +276,10 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
                                   struct sql_input **wanted)
 {
     static const char NO_TABLE[] = "no such table: ";
-    const struct sql_token *unknown;
+    const struct sql_token *unknown, *ambiguous;
     sqlite3_stmt *statement = NULL;
 
-    while (plan_attach(plan, engine) != SQLITE_OK ||
-           sqlite3_prepare_v2(engine->db, plan->given.text, -1, &statement, NULL) != SQLITE_OK) {
+    while (sql_plan_prepare(plan, engine, &statement) != SQLITE_OK) {
         const char *message = sqlite3_errmsg(engine->db);
 
         if (engine->work->is_cancelled) {
@@ -303,10 +301,14 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
         /* SQLite takes an undeclared field for the alias of an aggregate with the same name. */
         for (uint32_t i = 0; !*wanted && strstr(message, "aggregate") && i < plan->input_count; i++)
             *wanted = plan->inputs[i].is_complete ? NULL : &plan->inputs[i];
-        unknown = *wanted ? NULL : plan_unknown_column(&plan->given, message);
+        ambiguous = sql_ambiguous_column(&plan->given, message);
+        if (ambiguous && sql_absent_withdraw(plan, ambiguous->name))
+            continue;
+        unknown = *wanted ? NULL : sql_unknown_column(&plan->given, message);
         if (unknown && !plan_check_alias(plan, unknown->name, engine->error))
             return NULL;
-        if (unknown && plan_assume(plan, unknown->name, wanted))
+        if (unknown && (plan_assume(plan, unknown->name, wanted) ||
+                        (!*wanted && sql_absent_declare(plan, engine, unknown->name))))
             continue;
         if (!*wanted)
             (void)sql_fail_at(engine, plan, &plan->given);
@@ -453,6 +455,28 @@ static bool plan_general(struct sql_plan *plan, struct sql_engine *engine,
     return plan->reduce != NULL;
 }
 
+/* Returns whether SQLite takes the calls of min and max in a map for different too. It does not for
+ * max(a) and max((a)), and the map and the reduce would then choose different rows of a group. */
+static bool plan_has_extremes(const struct sql_plan *plan, struct sql_engine *engine)
+{
+    char *explain = sqlite3_mprintf("EXPLAIN %s", plan->inputs->map);
+    sqlite3_stmt *program = NULL;
+    uint32_t count = 0;
+
+    if (explain)
+        (void)sqlite3_prepare_v2(engine->db, explain, -1, &program, NULL);
+    while (program && sqlite3_step(program) == SQLITE_ROW) {
+        const char *code = (const char *)sqlite3_column_text(program, 1);
+        const char *text = (const char *)sqlite3_column_text(program, 5);
+
+        count += code && text && strcmp(code, "AggFinal") == 0 &&
+                 (strcmp(text, "min(1)") == 0 || strcmp(text, "max(1)") == 0);
+    }
+    (void)sqlite3_finalize(program);
+    sqlite3_free(explain);
+    return count == plan->extreme_count;
+}
+
 /* Splits the statement if possible. The map is invalid if an aggregate uses an alias. */
 static bool plan_split(struct sql_plan *plan, struct sql_engine *engine)
 {
@@ -461,7 +485,7 @@ static bool plan_split(struct sql_plan *plan, struct sql_engine *engine)
                     sqlite3_prepare_v2(engine->db, plan->inputs->map, -1, &map, NULL) == SQLITE_OK;
 
     (void)sqlite3_finalize(map);
-    return is_split;
+    return is_split && (plan->extreme_count < 3 || plan_has_extremes(plan, engine));
 }
 
 /* --- MapReduce */
@@ -497,7 +521,7 @@ static bool plan_map_reduce(struct sql_plan *plan, struct sql_engine *engine, sq
         return sql_fail_at(engine, plan, &plan->given_reduce);
     for (const struct sql_token *token = plan->given_reduce.first; token < plan->given_reduce.end;
          token++) /* the aliases of the reduce have uses too */
-        if (token_may_be_column(token) && !sql_column_find(&input->output, token->name))
+        if (token_is_watched(token) && !sql_column_find(&input->output, token->name))
             (void)sql_column_add(&input->output, token->name, COLUMN_WATCHED);
     is_ok = plan_name_columns(plan, reduce, columns) &&
             sql_usage_find(&plan->bound_reduce, &input->output, NULL) &&
@@ -536,6 +560,8 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
                             plan->is_map_reduce ? &plan->inputs[t].output : NULL))
             (void)sql_fail_rows(engine->error);
     (void)sqlite3_finalize(statement);
+    if (statement && engine->error->status == STATUS_OK && !sql_doubt_find(plan, engine))
+        (void)plan_fail_names(engine->error);
     buffer_close(&scans);
     return engine->error->status != STATUS_OK ? PLAN_FAILED
            : *wanted                          ? PLAN_NEEDS_FIELDS

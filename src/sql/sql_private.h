@@ -1,10 +1,12 @@
 /* sql_private.h: what the files of the module share.
  *
  *   sql_query      the steps of a query; sql_plan resolves its names, sql_split divides it
+ *   sql_doubt      the names that unknown fields could capture; sql_absent declares missing fields
+ *   sql_dialect    hides the time zone and the version of SQLite, with sql_sum and sql_real
  *   sql_token      the tokens of a statement; sql_usage and sql_alias examine its names
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
- *   sql_cell       the encoding of values and sources; sql_real converts decimals
+ *   sql_cell       the encoding of values and sources
  *   sql_compare    notices comparisons of text with numbers while a statement runs
  *   sql_path       matches escaped names in JSON paths, and notices rounded results
  *   sql_index      the hashes of secondary indexes */
@@ -65,7 +67,6 @@ enum {
     USE_WORDS = 8,         /* with other text, or NULL */
     USE_EXPRESSION = 16,   /* with anything else */
     USE_ORDER = 32,        /* may depend on the order of its values in another way */
-    USE_AS_ALIAS = 64,     /* names an alias, unless some document has such a field */
     USE_NEAR_TEXT = 128,   /* may compare it indirectly with a number in quotes */
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
     USE_ARITHMETIC = 512,  /* calculates with it */
@@ -87,6 +88,7 @@ struct sql_column {
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
     bool is_text;   /* the statement has turned out to need the stored strings of hashes */
+    bool is_absent; /* sql_absent.c has declared it although no document has the field */
     uint16_t seen;
     uint16_t uses;
 };
@@ -128,7 +130,7 @@ static inline bool sql_needs_text(const struct sql_column *column)
 static inline bool sql_keeps_text(const struct sql_column *column)
 {
     return sql_needs_text(column) || (column->uses & USE_EQUALS_TEXT) ||
-           !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_AS_ALIAS | USE_DEFINES_DIGITS));
+           !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_DEFINES_DIGITS));
 }
 
 /* Returns the field that a column stands for; "$.size" is the field `size`. */
@@ -207,6 +209,15 @@ enum sql_count {
 #define SQL_GUARDS 13
 #define SQL_PATH_FUNCTIONS 10
 
+/* The flags of a function that takes and returns JSON. 3.45 has introduced the last one. */
+#define SQL_JSON_FUNCTION                                                                          \
+    (SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_SUBTYPE | SQL_RETURNS_SUBTYPE)
+#ifdef SQLITE_RESULT_SUBTYPE
+#define SQL_RETURNS_SUBTYPE SQLITE_RESULT_SUBTYPE
+#else
+#define SQL_RETURNS_SUBTYPE 0
+#endif
+
 typedef void sql_function(sqlite3_context *context, int count, sqlite3_value **values);
 
 struct sql_engine {
@@ -220,6 +231,9 @@ struct sql_engine {
     sql_function *path_originals[SQL_PATH_FUNCTIONS]; /* those that sql_path.c has replaced */
     bool has_mixed_types; /* a statement has compared a number with text that begins like one */
     bool has_rounded;     /* a JSON function has read a number for which sql_is_rounded is true */
+    bool may_hash_groups; /* the statement that is being prepared needs its groups in no order */
+    struct sql_table *observed; /* each of their columns that a statement names becomes needed */
+    uint32_t observed_count;
     uint64_t wall_ms, memory;
     struct work *work;
     struct sql_error *error;
@@ -240,8 +254,10 @@ bool sql_engine_fail(struct sql_engine *engine);
 double sql_real(struct slice text);
 /* Returns whether SQLite reads all of a text as a number. */
 bool sql_is_number(struct slice text);
+/* The SQL function round(x, decimals). */
+sql_function sql_real_round;
 
-/* --- sql_table.c, sql_stats.c, sql_words.c, sql_path.c, sql_guard.c: SQLite's result codes */
+/* --- tables and functions for a connection; these return SQLite's result codes */
 
 /* Makes a table available under its name, in place of an earlier one. */
 int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
@@ -249,6 +265,8 @@ void sql_table_detach(struct sql_engine *engine, const struct sql_table *table);
 /* In a program of SQLite, this is followed by an offset in `scans` and a table name. */
 #define SQL_SCAN_MARK "scan "
 int sql_stats_register(sqlite3 *db);
+int sql_sum_register(sqlite3 *db);
+int sql_dialect_register(sqlite3 *db);
 int sql_words_register(sqlite3 *db);
 int sql_path_register(struct sql_engine *engine, sqlite3 *db);
 int sql_guard_register(struct sql_engine *engine);
@@ -309,6 +327,7 @@ struct sql_extractor {
     struct sql_json json;
     struct crdt_value winner;
     struct slice *fields; /* the JSON text of each column */
+    bool *is_exact;       /* that text is of a field whose name has the case of the column's */
     struct crdt_object object;
 };
 
@@ -389,6 +408,10 @@ bool sql_text_expand(struct sql_text *copy, const struct sql_token *from,
 /* Returns whether a token is one of the keywords or symbols in a list separated by spaces. */
 bool sql_token_is(const struct sql_token *token, const char *words);
 bool sql_token_is_name(const struct sql_token *token);
+/* Returns whether a name follows AS or the end of an operand, as an alias does. */
+bool sql_token_defines_name(const struct sql_token *name);
+/* Returns false only if SQLite's grammar rules out that a token refers to a column. */
+bool sql_token_may_be_column(const struct sql_token *token);
 /* Returns the first token from `from` to `to` that sql_token_is accepts, or NULL. */
 const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,
                                         const char *words);
@@ -402,6 +425,19 @@ bool sql_token_is_table(const struct sql_token *token);
 /* Returns whether a token is JOIN, or FROM outside of IS DISTINCT FROM. */
 bool sql_token_is_from(const struct sql_token *token);
 void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct sql_token *to);
+
+/* --- sql_dialect.c */
+
+/* Returns a hash of all that can make two peers compute different outputs from the same rows. */
+uint64_t sql_dialect_version(void);
+/* Checks SQLite's library, and makes local time UTC. */
+bool sql_dialect_open(struct sql_error *error) MUST_USE;
+/* Returns whether statements may call a function. */
+bool sql_dialect_has(const char *function);
+/* Fails if a statement has syntax that only newer versions of SQLite accept. */
+bool sql_dialect_check(const struct sql_text *text, struct sql_error *error) MUST_USE;
+/* Returns whether a statement converts to or from local time. */
+bool sql_dialect_uses_zone(const struct sql_text *text);
 
 /* --- sql_usage.c */
 
@@ -433,7 +469,9 @@ struct sql_input {
     struct slice prefix;
     bool is_sampled;  /* the fields of some documents are known */
     bool is_complete; /* all documents were checked for the names in the statement */
+    bool is_in_doubt; /* a field that is not known yet could change the meaning of a name */
     bool is_empty;
+    struct sql_error unknown; /* set if the namespace has neither keys nor settings */
     bool lists_lookup; /* the fields are listed again, of the documents that a lookup finds */
     uint64_t counts[SQL_COUNTS];
     struct buffer cells; /* gathered so far */
@@ -451,8 +489,10 @@ struct sql_plan {
     char *reduce;  /* from sqlite3_malloc */
     char *combine; /* likewise, or NULL; turns the outputs of several maps into that of one */
     uint32_t column_count;
-    bool is_stream; /* the reduce can run on any subset of the rows */
-    uint64_t limit; /* any so many rows from the map are enough; UINT64_MAX: all are needed */
+    uint32_t
+        extreme_count; /* calls of min and max in the map, which sql_split takes for different */
+    bool is_stream;    /* the reduce can run on any subset of the rows */
+    uint64_t limit;    /* any so many rows from the map are enough; UINT64_MAX: all are needed */
 };
 
 /* Divides a statement on one table into plan->inputs[0].map and plan->reduce. Returns false if the
@@ -481,11 +521,27 @@ enum sql_plan_result { PLAN_READY, PLAN_NEEDS_FIELDS, PLAN_FAILED };
  * columns as JSON. With PLAN_NEEDS_FIELDS, `wanted` is the input whose fields must be listed. */
 enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
                               struct buffer *columns, struct sql_input **wanted);
+/* Prepares the statement on the columns that are declared now. Returns SQLite's result code. */
+int sql_plan_prepare(struct sql_plan *plan, struct sql_engine *engine, sqlite3_stmt **statement);
 /* Records that some document of an input has a field. */
 void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field);
 /* Fails if SQLite would take the name of a namespace for a table of its own, which is empty. */
 bool sql_plan_check_reserved(const struct sql_text *text, struct sql_error *error);
 void sql_plan_close(struct sql_plan *plan);
+
+/* --- sql_doubt.c */
+
+/* Sets `is_in_doubt` in the inputs of a valid statement. Returns false if it has too many names. */
+bool sql_doubt_find(struct sql_plan *plan, struct sql_engine *engine) MUST_USE;
+
+/* --- sql_absent.c */
+
+/* Declares the column that SQLite's last error reports as unknown, if that is allowed. Otherwise it
+ * returns false, and leaves that error in place. */
+bool sql_absent_declare(struct sql_plan *plan, struct sql_engine *engine, struct slice name);
+/* Takes back one such declaration, which has made a name ambiguous. Returns whether there is one.
+ */
+bool sql_absent_withdraw(struct sql_plan *plan, struct slice name);
 
 /* --- sql_message.c */
 
@@ -494,11 +550,14 @@ void sql_plan_close(struct sql_plan *plan);
 /* Sets the error from SQLite's last one, with its place in `text`. */
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text);
+/* These return the name that an error of SQLite reports as such a column, or NULL. */
+const struct sql_token *sql_unknown_column(const struct sql_text *text, const char *message);
+const struct sql_token *sql_ambiguous_column(const struct sql_text *text, const char *message);
 /* Adds a hint for an unknown column, usually the field with the most similar name. */
 void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
                         const struct sql_token *name);
-/* Reports a namespace that does not exist, and suggests one of `namespaces`. */
-bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
+/* Describes a namespace that does not exist, and suggests one of `namespaces`. */
+void sql_describe_unknown(struct sql_input *input, struct slice namespaces);
 /* Returns false if converting the strings in hashes may have changed the result. It has then either
  * set `is_text` in the affected columns, so that the query must run again, or set the error. */
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error);

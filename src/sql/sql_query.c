@@ -71,7 +71,7 @@ static bool query_check_text(const struct sql_text *text, struct sql_error *erro
                                   "explain insert reindex release replace rollback "
                                   "savepoint update vacuum"))
         return sql_fail(error, STATUS_BAD, "a query can only read: use SELECT");
-    return true;
+    return sql_dialect_check(text, error);
 }
 
 static bool query_parse(struct query *query)
@@ -375,14 +375,16 @@ static void query_reduce(struct query *query)
  * that decide what its names mean. */
 static bool query_must_list(const struct query *query, const struct sql_input *input)
 {
-    bool has_alias = false;
+    const struct sql_plan *plan = &query->plan;
 
-    if (query->plan.is_explain && !input->is_sampled)
+    if (plan->is_explain && !input->is_sampled)
         return true;
-    for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++)
-        has_alias |= (input->table.columns[i].uses & USE_AS_ALIAS) != 0;
-    return has_alias && !input->is_complete &&
-           (query->request.is_split || input->has_keys || query_uses_index(query, input));
+    if (input->is_complete)
+        return false;
+    /* A natural join depends on fields that the statement does not name. */
+    return sql_tokens_find(plan->given.first, plan->given.end, "natural") ||
+           (input->is_in_doubt && (query->request.is_split || input->has_keys ||
+                                   query_uses_index(query, input) || plan->limit != UINT64_MAX));
 }
 
 static void query_plan(struct query *query)
@@ -419,9 +421,10 @@ static bool query_verify(struct query *query, bool is_complete)
     input->is_complete |= is_complete;
     if (is_complete && input->counts[COUNT_DOCUMENTS] == 0) {
         input->is_empty = input->is_sampled = true;
-        return query->base.is_configured || input->prefix.size > 0 ||
-               sql_fail_namespace(&query->base.error, input->table.name,
-                                  query->plan.scope.size ? SLICE_NONE : query->base.namespaces);
+        if (!query->base.is_configured && input->prefix.size == 0)
+            sql_describe_unknown(input,
+                                 query->plan.scope.size ? SLICE_NONE : query->base.namespaces);
+        return true;
     }
     for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++) {
         struct sql_column *column = &input->table.columns[i];

@@ -50,7 +50,7 @@ struct splitter {
     bool needs_rows;  /* an aggregate cannot be computed from partial ones */
     bool is_grouping; /* the map computes partial aggregates */
     bool is_ok;
-    uint32_t partial_count;
+    uint32_t partial_count, extreme_count;
     const struct sql_token *extremes[SQL_COLUMNS_MAX]; /* by partial: its call of min or max */
     sqlite3_str *map, *reduce, *partials, *groups;
     sqlite3_str *merges; /* what the combiner selects in place of `partials` */
@@ -300,6 +300,7 @@ static uint32_t split_repeated_extreme(struct splitter *splitter, struct span ca
         if (splitter->extremes[i] && calls_are_equal(call, splitter->extremes[i]))
             return i + 1;
     splitter->extremes[splitter->partial_count] = call.from;
+    splitter->extreme_count++;
     return 0;
 }
 
@@ -374,6 +375,24 @@ static void split_reduce_clause(struct splitter *splitter, enum clause clause)
         span.from = token = end;
     }
     split_keep(splitter, span);
+}
+
+/* SQLite numbers the aggregates of ORDER BY before those of HAVING, and so must the map. */
+static void split_reduce(struct splitter *splitter)
+{
+    sqlite3_str *reduce = splitter->reduce, *order = sqlite3_str_new(NULL);
+
+    sqlite3_str_appendall(reduce, splitter->is_distinct ? "SELECT DISTINCT " : "SELECT ");
+    for (unsigned clause = ITEMS; clause < HAVING; clause++)
+        split_reduce_clause(splitter, clause);
+    splitter->reduce = order;
+    split_reduce_clause(splitter, ORDER);
+    split_reduce_clause(splitter, LIMIT);
+    splitter->reduce = reduce;
+    split_reduce_clause(splitter, HAVING);
+    sqlite3_str_appendf(reduce, "%s", sqlite3_str_value(order));
+    splitter->is_ok &= sqlite3_str_errcode(order) == SQLITE_OK;
+    sqlite3_free(sqlite3_str_finish(order));
 }
 
 /* --- the map */
@@ -502,9 +521,8 @@ bool sql_split(struct sql_plan *plan)
     for (uint32_t i = 0; i < input->output.count; i++)
         input->output.columns[i].is_needed = false;
     sql_tokens_put(splitter.groups, clauses[GROUP].from, clauses[GROUP].to);
-    sqlite3_str_appendall(splitter.reduce, splitter.is_distinct ? "SELECT DISTINCT " : "SELECT ");
-    for (unsigned clause = ITEMS; clause < CLAUSES; clause++)
-        split_reduce_clause(&splitter, clause);
+    split_reduce(&splitter);
+    plan->extreme_count = splitter.extreme_count;
     if (split_map(&splitter, plan))
         split_combine(&splitter, plan);
     input->map = split_finish(&splitter, splitter.map);

@@ -78,25 +78,6 @@ static void variance_final(sqlite3_context *context)
                                                            : sum->squares / divisor);
 }
 
-/* Adds partial totals. One that is NULL stands for NaN, as from infinities of both signs. */
-static void total_merge(sqlite3_context *context, int argc, sqlite3_value **argv)
-{
-    double *sum = sqlite3_aggregate_context(context, sizeof(*sum));
-
-    (void)argc;
-    if (sum)
-        *sum += sqlite3_value_type(argv[0]) == SQLITE_NULL ? NAN : sqlite3_value_double(argv[0]);
-    else
-        sqlite3_result_error_nomem(context);
-}
-
-static void total_final(sqlite3_context *context)
-{
-    const double *sum = sqlite3_aggregate_context(context, 0);
-
-    sqlite3_result_double(context, sum ? *sum : 0);
-}
-
 /* --- percentiles, by linear interpolation between the two nearest values */
 
 struct sample {
@@ -175,7 +156,6 @@ int sql_stats_register(sqlite3 *db)
         {"variance_pop_merge", 1, IS_POPULATION, moments_merge, variance_final},
         {"stddev_merge", 1, IS_DEVIATION, moments_merge, variance_final},
         {"stddev_pop_merge", 1, IS_DEVIATION | IS_POPULATION, moments_merge, variance_final},
-        {"total_merge", 1, 0, total_merge, total_final},
         {"median", 1, 0, percentile_step, percentile_final},
         {"percentile", 2, 0, percentile_step, percentile_final},
     };

@@ -158,8 +158,8 @@ static int table_record(struct table *table, sqlite3_index_info *info)
     return is_ok && info->idxStr ? SQLITE_OK : SQLITE_NOMEM;
 }
 
-/* Offers the order of a GROUP BY. A negative plan number lists its cells, plus one, in 7 bits each.
- */
+/* Offers to bring the rows of each group together. A negative plan number lists the cells of the
+ * GROUP BY, plus one, in 7 bits each. */
 static void table_offer_groups(const struct table *table, sqlite3_index_info *info)
 {
     int cells = 0;
@@ -183,7 +183,7 @@ static int table_best_index(sqlite3_vtab *base, sqlite3_index_info *info)
         return table_record(table, info);
     info->estimatedRows = table->total + 1ll;
     info->estimatedCost = table->total + 20.;
-    if (!table->table->is_joined)
+    if (table->engine->may_hash_groups)
         table_offer_groups(table, info);
     for (int i = 0; table->table->is_joined && i < info->nConstraint; i++) {
         sqlite3_value *value;

@@ -174,7 +174,34 @@ bool sql_token_is(const struct sql_token *token, const char *words)
 bool sql_token_is_name(const struct sql_token *token)
 {
     return token->kind == TOKEN_WORD || token->kind == TOKEN_QUOTED ||
-           (token->kind == TOKEN_STRING && sql_token_is(token - 1, "."));
+           (token->kind == TOKEN_STRING &&
+            (sql_token_is(token - 1, ".") ||
+             (token->open && sql_token_is(token->open - 1, "using"))));
+}
+
+bool sql_token_defines_name(const struct sql_token *name)
+{
+    const struct sql_token *previous = name - 1;
+
+    if (previous->kind == TOKEN_WORD)
+        return sql_token_is(previous, "as end null key") ||
+               !sqlite3_keyword_check((const char *)previous->text.data, (int)previous->text.size);
+    return previous->kind != TOKEN_SYMBOL || sql_token_is(previous, ")");
+}
+
+bool sql_token_may_be_column(const struct sql_token *token)
+{
+    /* SQLite accepts most other keywords as names. */
+    static const char RESERVED[] =
+        "all and as between case collate distinct else escape except exists from group having in "
+        "intersect is isnull join limit not notnull null on or order select then union using "
+        "values "
+        "when where current_date current_time current_timestamp true false";
+
+    return sql_token_is_name(token) && !sql_token_is(token + 1, "( .") &&
+           (sql_token_is(token - 1, ".") ||
+            (!sql_token_is(token, RESERVED) && !sql_token_defines_name(token) &&
+             !sql_token_is_from(token - 1) && !sql_token_is(token - 1, "group order")));
 }
 
 bool sql_token_is_star(const struct sql_token *token)

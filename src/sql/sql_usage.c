@@ -259,17 +259,6 @@ struct mention {
     bool is_consumed; /* its value goes no further than the operator or function next to it */
 };
 
-/* Returns whether a name is an alias that is being defined, with or without AS. */
-static bool usage_defines_name(const struct sql_token *name)
-{
-    const struct sql_token *previous = name - 1;
-
-    if (previous->kind == TOKEN_WORD)
-        return sql_token_is(previous, "as end null key") ||
-               !sqlite3_keyword_check((const char *)previous->text.data, (int)previous->text.size);
-    return previous->kind != TOKEN_SYMBOL || sql_token_is(previous, ")");
-}
-
 /* Extends a mention to the enclosing parentheses or call, if that can have the same value. */
 static bool mention_widen(struct mention *mention)
 {
@@ -420,21 +409,50 @@ static void usage_add(struct sql_column *column, unsigned uses)
     column->uses |= (uint16_t)uses;
 }
 
+/* Returns the last token of the expression of a result column, counting from 0, or NULL if it is
+ * not known. */
+static const struct sql_token *usage_result_at(const struct sql_token *select, size_t position)
+{
+    const struct sql_token *end = select;
+
+    for (size_t i = 0; i <= position; i++) {
+        if (i > 0 && !sql_token_is(end, ","))
+            return NULL;
+        for (end++; end->kind != TOKEN_END && end->depth >= select->depth; end++)
+            if (end->depth == select->depth && !sql_token_is(end - 1, "distinct") &&
+                sql_token_is(end, ", from where group order limit"))
+                break;
+        if (sql_token_is_star(end - 1))
+            return NULL;
+    }
+    if (sql_token_is_name(end - 1) && !sql_token_is(end - 1, "end null") &&
+        sql_token_defines_name(end - 1))
+        end -= 1 + sql_token_is(end - 2, "as");
+    return end - 1;
+}
+
 /* Returns whether the statement defines a name, at this token, in a way that may give it digits as
- * text. The list of columns of a WITH clause and the columns of VALUES are not followed. */
+ * text. The columns of VALUES and of compound statements are not followed. */
 static bool usage_defines_digits(const struct sql_token *name, bool has_compound)
 {
-    const struct sql_token *close = name + 1;
+    const struct sql_token *close = name + 1, *body, *result;
 
-    if (usage_defines_name(name))
+    if (sql_token_defines_name(name))
         return has_compound || usage_may_be_digits(name - 1 - sql_token_is(name - 1, "as"));
     if (has_compound && slice_has_prefix(name->name, slice_text("column")))
         return true;
     for (unsigned i = 0; i < POSITIONS && sql_token_is(close, ",") && sql_token_is_name(close + 1);
          i++)
         close += 2;
-    return sql_token_is(name - 1, "( ,") && sql_token_is(close, ")") &&
-           sql_token_is(close + 1, "as") && sql_token_is(close + 2, "( not materialized");
+    if (!name->open || !sql_token_is(name - 1, "( ,") || !sql_token_is(close, ")") ||
+        !sql_token_is(close + 1, "as") || !sql_token_is(close + 2, "( not materialized"))
+        return false;
+    for (body = close + 2; sql_token_is(body, "( not materialized");) /* WITH t(name) AS (body) */
+        body++;
+    result = has_compound || !sql_token_is(body, "select")
+                 ? NULL
+                 : usage_result_at(body, (size_t)(name - name->open) / 2);
+    return !result || usage_may_be_digits(result);
 }
 
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
@@ -458,13 +476,8 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             clause[1] = *clause;
         if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
             continue;
-        /* As a whole term of ORDER BY, an alias takes precedence over a column. */
-        if (column->state == COLUMN_WATCHED && sql_token_is(*clause, "where group having order") &&
-            !(sql_token_is(*clause, "order") && sql_token_is(token - 1, "by ,") &&
-              (token + 1 == text->end || sql_token_is(token + 1, ", asc desc limit"))))
-            column->uses |= USE_AS_ALIAS;
         column->uses |= usage_defines_digits(token, has_compound) ? USE_DEFINES_DIGITS : 0;
-        if (usage_defines_name(token))
+        if (sql_token_defines_name(token))
             continue;
         mention = mention_at(token);
         mention.uses |= mention.is_consumed ? 0 : mention_in_clause(&mention, *clause);
@@ -550,11 +563,17 @@ static void scope_pass(struct scope *scope, const struct sql_token *item,
         struct sql_column *column =
             sql_token_is_name(token) ? sql_column_find(table, token->name) : NULL;
         struct mention mention;
+        bool loses_text;
 
-        if (!column || usage_defines_name(token) || (mention = mention_at(token)).is_consumed)
+        if (!column || sql_token_defines_name(token) || (mention = mention_at(token)).is_consumed)
             continue;
-        /* The text of a minimum or maximum is that of the number. */
-        usage_pass(column, mention.uses & USE_ORDER ? uses & ~(unsigned)USE_CHARACTERS : uses);
+        /* The text of a minimum or maximum is that of the number. A type has no part of the text.
+         */
+        loses_text =
+            (mention.uses & USE_ORDER) ||
+            (sql_token_is(mention.before, "(") &&
+             sql_token_is(mention.before - 1, "typeof json_type json_valid json_each json_tree"));
+        usage_pass(column, loses_text ? uses & ~(unsigned)USE_CHARACTERS : uses);
     }
 }
 
@@ -574,7 +593,7 @@ static void scope_select(struct scope *scope, const struct sql_token *select)
             end++;
         for (unsigned i = 0; sql_token_is_star(end - 1) && i < POSITIONS; i++)
             of_all |= scope->of_position[i]; /* the positions are unknown from here on */
-        if (sql_token_is_name(end - 1) && (select->depth > 0 || usage_defines_name(end - 1)))
+        if (sql_token_is_name(end - 1) && (select->depth > 0 || sql_token_defines_name(end - 1)))
             *uses |= usage_of_name(scope->table, end[-1].name);
         *uses |= usage_of_name(scope->result, end[-1].name);
         if ((scope->of_all & USE_EXPRESSION) && !sql_token_is_star(end - 1) &&

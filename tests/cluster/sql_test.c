@@ -113,6 +113,7 @@ TEST(test_import_query_export)
     expect("g index add users citty 2>&1; g index rm users citty",
            "warning: no such column: citty; did you mean \"city\"?");
     expect("g index add usres city 2>&1; g index rm usres city", "did you mean \"users\"?");
+    expect("g export usres || echo status $?", "did you mean \"users\"?\nstatus 2");
     expect("g index add users city; g index ls", "users     city  ready");
     expect_cities();
 

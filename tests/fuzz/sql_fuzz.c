@@ -11,7 +11,9 @@
 #define ROW_SIZE 2048u
 #define SHUFFLES 300u
 /* Parts of the errors for statements that SQLite runs, but docs/reference/sql.md rules out. */
-#define REFUSALS "no such namespace|no such table|two spellings|alias|only one statement"
+#define REFUSALS                                                                                   \
+    "no such namespace|no such table|two spellings|alias|only one statement|"                      \
+    "not authorized|unrecognized token|cannot have ORDER BY"
 
 static const char *const DOCUMENTS[][3] = {
     {"t", "k1", "{\"a\":1,\"b\":\"x\",\"c\":2.5,\"j\":{\"n\":1}}"},

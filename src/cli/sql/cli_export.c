@@ -323,7 +323,8 @@ int cli_export(struct cli *cli)
                               .take = export_take,
                               .finish = export_finish,
                               .ignored = "built-in column",
-                              .omits_large = true};
+                              .omits_large = true,
+                              .needs_namespace = true};
     struct export *export;
     int code = CLI_DONE;
 

@@ -82,8 +82,8 @@ static int index_wait(const struct cli *cli, json_t **json, struct cli_reply *re
                  : cli_fail(CLI_NOT_FOUND, NULL, "the index was removed before it was ready");
 }
 
-/* Warns if a query would reject the namespace or the field. That is no error, because an index may
- * be added before the documents. A query that fails for another reason proves nothing. */
+/* Warns if the namespace or the field does not exist. That is no error, because an index may be
+ * added before the documents. A query that fails for another reason proves nothing. */
 static void index_check_names(const struct cli *cli)
 {
     const char *ns = cli->arguments[0], *field = cli->arguments[1];
@@ -91,7 +91,7 @@ static void index_check_names(const struct cli *cli)
         json_pack("{so}", "sql", json_sprintf("EXPLAIN SELECT \"%s\" FROM \"%s\"", field, ns));
     char *body = strchr(field, '"') ? NULL : json_dumps(request, JSON_COMPACT), space[32];
     struct cli_reply reply = {0};
-    json_t *problem = NULL;
+    json_t *answer = NULL;
     const char *detail;
 
     if (body &&
@@ -101,17 +101,21 @@ static void index_check_names(const struct cli *cli)
                                       .type = "application/json",
                                       .body = slice_text(body)},
                 &reply) == CLI_DONE &&
-        reply.status == 400)
-        problem = cli_reply_parse(&reply);
-    detail = problem ? strstr(cli_text(problem, "detail", space), "no such ") : NULL;
-    if (detail) {
+        (reply.status == 200 || reply.status == 400))
+        answer = cli_reply_parse(&reply);
+    detail = reply.status == 200
+                 ? json_string_value(json_array_get(json_object_get(answer, "warnings"), 0))
+                 : json_string_value(json_object_get(answer, "detail"));
+    if (detail && (detail = strstr(detail, "no such "))) {
         cli_paint(stderr, "yellow", "warning: ");
         cli_plain(stderr, slice_text(detail), false);
-        fputs("; ", stderr);
-        cli_plain(stderr, slice_text(cli_text(problem, "hint", space)), false);
+        if (reply.status == 400) {
+            fputs("; ", stderr);
+            cli_plain(stderr, slice_text(cli_text(answer, "hint", space)), false);
+        }
         fputc('\n', stderr);
     }
-    json_decref(problem);
+    json_decref(answer);
     cli_reply_close(&reply);
     free(body);
     json_decref(request);

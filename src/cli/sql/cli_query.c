@@ -242,10 +242,15 @@ static bool query_take(void *context, struct slice bytes)
 
 static int query_finish(const struct query_stream *stream)
 {
-    int code = stream->query->finish(stream->query->taker);
-    json_t *warning;
+    json_t *warning = json_array_get(json_object_get(stream->last, "warnings"), 0);
+    const char *first = json_is_string(warning) ? json_string_value(warning) : "";
     size_t at;
+    int code;
 
+    if (stream->query->needs_namespace &&
+        slice_has_prefix(slice_text(first), slice_text("no such namespace")))
+        return cli_fail(CLI_USAGE, NULL, "%s", first);
+    code = stream->query->finish(stream->query->taker);
     (void)fflush(stdout);
     json_array_foreach(json_object_get(stream->last, "warnings"), at, warning)
     {

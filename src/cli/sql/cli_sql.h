@@ -19,9 +19,10 @@ struct cli_query {
     /* Called once after the last row, and only if the result is complete. */
     int (*finish)(void *taker);
     void *taker;
-    const char *ignored; /* warnings that contain this text are not printed; may be NULL */
-    bool omits_large;    /* Redis collections that are too large to read are NULL */
-    bool prints_rows;    /* `take` prints, so progress must not appear between rows on a terminal */
+    const char *ignored;  /* warnings that contain this text are not printed; may be NULL */
+    bool omits_large;     /* Redis collections that are too large to read are NULL */
+    bool needs_namespace; /* the warning that it does not exist is an error */
+    bool prints_rows; /* `take` prints, so progress must not appear between rows on a terminal */
 };
 
 /* cli_query_run runs a query with the options of `cli`. It prints progress, warnings and errors,

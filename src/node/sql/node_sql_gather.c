@@ -7,7 +7,8 @@
  * A partition is done when its mapper has mapped rows with the digest of all its witnesses. One
  * that a peer has not reached, or that a failed peer was to read, stays pending for the next round.
  * One whose replicas differ is tried again without sync digests, which other namespaces change too.
- * It is then tried with other replicas, and finally fetched (node_sql_fetch.c). */
+ * It is then tried with other replicas, and finally fetched (node_sql_fetch.c). So is one whose
+ * replicas all refuse the map, because they have other versions than the entry peer. */
 #include "bulk/node_bulk.h"
 #include "node_sql_impl.h"
 
@@ -116,12 +117,37 @@ static void slot_settle(struct sql_gathering *gathering, struct sql_slot *slot,
         gathering->fetch_at = index;
 }
 
+/* Returns the index of a peer in `avoided`, or `avoided_count` if it is not there. */
+static uint32_t gathering_find_avoided(const struct sql_gathering *gathering, uint64_t peer)
+{
+    uint32_t i = 0;
+
+    while (i < gathering->avoided_count && gathering->avoided[i] != peer)
+        i++;
+    return i;
+}
+
 static bool gathering_avoids(const struct sql_gathering *gathering, uint64_t peer)
 {
-    for (uint32_t i = 0; i < gathering->avoided_count; i++)
-        if (gathering->avoided[i] == peer)
-            return true;
-    return false;
+    return gathering_find_avoided(gathering, peer) < gathering->avoided_count;
+}
+
+static void gathering_avoid(struct sql_gathering *gathering, uint64_t peer, bool has_refused)
+{
+    uint32_t i = gathering_find_avoided(gathering, peer);
+
+    if (i == SQL_AVOIDED_MAX)
+        return;
+    gathering->avoided_count += i == gathering->avoided_count;
+    gathering->avoided[i] = peer;
+    gathering->has_refused[i] |= has_refused;
+}
+
+static bool gathering_may_map(const struct sql_gathering *gathering, uint64_t peer)
+{
+    uint32_t i = gathering_find_avoided(gathering, peer);
+
+    return i == gathering->avoided_count || !gathering->has_refused[i];
 }
 
 /* Remembers node_sql_can_ask for some peers during one round. */
@@ -227,7 +253,7 @@ static void gathering_begin_round(struct node *node, struct sql_run *run)
         size = gathering->stalls < STALLS_MAX && run->op.at == 0
                    ? gathering_choose(node, gathering, i, usable, chosen)
                    : 0;
-        if (size == 0) {
+        if (size == 0 || !gathering_may_map(gathering, chosen[0])) {
             slot_settle(gathering, slot, SLOT_TO_FETCH);
             continue;
         }
@@ -394,13 +420,14 @@ void node_gathering_answered(struct node *node, struct sql_run *run, uint64_t pe
             status == STATUS_OK && gathering_take_candidates(gathering, answer->output);
         if (status == STATUS_MISSING)
             node_index_send(node, peer);
+    } else if (status == STATUS_OK && sql_output_is_refusal(answer->output)) {
+        gathering_avoid(gathering, peer, true);
     } else if (status == STATUS_OK) {
         gathering_take_parts(gathering, answer->parts);
         if (gathering->stage == STAGE_MAPS)
             node_run_add(node, run, answer->output);
-    } else if (status != STATUS_LAYOUT && gathering->avoided_count < SQL_AVOIDED_MAX &&
-               !gathering_avoids(gathering, peer)) {
-        gathering->avoided[gathering->avoided_count++] = peer;
+    } else if (status != STATUS_LAYOUT) {
+        gathering_avoid(gathering, peer, false);
     }
 }
 

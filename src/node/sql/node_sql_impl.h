@@ -82,6 +82,7 @@ struct sql_gathering {
     uint32_t pending_before, stalls; /* consecutive rounds that have settled nothing */
     instant due, patience;
     uint64_t avoided[SQL_AVOIDED_MAX]; /* peers that have failed, and are asked last */
+    bool has_refused[SQL_AVOIDED_MAX]; /* that peer can only be a witness */
     uint32_t avoided_count;
     struct map candidates;
     /* node_sql_fetch.c */

@@ -1,5 +1,6 @@
 /* sql_query_test.c: statements, their plans and their errors, on one store. */
 #include <stdio.h>
+#include <time.h>
 
 #include "sql_fixture.h"
 #include "sql_private.h"
@@ -387,9 +388,8 @@ TEST(test_errors)
     expect_error("SELECT age::text FROM users", STATUS_BAD, "CAST", "");
     expect_error("SELECT rowid FROM users", STATUS_BAD, "no such column", "");
     expect_error("SELECT 1 FROM users WHERE city = \"Oslo\"", STATUS_BAD, "Oslo", "single quotes");
-    expect_error("SELECT count(*) FROM Usres", STATUS_BAD, "no such namespace", "\"users\"");
-    expect_error("EXPLAIN SELECT count(*) FROM usres", STATUS_BAD, "no such namespace",
-                 "\"users\"");
+    expect_warning("SELECT count(*) FROM Usres", "did you mean \"users\"?");
+    expect_warning("EXPLAIN SELECT count(*) FROM usres", "no such namespace: usres");
     expect_error("EXPLAIN SELECT citty FROM users", STATUS_BAD, "no such column", "\"city\"");
     expect_error("SELECT 1 FROM users a, Users b", STATUS_BAD, "two spellings", "");
     expect_error("SELECT 1 FROM users a JOIN orders ON 1, (main.Users)", STATUS_BAD,
@@ -411,6 +411,7 @@ TEST(test_errors)
     expect_error("SELECT json('{') FROM users WHERE json(city)", STATUS_BAD, "malformed JSON", "");
     fixture.is_configured = true;
     expect("SELECT count(x), max(y) FROM empty", "[[0,null]]");
+    expect_warning("SELECT count(x), max(y) FROM empty", NULL);
     sql_fixture_close(&fixture);
 }
 
@@ -749,8 +750,7 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
         (void)snprintf(text, sizeof(text), "SELECT count(*) FROM stock WHERE %s", TRUE_OF_BOTH[i]);
         expect(text, "[[2]]");
     }
-    expect_error("SELECT json_object('\".', 1) ->> '$.\"\\\".\"'", STATUS_BAD, "JSON path error",
-                 "");
+    expect_error("SELECT json_object('\".', 1) ->> '$.\"\\\".\"'", STATUS_BAD, "JSON path", "");
     sql_fixture_close(&fixture);
 }
 
@@ -824,4 +824,227 @@ TEST(test_the_maximum_of_a_literal_differs_from_that_of_a_column_with_its_name)
     sql_fixture_put(&fixture, "t", "a", "{\"null\":7}");
     expect("SELECT max(\"null\"), max(null) FROM t", "[[7,null]]");
     sql_fixture_close(&fixture);
+}
+
+TEST(test_equal_extremes_in_other_spellings_choose_the_same_row)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"true\":9,\"n\":5}");
+    sql_fixture_put(&fixture, "t", "b", "{\"true\":1,\"n\":2}");
+    sql_fixture_put(&fixture, "t", "c", "{\"true\":3,\"n\":1}");
+    sql_fixture_put(&fixture, "t", "d", "{\"true\":2,\"n\":7}");
+    for (fixture.rows_max = 1; fixture.rows_max < 5; fixture.rows_max++) {
+        expect("SELECT key, max(\"true\"), min(n), max(true) FROM t", "[['c',9,1,9]]");
+        expect("SELECT key, max(n), min(n), max((t.n)) FROM t", "[['c',7,1,7]]");
+        expect("SELECT key FROM t GROUP BY n > 0 HAVING min(n) ORDER BY max(n)", "[['c']]");
+    }
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_repeated_field_has_its_first_value_everywhere)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"N\":0,\"n\":1,\"n\":2}");
+    expect("SELECT n, value ->> 'n' FROM t", "[[1,1]]");
+    expect_warning("SELECT n FROM t", "several fields for one column");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_map_sorts_its_groups)
+{
+    char key[16], value[32];
+
+    sql_fixture_open(&fixture);
+    for (unsigned i = 0; i < 60; i++) {
+        snprintf(key, sizeof(key), "%u", i);
+        snprintf(value, sizeof(value), "{\"n\":%u}", i % 20);
+        sql_fixture_put(&fixture, "t", key, value);
+    }
+    expect("{\"map\":\"SELECT n, count(*) FROM t GROUP BY n ORDER BY n LIMIT 2\"}",
+           "[[0,3],[1,3]]");
+    expect("{\"map\":\"SELECT * FROM (SELECT n FROM t GROUP BY 1 ORDER BY 1 DESC LIMIT 2)\"}",
+           "[[19],[18]]");
+    sql_fixture_close(&fixture);
+}
+
+/* --- names */
+
+TEST(test_every_keyword_that_can_be_a_name_is_the_field_of_the_inner_table)
+{
+    unsigned names = 0;
+
+    for (int i = 0, size; i < sqlite3_keyword_count(); i++) {
+        struct sql_token token = {.kind = TOKEN_WORD};
+        const char *word;
+        char text[256];
+        json_t *result;
+
+        sqlite3_keyword_name(i, &word, &size);
+        token.text = slice_of(word, (size_t)size);
+        sql_fixture_open(&fixture);
+        snprintf(text, sizeof(text), "{\"%.*s\":1}", size, word);
+        sql_fixture_put(&fixture, "inside", "a", text);
+        snprintf(text, sizeof(text), "{\"%.*s\":2}", size, word);
+        sql_fixture_put(&fixture, "outside", "a", text);
+        snprintf(text, sizeof(text),
+                 "SELECT \"%.*s\", 0 + %.*s IN (SELECT 1 WHERE 0 UNION SELECT 2 FROM inside WHERE "
+                 "'2' LIKE %.*s) FROM outside",
+                 size, word, size, word, size, word);
+        if ((result = run(text)) &&
+            !sql_token_is(&token, "key null current_date current_time current_timestamp")) {
+            expect(text, "[[2,0]]");
+            names++;
+        }
+        json_decref(result);
+        sql_fixture_close(&fixture);
+    }
+    assert_true(names > 80);
+}
+
+TEST(test_a_field_named_true_does_not_replace_the_literal)
+{
+    open_users();
+    sql_fixture_put(&fixture, "t", "a", "{\"true\":7}");
+    expect("SELECT *, true FROM t", "[['a',7,1]]");
+    expect("SELECT t.true FROM t", "[[7]]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_keyword_as_an_alias_sorts_the_numbers_of_hashes)
+{
+    sql_fixture_open(&fixture);
+    HASH("a", "1", "9", "1");
+    HASH("b", "1", "10", "1");
+    expect("SELECT zip AS first FROM maps ORDER BY first", "[[9],[10]]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_an_absent_field_is_null_if_the_statement_expects_that)
+{
+    static const char *const EXPECTING[] = {
+        "SELECT count(*) FROM users WHERE gone IS NULL OR gone > 5",
+        "SELECT count(*) FROM users u WHERE NOT u.gone NOTNULL",
+        "SELECT count(*) FROM users WHERE gone ->> 'at' IS NULL",
+        "SELECT count(*) FROM users WHERE coalesce(gone + 1, 0) = 0",
+        "SELECT count(*) - count(\"gone\") FROM users",
+        "SELECT count(*) FROM orders o, users u WHERE o.key = '1' AND u.gone IS NULL",
+        "SELECT count(*) FROM orders o, users u WHERE o.key = '1' AND gone IS u.gone",
+        "WITH t AS (SELECT * FROM users) SELECT count(*) FROM t WHERE gone IS NULL"};
+
+    open_users();
+    for (size_t i = 0; i < SQL_COUNT(EXPECTING); i++) {
+        expect(EXPECTING[i], "[[4]]");
+        expect_warning(EXPECTING[i], "no such column: gone (no document of users");
+    }
+    expect_warning("SELECT 1 FROM users WHERE citty IS NULL", "did you mean \"city\"?");
+    expect_warning("SELECT 1 FROM users WHERE action IS NULL", NULL);
+    expect_error("SELECT 1 FROM users WHERE gone > 1", STATUS_BAD, "no such column", "");
+    expect_error("SELECT coalesce(city, \"none\") FROM users", STATUS_BAD, "none", "single quotes");
+    expect_error("SELECT 1 FROM users WHERE x.gone IS NULL", STATUS_BAD, "no such column", "");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_namespace_without_keys_is_an_empty_table)
+{
+    open_users();
+    expect("SELECT count(*), sum(total) FROM sales WHERE day > 1", "[[0,null]]");
+    expect("SELECT total FROM sales WHERE key = 'a'", "[]");
+    expect("SELECT total FROM sales JOIN items i USING (item) ORDER BY i.total", "[]");
+    expect("SELECT city, total FROM sales s RIGHT JOIN users u ON buyer = u.key WHERE age = 30",
+           "[['Oslo',null]]");
+    expect_warning("SELECT * FROM sales", "no such namespace: sales");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_warnings_follow_the_columns_of_a_with_clause_and_ignore_types)
+{
+    open_users();
+    sql_fixture_put(&fixture, "t", "a", "{\"name\":\"K\\u00f6ln\"}");
+    expect_warning("WITH r(id, top) AS (SELECT age, sum(age * (1 - age)) FROM users GROUP BY age) "
+                   "SELECT 1 FROM users, r WHERE age = id AND top = (SELECT max(top) FROM r)",
+                   NULL);
+    expect_warning("WITH r(a, id) AS (SELECT 1, trim(sum) AS x FROM orders) "
+                   "SELECT 1 FROM users, r WHERE age = id",
+                   "users.age has numbers");
+    expect_warning("SELECT DISTINCT typeof(value), json_valid(value), json_type(value) FROM t",
+                   NULL);
+    sql_fixture_close(&fixture);
+}
+
+/* --- the same results at every peer */
+
+TEST(test_local_time_is_utc)
+{
+    static const char STATEMENT[] =
+        "SELECT time('2026-03-01 20:00', 'local' || 'time'), time('2026-03-01 20:00', 'utc')";
+
+    sql_fixture_open(&fixture);
+    setenv("TZ", "JST-9", 1);
+    tzset();
+    expect(STATEMENT, "[['20:00:00','20:00:00']]");
+    expect_warning(STATEMENT, "local time is UTC");
+    unsetenv("TZ");
+    tzset();
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_every_version_of_sqlite_has_the_same_dialect)
+{
+    static const char *const FACTS[] = {
+        "round(2.675, 2) = 2.68 AND round(-1.005, 2) = -1.01 AND round(2.6749, 2) = 2.67",
+        "round(9.995, 2) = 10 AND round(0.004, 1) = 0 AND round(2.5, -1) = 3 AND round(1, NULL) "
+        "ISNULL",
+        "printf('%.2f %.0f %.1f %.2e %g', 2.675, 0.5, 0.001, 12345.6, 1e-5) = '2.68 1 0.0 1.23e+04 "
+        "1e-05'",
+        "(0.1 + 0.2) || ' ' || 1e100 || ' ' || -1e999 || ' ' || 100.0 = '0.3 1.0e+100 -Inf 100.0'",
+        "(SELECT sum(value) FROM json_each('[1e100, 1, -1e100]')) = 1",
+        "'{\"a\":{\"b\":1},\"a.b\":2}' ->> 'a.b' = 1 AND '[1]' ->> -1 ISNULL",
+        "coalesce(strftime('%F', 0), date(0, 'subsec'), date(0, '+0001-00-00')) ISNULL",
+        "log10(1000) = 3 AND log(0.1) = -1 AND log2(8) = 3 AND coalesce(log(0), log('x')) ISNULL",
+        "json_valid(NULL) = 0 AND replace(1, '', 'a') = 1",
+        "printf('%,d, %,.1f%%,', 1000, 1000) = '1,000, 1000.0%,'",
+        "date('2024-02-29 23:59:59.9996') = '2024-02-29'",
+        "strftime('%Y%%', '2026-01-31', '+1 year') = '2027%'"};
+
+    sql_fixture_open(&fixture);
+    for (size_t i = 0; i < SQL_COUNT(FACTS); i++) {
+        char text[256];
+
+        (void)snprintf(text, sizeof(text), "SELECT %s", FACTS[i]);
+        expect(text, "[[1]]");
+    }
+    expect_error("SELECT concat(1, 2)", STATUS_BAD, "function: concat", "");
+    expect_error("SELECT 1_000", STATUS_BAD, "unrecognized token", "");
+    expect_error("SELECT group_concat(1 ORDER BY 1)", STATUS_BAD, "in a subquery", "");
+    expect_error("SELECT sum(value) FROM json_each('[9223372036854775807, 1]')", STATUS_BAD,
+                 "integer overflow", "");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_peer_refuses_the_map_of_another_version)
+{
+    struct sql_table table = {0};
+    struct buffer source = {.max = SQL_SOURCE_MAX};
+
+    for (unsigned i = 0; i < SQL_BUILT_IN; i++)
+        assert_non_null(sql_column_add(&table, slice_of(&"abcdef"[i], 1), COLUMN_KNOWN));
+    assert_true(
+        sql_source_put(&source, &(struct sql_source){.map = slice_text("SELECT 1")}, &table));
+    for (unsigned form = 0; form < 3;
+         form++) { /* this version, another one, and none as in 0.2.0 */
+        struct sql_map map;
+
+        sql_map_init(&map);
+        source.data[source.size - 1] ^= form == 1;
+        map.source = slice_of(source.data, source.size - (form == 2 ? 11 : 0));
+        map.space.ns = slice_text("t");
+        map.memory = 512u << 20;
+        map.work.run(&map.work, NULL);
+        assert_int_equal(sql_output_is_refusal(slice_of(map.output.data, map.output.size)),
+                         form == 1);
+        assert_int_equal(map.output.data[0] == STATUS_OK, form != 1);
+        buffer_close(&map.output);
+    }
+    buffer_close(&source);
+    sql_table_close(&table);
 }

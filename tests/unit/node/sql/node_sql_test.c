@@ -55,6 +55,44 @@ TEST(test_older_peers_are_scanned)
     net_delete(net);
 }
 
+/* Returns the peer's only query while it gathers rows, or NULL. */
+static struct sql_run *running(struct net *net, unsigned peer)
+{
+    struct node_sql *sql = net->peers[peer].node->sql;
+
+    return sql && !list_is_empty(&sql->running)
+               ? list_entry(sql->running.next, struct sql_run, in_runs)
+               : NULL;
+}
+
+TEST(test_replicas_of_another_version_do_not_map)
+{
+    static const char REFUSAL[] = "?a peer cannot read the plan of the query";
+    struct net *net = net_formed(5, 3);
+    struct op op = query(COUNT);
+    uint8_t output[sizeof(REFUSAL) - 1];
+    uint32_t before;
+
+    memcpy(output, REFUSAL, sizeof(output));
+    output[0] = STATUS_BAD;
+    net_fill(net, 5, 30);
+    before = net->peers[0].replies;
+    (void)net_ask(net, 0, &op);
+    for (unsigned ms = 0; ms < 20000 && net->peers[0].replies == before; ms++) {
+        struct sql_run *run = running(net, 0);
+
+        for (unsigned i = 1; run && run->gathering.stage == STAGE_MAPS && i < 5; i++)
+            node_gathering_answered(
+                net->peers[0].node, run, net->peers[i].node->self,
+                &(struct message_sql_mapped){.output = {output, sizeof(output)}});
+        net_run(net, 1);
+    }
+    assert_string_equal(net->reply.bodies[0], "[30]\n");
+    assert_in_range(net_metric(net, 0, METRIC_SQL_FETCHED), 1,
+                    place_class_count(net->peers[0].node->place, 0) - 1);
+    net_delete(net);
+}
+
 TEST(test_a_missing_partition_is_an_error_unless_partial)
 {
     struct net *net = net_formed(3, 1);
@@ -435,5 +473,33 @@ TEST(test_an_index_that_a_restart_would_undo_is_reported)
     net->peers[0].commit = STATUS_OK;
     net_run(net, 15000);
     assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_field_that_a_lookup_does_not_see_still_hides_an_outer_name)
+{
+    struct net *net = net_formed(1, 1);
+
+    (void)net_put(net, 0, "x", "{\"a\":1}");
+    (void)net_put(net, 0, "y", "{\"a\":2,\"b\":5,\"plan\":5}");
+    change_index(net, false);
+    assert_string_equal(rows(net, 0, "SELECT (SELECT b FROM n WHERE key = 'x') FROM (SELECT 4 b)"),
+                        "[null]\n");
+    assert_string_equal(
+        rows(net, 0, "SELECT (SELECT +plan FROM n WHERE a = 1) FROM (SELECT 4 plan)"), "[null]\n");
+    assert_string_equal(rows(net, 0, "SELECT (SELECT c FROM n WHERE a = 1) FROM (SELECT 4 c)"),
+                        "[4]\n");
+    net_delete(net);
+}
+
+TEST(test_a_lookup_whose_names_are_certain_scans_nothing)
+{
+    struct net *net = net_formed(1, 1);
+
+    (void)net_put(net, 0, "x", "{\"a\":1}");
+    assert_string_equal(
+        rows(net, 0, "SELECT b FROM (SELECT a AS b FROM n WHERE key = 'x') ORDER BY b DESC"),
+        "[1]\n");
+    assert_true(list_is_empty(&net->peers[0].node->sql->digests));
     net_delete(net);
 }

@@ -1,0 +1,249 @@
+/* sql_dialect.c: makes a statement mean the same at every peer, whatever its time zone and its
+ * version of SQLite. The dialect is that of 3.40, the oldest supported version, and local time is
+ * UTC. sql_real.c, sql_path.c and sql_sum.c do the same for decimals, JSON paths and sums. */
+#include <float.h>
+#include <gnu/libc-version.h>
+#include <math.h>
+#include <time.h>
+
+#include "hash.h"
+#include "sql_sqlite.h"
+
+#define DIALECT_REVISION 1u /* raise it whenever the same map can give another output */
+
+uint64_t sql_dialect_version(void)
+{
+    const char *sqlite = sqlite3_sourceid(), *libc = gnu_get_libc_version();
+    uint64_t hash = hash_xxh64(DIALECT_REVISION << 8 | LDBL_MANT_DIG, sqlite, strlen(sqlite));
+
+    return hash_xxh64(hash, libc, strlen(libc));
+}
+
+/* --- functions and syntax of later versions */
+
+bool sql_dialect_has(const char *function)
+{
+    static const char FUNCTIONS[] =
+        "-> ->> abs acos acosh asin asinh atan atan2 atanh avg ceil ceiling changes char coalesce "
+        "cos cosh count cume_dist current_date current_time current_timestamp date datetime "
+        "degrees dense_rank exp first_value floor format glob group_concat hex ifnull iif instr "
+        "json json_array json_array_length json_extract json_group_array json_group_object "
+        "json_insert json_object json_patch json_quote json_remove json_replace json_set json_type "
+        "json_valid julianday lag last_insert_rowid last_value lead length like likelihood likely "
+        "ln log log10 log2 lower ltrim match max min mod nth_value ntile nullif percent_rank pi "
+        "pow power printf quote radians random randomblob rank replace round row_number rtrim sign "
+        "sin sinh soundex sqlite_compileoption_get sqlite_compileoption_used sqlite_log "
+        "sqlite_source_id sqlite_version sqrt strftime substr substring subtype sum tan tanh time "
+        "total total_changes trim trunc typeof unicode unixepoch unlikely upper zeroblob "
+        /* sql_stats.c and sql_sum.c */
+        "median moments moments_merge percentile stddev stddev_merge stddev_pop stddev_pop_merge "
+        "total_merge variance variance_merge variance_pop variance_pop_merge";
+
+    return sql_token_is(&(struct sql_token){.kind = TOKEN_WORD, .text = slice_text(function)},
+                        FUNCTIONS);
+}
+
+bool sql_dialect_check(const struct sql_text *text, struct sql_error *error)
+{
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        if (token->kind == TOKEN_NUMBER && memchr(token->text.data, '_', token->text.size))
+            return sql_fail(error, STATUS_BAD, "unrecognized token: \"%.*s\"",
+                            (int)token->text.size, token->text.data);
+        if (sql_token_is(token, "order") && token->open &&
+            !sql_token_is(token->open + 1, "select with values") &&
+            !sql_token_is(token->open - 1, "over as"))
+            return sql_fail(error, STATUS_BAD,
+                            "an aggregate cannot have ORDER BY; sort its rows in a subquery");
+    }
+    return true;
+}
+
+/* --- replacements of functions; the user data of each is the original */
+
+static void dialect_call(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    ((const struct vdbe_function *)sqlite3_user_data(context))->call(context, count, values);
+}
+
+/* Calls the original with one argument replaced or appended. This function frees `text`. */
+static void dialect_call_with(sqlite3_context *context, int count, sqlite3_value **values,
+                              int position, char *text)
+{
+    sqlite3_value *changed[SQL_ARGUMENTS_MAX + 1];
+
+    memcpy(changed, values, (size_t)count * sizeof(*values));
+    changed[position] = sql_value_of(text);
+    if (changed[position])
+        dialect_call(context, count + (position == count), changed);
+    else
+        sqlite3_result_error_nomem(context);
+    sqlite3_value_free(changed[position]);
+}
+
+static const char *dialect_text(sqlite3_value *value)
+{
+    const void *text = sqlite3_value_type(value) > SQLITE_FLOAT ? sqlite3_value_text(value) : NULL;
+
+    return text ? text : "";
+}
+
+/* 3.40 divides natural logarithms, so that log10(1000) is less than 3. */
+static void dialect_log(sqlite3_context *context, sqlite3_value *value, double (*function)(double))
+{
+    if (sqlite3_value_numeric_type(value) <= SQLITE_FLOAT && sqlite3_value_double(value) > 0)
+        sqlite3_result_double(context, function(sqlite3_value_double(value)));
+}
+
+static void dialect_log10(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    (void)count;
+    dialect_log(context, values[0], log10);
+}
+
+static void dialect_log2(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    (void)count;
+    dialect_log(context, values[0], log2);
+}
+
+static void dialect_json_valid(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    if (sqlite3_value_type(values[0]) == SQLITE_NULL)
+        sqlite3_result_int(context, 0);
+    else
+        dialect_call(context, count, values);
+}
+
+/* With an empty pattern, 3.40 returns a number as it is. */
+static void dialect_replace(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    const unsigned char *pattern = sqlite3_value_text(values[1]);
+
+    if (pattern && !*pattern && sqlite3_value_type(values[0]) <= SQLITE_FLOAT)
+        sqlite3_result_value(context, values[0]);
+    else
+        dialect_call(context, count, values);
+}
+
+/* In 3.40, the flag "," applies only to integers. */
+static void dialect_printf(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    const char *at = count > 0 ? dialect_text(values[0]) : "";
+    sqlite3_str *format;
+
+    if (!strchr(at, ',')) {
+        dialect_call(context, count, values);
+        return;
+    }
+    for (format = sqlite3_str_new(NULL); *at;) {
+        const char *last = *at == '%' ? at + 1 + strspn(at + 1, "-+ #!,.*l0123456789") : at;
+        size_t flags = last > at && *last && strchr("feEgG", *last) ? strspn(at + 1, "-+ #!,0") : 0;
+
+        for (size_t i = 0; at <= last && *at; at++, i++)
+            sqlite3_str_appendchar(format, *at != ',' || i == 0 || i > flags, *at);
+    }
+    dialect_call_with(context, count, values, 0, sqlite3_str_finish(format));
+}
+
+/* --- dates and times */
+
+static int dialect_local_time(const void *time, void *fields)
+{
+    return !gmtime_r(time, fields);
+}
+
+bool sql_dialect_uses_zone(const struct sql_text *text)
+{
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (token->kind == TOKEN_STRING && sql_token_is(token - 1, ",") && token->open &&
+            sql_token_is(token->open - 1, "date time datetime julianday unixepoch strftime") &&
+            (sql_name_equal(token->name, "localtime") || sql_name_equal(token->name, "utc")))
+            return true;
+    return false;
+}
+
+/* Returns whether 3.40 lacks a time value or a modifier, such as '+0001-02-03'. */
+static bool dialect_is_newer_time(const char *text, bool is_modifier)
+{
+    size_t digits = *text == '+' || *text == '-' ? strspn(text + 1, "0123456789") : 0;
+
+    return strncasecmp(text, "subsec", 6) == 0 || strcasecmp(text, "ceiling") == 0 ||
+           strcasecmp(text, "floor") == 0 || (is_modifier && digits > 0 && text[digits + 1] == '-');
+}
+
+/* Calls the original function, or leaves the result NULL where 3.40 does. */
+static void dialect_call_date(sqlite3_context *context, int count, sqlite3_value **values, int time)
+{
+    for (int i = time; i < count; i++)
+        if (dialect_is_newer_time(dialect_text(values[i]), i > time))
+            return;
+    /* Without any modifier, later versions move 31 February and the end of a month's last second to
+     * the next month. For text with a date, 'auto' changes nothing else. */
+    if (count == time + 1 && strspn(dialect_text(values[time]), "0123456789") == 4 &&
+        dialect_text(values[time])[4] == '-')
+        dialect_call_with(context, count, values, count, sqlite3_mprintf("auto"));
+    else
+        dialect_call(context, count, values);
+}
+
+static void dialect_date(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    dialect_call_date(context, count, values, 0);
+}
+
+static void dialect_strftime(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    for (const char *at = count > 0 ? dialect_text(values[0]) : ""; (at = strchr(at, '%')); at += 2)
+        if (!at[1] || !strchr("dfHjJmMsSwWY%", at[1]))
+            return;
+    dialect_call_date(context, count, values, 1);
+}
+
+int sql_dialect_register(sqlite3 *db)
+{
+    static const struct {
+        const char *name;
+        int arguments;
+        int since; /* the oldest version of SQLite that needs the replacement */
+        sql_function *call;
+    } REPLACED[] = {{"round", 2, 0, sql_real_round},
+                    {"log", 1, 0, dialect_log10},
+                    {"log10", 1, 0, dialect_log10},
+                    {"log2", 1, 0, dialect_log2},
+                    {"json_valid", 1, 3041000, dialect_json_valid},
+                    {"replace", 3, 3041000, dialect_replace},
+                    {"printf", -1, 3041000, dialect_printf},
+                    {"format", -1, 3041000, dialect_printf},
+                    {"strftime", -1, 3041000, dialect_strftime},
+                    {"date", -1, 3041000, dialect_date},
+                    {"time", -1, 3041000, dialect_date},
+                    {"datetime", -1, 3041000, dialect_date},
+                    {"julianday", -1, 3041000, dialect_date},
+                    {"unixepoch", -1, 3041000, dialect_date}};
+    int code = SQLITE_OK;
+
+    for (size_t i = 0; code == SQLITE_OK && i < SQL_COUNT(REPLACED); i++)
+        if (SQLITE_VERSION_NUMBER >= REPLACED[i].since)
+            code = sqlite3_create_function(
+                db, REPLACED[i].name, REPLACED[i].arguments, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
+                sqlite3FindFunction(db, REPLACED[i].name, abs(REPLACED[i].arguments), SQLITE_UTF8,
+                                    0),
+                REPLACED[i].call, NULL, NULL);
+    return code;
+}
+
+bool sql_dialect_open(struct sql_error *error)
+{
+    sqlite3_mutex *mutex = sqlite3_mutex_alloc(SQLITE_MUTEX_STATIC_APP1);
+
+    if (sqlite3_libversion_number() != SQLITE_VERSION_NUMBER ||
+        sqlite3_compileoption_used("UNTESTABLE"))
+        return sql_fail(error, STATUS_BAD,
+                        "this peer cannot run SQL: its SQLite library differs from the header that "
+                        "it was built with, or was compiled with SQLITE_UNTESTABLE");
+    /* This is SQLite's only way to replace localtime_r. It applies to the whole process. */
+    sqlite3_mutex_enter(mutex);
+    (void)sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, dialect_local_time);
+    sqlite3_mutex_leave(mutex);
+    return true;
+}
