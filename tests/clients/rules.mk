@@ -35,6 +35,15 @@ LIMIT_rollbacks := 300
 rollbacks: $(LOAD_BUILD)/gossamerd $(LOAD_BUILD)/gossamer ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
 	@BUILD=$(LOAD_BUILD) python3 -B tests/clients/rollbacks.py
 
+CHECK_STEPS += sql-random
+LIMIT_sql-random := 120
+
+.PHONY: sql-random sql-random-long
+sql-random: all ## compare random SQL at five peers with SQLite; STATEMENTS=N SEED=N
+	@BUILD=$(BUILD) python3 -B tests/clients/sql_random.py
+sql-random-long: all ## the same with 50,000 statements
+	@BUILD=$(BUILD) STATEMENTS=50000 python3 -B tests/clients/sql_random.py
+
 CHECK_STEPS += sites
 LIMIT_sites := 300
 
