@@ -429,6 +429,8 @@ bool resp_may_for_all(struct resp_call *call, enum edge_scope scope);
 bool resp_may_in_script(struct resp_call *call);
 /* resp_may_hear tells whether a client that listens still may. */
 bool resp_may_hear(const struct edge_conn *conn);
+/* resp_covers returns whether the client may access a key of the selected database. */
+bool resp_covers(const struct resp_call *call, struct slice key);
 /* resp_reaches tells whether its token is for the keys of call->op; false: call->fault. */
 bool resp_reaches(struct resp_call *call);
 

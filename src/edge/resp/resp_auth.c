@@ -155,6 +155,14 @@ static bool auth_is_channel(const struct op *op)
            op->kind == OP_NOTIFY;
 }
 
+bool resp_covers(const struct resp_call *call, struct slice key)
+{
+    const struct token *token;
+
+    return resp_scopes(call->conn, &token) != 0 &&
+           (!token || token_covers(token, slice_of(call->resp->ns, call->resp->ns_size), key));
+}
+
 bool resp_reaches(struct resp_call *call)
 {
     const struct op *op = call->op;
@@ -162,6 +170,8 @@ bool resp_reaches(struct resp_call *call)
 
     if (!call->resp->token)
         return true; /* what its rights come from names no keys */
+    if (op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COMMITTED)
+        return true; /* it was authorized when the script ran, and the script is committed */
     if (resp_scopes(call->conn, &token) == 0 && strcmp(call->command->name, "reset") != 0)
         return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
     /* Any client with a token needs the addresses of the peers to fail over.

@@ -462,6 +462,8 @@ RESP_BUILD(resp_run)
         run_on(call, run, SLICE_NONE);
     }
     verdict = run_continue(call, run);
+    if (verdict == RESP_OP && run->joined > 0 && !resp_reaches(call))
+        verdict = RESP_FAULT; /* only the script that uses the forbidden key may fail */
     if (verdict != RESP_FAULT || (run->joined == 0 && !run->is_apart) || run->asked == RUN_SAY)
         return verdict;
     run->is_direct = true;

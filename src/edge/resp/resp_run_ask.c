@@ -161,18 +161,17 @@ static struct run_soon run_soon_many(struct resp_call *call, const struct resp_r
     return (struct run_soon){args + 1, count - 1, command->width};
 }
 
-/* Names keys that will be asked for soon, so that all are read at the same time. Not for a token
- * that may not reach all of them. */
+/* Prefetches the keys that the script will probably use, as far as its token covers them. */
 static bool run_put_soon(struct resp_call *call, const struct resp_run *run, struct buffer *text)
 {
     const struct run_soon soon[] = {run_soon_first(call, run), run_soon_many(call, run)};
     struct slice name;
 
-    if (run->tries > 0 || call->resp->token)
+    if (run->tries > 0)
         return true;
     for (unsigned k = 0; k < 2; k++)
         for (uint32_t i = 0; i < soon[k].count && i < SOON_MAX * soon[k].width; i += soon[k].width)
-            if (resp_key_name(call, soon[k].keys[i], &name) &&
+            if (resp_key_name(call, soon[k].keys[i], &name) && resp_covers(call, name) &&
                 !slice_equal(name, blob_slice(run->keys[run->asked].name)) &&
                 !run_put_part(call, name, SLICE_NONE, text))
                 return false;

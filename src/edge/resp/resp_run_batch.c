@@ -5,7 +5,8 @@
  *   first    has the run and its ops; when it begins anew, all do
  *   others   have a slot, and a run that holds their reply; they are due when the first is over
  *
- * Where drafts will not do they are let go, and each is made by itself. */
+ * If working copies cannot serve them, or the client's token does not cover all of their keys, the
+ * batch is discarded and each script runs alone. */
 #include "resp_run.h"
 
 #define JOINED_MAX 31u    /* behind the first: all run once more while their keys are had */
@@ -27,8 +28,8 @@ static bool joined_keep(struct resp_run *run, struct slice reply)
 static bool joined_may(const struct resp_call *first, const struct resp_run *run)
 {
     return first->command->scope == SCOPE_WRITE && first->slot->resp.is_begun &&
-           !first->resp->token && !first->resp->track && run->joined < JOINED_MAX &&
-           run->rewinds == 0 && run->key_count < JOINED_KEYS &&
+           !first->resp->track && run->joined < JOINED_MAX && run->rewinds == 0 &&
+           run->key_count < JOINED_KEYS &&
            first->conn->ring.tail == first->number + run->joined + 1 &&
            first->conn->phase != PHASE_CLOSED && edge_conn_has_capacity(first->conn);
 }
@@ -55,7 +56,7 @@ static bool joined_add(struct resp_call *first, struct resp_run *run, run_reader
     resp_args_at(&next, parser.count);
     if (next.count > 1 && next.command->name[4] != 's' && resp_shared_is_due(first, next.args[1]))
         return false;
-    if (!take(&next, &input) || input.key_count == 1 ||
+    if (!resp_may(&next) || !take(&next, &input) || input.key_count == 1 ||
         !(next.slot = (struct resp_slot *)edge_ring_push(&conn->ring, &next.number)))
         return false;
     first->slot = resp_slot_at(&conn->ring, first->number); /* they move */

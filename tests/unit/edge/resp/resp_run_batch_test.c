@@ -92,3 +92,62 @@ TEST(test_none_runs_again_that_may_have_been_made)
     }
     owner_close(owner);
 }
+
+#define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define OWN "EVAL return~redis.call('INCR',KEYS[1]) 2 a1 a2"
+
+/* Authenticates with `token`. A second token keeps authentication required after a revocation. */
+static struct tokens *log_in(struct owner *owner, struct token *token)
+{
+    struct tokens *tokens = tokens_new();
+
+    token_hash(slice_text(SECRET), token->hash);
+    assert_int_equal(tokens_merge(tokens, token), STATUS_OK);
+    assert_int_equal(tokens_merge(tokens, &(struct token){.scopes = TOKEN_ADMIN, .hash = {9}}),
+                     STATUS_OK);
+    owner->client.edge->config.tokens = tokens;
+    assert_false(redis_ask(&owner->client, "AUTH " SECRET));
+    redis_hears(&owner->client, "+OK\r\n");
+    return tokens;
+}
+
+TEST(test_a_token_batches_scripts_and_a_forbidden_key_fails_only_its_script)
+{
+    struct token token = {
+        .scopes = TOKEN_READ | TOKEN_WRITE, .prefix_size = 8, .prefix = "strong/a"};
+    struct owner *owner = owner_open();
+    struct tokens *tokens = log_in(owner, &token);
+
+    assert_int_equal(ends_of(owner, redis_ask_all(&owner->client, OWN ";" OWN ";" OWN)), 1);
+    redis_hears(&owner->client, ":1\r\n:2\r\n:3\r\n");
+    /* The key b is declared but not used, so it must not be prefetched. */
+    assert_int_equal(ends_of(owner, redis_ask_all(&owner->client, THREE)), 1);
+    redis_hears(&owner->client, ":1\r\n:2\r\n:3\r\n");
+    (void)ends_of(owner, redis_ask_all(&owner->client,
+                                       OWN ";EVAL redis.call('INCR','a1')~redis.call('INCR','b') 0"
+                                           ";" OWN));
+    redis_hears(&owner->client,
+                ":4\r\n-NOPERM this token does not allow access to these keys\r\n:5\r\n");
+    assert_int_equal(owner_object(owner, slice_text("b"))->value_count, 0);
+    owner_close(owner);
+    tokens_delete(tokens);
+}
+
+TEST(test_a_batch_is_not_committed_after_its_token_is_revoked)
+{
+    struct token token = {.scopes = TOKEN_READ | TOKEN_WRITE};
+    struct owner *owner = owner_open();
+    struct tokens *tokens = log_in(owner, &token);
+    const char *replies;
+
+    assert_true(redis_ask_all(&owner->client, THREE ";EVAL return~1 0"));
+    token.is_revoked = true;
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    assert_int_equal(ends_of(owner, true), 0);
+    replies = client_take(&owner->client);
+    for (unsigned i = 0; i < 4; i++, replies = strchr(replies, '\n') + 1)
+        assert_memory_equal(replies, "-NOAUTH ", 8);
+    assert_int_equal(owner_object(owner, slice_text("a"))->value_count, 0);
+    owner_close(owner);
+    tokens_delete(tokens);
+}
