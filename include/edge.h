@@ -309,6 +309,9 @@ void edge_conn_reply(struct edge_conn *conn, uint32_t slot, instant now,
  * edge_conn_sent drops the first `size` of them. */
 struct slice edge_conn_output(const struct edge_conn *conn);
 void edge_conn_sent(struct edge_conn *conn, size_t size);
+/* edge_conn_is_finished returns whether the connection accepts no further results. The driver then
+ * cancels its open ops, such as a subscription, even if output is still unsent. */
+bool edge_conn_is_finished(const struct edge_conn *conn);
 /* edge_conn_wants_close returns whether reading has ended and every reply has been sent. */
 bool edge_conn_wants_close(const struct edge_conn *conn);
 /* edge_conn_wants_read is false under back-pressure, and after reading has ended. */

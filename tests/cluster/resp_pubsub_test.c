@@ -80,6 +80,26 @@ TEST(test_a_batch_arrives_in_order)
     close(fd);
 }
 
+TEST(test_a_subscriber_that_is_cut_off_is_no_longer_counted)
+{
+    enum { SIZE = 500000, MOST = 48000000 / SIZE }; /* 32 MiB, and what the kernel holds */
+    static char text[SIZE + 64];
+    int listener = redis_connect(ports[0]), fd = redis_connect(ports[0]);
+    size_t size = (size_t)snprintf(text, 64, "*3\r\n$7\r\nPUBLISH\r\n$3\r\nbig\r\n$%u\r\n", SIZE);
+    unsigned counted = 0;
+
+    memset(text + size, 'x', SIZE);
+    memcpy(text + size + SIZE, "\r\n", 2);
+    listen_to(listener, "SUBSCRIBE big", "*3\r\n$9\r\nsubscribe\r\n$3\r\nbig\r\n:1\r\n");
+    do
+        redis_send(fd, text, size + SIZE + 2);
+    while (strcmp(redis_read(fd, "\r\n"), ":1") == 0 && ++counted < MOST);
+    assert_in_range(counted, (32u << 20) / SIZE, MOST - 1);
+    assert_string_equal(redis_ask(fd, "PUBSUB NUMSUB big"), "*2\r\n$3\r\nbig\r\n:0\r\n");
+    close(listener);
+    close(fd);
+}
+
 /* A listener, and another client. */
 static int pair[2];
 

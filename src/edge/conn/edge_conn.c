@@ -365,10 +365,14 @@ bool edge_conn_may_pause(const struct edge_conn *conn)
     return !conn->is_urgent;
 }
 
+bool edge_conn_is_finished(const struct edge_conn *conn)
+{
+    return conn->phase == PHASE_CLOSED && edge_ring_count(&conn->ring) == 0;
+}
+
 bool edge_conn_wants_close(const struct edge_conn *conn)
 {
-    return conn->phase == PHASE_CLOSED && edge_ring_count(&conn->ring) == 0 &&
-           conn->output.size == 0;
+    return edge_conn_is_finished(conn) && conn->output.size == 0;
 }
 
 bool edge_conn_wants_read(const struct edge_conn *conn)

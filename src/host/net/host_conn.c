@@ -82,6 +82,29 @@ static struct host_request *host_request_find(struct host_http *http, ticket num
     return number != 0 && request->ticket == number ? request : NULL;
 }
 
+/* Ends the oldest open request, and makes the event that cancels it. False: there is none. */
+static bool host_request_cancel(struct host_conn *conn, struct event *event)
+{
+    struct host_request *request;
+
+    if (list_is_empty(&conn->requests))
+        return false;
+    request = list_entry(conn->requests.next, struct host_request, in_requests);
+    event->kind = EVENT_CANCEL;
+    event->cancel.ticket = request->ticket;
+    host_request_end(conn->http, request);
+    return true;
+}
+
+/* Cancels all open requests. A write that has already been sent continues. */
+static void host_request_cancel_all(struct host_conn *conn)
+{
+    for (struct event event = {0}; host_request_cancel(conn, &event);) {
+        host_step(conn->http->host, &event);
+        conn->http->host->is_restless = true;
+    }
+}
+
 /* --- memory for what clients send */
 
 /* Lets the first waiting client check again, if it would now be read. */
@@ -129,7 +152,6 @@ void host_conn_touch(struct host_conn *conn)
     list_push_back(&conn->http->heard, &conn->in_turn);
 }
 
-/* A write already sent goes on. */
 void host_conn_free(struct host_conn *conn)
 {
     struct host_http *http = conn->http;
@@ -137,14 +159,7 @@ void host_conn_free(struct host_conn *conn)
     ev_io_stop(http->host->loop, &conn->io);
     if (conn->io.fd >= 0)
         close(conn->io.fd);
-    list_for_each_safe (&conn->requests, at) {
-        struct host_request *request = list_entry(at, struct host_request, in_requests);
-        struct event event = {.kind = EVENT_CANCEL};
-
-        event.cancel.ticket = request->ticket;
-        host_request_end(http, request);
-        host_step(http->host, &event);
-    }
+    host_request_cancel_all(conn);
     if (list_is_empty(&conn->in_guests))
         http->count -= !conn->is_lane;
     else
@@ -248,6 +263,7 @@ static bool host_conn_linger(struct host_conn *conn)
         host_conn_free(conn);
         return false;
     }
+    host_request_cancel_all(conn);
     conn->is_lingering = true;
     list_remove(&conn->in_unread);
     heap_set(&conn->http->deadlines, &conn->in_deadlines,
@@ -313,7 +329,7 @@ bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *even
         }
         host_conn_refuse(conn, slot, &event->request.op);
     }
-    return false;
+    return edge_conn_is_finished(conn->edge) && host_request_cancel(conn, event);
 }
 
 void host_conn_pump(struct host_conn *conn, bool is_refusing)

@@ -109,8 +109,9 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
 void host_conn_free(struct host_conn *conn);
 /* host_conn_touch has it asked for requests and flushed, at the latest when the turn ends. */
 void host_conn_touch(struct host_conn *conn);
-/* host_conn_next takes the next complete request, whose event lives until the next one is taken;
- * false: there is none. When refusing, what host_admit counts is answered here. */
+/* host_conn_next makes the event for the next complete request, or for the cancellation of one that
+ * a finished connection has left open. The event is valid until the next call. False: there is
+ * none. With `is_refusing`, requests that host_admit counts are rejected here. */
 bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *event);
 /* host_conn_pump takes all of them, and does one after the other. */
 void host_conn_pump(struct host_conn *conn, bool is_refusing);
