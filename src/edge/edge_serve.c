@@ -517,6 +517,7 @@ static void serve_expire(struct edge_conn *conn)
         edge_conn_reject(conn, PROBLEM_REQUEST_TIMEOUT,
                          "the request headers did not arrive in time");
     } else if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding) {
+        http_slot_at(&conn->ring, conn->number)->asked = 0; /* the wait is not latency */
         edge_fault_set(&fault, PROBLEM_REQUEST_TIMEOUT,
                        "the body arrived at less than 1000 bytes per second", NULL);
         edge_conn_refuse(conn, conn->number, &fault, true);

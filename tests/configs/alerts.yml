@@ -19,6 +19,7 @@ tests:
       - {series: 'gossamer_security_drops_total{job="gossamer",instance="n1",reason="unknown_key"}', values: 3x180}
       - {series: 'gossamer_http_requests_total{job="gossamer",instance="n1",code="2xx"}', values: 0+60000x180}
       - {series: 'gossamer_http_requests_total{job="gossamer",instance="n1",code="5xx"}', values: 0+60x180}
+      - {series: 'gossamer_http_requests_total{job="gossamer",instance="n1",code="other"}', values: 0+6000x180}
       - {series: 'gossamer_http_request_duration_seconds_bucket{job="gossamer",instance="n1",le="0.01"}', values: 0+60000x180}
       - {series: 'gossamer_http_request_duration_seconds_bucket{job="gossamer",instance="n1",le="+Inf"}', values: 0+60060x180}
       - {series: 'gossamer_admission_rejected_total{job="gossamer",instance="n1"}', values: 5x180}

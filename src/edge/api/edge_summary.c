@@ -582,6 +582,7 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
     edge_ready_look(result->view.cluster, &answer->edge->config, checks);
     failed = edge_ready_fails(answer->slot, checks);
     is_ready = !failed && (result->status == STATUS_OK || answer->slot->filter.size > 0);
+    answer->is_expected = true;
     if (!is_ready && !answer->slot->is_verbose) {
         edge_ready_refuse(answer, result, failed);
         return;

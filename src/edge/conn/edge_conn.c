@@ -169,6 +169,7 @@ enum status edge_conn_receive(struct edge_conn *conn, instant now, struct slice 
     conn->now = now;
     if (conn->phase == PHASE_CLOSED)
         return STATUS_CLOSED;
+    conn->received = now;
     conn_take_spare(conn);
     if (conn->start == conn->input.size && conn->phase == PHASE_HEAD && bytes.size)
         conn->since = now; /* the first byte of a request */

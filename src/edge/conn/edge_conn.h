@@ -87,6 +87,7 @@ struct edge_conn {
     struct edge_ring ring;
     uint32_t number;              /* the slot of the request that is being parsed */
     instant now;                  /* as of the latest call */
+    instant received;             /* when the latest input arrived */
     instant since;                /* when the present phase, or the idle time, began */
     instant stall_since;          /* since when output has been waiting */
     size_t held;                  /* this connection's share of edge->held */

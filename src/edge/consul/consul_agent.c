@@ -162,6 +162,7 @@ static void agent_answer(struct edge_answer *answer, enum health worst, json_t *
     struct slice format = consul_ask_of(answer->slot)->format;
     char text[16];
 
+    answer->is_expected = true;
     if (slice_equal(format, slice_text("text"))) {
         (void)snprintf(text, sizeof text, "%s", health_text(worst));
         edge_answer_text(answer, statuses[worst], "text/plain", slice_text(text));

@@ -101,6 +101,7 @@ static void reply_lock(struct edge_answer *answer, const struct consul_verb *ver
 {
     char what[WHAT_SIZE];
 
+    answer->is_expected = true; /* Consul gives this client error the status 500 */
     if (verb->error == VERB_NO_SESSION)
         edge_answer_text(answer, 500, "text/plain; charset=utf-8", reply_what(verb, what));
     else

@@ -409,8 +409,8 @@ void edge_answer_refuse(struct edge_answer *answer, const struct result *result)
     struct result timed = *result;
     struct edge_fault fault;
 
-    if (timed.took_ms == 0 && answer->slot->asked)
-        timed.took_ms = (uint32_t)((answer->now - answer->slot->asked) / 1000);
+    if (timed.took_ms == 0)
+        timed.took_ms = (uint32_t)(edge_latency_us(answer) / 1000);
     edge_fault_of_result(&fault, &timed);
     if ((fault.problem == PROBLEM_QUORUM_TIMEOUT || fault.problem == PROBLEM_QUORUM_UNREACHABLE) &&
         result->kind != OP_GET && ns.size > 0 && config->ordered &&

@@ -182,7 +182,8 @@ struct http_slot {
     struct edge_transfer *transfer; /* in `route_data`, if the flow is one (edge_transfer.h) */
     struct hash16 trace;            /* if it has one */
     uint64_t parent;                /* and the client's span in it */
-    instant asked;                  /* when it was complete */
+    instant asked;                  /* when it was complete; for a transfer, when it began */
+    uint64_t upload_us;             /* from `asked` to the latest bytes of a transfer's body */
 };
 
 /* An answer being rendered. */
@@ -193,7 +194,15 @@ struct edge_answer {
     instant now;
     size_t start; /* of the answer in the buffer */
     unsigned status;
+    bool is_expected; /* a 5xx status reports no failure of the cluster */
 };
+
+/* edge_latency_us returns the time since the request arrived in full, or 0 if it was answered at
+ * once. */
+static inline uint64_t edge_latency_us(const struct edge_answer *answer)
+{
+    return answer->slot->asked ? answer->now - answer->slot->asked - answer->slot->upload_us : 0;
+}
 
 struct http_conn {
     struct edge_conn base;

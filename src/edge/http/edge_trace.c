@@ -49,8 +49,7 @@ static void edge_put_part(struct edge_out *out, const char *name, uint64_t took_
 void edge_trace_times(struct edge_answer *answer, const struct result *result)
 {
     struct edge_out *out = &answer->out;
-    instant asked = answer->slot->asked; /* 0: it was answered at once */
-    uint64_t rest = asked ? answer->now - asked : 0, coord = 0, replica = 0;
+    uint64_t rest = edge_latency_us(answer), coord = 0, replica = 0;
     bool is_here = true;
 
     for (unsigned i = 0; result && i < result->route_count && i < ROUTE_MAX; i++) {
@@ -102,13 +101,19 @@ static void edge_metrics_took(struct edge *edge, uint64_t took_us)
 void edge_metrics_count(const struct edge_answer *answer, const struct edge_listener *listener)
 {
     static const enum metric rows[] = {METRIC_HTTP_REQUESTS_2XX, METRIC_HTTP_REQUESTS_3XX,
-                                       METRIC_HTTP_REQUESTS_4XX, METRIC_HTTP_REQUESTS_5XX};
+                                       METRIC_HTTP_REQUESTS_4XX, METRIC_HTTP_REQUESTS_5XX,
+                                       METRIC_HTTP_REQUESTS_OTHER};
     static const enum metric s3_rows[] = {METRIC_S3_REQUESTS_2XX, METRIC_S3_REQUESTS_3XX,
-                                          METRIC_S3_REQUESTS_4XX, METRIC_S3_REQUESTS_5XX};
+                                          METRIC_S3_REQUESTS_4XX, METRIC_S3_REQUESTS_5XX,
+                                          METRIC_S3_REQUESTS_OTHER};
+    const struct http_slot *slot = answer->slot;
+    bool is_other = answer->status == 501 || answer->status == 505 ||
+                    (answer->status >= 500 && answer->is_expected);
+    unsigned row = is_other ? 4 : answer->status / 100 - 2;
 
-    metric_add(answer->edge->config.metrics[0], rows[answer->status / 100 - 2], 1);
+    metric_add(answer->edge->config.metrics[0], rows[row], 1);
     if (strcmp(listener->name, "s3") == 0)
-        metric_add(answer->edge->config.metrics[0], s3_rows[answer->status / 100 - 2], 1);
-    if (answer->slot->asked && !answer->slot->is_stream)
-        edge_metrics_took(answer->edge, answer->now - answer->slot->asked);
+        metric_add(answer->edge->config.metrics[0], s3_rows[row], 1);
+    if (slot->asked && !slot->is_stream && !slot->is_patient)
+        edge_metrics_took(answer->edge, edge_latency_us(answer));
 }

@@ -67,7 +67,6 @@ void edge_transfer_begin(struct edge_conn *conn, const struct edge_head *head)
     struct http_slot *slot = http_slot_at(&conn->ring, conn->number);
 
     slot->asked = conn->now;
-    slot->is_patient = true;
     slot->flow->op.trace = slot->trace;
     slot->transfer->is_body_complete = conn->phase != PHASE_BODY;
     slot->transfer->expects_continue =
@@ -137,6 +136,7 @@ enum edge_step edge_transfer_read(struct edge_conn *conn)
     if (!transfer->wants_body)
         return STEP_WAIT;
     transfer->flow.elapsed = conn->now - slot->asked;
+    slot->upload_us = conn->received > slot->asked ? conn->received - slot->asked : 0;
     is_complete = http_conn(conn)->chunked ? transfer_read_chunked(conn, transfer)
                                            : transfer_read_plain(conn, transfer);
     if (conn->phase != PHASE_BODY)

@@ -137,6 +137,16 @@ TEST(test_answers_are_counted_by_class)
     client_ask(&client, "GET /v1/query", "");
     assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_2XX], 1);
     assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_4XX], 1);
+    assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_OTHER], 1);
+    assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_5XX], 0);
+    assert_true(client_ask(&client, "GET /v1/kv/app/k", ""));
+    client_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_UNREACHABLE});
+    assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_5XX], 1);
+    client_connect(&client, LISTENER_S3);
+    assert_true(client_ask(&client, "POST /strong/k?restore", ""));
+    client_reply(&client, &(struct result){.kind = OP_PAUSE});
+    assert_has(client_take(&client), "HTTP/1.1 501 ");
+    assert_int_equal(client.metrics.values[METRIC_S3_REQUESTS_OTHER], 1);
     assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_5XX], 1);
     client_close(&client);
 }

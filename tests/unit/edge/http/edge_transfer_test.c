@@ -86,3 +86,36 @@ TEST(test_an_upload_above_the_whole_quota_stores_nothing)
     assert_has(client_take(&client), "HTTP/1.1 507 ");
     client_close(&client);
 }
+
+static bool send_at(struct client *client, instant now, const char *text)
+{
+    assert_int_equal(edge_conn_receive(client->conn, now, slice_text(text)), STATUS_OK);
+    return edge_conn_next(client->conn, &client->op, &client->slot);
+}
+
+TEST(test_latency_excludes_the_time_that_a_client_takes_or_asks_to_wait)
+{
+    const char *put =
+        "PUT /v1/files/strong/file HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\na";
+    struct client client;
+
+    client_open(&client, NULL);
+    assert_false(send_at(&client, INSTANT_S(1), put));
+    for (bool is_open = send_at(&client, INSTANT_S(4), "b"); is_open;
+         is_open = edge_conn_next(client.conn, &client.op, &client.slot))
+        edge_conn_reply(client.conn, client.slot, INSTANT_MS(4007),
+                        &(struct result){.kind = client.op.kind});
+    assert_has(client_take(&client), "HTTP/1.1 20");
+    assert_true(send_at(&client, INSTANT_S(5),
+                        "DELETE /v1/kv/app?confirm=app&prefix=a&await=true HTTP/1.1\r\n"
+                        "Host: localhost\r\n\r\n"));
+    edge_conn_reply(client.conn, client.slot, INSTANT_S(9),
+                    &(struct result){.kind = OP_ERASE, .status = STATUS_CONFLICT});
+    (void)client_take(&client);
+    assert_false(send_at(&client, INSTANT_S(10), put));
+    edge_conn_expire(client.conn, INSTANT_S(100));
+    assert_has(client_take(&client), "HTTP/1.1 408 ");
+    assert_int_equal(client.metrics.values[METRIC_HTTP_TOOK_COUNT], 1);
+    assert_int_equal(client.metrics.values[METRIC_HTTP_TOOK_SUM], 7);
+    client_close(&client);
+}
