@@ -340,6 +340,11 @@ def test_a_browser_uploads_with_a_form(c):
     assert c.read("forms", "up/a;b") == LARGE[:2 * MIB + 1]
     assert fetch(form["url"], "OPTIONS", Origin="https://example.org",
                  Access_Control_Request_Method="POST")[0] == 403
+    form = c.s3.generate_presigned_post("forms", "image",
+                                        Conditions=[["starts-with", "$Content-Type", "image/"]])
+    assert [post(b"x", **{"Content-Type": kind})[0] for kind in (
+        "image/png", "image/png, image/gif", "image/png,text/html", "image/;,text/html,image/gif")
+    ] == [204, 204, 403, 403]
 
 
 def test_pipelined_transfers_and_a_half_closed_connection(c):

@@ -208,6 +208,31 @@ def test_a_header_that_would_have_no_effect_is_refused(c):
         400, 400, 200]
 
 
+def test_what_cannot_change_a_request_is_accepted(c):
+    c.s3.create_bucket(Bucket="lenient")
+    assert send(c, "PUT", "lenient/f?customer=7", b"x", x_amz_acl="", x_amz_storage_class="standard",
+                x_amz_server_side_encryption="", x_amz_checksum_type="", x_amz_meta_empty="",
+                x_amz_checksum_algorithm="crc32", Content_Type="text/plain")[0] == 200
+    status, headers, body = send(c, "GET", "lenient/f?123&response-content-type=&v=2",
+                                 x_amz_checksum_mode="enabled", x_amz_acl="public-read")
+    assert (status, body, headers["Content-Type"]) == (200, b"x", "text/plain")
+    assert headers["x-amz-checksum-crc32"] == encode(crc32(b"x"))
+    assert not send(c, "GET", "lenient/f", x_amz_checksum_mode="")[1]["x-amz-checksum-crc32"]
+    assert send(c, "PUT", "lenient/g", x_amz_copy_source="lenient/f", x_amz_meta_new="1",
+                x_amz_metadata_directive="replace")[0] == 200
+    assert c.s3.head_object(Bucket="lenient", Key="g")["Metadata"] == {"new": "1"}
+    assert element(send(c, "GET", "lenient?continuation-token=&metadata=true"), "Key") == "f"
+
+    for method, url in (("PUT", "/f?acl"), ("PUT", "/f?partNumber=1"), ("PUT", "/f?newOperation"),
+                        ("DELETE", "/f?versionid=null"), ("DELETE", "?lifecycle"),
+                        ("GET", "/f?attributes"), ("GET", "?start-after=f")):
+        assert send(c, method, "lenient" + url)[0] == 501, url
+    assert send(c, "PUT", "lenient/f", x_amz_copy_source="")[0] == 400
+    assert send(c, "DELETE", "lenient/f", x_amz_if_match_size="")[0] == 400
+    assert send(c, "GET", "lenient/f", x_amz_expected_bucket_owner="1")[0] == 501
+    assert c.read("lenient", "f") == b"x"
+
+
 def test_tagging_does_not_make_an_object_expire(c):
     c.s3.create_bucket(Bucket="lasting")
     c.s3.put_object(Bucket="lasting", Key="f", Body=b"x")

@@ -131,7 +131,7 @@ static void attributes_put_encoding(struct buffer *out, struct slice list)
     while (list.size > 0) {
         struct slice coding = s3_split(&list, ',');
 
-        if (s3_is(s3_trim(coding), "aws-chunked"))
+        if (s3_is_any_case(s3_trim(coding), slice_text("aws-chunked")))
             continue;
         s3_put(out, out->size > start ? "," : "");
         s3_add(out, out->size > start ? coding : s3_trim(coding));
@@ -252,8 +252,8 @@ void s3_attributes_render(const struct s3_request *request, struct edge_out *out
 
     for (size_t i = 0; i < STORED_COUNT; i++) {
         (void)snprintf(name, sizeof name, "response-%s", STORED[i].name);
-        text = s3_find(&request->params, name) ? s3_get(&request->params, name)
-                                               : attributes_header(attributes, i);
+        text = s3_get(&request->params, name);
+        text = text.size > 0 ? text : attributes_header(attributes, i);
         (void)snprintf(name, sizeof name, "%s: ", STORED[i].name);
         edge_put_value_field(out, name, text);
     }

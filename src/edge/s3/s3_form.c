@@ -37,7 +37,7 @@ static struct slice form_parameter(struct slice header, const char *name)
         } else {
             value = s3_trim(s3_split(&header, ';'));
         }
-        if (s3_is(found, name))
+        if (s3_is_any_case(found, slice_text(name)))
             return value;
     }
     return slice_text("");
@@ -129,14 +129,15 @@ static bool form_authenticated(struct s3_request *request)
     for (uint32_t i = 0; i < fields->count; i++) {
         if (s3_is(fields->items[i].name, "acl"))
             fields->items[i].name = slice_text("x-amz-acl");
-        if (slice_has_prefix(fields->items[i].name, slice_text("x-amz-checksum-")) ||
+        if ((slice_has_prefix(fields->items[i].name, slice_text("x-amz-checksum-")) &&
+             fields->items[i].value.size > 0) ||
             s3_is(fields->items[i].name, "content-md5"))
             return s3_fail(request, S3_NotImplemented, "a form cannot have a checksum");
         if (!edge_words_have(SIGNATURE_FIELDS, fields->items[i].name))
             fields->items[kept++] = fields->items[i];
     }
     fields->count = kept;
-    return s3_headers_are_supported(request) && s3_check_bucket(request, form_begin_file);
+    return s3_headers_accept(request) && s3_check_bucket(request, form_begin_file);
 }
 
 /* Makes the key from its field, in which ${filename} stands for the name of the uploaded file. */
@@ -236,8 +237,8 @@ bool s3_post_object(struct s3_request *request)
     struct slice boundary = form_parameter(type, "boundary");
     struct s3_form *form = &request->form;
 
-    if (!s3_is(s3_trim(s3_split(&type, ';')), "multipart/form-data") || boundary.size == 0 ||
-        boundary.size > BOUNDARY_MAX)
+    if (!s3_is_any_case(s3_trim(s3_split(&type, ';')), slice_text("multipart/form-data")) ||
+        boundary.size == 0 || boundary.size > BOUNDARY_MAX)
         return form_malformed(request, "a POST to a bucket must be multipart/form-data");
     if (s3_find(&request->headers, "if-match") || s3_find(&request->headers, "if-none-match") ||
         s3_find(&request->headers, "content-md5"))

@@ -1,5 +1,6 @@
-/* s3_header.c: the headers of a request, or the fields of a form. An x-amz-* header that is not
- * listed here is refused, because ignoring it could mislead the client. */
+/* s3_header.c: the headers of a request, or the fields of a form. A request that writes is
+ * refused if it has an x-amz-* header that is not listed here, because ignoring the header could
+ * store something other than what the client asked for. */
 #include <stdio.h>
 
 #include "s3_impl.h"
@@ -16,11 +17,23 @@ static const struct {
     {"checksum-mode", "ENABLED"},
     {"checksum-type", "COMPOSITE FULL_OBJECT"},
     {"metadata-directive tagging-directive", "COPY REPLACE"},
-    {"acl", "private bucket-owner-full-control"},
+    {"acl", "private bucket-owner-read bucket-owner-full-control"}, /* there is only one owner */
+    {"object-ownership", "BucketOwnerEnforced BucketOwnerPreferred ObjectWriter"},
+    {"request-payer", "requester"},
+    {"bucket-namespace", "global"},
+    {"cf-id", ""},                                    /* added by CloudFront */
     {"storage-class", "STANDARD REDUCED_REDUNDANCY"}, /* the second only permits fewer copies */
-    {"bucket-object-lock-enabled", "false False"},
+    {"bucket-object-lock-enabled server-side-encryption-bucket-key-enabled", "false"},
     {"bypass-governance-retention", ""}, /* no object has a retention */
 };
+
+/* The headers that a read must not ignore, because they are conditions for its success. */
+#define READ_CONDITIONS                                                                            \
+    "checksum-mode expected-bucket-owner security-token "                                          \
+    "server-side-encryption-customer-algorithm server-side-encryption-customer-key "               \
+    "server-side-encryption-customer-key-md5"
+/* Without one of these, a request would become another operation, or lose its condition. */
+#define NEVER_ABSENT "copy-source rename-source if-match-size if-match-last-modified-time"
 
 bool s3_refuse(struct s3_request *request, const char *what, struct slice name)
 {
@@ -59,27 +72,52 @@ static bool header_is_ignored(const struct s3_operation *operation, struct slice
            edge_words_have("if-match if-none-match if-unmodified-since", name);
 }
 
-bool s3_headers_are_supported(struct s3_request *request)
+/* Returns whether the header x-amz-NAME is supported, and gives its value the canonical case. */
+static bool header_accept(const struct s3_operation *operation, struct slice name,
+                          struct slice *value)
+{
+    if ((operation->flags & S3_JOINS && s3_is(name, "mp-object-size")) ||
+        (operation->flags & S3_DELETES &&
+         edge_words_have("if-match-size if-match-last-modified-time", name)))
+        return true;
+    for (size_t i = 0; i < sizeof HEADERS / sizeof *HEADERS; i++) {
+        struct slice word;
+
+        if (!edge_words_have(HEADERS[i].name, name))
+            continue;
+        if (!HEADERS[i].values[0])
+            return true;
+        word = s3_word_any_case(HEADERS[i].values, *value);
+        if (word.size == 0)
+            break;
+        *value = word;
+        return true;
+    }
+    return !(operation->flags & S3_WRITES) && !edge_words_have(READ_CONDITIONS, name);
+}
+
+bool s3_headers_accept(struct s3_request *request)
 {
     const struct slice amz = slice_text("x-amz-");
+    struct s3_pairs *headers = &request->headers;
+    uint32_t kept = 0;
 
-    for (uint32_t i = 0; i < request->headers.count; i++) {
-        const struct s3_pair *header = &request->headers.items[i];
-        bool is_supported = !slice_has_prefix(header->name, amz) ||
-                            slice_has_prefix(header->name, slice_text("x-amz-meta-"));
+    for (uint32_t i = 0; i < headers->count; i++) {
+        struct s3_pair header = headers->items[i];
+        bool is_supported = !header_is_ignored(request->operation, header.name);
 
-        if (request->operation->flags & S3_JOINS)
-            is_supported |= s3_is(header->name, "x-amz-mp-object-size");
-        if (request->operation->flags & S3_DELETES)
-            is_supported |= edge_words_have("x-amz-if-match-size x-amz-if-match-last-modified-time",
-                                            header->name);
-        for (size_t k = 0; !is_supported && k < sizeof HEADERS / sizeof *HEADERS; k++)
-            is_supported =
-                edge_words_have(HEADERS[k].name, slice_of(header->name.data + amz.size,
-                                                          header->name.size - amz.size)) &&
-                (!HEADERS[k].values[0] || edge_words_have(HEADERS[k].values, header->value));
-        if (!is_supported || header_is_ignored(request->operation, header->name))
-            return s3_refuse(request, "header or value of", header->name);
+        if (slice_has_prefix(header.name, amz) &&
+            !slice_has_prefix(header.name, slice_text("x-amz-meta-"))) {
+            struct slice name = slice_of(header.name.data + amz.size, header.name.size - amz.size);
+
+            if (header.value.size == 0 && !edge_words_have(NEVER_ABSENT, name))
+                continue;
+            is_supported = header_accept(request->operation, name, &header.value);
+        }
+        if (!is_supported)
+            return s3_refuse(request, "header or value of", header.name);
+        headers->items[kept++] = header;
     }
+    headers->count = kept;
     return true;
 }

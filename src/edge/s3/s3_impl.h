@@ -197,8 +197,9 @@ bool s3_refuse(struct s3_request *request, const char *what, struct slice name);
 /* s3_header_add adds a header, whose name it copies to `text`. That must have the capacity. */
 bool s3_header_add(struct s3_request *request, struct buffer *text, struct slice name,
                    struct slice value);
-/* s3_headers_are_supported returns whether all x-amz-* headers are, or else sets the error. */
-bool s3_headers_are_supported(struct s3_request *request);
+/* s3_headers_accept removes empty x-amz-* headers and normalizes the case of enumerated values, so
+ * it must run after the signature has been computed. False: a header is not supported. */
+bool s3_headers_accept(struct s3_request *request);
 
 /* --- s3_request.c */
 /* s3_request_new returns a request with space for `head_size` bytes of headers, or NULL. */
@@ -244,6 +245,11 @@ static inline bool s3_is(struct slice text, const char *word)
 {
     return slice_equal(text, slice_text(word));
 }
+/* s3_is_any_case compares two texts without regard to the case of ASCII letters. */
+bool s3_is_any_case(struct slice text, struct slice word);
+/* s3_word_any_case returns the word of a space-separated list that matches `text` in that way, or
+ * an empty slice. */
+struct slice s3_word_any_case(const char *list, struct slice text);
 static inline struct slice s3_slice(const struct buffer *buffer)
 {
     return slice_of(buffer->data, buffer->size);

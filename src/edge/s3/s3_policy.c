@@ -31,6 +31,17 @@ static bool policy_compare(struct slice value, const char *wanted, bool is_prefi
     return is_prefix ? slice_has_prefix(value, slice_text(wanted)) : s3_is(value, wanted);
 }
 
+/* A Content-Type with commas is a list, of which browsers use the last entry. As in Amazon S3, each
+ * entry must have the prefix. */
+static bool policy_all_start_with(struct slice list, const char *prefix)
+{
+    do {
+        if (!slice_has_prefix(s3_trim(s3_split(&list, ',')), slice_text(prefix)))
+            return false;
+    } while (list.size > 0);
+    return true;
+}
+
 /* Checks every field with this name. An absent one counts as empty. */
 static bool policy_field(struct policy_check *check, const char *name, const char *wanted,
                          bool is_prefix)
@@ -47,6 +58,8 @@ static bool policy_field(struct policy_check *check, const char *name, const cha
             strncasecmp((const char *)field->name.data, name, field->name.size) != 0)
             continue;
         is_present = check->is_covered[i] = true;
+        if (is_prefix && s3_is(field->name, "content-type"))
+            holds &= policy_all_start_with(field->value, wanted);
         holds &= policy_compare(field->value, wanted, is_prefix) ||
                  (s3_is(field->name, "key") && policy_compare(request->key, wanted, is_prefix));
     }

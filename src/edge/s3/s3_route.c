@@ -1,5 +1,5 @@
-/* s3_route.c: reads the header section of a request, and chooses its operation. A parameter that
- * is not listed here is refused, because ignoring it could mislead the client. */
+/* s3_route.c: reads the header section of a request, and chooses its operation. As in Amazon S3, an
+ * unknown parameter is ignored, unless that could change the meaning of the request. */
 #include <strings.h>
 
 #include "s3_impl.h"
@@ -63,6 +63,20 @@ static const struct s3_operation OPERATIONS[] = {
 #define SIGNATURE_PARAMS                                                                           \
     "X-Amz-Algorithm X-Amz-Credential X-Amz-Date X-Amz-Expires X-Amz-SignedHeaders "               \
     "X-Amz-Signature X-Amz-Content-Sha256"
+
+/* The parameters with which Amazon S3 selects an operation, a version or a part. The last two are
+ * the extension for appending that other services have. */
+#define SELECTORS                                                                                  \
+    "abac accelerate acl analytics attributes cors delete encryption intelligent-tiering "         \
+    "inventory legal-hold lifecycle list-type location logging metadataConfiguration "             \
+    "metadataInventoryTable metadataJournalTable metadataTable metrics notification object-lock "  \
+    "ownershipControls partNumber policy policyStatus publicAccessBlock renameObject replication " \
+    "requestPayment restore retention select select-type session tagging torrent uploadId "        \
+    "uploads versionId versioning versions website append position"
+/* The parameters that filter or continue one of Amazon's listings. */
+#define FILTERS                                                                                    \
+    "bucket-region continuation-token delimiter key-marker marker prefix start-after "             \
+    "upload-id-marker version-id-marker"
 
 /* A presigned URL may have x-amz-* headers in its query. */
 static bool route_is_header(struct slice param)
@@ -167,21 +181,40 @@ static bool route_choose(struct s3_request *request)
            s3_fail(request, S3_MethodNotAllowed, "this method is not allowed here");
 }
 
+/* Returns whether a parameter that the operation does not take can be ignored. One without a value
+ * may select an operation that is newer than SELECTORS, and must not turn into a plain write. */
+static bool route_may_ignore(const struct s3_operation *operation, const struct s3_pair *param)
+{
+    if (s3_word_any_case(SELECTORS, param->name).size > 0)
+        return false;
+    if (param->value.size == 0)
+        return !(operation->flags & S3_WRITES);
+    return !edge_words_have(operation->params, slice_text("prefix")) ||
+           !edge_words_have(FILTERS, param->name);
+}
+
+/* Checks the parameters of the operation, and removes those that it ignores. */
 static bool route_check_params(struct s3_request *request)
 {
-    for (uint32_t i = 0; i < request->params.count; i++) {
-        const struct s3_pair *param = &request->params.items[i];
+    const struct s3_operation *operation = request->operation;
+    struct s3_pairs *params = &request->params;
+    uint32_t kept = 0;
 
-        if (s3_is(param->name, "versionId") &&
-            !s3_version_read(request, param->value, &request->version))
+    for (uint32_t i = 0; i < params->count; i++) {
+        const struct s3_pair param = params->items[i];
+
+        if (s3_is(param.name, "versionId") &&
+            !s3_version_read(request, param.value, &request->version))
             return false;
-        if (s3_is(param->name, "list-type") && !s3_is(param->value, "2"))
-            return s3_refuse(request, "list-type", param->value);
-        if (!s3_is(param->name, request->operation->selector) && !s3_is(param->name, "x-id") &&
-            !edge_words_have(request->operation->params, param->name) &&
-            !route_is_header(param->name))
-            return s3_refuse(request, "parameter", param->name);
+        if (s3_is(param.name, "list-type") && !s3_is(param.value, "2"))
+            return s3_refuse(request, "list-type", param.value);
+        if (s3_is(param.name, operation->selector) ||
+            edge_words_have(operation->params, param.name) || route_is_header(param.name))
+            params->items[kept++] = param;
+        else if (!route_may_ignore(operation, &param))
+            return s3_refuse(request, "parameter", param.name);
     }
+    params->count = kept;
     return true;
 }
 
@@ -207,8 +240,7 @@ static bool route_read(struct s3_request *request, const struct edge_call *call)
     if (!(request->operation->flags & S3_FORM) &&
         !s3_signature_read(request, method, call->head->path))
         return false;
-    return route_hoist(request) && route_check_params(request) &&
-           s3_headers_are_supported(request) &&
+    return route_hoist(request) && route_check_params(request) && s3_headers_accept(request) &&
            (!s3_find(&request->headers, "x-amz-copy-source") || route_source(request)) &&
            s3_body_init(request);
 }

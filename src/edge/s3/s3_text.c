@@ -1,5 +1,25 @@
 /* s3_text.c: the small encodings of S3's headers and queries. */
+#include <strings.h>
+
 #include "s3_impl.h"
+
+bool s3_is_any_case(struct slice text, struct slice word)
+{
+    return text.size == word.size &&
+           (text.size == 0 ||
+            strncasecmp((const char *)text.data, (const char *)word.data, text.size) == 0);
+}
+
+struct slice s3_word_any_case(const char *list, struct slice text)
+{
+    for (struct slice rest = slice_text(list); rest.size > 0;) {
+        struct slice word = s3_split(&rest, ' ');
+
+        if (s3_is_any_case(text, word))
+            return word;
+    }
+    return slice_text("");
+}
 
 const struct slice *s3_find(const struct s3_pairs *pairs, const char *name)
 {
