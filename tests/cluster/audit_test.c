@@ -71,6 +71,27 @@ static struct peer *start_with_listeners(void)
     return peer;
 }
 
+#define S3                                                                                         \
+    "curl -sf --aws-sigv4 aws:amz:us-east-1:s3 -u GKAUDIT:" SECRET                                 \
+    " -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "
+
+/* Deletes 10 keys in each way that Redis, Consul and etcd have, and files through S3. A DEL of 9
+ * keys and a discarded transaction must not count. */
+static void delete_by_name(void)
+{
+    run("printf '%s\\n' 'del 1 2 3 4 5 6 7 8 9' 'unlink 0 1 2 3 4 5 6 7 8 9' "
+        "multi 'del 0 1 2 3 4 5 6 7 8 9' discard multi 'del 0 1 2 3 4' 'del 5 6 7 8 9' exec "
+        "'eval \"for i = 1, 10 do redis.call([[del]], i) end\" 0' | "
+        "REDISCLI_AUTH=$GOSSAMER_TOKEN redis-cli -p ${resp#*:}");
+    run("jq -n '[range(10) | {KV: {Verb: \"delete\", Key: tostring}}]' | " CURL
+        "-XPUT $consul/v1/txn -d @-");
+    run("jq -n '{success: [range(10) | {request_delete_range: {key: @base64}}]}' | " CURL
+        "$etcd/v3/kv/txn -d @-");
+    run(S3 "-XDELETE $s3/media/a/1");
+    run(S3 "$s3/media?delete= -d '<Delete><Object><Key>b/c/1</Key></Object>"
+           "<Object><Key>b/cd</Key></Object></Delete>'");
+}
+
 TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
 {
     static const char *const expected[] = {
@@ -80,6 +101,11 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
         "prefix.delete|default/tree/|ok|token|ops|127.0.0.1|consul|1\n",
         "prefix.txn|default/bush/|ok|token|ops|127.0.0.1|consul|1\n",
         "range.delete|a to b|ok|token|ops|127.0.0.1|etcd|1\n",
+        "keys.delete|default|ok|token|ops|127.0.0.1|resp|3\n",
+        "keys.delete|default|ok|token|ops|127.0.0.1|consul|1\n",
+        "keys.delete|etcd|ok|token|ops|127.0.0.1|etcd|1\n",
+        "file.delete|media/a/|ok|s3-key|GKAUDIT|127.0.0.1|s3|1\n",
+        "files.delete|media/b/|ok|s3-key|GKAUDIT|127.0.0.1|s3|1\n",
         "bucket.create|media|ok|s3-key|GKAUDIT|127.0.0.1|s3|1\n"};
     struct peer *entry = start_with_listeners();
 
@@ -94,8 +120,8 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
     run("gossamer namespaces set default conflict=strong");
     run(CURL "-XPUT $consul/v1/txn -d '[{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"bush/\"}}]'");
     await_line(CURL "$etcd/v3/kv/deleterange -d '{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}'");
-    run("curl -sf -XPUT --aws-sigv4 aws:amz:us-east-1:s3 -u GKAUDIT:" SECRET
-        " -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' $s3/media");
+    run(S3 "-XPUT $s3/media");
+    delete_by_name();
     assert_int_equal(peer_stop(entry), 0);
     await_line("log $OTHER");
     for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)

@@ -104,6 +104,9 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
         edge_audit_target(conn, op->ns);
         edge_audit_target(conn, slice_text("/"));
         edge_audit_target(conn, op_key_prefix(op));
+    } else if (slot->route->build == edge_files_delete) {
+        edge_audit_begin(conn, "file.delete", http_conn(conn)->token, SLICE_NONE);
+        edge_audit_folder(conn, slot->ns, slot->key);
     } else if ((slot->route->scope == SCOPE_ADMIN || op->kind == OP_SERVICE) &&
                (action = edge_audit_action(slot->route))) {
         edge_audit_begin(conn, action, http_conn(conn)->token, SLICE_NONE);

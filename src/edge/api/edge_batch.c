@@ -235,6 +235,8 @@ static enum edge_step batch_end(struct edge_conn *conn)
     }
     slot->is_http10 = http_conn(conn)->batch->is_http10;
     slot->asked = http_conn(conn)->batch->asked;
+    if (conn->audit)
+        edge_audit_end(conn, AUDIT_OK);
     edge_conn_answer(conn, conn->number, &answer, 0);
     if (!http_conn(conn)->batch->wants_msgpack)
         edge_stream_chunk(&answer, slice_text("]}\n"));
@@ -507,6 +509,8 @@ enum edge_step edge_batch_step(struct edge_conn *conn)
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;
     }
+    if (slice_equal(batch_text(batch->op, "op"), slice_text("delete")))
+        edge_audit_keys(conn, http_conn(conn)->token, slot->ns, 1);
     slot->route = &route;
     http_conn(conn)->op.trace = batch->trace;
     slot->kind = http_conn(conn)->op.kind;

@@ -11,6 +11,7 @@
 /* The document on its way into a request. */
 struct txn_in {
     struct edge_call *call;
+    struct slice table; /* its key */
     struct table_builder ask;
     struct buffer bytes; /* what was base64 */
     bool has_grant;      /* in the present list */
@@ -190,8 +191,22 @@ static bool txn_get(struct txn_in *in, const json_t *part, struct table_op *act,
 
 static bool txn_delete(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
 {
+    struct edge_conn *conn = in->call->conn;
+
     act->kind = TABLE_DELETE;
-    return txn_knows(in, part, "delete prefix") && txn_range(in, part, "delete", &act->range, room);
+    if (!txn_knows(in, part, "delete prefix") || !txn_range(in, part, "delete", &act->range, room))
+        return false;
+    if (!json_is_true(json_object_get(part, "prefix"))) {
+        edge_audit_keys(conn, http_conn(conn)->token, in->call->op->ns, 1);
+        return true;
+    }
+    edge_audit_next_target(conn, "prefix.txn", http_conn(conn)->token);
+    edge_audit_target(conn, in->call->op->ns);
+    edge_audit_target(conn, slice_text("/"));
+    edge_audit_target(conn, in->table);
+    edge_audit_target(conn, slice_text("/"));
+    edge_audit_target(conn, edge_txn_text(part, "delete"));
+    return true;
 }
 
 static bool txn_grant(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
@@ -281,9 +296,10 @@ static bool txn_read(struct txn_in *in, const json_t *document)
            (!in->ask.out.is_full || txn_fault(in, "the request is too long", NULL));
 }
 
-bool edge_txn_compile(struct edge_call *call, const json_t *document, struct writer *out)
+bool edge_txn_compile(struct edge_call *call, struct slice table, const json_t *document,
+                      struct writer *out)
 {
-    struct txn_in in = {.call = call};
+    struct txn_in in = {.call = call, .table = table};
     bool is_good;
 
     buffer_init(&in.bytes, VALUE_SIZE_MAX);
@@ -313,7 +329,7 @@ enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body)
         return VERDICT_FAULT;
     call->slot->route_data = malloc(size);
     out = writer_over(call->slot->route_data, call->slot->route_data ? size : 0);
-    is_good = edge_txn_compile(call, document, &out);
+    is_good = edge_txn_compile(call, call->op->key, document, &out);
     json_decref(document);
     call->op->kv.body = writer_done(&out);
     return is_good ? VERDICT_OP : VERDICT_FAULT;

@@ -12,8 +12,10 @@ bool edge_txn_number(const json_t *value, uint64_t *number);
 
 /* edge_txn_text gives a field that is text; empty: it is not. */
 struct slice edge_txn_text(const json_t *object, const char *name);
-/* edge_txn_compile writes what a document asks of a table as a request; false: call->fault. */
-bool edge_txn_compile(struct edge_call *call, const json_t *document, struct writer *out);
+/* edge_txn_compile writes the request that a document describes for the table with the key `table`.
+ * False: call->fault. */
+bool edge_txn_compile(struct edge_call *call, struct slice table, const json_t *document,
+                      struct writer *out);
 
 /* --- replies (edge_txn.c) */
 /* edge_txn_result says what came of the next act. edge_txn_refuse: why nothing was done. */

@@ -199,6 +199,8 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
             return keys_data(call, item, bytes, &step->text);
     }
     step->kind = json_object_get(item, "get") ? EDIT_GET : EDIT_DELETE;
+    if (json_object_get(item, "delete"))
+        edge_audit_keys(call->conn, http_conn(call->conn)->token, call->op->ns, 1);
     return keys_is(item, "get delete") ||
            keys_fault(call, "an operation on a key must be `put`, `get` or `delete`",
                       "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");
@@ -243,7 +245,7 @@ static bool keys_part(struct edge_call *call, const json_t *document, struct wri
     (void)json_object_del(whole, "id");
     if (id[0] == 't') {
         part->type = TYPE_TABLE;
-        is_good = edge_txn_compile(call, whole, work);
+        is_good = edge_txn_compile(call, part->key, whole, work);
     } else {
         is_good = keys_steps(call, json_object_get(whole, "if"), true, work) &&
                   keys_steps(call, json_object_get(whole, "then"), false, work);

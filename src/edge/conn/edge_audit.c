@@ -23,6 +23,8 @@
 #define ACTION_MAX 120u   /* entries with a client per hour and action */
 #define ENTRIES_MAX 4096u /* in memory: more than all actions together can have in an hour */
 #define TEXT_SIZE 256u    /* bytes of a name or target, including the terminator */
+#define FOLDERS_MAX 8u    /* recent entries of a client for the folders of one bucket */
+#define BULK_KEYS 10u     /* a request that deletes this many named keys is audited */
 #define VARIOUS "*"
 
 /* Unused bytes are zero, so that two clients can be compared as memory. */
@@ -40,6 +42,7 @@ struct audit_entry {
     uint64_t first_ms, last_ms;
     uint64_t count, stored; /* requests, and how many of them the stored version includes */
     bool is_reported;       /* as AUDIT_DELAYED */
+    bool is_folder;         /* the target is BUCKET/FOLDER/, or a tree BUCKET/FOLDER/ and "*" */
 };
 
 struct edge_audit {
@@ -146,16 +149,46 @@ void edge_audit_begin(struct edge_conn *conn, const char *action, uint64_t token
 
 void edge_audit_next_target(struct edge_conn *conn, const char *action, uint64_t token)
 {
-    if (conn->audit)
+    if (conn->audit && strcmp(conn->audit->action, action) == 0) {
         edge_audit_target(conn, slice_text(", "));
-    else
-        edge_audit_begin(conn, action, token, SLICE_NONE);
+        return;
+    }
+    free(conn->audit); /* of edge_audit_keys, which has less detail */
+    conn->audit = NULL;
+    edge_audit_begin(conn, action, token, SLICE_NONE);
 }
 
 void edge_audit_target(struct edge_conn *conn, struct slice text)
 {
     if (conn->audit)
         audit_append(conn->audit->target, text);
+}
+
+struct slice edge_audit_common_folder(struct slice a, struct slice b)
+{
+    size_t size = 0;
+
+    for (size_t i = 0; i < a.size && i < b.size && a.data[i] == b.data[i]; i++)
+        size = a.data[i] == '/' ? i + 1 : size;
+    return slice_of(a.data, size);
+}
+
+void edge_audit_folder(struct edge_conn *conn, struct slice bucket, struct slice path)
+{
+    edge_audit_target(conn, bucket);
+    edge_audit_target(conn, slice_text("/"));
+    edge_audit_target(conn, edge_audit_common_folder(path, path));
+    if (conn->audit)
+        conn->audit->is_folder = true;
+}
+
+void edge_audit_keys(struct edge_conn *conn, uint64_t token, struct slice ns, uint32_t count)
+{
+    conn->deleted_keys += count;
+    if (conn->deleted_keys < BULK_KEYS || conn->audit)
+        return;
+    edge_audit_begin(conn, "keys.delete", token, SLICE_NONE);
+    edge_audit_target(conn, ns);
 }
 
 /* --- recording it */
@@ -183,6 +216,35 @@ static void audit_prune(struct edge_audit *audit)
         free(entry);
         audit->count--;
     }
+}
+
+/* Clients delete a tree of folders one file at a time. So that one tree does not use up a client's
+ * entries, this replaces the request's folder by the tree that contains the client's recent folders
+ * in that bucket, once there are many. */
+static void audit_widen(const struct edge_audit *audit, struct audit_entry *request)
+{
+    size_t common = strlen(request->target);
+    uint32_t folders = 0;
+
+    list_for_each (&audit->entries, link) {
+        const struct audit_entry *entry = audit_entry_at(link);
+        size_t size;
+
+        if (!entry->is_folder || request->first_ms > entry->last_ms + REPEAT_MS ||
+            strcmp(entry->action, request->action) != 0 ||
+            memcmp(&entry->client, &request->client, sizeof entry->client) != 0)
+            continue;
+        if (strcmp(entry->target, request->target) == 0)
+            return;
+        size =
+            edge_audit_common_folder(slice_text(entry->target), slice_text(request->target)).size;
+        if (size == 0)
+            continue; /* another bucket */
+        folders += strrchr(entry->target, '/')[1] == '*' ? FOLDERS_MAX : 1;
+        common = size < common ? size : common;
+    }
+    if (folders >= FOLDERS_MAX)
+        (void)snprintf(request->target + common, TEXT_SIZE - common, VARIOUS);
 }
 
 /* Returns the entry that counts a request, or NULL if it needs a new one. Removes details from the
@@ -237,6 +299,8 @@ void edge_audit_end(struct edge_conn *conn, enum audit_outcome outcome)
     request->outcome = outcome;
     if (audit) {
         audit_prune(audit);
+        if (request->is_folder)
+            audit_widen(audit, request);
         entry = audit_match(audit, request);
     }
     if (entry) {

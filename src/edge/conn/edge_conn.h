@@ -94,6 +94,7 @@ struct edge_conn {
     const char *limit_reason;     /* of edge_conn_over_limit, or NULL */
     struct address local, remote; /* of edge_conn_set_addresses; family 0 if unknown */
     struct audit_entry *audit;    /* owned; of the audited request in flight, or NULL */
+    uint32_t deleted_keys;        /* by name in the present request; the protocol resets it */
     uint32_t writer;              /* token_writer of the client's API token, or 0 */
 };
 
@@ -255,6 +256,13 @@ void edge_audit_begin(struct edge_conn *conn, const char *action, uint64_t token
 void edge_audit_target(struct edge_conn *conn, struct slice text);
 /* Begins an entry, or separates the next target if the request already has one. */
 void edge_audit_next_target(struct edge_conn *conn, const char *action, uint64_t token);
+/* edge_audit_folder makes the folder of a file the target. Entries of many folders are merged. */
+void edge_audit_folder(struct edge_conn *conn, struct slice bucket, struct slice path);
+/* edge_audit_common_folder returns the longest common prefix that ends with a slash. */
+struct slice edge_audit_common_folder(struct slice a, struct slice b);
+/* edge_audit_keys counts keys that the request deletes by name. It begins an entry if there are
+ * many and the request has none yet. */
+void edge_audit_keys(struct edge_conn *conn, uint64_t token, struct slice ns, uint32_t count);
 /* edge_audit_end records the request of conn->audit, which must not be NULL. */
 void edge_audit_end(struct edge_conn *conn, enum audit_outcome outcome);
 /* edge_audit_recent puts the entries that are in memory into an object, under their ids. */

@@ -81,10 +81,14 @@ static bool body_fill(struct edge_call *call, struct consul_verb *verb, struct s
     return (verb->key && verb->value) || body_refuse(call, PROBLEM_OVERLOADED, "out of memory");
 }
 
-/* Audits the deletions of trees. Those of one transaction share an entry. */
+/* Audits the deletions of trees, or of many keys. Those of one transaction share an entry. */
 static void body_audit(struct edge_conn *conn, const struct consul_keys *keys)
 {
+    uint32_t named = 0;
+
     for (uint32_t i = 0; i < keys->txn->verb_count; i++) {
+        named +=
+            keys->txn->verbs[i].kind == VERB_DELETE || keys->txn->verbs[i].kind == VERB_DELETE_CAS;
         if (keys->txn->verbs[i].kind != VERB_DELETE_TREE)
             continue;
         edge_audit_next_target(conn, "prefix.txn", http_conn(conn)->token);
@@ -92,6 +96,7 @@ static void body_audit(struct edge_conn *conn, const struct consul_keys *keys)
         edge_audit_target(conn, slice_text("/"));
         edge_audit_target(conn, blob_slice(keys->txn->verbs[i].key));
     }
+    edge_audit_keys(conn, http_conn(conn)->token, keys->read.ns, named);
 }
 
 static enum edge_verdict body_start(struct edge_call *call)

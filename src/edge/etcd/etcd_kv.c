@@ -47,6 +47,9 @@ bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_op 
     act->flags = wants_old ? TABLE_OLD : 0;
     if (act->range.to.size > 0)
         kv_audit(in->call, &act->range);
+    else
+        edge_audit_keys(in->call->conn, http_conn(in->call->conn)->token,
+                        slice_text(in->call->edge->config.etcd_ns), 1);
     return true;
 }
 

@@ -20,7 +20,7 @@ void edge_conn_finish(struct edge_conn *conn, struct edge_answer *answer, bool i
 
     if (answer->status && !answer->out.is_full)
         edge_metrics_count(answer, conn->listener);
-    if (conn->audit && !is_more)
+    if (conn->audit && !is_more && !answer->slot->part)
         edge_audit_end(conn, answer->status / 100 == 2 ? AUDIT_OK : AUDIT_FAILED);
     edge_reply_end(conn, &reply, is_more);
     edge_conn_continue(conn);

@@ -191,6 +191,7 @@ struct resp {
     instant clock_ask_at;            /* when resp_ask_clock may send its next op */
     instant hold_until;              /* its reads may be held until then, after a write */
     bool has_queued_write;           /* since MULTI */
+    uint32_t queued_deletes;         /* keys that the queued DEL and UNLINK commands name */
     bool has_queued_growth;          /* the same for resp_may_grow */
     uint64_t watch_expiry_ms;        /* the earliest expiry of a watched key; UINT64_MAX: none */
     uint32_t queued;                 /* commands since MULTI */
@@ -429,6 +430,10 @@ bool resp_may_for_all(struct resp_call *call, enum edge_scope scope);
 bool resp_may_in_script(struct resp_call *call);
 /* resp_may_hear tells whether a client that listens still may. */
 bool resp_may_hear(const struct edge_conn *conn);
+/* resp_is_delete returns whether a command name is DEL or UNLINK. */
+bool resp_is_delete(struct slice name);
+/* resp_audit_deletes audits the present command if it deletes many keys. */
+void resp_audit_deletes(const struct resp_call *call, uint32_t count);
 /* resp_covers returns whether the client may access a key of the selected database. */
 bool resp_covers(const struct resp_call *call, struct slice key);
 /* resp_reaches tells whether its token is for the keys of call->op; false: call->fault. */

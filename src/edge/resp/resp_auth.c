@@ -155,6 +155,19 @@ static bool auth_is_channel(const struct op *op)
            op->kind == OP_NOTIFY;
 }
 
+bool resp_is_delete(struct slice name)
+{
+    return (name.size == 3 && resp_is_word(name, "del")) ||
+           (name.size == 6 && resp_is_word(name, "unlink"));
+}
+
+void resp_audit_deletes(const struct resp_call *call, uint32_t count)
+{
+    call->conn->deleted_keys = 0;
+    edge_audit_keys(call->conn, call->resp->token, slice_of(call->resp->ns, call->resp->ns_size),
+                    count);
+}
+
 bool resp_covers(const struct resp_call *call, struct slice key)
 {
     const struct token *token;

@@ -415,12 +415,21 @@ static bool resp_declares_no_writes(const struct slice *args, uint32_t count)
     return count > 1 && resp_is_word(args[0], "eval") && resp_script_has_flag(args[1], "no-writes");
 }
 
+/* Returns the number of keys that a command deletes by name. */
+static uint32_t resp_deleted_keys(const struct resp_call *call)
+{
+    if (call->command->render == resp_exec)
+        return call->resp->queued_deletes;
+    return resp_is_delete(call->args[0]) ? call->count - 1 : 0;
+}
+
 /* A command of a transaction waits for EXEC. */
 static void resp_wait_for_exec(struct resp_call *call)
 {
     struct edge_reply answer;
 
     call->resp->queued++;
+    call->resp->queued_deletes += resp_deleted_keys(call);
     call->resp->has_queued_write |=
         call->command->scope == SCOPE_WRITE && !resp_declares_no_writes(call->args, call->count);
     edge_reply_begin(call->conn, call->number, &answer, REPLY_ROOM);
@@ -496,7 +505,7 @@ static void resp_note_command(struct resp_call *call)
             resp->subcommand[0] = 0;
     }
     if (resp->multi == MULTI_NONE) {
-        resp->queued = 0;
+        resp->queued = resp->queued_deletes = 0;
         resp->has_queued_write = resp->has_queued_growth = false;
     }
     call->slot->is_silent = resp->reply == REPLY_SKIP;
@@ -527,6 +536,7 @@ static enum edge_step resp_begin(struct resp_call *call)
         resp_wait_for_exec(call);
         return STEP_AGAIN;
     }
+    resp_audit_deletes(call, resp_deleted_keys(call));
     call->slot->resp.is_edit = resp_is_edit(call);
     if (command->join != JOIN_ONE && !call->slot->resp.is_edit)
         parts = (call->count - command->first) / command->width;

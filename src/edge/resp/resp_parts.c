@@ -119,6 +119,8 @@ static void parts_end(struct edge_conn *conn, uint32_t number)
         EDGE_PUT(&answer.out, "+OK\r\n");
     }
     resp_slow_note(&call);
+    if (conn->audit)
+        edge_audit_end(conn, work->is_failed ? AUDIT_FAILED : AUDIT_OK);
     resp_batch_close(resp_of(conn));
     parts_conclude(&call);
     resp_reply_end(&call, &answer);

@@ -67,7 +67,7 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
     if (!resp_knows_time(call))
         return false;
     run->has_time = run->is_time_early = false;
-    run->over = 0;
+    run->over = run->deletes = 0;
     run->said.size = run->said_size = run->fed = 0;
     run->is_too_large = false;
     run->wall_ms = call->conn->edge->wall_ms;
@@ -184,6 +184,7 @@ static enum resp_verdict run_want_key(struct resp_call *call, struct resp_run *r
         return RESP_DONE;
     }
     run->is_writing = redis_writes(args[0]);
+    run->deletes += resp_is_delete(args[0]);
     if (!run->is_writing) {
         run->has_read = true;
         resp_track_key(call, name);
@@ -315,6 +316,7 @@ static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run
 
     if (run->is_too_large)
         run->said.size = run->said_size = 0;
+    resp_audit_deletes(call, run->deletes);
     if (!run->is_direct)
         return resp_run_end_drafts(call, run);
     for (uint32_t i = 0; i < run->key_count; i++)

@@ -72,6 +72,7 @@ struct resp_run {
     bool has_time;      /* a script has called TIME in this pass */
     bool is_time_early; /* and a key was first read after that */
     uint8_t rewinds;    /* passes that this try has discarded for that reason */
+    uint32_t deletes;   /* keys that DEL and UNLINK have named in this pass */
     uint32_t named;     /* keys that a script names, behind their number */
     uint64_t wall_ms;
     uint32_t depth;

@@ -68,6 +68,8 @@ static bool delete_done(struct s3_request *request)
 
 bool s3_delete_object(struct s3_request *request)
 {
+    edge_audit_begin(request->conn, "file.delete", 0, request->signature.key_id);
+    edge_audit_folder(request->conn, request->bucket, request->key);
     return delete_if(request, s3_find(&request->headers, "x-amz-if-match-size"),
                      s3_find(&request->headers, "x-amz-if-match-last-modified-time")) &&
            delete_start(request, delete_done);
@@ -185,6 +187,17 @@ static void delete_sort(json_t *objects, size_t count)
         (void)json_array_set_new(objects, i, entries[i].object);
 }
 
+/* Audits the request under the folder that contains all of its objects. */
+static void delete_audit(const struct s3_request *request, const json_t *objects)
+{
+    struct slice folder = s3_xml_child(json_array_get(objects, 0), "Key");
+
+    for (size_t i = 1; i < json_array_size(objects); i++)
+        folder = edge_audit_common_folder(folder, s3_xml_child(json_array_get(objects, i), "Key"));
+    edge_audit_begin(request->conn, "files.delete", 0, request->signature.key_id);
+    edge_audit_folder(request->conn, request->bucket, folder);
+}
+
 bool s3_delete_objects(struct s3_request *request)
 {
     size_t count;
@@ -194,6 +207,7 @@ bool s3_delete_objects(struct s3_request *request)
     count = json_array_size(json_object_get(request->xml, "Object"));
     if (count < 1 || count > S3_PAGE_MAX)
         return s3_fail(request, S3_MalformedXML, "a request must name 1 to 1000 objects");
+    delete_audit(request, json_object_get(request->xml, "Object"));
     delete_sort(json_object_get(request->xml, "Object"), count);
     s3_xml_begin(&request->response, "DeleteResult");
     return delete_next(request);

@@ -86,6 +86,75 @@ TEST(test_a_flood_is_counted_in_few_entries_and_hides_no_other_action)
     client_close(&client);
 }
 
+/* Answers all ops of the present request as if no key existed. */
+static void answer_all(bool is_open)
+{
+    for (; is_open; is_open = edge_conn_next(client.conn, &client.op, &client.slot))
+        client_reply(&client, &(struct result){.kind = client.op.kind, .status = STATUS_MISSING});
+    (void)client_take(&client);
+}
+
+static void delete_file(const char *folder, unsigned number)
+{
+    char line[100];
+
+    snprintf(line, sizeof line, "DELETE /v1/files/strong/%s%u/f", folder, number);
+    answer_all(client_ask(&client, line, "") ||
+               edge_conn_next(client.conn, &client.op, &client.slot));
+}
+
+TEST(test_deleted_files_are_counted_by_folder_and_a_large_tree_takes_few_entries)
+{
+    client_open(&client, NULL);
+    for (unsigned i = 0; i < 5; i++)
+        delete_file("photos/", 0);
+    assert_log(1, 5);
+    assert_has(list("GET /v1/audit"), "\"file.delete\",\"target\":\"strong/photos/0/\"");
+    for (unsigned i = 1; i <= 1000; i++) {
+        edge_set_wall(client.edge, CLIENT_WALL_MS + i * 1000);
+        delete_file("photos/", i);
+    }
+    assert_log(9, 1005);
+    assert_has(list("GET /v1/audit"), "\"target\":\"strong/photos/*\"");
+    edge_set_wall(client.edge, CLIENT_WALL_MS + 1100000);
+    delete_file("videos/", 0);
+    assert_has(list("GET /v1/audit"), "\"target\":\"strong/videos/0/\"");
+    client_close(&client);
+}
+
+/* Posts a list of `count` equal operations. */
+static void post(const char *path, const char *list_name, const char *operation, unsigned count)
+{
+    char body[900], request[1000];
+    int size = snprintf(body, sizeof body, "{\"%s\":[%s", list_name, operation);
+
+    for (unsigned i = 1; i < count; i++)
+        size += snprintf(body + size, sizeof body - (size_t)size, ",%s", operation);
+    snprintf(request, sizeof request,
+             "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s]}", path,
+             size + 2, body);
+    assert_true(client_send(&client, request));
+    answer_all(true);
+}
+
+TEST(test_batches_and_transactions_that_delete_many_keys_are_audited)
+{
+    client_open(&client, NULL);
+    for (unsigned count = 9; count <= 10; count++) {
+        assert_log(0, 0);
+        post("/v1/batch", "ops", "{\"op\":\"delete\",\"ns\":\"app\",\"key\":\"k\"}", count);
+        post("/v1/txn/strong", "then", "{\"delete\":\"k\"}", count);
+        post("/v1/txn/strong/t", "then", "{\"delete\":\"k\"}", count);
+    }
+    assert_log(2, 3);
+    assert_has(list("GET /v1/audit"), "\"keys.delete\",\"target\":\"app\",\"outcome\":\"ok\"");
+    post("/v1/txn/strong/t", "then", "{\"delete\":\"a/\",\"prefix\":true}", 1);
+    post("/v1/txn/strong", "else", "{\"table\":\"u\",\"delete\":\"b/\",\"prefix\":true}", 1);
+    assert_has(list("GET /v1/audit"), "\"prefix.txn\",\"target\":\"strong/t/a/\"");
+    assert_has(list("GET /v1/audit"), "\"prefix.txn\",\"target\":\"strong/u/b/\"");
+    client_close(&client);
+}
+
 TEST(test_since_selects_by_the_last_request_of_an_entry)
 {
     client_open(&client, NULL);
