@@ -6,7 +6,8 @@
 
 #include "cli_room.h"
 
-#define APPLY_USERS "basic_auth" /* the field of a route that holds passwords */
+#define APPLY_USERS "basic_auth"        /* the field of a route that holds passwords */
+#define APPLY_HEADERS "request_headers" /* may hold credentials for the backend */
 
 enum apply_kind { APPLY_NAMESPACE, APPLY_ROUTE, APPLY_SITE };
 
@@ -55,6 +56,18 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
 
 /* cli_apply_read adds the entries of a file's content. It does not contact the cluster. */
 int cli_apply_read(struct apply *apply, struct slice bytes);
+
+/* --- cli_apply_variable.c */
+
+/* Where a text appears in the file. */
+struct apply_place {
+    unsigned line;
+    bool is_secret; /* a variable that is unset or empty is an error */
+};
+/* cli_apply_expand replaces the environment variables in a text. The caller frees `expanded`, which
+ * is a string, or NULL after an error. */
+int cli_apply_expand(const struct apply *apply, struct apply_place place, const char *text,
+                     json_t **expanded);
 
 /* --- cli_apply_namespace.c */
 

@@ -1,6 +1,6 @@
 /* cli_apply_read.c: turns the YAML or JSON of a file into entries. A field's value gets the type
  * that it has in YAML, and a fallback in case the API wants another one. Values inside a list or a
- * mapping, such as passwords and headers, stay text as written. */
+ * mapping, such as passwords and headers, stay text. */
 #include "cli_apply.h"
 
 #include <libfyaml.h>
@@ -16,6 +16,7 @@ struct reading {
     struct apply *apply;
     unsigned line;   /* of the last scalar, for nodes that have no position of their own */
     unsigned values; /* so far */
+    bool is_secret;  /* the present field may hold credentials */
 };
 
 static void read_locate(struct reading *in, struct fy_node *node)
@@ -94,6 +95,21 @@ static int read_pair(struct reading *in, struct fy_node_pair *pair, const char *
     return code;
 }
 
+static int read_expand(const struct reading *in, const char *text, json_t **json)
+{
+    return cli_apply_expand(in->apply, (struct apply_place){in->line, in->is_secret}, text, json);
+}
+
+/* Expands the variables in a key of a mapping. `seen` has the earlier keys. */
+static int read_key(const struct reading *in, const char *name, const json_t *seen, json_t **key)
+{
+    int code = read_expand(in, name, key);
+
+    if (code == CLI_DONE && json_object_get(seen, json_string_value(*key)))
+        return cli_apply_fail(in->apply, in->line, "duplicate key \"%s\"", json_string_value(*key));
+    return code;
+}
+
 /* Converts a resolved node. The caller frees `json`, also after an error. */
 static int read_value(struct reading *in, struct fy_node *node, json_t **json, unsigned depth)
 {
@@ -102,10 +118,12 @@ static int read_value(struct reading *in, struct fy_node *node, json_t **json, u
     int code = CLI_DONE;
     void *at = NULL;
 
-    if (read_is_null(node) || fy_node_is_scalar(node)) {
-        *json = read_is_null(node) ? json_null() : json_string(read_text(node));
+    if (read_is_null(node)) {
+        *json = json_null();
         return CLI_DONE;
     }
+    if (fy_node_is_scalar(node))
+        return read_expand(in, read_text(node), json);
     *json = fy_node_is_sequence(node) ? json_array() : json_object();
     while (code == CLI_DONE && json_is_array(*json) &&
            (item = fy_node_sequence_iterate(node, &at))) {
@@ -117,14 +135,16 @@ static int read_value(struct reading *in, struct fy_node *node, json_t **json, u
     }
     while (code == CLI_DONE && json_is_object(*json) &&
            (pair = fy_node_mapping_iterate(node, &at))) {
-        json_t *value = NULL;
+        json_t *key = NULL, *value = NULL;
         const char *name;
 
         code = read_pair(in, pair, &name, &item, depth + 1);
         if (code == CLI_DONE && strcmp(name, "<<") == 0)
             code = cli_apply_fail(in->apply, in->line, "<< cannot be used inside a field");
+        code = code == CLI_DONE ? read_key(in, name, *json, &key) : code;
         code = code == CLI_DONE ? read_value(in, item, &value, depth + 1) : code;
-        (void)json_object_set_new(*json, name, value);
+        (void)json_object_set_new(*json, json_string_value(key), value);
+        json_decref(key);
     }
     return code;
 }
@@ -151,10 +171,8 @@ static bool read_quantity(const char *name, const char *text, unsigned long *num
 }
 
 /* Gives a scalar field the type of a boolean or a number, either first or as its fallback. */
-static void read_type(struct apply_entry *entry, const char *name, struct fy_node *node)
+static void read_type(struct apply_entry *entry, const char *name, const char *text, bool is_first)
 {
-    const char *text = read_text(node);
-    bool is_first = fy_node_get_style(node) == FYNS_PLAIN;
     unsigned long number;
     json_t *typed;
 
@@ -185,11 +203,14 @@ static int read_field(struct reading *in, struct apply_entry *entry, const char 
         return cli_apply_fail(in->apply, in->line, "\"%s\" has no value", name);
     entry->line = entry->line > 0 ? entry->line : in->line;
     (void)json_object_set_new(entry->lines, name, json_integer(in->line));
+    in->is_secret = strcmp(name, APPLY_USERS) == 0 || strcmp(name, APPLY_HEADERS) == 0;
     code = read_value(in, node, &value, 0);
-    if (json_object_set_new(entry->fields, name, value) != 0 && code == CLI_DONE)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    if (fy_node_is_scalar(node))
-        read_type(entry, name, node);
+    in->is_secret = false;
+    if (code == CLI_DONE && json_object_set(entry->fields, name, value) != 0)
+        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (code == CLI_DONE && json_is_string(value))
+        read_type(entry, name, json_string_value(value), fy_node_get_style(node) == FYNS_PLAIN);
+    json_decref(value);
     return code;
 }
 
@@ -236,29 +257,42 @@ static int read_list(struct reading *in, struct fy_node *node, enum apply_kind k
     return code;
 }
 
+/* Adds a namespace, and records its name in `seen`. */
+static int read_namespace(struct reading *in, struct fy_node_pair *pair, json_t *seen)
+{
+    struct apply_entry *entry;
+    struct fy_node *value;
+    json_t *key = NULL;
+    const char *name;
+    int code = read_pair(in, pair, &name, &value, 0);
+
+    code = code == CLI_DONE ? read_key(in, name, seen, &key) : code;
+    entry = code == CLI_DONE ? cli_apply_add(in->apply, APPLY_NAMESPACE, in->line) : NULL;
+    if (entry) {
+        (void)snprintf(entry->name, sizeof(entry->name), "%s", json_string_value(key));
+        (void)json_object_set_new(seen, entry->name, json_true());
+        code = read_fields(in, entry, value, 0);
+    } else if (code == CLI_DONE) {
+        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    }
+    json_decref(key);
+    return code;
+}
+
 static int read_namespaces(struct reading *in, struct fy_node *node)
 {
     struct fy_node_pair *pair;
     int code = CLI_DONE;
     void *at = NULL;
+    json_t *seen;
 
     if (!fy_node_is_mapping(node))
         return cli_apply_fail(in->apply, in->line,
                               "expected names with their settings, such as `app: {ttl: 1h}`");
-    while (code == CLI_DONE && (pair = fy_node_mapping_iterate(node, &at))) {
-        struct apply_entry *entry;
-        struct fy_node *value;
-        const char *name;
-
-        code = read_pair(in, pair, &name, &value, 0);
-        if (code != CLI_DONE)
-            return code;
-        entry = cli_apply_add(in->apply, APPLY_NAMESPACE, in->line);
-        if (!entry)
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
-        (void)snprintf(entry->name, sizeof(entry->name), "%s", name);
-        code = read_fields(in, entry, value, 0);
-    }
+    seen = json_object();
+    while (code == CLI_DONE && (pair = fy_node_mapping_iterate(node, &at)))
+        code = read_namespace(in, pair, seen);
+    json_decref(seen);
     return code;
 }
 
@@ -292,7 +326,17 @@ static int read_root(struct reading *in, struct fy_node *root)
     return code;
 }
 
-static int read_documents(struct apply *apply, struct fy_parser *parser, struct fy_diag *diag)
+/* Returns advice for a syntax error in a line that has a variable, or "". */
+static const char *read_advice(struct slice text, int line)
+{
+    for (size_t at = 0; at + 1 < text.size; line -= text.data[at++] == '\n')
+        if (line == 1 && text.data[at] == '$' && text.data[at + 1] == '{')
+            return "; inside {...} or [...], put a value with ${NAME} in quotes";
+    return "";
+}
+
+static int read_documents(struct apply *apply, struct slice text, struct fy_parser *parser,
+                          struct fy_diag *diag)
 {
     struct reading in = {.apply = apply, .line = 1};
     struct fy_document *document;
@@ -315,7 +359,7 @@ static int read_documents(struct apply *apply, struct fy_parser *parser, struct 
     error = code == CLI_DONE ? fy_diag_errors_iterate(diag, &at) : NULL;
     if (error)
         return cli_apply_fail(apply, error->line > 0 ? (unsigned)error->line : 1,
-                              "invalid YAML: %s", error->msg);
+                              "invalid YAML: %s%s", error->msg, read_advice(text, error->line));
     if (code == CLI_DONE && fy_parser_get_stream_error(parser))
         return cli_apply_fail(apply, in.line, "invalid YAML after this line");
     return code == CLI_DONE && count == 0 ? cli_apply_fail(apply, 1, "the file is empty") : code;
@@ -336,7 +380,7 @@ static int read_yaml(struct apply *apply, struct slice text)
     fy_diag_set_collect_errors(config.diag, true);
     parser = fy_parser_create(&config);
     code = parser && fy_parser_set_string(parser, (const char *)text.data, text.size) == 0
-               ? read_documents(apply, parser, config.diag)
+               ? read_documents(apply, text, parser, config.diag)
                : cli_fail(CLI_FAILURE, NULL, "out of memory");
     if (parser)
         fy_parser_destroy(parser);

@@ -27,21 +27,21 @@ static void show_value(FILE *out, const json_t *value)
 }
 
 /* Shows only the names, because the output often ends up in the log of a build. */
-static void show_users(FILE *out, json_t *before, json_t *after)
+static void show_names(FILE *out, json_t *before, json_t *after)
 {
-    const char *user, *separator = "";
-    json_t *all = json_object(), *hash;
+    const char *name, *separator = "";
+    json_t *all = json_object(), *value;
 
     (void)json_object_update(all, before);
     (void)json_object_update(all, after);
-    json_object_foreach(all, user, hash)
+    json_object_foreach(all, name, value)
     {
-        const json_t *old = json_object_get(before, user);
+        const json_t *old = json_object_get(before, name);
 
-        if (json_equal(old, json_object_get(after, user)))
+        if (json_equal(old, json_object_get(after, name)))
             continue;
-        fprintf(out, "%s%s ", separator, !old ? "+" : json_object_get(after, user) ? "~" : "-");
-        cli_plain(out, slice_text(user), false);
+        fprintf(out, "%s%s ", separator, !old ? "+" : json_object_get(after, name) ? "~" : "-");
+        cli_plain(out, slice_text(name), false);
         separator = ", ";
     }
     fputc('\n', out);
@@ -59,8 +59,8 @@ static void show_field(FILE *out, const struct apply_entry *entry, const char *n
     fputs("    ", out);
     cli_plain(out, slice_text(name), false);
     fputs(": ", out);
-    if (strcmp(name, APPLY_USERS) == 0) {
-        show_users(out, before, after);
+    if (strcmp(name, APPLY_USERS) == 0 || strcmp(name, APPLY_HEADERS) == 0) {
+        show_names(out, before, after);
         return;
     }
     if (entry->before) {

@@ -54,3 +54,61 @@ TEST(test_an_entry_overrides_what_it_merges)
     assert_json(apply.entries[1].lines, "{\"b\":5,\"a\":2}");
     cli_apply_close(&apply);
 }
+
+static void set_variables(void)
+{
+    assert_int_equal(setenv("APPLY_WORD", "a: ${APPLY_WORD} #", 1), 0);
+    assert_int_equal(setenv("APPLY_NUMBER", "80", 1), 0);
+    assert_int_equal(setenv("APPLY_EMPTY", "", 1), 0);
+    assert_int_equal(setenv("APPLY_CRLF", "secret\r", 1), 0);
+    assert_int_equal(unsetenv("APPLY_UNSET"), 0);
+}
+
+TEST(test_variables_are_expanded_once_and_other_dollars_stay)
+{
+    static const char text[] = "namespaces:\n"
+                               "  app${APPLY_NUMBER}: {ttl: '${APPLY_UNSET:-1h}${APPLY_EMPTY}'}\n"
+                               "routes:\n"
+                               "- tcp: ${APPLY_NUMBER}\n"
+                               "  path: ^/(a)$ ${1} $$ $HOME ${APPLY_UNSET}\n"
+                               "  basic_auth:\n"
+                               "    u${APPLY_NUMBER}: ${APPLY_WORD}\n"
+                               "    b: $2y$10$ABC$argon2id$v=19$${APPLY_WORD}${\n";
+    struct apply apply = {.path = "test"};
+
+    set_variables();
+    assert_int_equal(cli_apply_read(&apply, slice_text(text)), CLI_DONE);
+    assert_string_equal(apply.entries[0].name, "app80");
+    assert_json(apply.entries[0].fields, "{\"ttl\":\"1h\"}");
+    assert_json(apply.entries[1].fields,
+                "{\"tcp\":80,\"path\":\"^/(a)$ ${1} $$ $HOME ${APPLY_UNSET}\",\"basic_auth\":{"
+                "\"u80\":\"a: ${APPLY_WORD} #\","
+                "\"b\":\"$2y$10$ABC$argon2id$v=19${APPLY_WORD}${\"}}");
+    cli_apply_close(&apply);
+}
+
+TEST(test_a_placeholder_never_becomes_a_secret)
+{
+    static const char *const fields[] = {
+        "basic_auth: {a: '${APPLY_UNSET}'}",
+        "basic_auth: {a: 'x${APPLY_EMPTY}'}",
+        "basic_auth: {a: '${APPLY_CRLF}'}",
+        "basic_auth: {a: $APPLY_WORD}",
+        "basic_auth: {a: '${{ secrets.WORD }}'}",
+        "basic_auth: {a: '${env:APPLY_WORD}'}",
+        "basic_auth: {a: '${APPLY_UNSET:-${APPLY_WORD}}'}",
+        "basic_auth: {'80': a, '${APPLY_NUMBER}': b}",
+        "request_headers: {Authorization: 'Bearer ${APPLY_UNSET}'}",
+        "request_headers: {Authorization: Bearer $APPLY_WORD}",
+    };
+
+    set_variables();
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        struct apply apply = {.path = "test"};
+        char text[200];
+
+        snprintf(text, sizeof text, "routes:\n- %s\n", fields[i]);
+        assert_int_equal(cli_apply_read(&apply, slice_text(text)), CLI_USAGE);
+        cli_apply_close(&apply);
+    }
+}
