@@ -322,8 +322,29 @@ static void crdt_redis(struct edge_answer *answer, const struct result *result)
     edge_json_reply(answer, 200, result, body);
 }
 
-static void crdt_answer(struct edge_answer *answer, const struct result *result)
+/* Ends a page of a map before a nested set or map that may continue on the next page, because a
+ * client that continues with `start_after` would skip the rest. Returns false if that field is the
+ * only one in the page. */
+static bool crdt_end_at_field(struct result *page)
 {
+    uint32_t count = page->has_more_elements ? page->element_count : 0;
+    struct slice last = count > 0 ? page->elements[count - 1].path : SLICE_NONE, field;
+    const uint8_t *end = last.size > 0 ? memchr(last.data, 0, last.size - 1) : NULL;
+
+    if (!end || (end[1] != TYPE_SET && end[1] != TYPE_MAP))
+        return true;
+    field = slice_of(last.data, (size_t)(end - last.data) + 1);
+    while (count > 0 && slice_has_prefix(page->elements[count - 1].path, field))
+        count--;
+    if (count > 0)
+        page->element_count = count;
+    return count > 0;
+}
+
+static void crdt_answer(struct edge_answer *answer, const struct result *whole)
+{
+    struct result page = *whole;
+    const struct result *result = &page;
     unsigned type = (unsigned)__builtin_ctz(result->types);
     json_t *body;
 
@@ -343,6 +364,8 @@ static void crdt_answer(struct edge_answer *answer, const struct result *result)
     }
     body = json_object();
     edge_json_put(body, "type", json_string(edge_type_text(type)));
+    if (type == TYPE_MAP && answer->slot->form != FORM_ALL && !crdt_end_at_field(&page))
+        edge_json_put(body, "partial", json_true());
     if (type == TYPE_MAP)
         crdt_mark_b64_maps(body, result);
     if (answer->slot->form == FORM_ALL && type == TYPE_MAP) {

@@ -92,6 +92,11 @@ TEST(test_sets_and_maps_are_documents)
            "\"value\":{\"deep\":{\"in\":7,\"on\":true},\"name\":\"v\",\"tags\":[\"x\",\"y\"]}");
     expect(GET "?field=tags", &result, " 200 ", "\"value\":[\"x\",\"y\"]");
     expect(GET "?field=none", &result, " 404 ", "no such field");
+    result.element_count = 5;
+    result.has_more_elements = true; /* "tags" may continue, so it is left to the next page */
+    expect(GET, &result, " 200 ", "\"name\":\"v\"},\"context\"");
+    result.element_count = 2;
+    expect(GET, &result, " 200 ", "\"partial\":true,\"value\":{\"deep\":");
     result = (struct result){.kind = OP_GET, .types = 1u << TYPE_VALUE};
     expect(GET "?member=a", &result, " 200 ", "{\"present\":true,");
     result.status = STATUS_MISSING;
