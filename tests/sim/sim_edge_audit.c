@@ -1,11 +1,11 @@
-/* sim_edge_audit.c: the profile `audit`. Clients set routes through HTTP, delete prefixes through
- * Consul and flush a database through Redis, while each peer stores its audit entries as the daemon
- * does.
+/* sim_edge_audit.c: the profile `audit`. Clients set routes and delete files through HTTP, delete
+ * prefixes through Consul, and flush a database or delete many keys through Redis, while each peer
+ * stores its audit entries as the daemon does.
  *
  *   U9  the log counts every request that a peer has received, unless that peer has crashed before
  *       it could store the entry, and no request that was never sent
  *
- * A route or prefix is named by its number below TARGETS. The database has the number 0. */
+ * A route, folder or prefix is named by its number below TARGETS. The database has the number 0. */
 #include "flow.h"
 #include "sim_edge.h"
 
@@ -55,6 +55,7 @@ static void audit_next(struct front_client *client)
     uint32_t target =
         protocol == FRONT_RESP ? 0 : (uint32_t)prng_between(&client->front->rng, 1, TARGETS - 1);
     struct front_request on = FRONT_ON(audit_on_reply, target);
+    bool is_by_name = prng_below(&client->front->rng, 2) == 0;
     char route[FRONT_TEXT_SIZE] = "";
 
     front_add(route, "{\"host\":\"h%u.example\",\"service\":\"a\"}", target);
@@ -62,10 +63,14 @@ static void audit_next(struct front_client *client)
         state->boots[client->index] = client->front->sim->nodes[client->peer].boot;
     state->sessions[client->index] = client->session;
     state->sent[target]++;
-    if (protocol == FRONT_RESP)
+    if (protocol == FRONT_RESP && is_by_name)
+        front_resp(client, on, "DEL a b c d e f g h i j");
+    else if (protocol == FRONT_RESP)
         front_resp(client, on, "FLUSHDB");
     else if (protocol == FRONT_CONSUL)
         front_http(client, on, "", "DELETE /v1/kv/%u?recurse", target);
+    else if (is_by_name)
+        front_http(client, on, "", "DELETE /v1/files/" FRONT_NS "/%u/file", target);
     else
         front_http(client, on, route, "PUT /v1/routes/%u", target);
 }
