@@ -133,7 +133,7 @@ LIBS_host := -lev $(call libs,libnghttp2 rocksdb libfyaml openssl) $(LIBS_core) 
 # Its checksum is replaced by host_rocks_crc.c.
 ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
 ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) \
-	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
+	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -l:libstdc++.so.6 -lm
 ROCKSDB_lto := $(ROCKSDB_release)
 ROCKSDB_trial := $(ROCKSDB_release)
 LIBS_cli := $(LIBS_lua) -lm \
