@@ -3,7 +3,9 @@
  *
  * Debian builds the library for processors without, and it looks at every byte of a value four
  * times: log and blob file, written and read. The linker puts this function in the place of the
- * library's (--wrap, see the Makefile); the values are the same, so are the files.
+ * library's (--wrap, see the Makefile). That function is private, so it is checked twice: the link
+ * fails if the installed version has no function of that name and signature, and the replacement
+ * is used only if it computes the same values.
  *
  * One crc32 has to wait for the one before, for three cycles. So three parts of the data are
  * computed side by side and put together as Intel describes it ("Fast CRC Computation for iSCSI
@@ -13,6 +15,7 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #define PART 1024u /* bytes of each of the three: a block of the log has ten times so many */
@@ -57,13 +60,37 @@ HAS_CRC static uint32_t crc_fast(uint32_t before, const char *data, size_t size)
     return ~(uint32_t)crc;
 }
 
+bool host_rocks_crc_is_usable(void)
+{
+    char probe[3 * PART + 16];
+
+    if (!__builtin_cpu_supports("sse4.2") || !__builtin_cpu_supports("pclmul"))
+        return false;
+    for (size_t i = 0; i < sizeof probe; i++)
+        probe[i] = (char)(i * i / 7);
+    for (uint32_t cut = 0; cut < 24; cut++)
+        if (crc_fast(cut, probe + cut, sizeof probe - cut) !=
+            host_rocks_crc_own(cut, probe + cut, sizeof probe - cut))
+            return false;
+    return true;
+}
+
 uint32_t host_rocks_crc(uint32_t before, const char *data, size_t size)
 {
-    if (__builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul"))
+    static atomic_int choice; /* 0 until the first call; then 1 for ours, or -1 for RocksDB's */
+
+    if (choice == 0)
+        choice = host_rocks_crc_is_usable() ? 1 : -1;
+    if (choice > 0)
         return crc_fast(before, data, size);
     return host_rocks_crc_own(before, data, size);
 }
 #else
+bool host_rocks_crc_is_usable(void)
+{
+    return false;
+}
+
 uint32_t host_rocks_crc(uint32_t before, const char *data, size_t size)
 {
     return host_rocks_crc_own(before, data, size);

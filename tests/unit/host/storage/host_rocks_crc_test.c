@@ -5,6 +5,7 @@
 #define SIZE 20000
 
 static char bytes[SIZE];
+static uint32_t polynomial = 0x82f63b78u;
 
 /* A bit at a time, as it is defined. Here it also stands in for the library's. */
 uint32_t host_rocks_crc_own(uint32_t before, const char *data, size_t size)
@@ -14,7 +15,7 @@ uint32_t host_rocks_crc_own(uint32_t before, const char *data, size_t size)
     for (size_t i = 0; i < size; i++) {
         crc ^= (uint8_t)data[i];
         for (unsigned bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (0x82f63b78u & (0 - (crc & 1)));
+            crc = crc >> 1 ^ (polynomial & (0 - (crc & 1)));
     }
     return ~crc;
 }
@@ -43,4 +44,15 @@ TEST(test_every_length)
     for (size_t cut = 0; cut < SIZE; cut += 997)
         assert_int_equal(host_rocks_crc(host_rocks_crc(0, bytes, cut), bytes + cut, SIZE - cut),
                          host_rocks_crc_own(0, bytes, SIZE));
+}
+
+TEST(test_the_replacement_is_off_if_the_library_computes_something_else)
+{
+#if defined(__x86_64__)
+    assert_int_equal(host_rocks_crc_is_usable(),
+                     __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul"));
+#endif
+    polynomial = 0xedb88320u;
+    assert_false(host_rocks_crc_is_usable());
+    polynomial = 0x82f63b78u;
 }
