@@ -8,28 +8,37 @@
 #define ALIVE_NAME "alive"
 #define ALIVE_EVERY_S 60.
 
-bool host_absence_is_long(struct host *host)
+enum status host_absence_check(struct host *host, bool *is_long)
 {
     uint64_t max_ms = host_config_number(host->config, SETTING_SYNC_ABSENCE_MAX), then_ms;
     char path[HOST_PATH_SIZE];
     uint8_t bytes[8];
+    enum status status;
     size_t size;
 
+    *is_long = false;
     if (!host_file_path(path, host->directory.path, ALIVE_NAME))
-        return false;
-    if (max_ms == 0)
+        return STATUS_OK;
+    if (max_ms == 0) {
         (void)unlink(path); /* it would be out of date when the setting comes back */
-    if (max_ms == 0 || host_file_read(path, bytes, sizeof bytes, &size) != STATUS_OK ||
-        size != sizeof bytes)
-        return false;
+        return STATUS_OK;
+    }
+    status = host_file_read(path, bytes, sizeof bytes, &size);
+    if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_TOO_LARGE) {
+        host_log(&host->log, LEVEL_ERROR, "cannot read %s: %s", path, status_text(status));
+        return status;
+    }
+    if (status != STATUS_OK || size != sizeof bytes)
+        return STATUS_OK;
     then_ms = bytes_load_u64(bytes);
     if (host->wall_ms <= then_ms || host->wall_ms - then_ms <= max_ms)
-        return false;
+        return STATUS_OK;
     host_log(&host->log, LEVEL_WARN,
              "this peer was stopped for %llu hours, longer than sync.absence_max; it will "
              "resynchronize its data before it serves reads",
              (unsigned long long)((host->wall_ms - then_ms) / 3600000u));
-    return true;
+    *is_long = true;
+    return STATUS_OK;
 }
 
 /* There is no fsync, which would block the loop. A lost write makes the absence look longer. */

@@ -5,9 +5,10 @@
 
 #include "core/host_room.h"
 
-/* host_absence_is_long returns whether the peer was stopped for longer than the setting allows. It
- * is called once at the start, and logs the reason. */
-bool host_absence_is_long(struct host *host);
+/* Finds out whether the peer was stopped for longer than the setting allows. It is called once at
+ * the start. Returns OK or the status of an I/O error, and logs both a long absence and an error.
+ */
+enum status host_absence_check(struct host *host, bool *is_long) MUST_USE;
 /* host_absence_note records the current time, unless the peer is in recovery. */
 void host_absence_note(struct host *host);
 /* host_absence_start does so now and then once a minute. */

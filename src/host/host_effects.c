@@ -13,6 +13,14 @@
 #include "proxy/host_proxy.h"
 #include "storage/host_keyring.h"
 
+void host_log_opened(struct host *host, bool is_recovering, const char *detail)
+{
+    if (is_recovering)
+        host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
+    else if (detail[0] != 0)
+        host_log(&host->log, LEVEL_INFO, "%s", detail);
+}
+
 void host_opened(struct host *host, bool is_recovering)
 {
     const struct host_boot *boot = &host->directory.boot;
@@ -56,8 +64,7 @@ static void host_reopen(struct host *host)
         host_stop(host, is_short ? HOST_EXIT_FAILURE : HOST_EXIT_LOST);
         return;
     }
-    if (is_recovering)
-        host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
+    host_log_opened(host, is_recovering, detail);
     host_refresh(host);
     host_poll_storage(host);
     host_opened(host, is_recovering);
@@ -118,6 +125,8 @@ static void host_effect_stop(struct host *host, const struct effect *effect)
     host->is_ended = true;
     if (reason == STATUS_OK || reason == STATUS_EXPELLED) /* it is no longer a member */
         host_certs_leave(host);
+    if (reason == STATUS_IO)
+        host_log(&host->log, LEVEL_ERROR, "cannot read the store; check the disk");
     host_log(&host->log, is_refused ? LEVEL_ERROR : LEVEL_INFO, "stopping the peer: %s",
              status_text(reason));
     host_stop(host, is_refused            ? HOST_EXIT_CONFIG

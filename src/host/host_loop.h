@@ -32,6 +32,8 @@ void host_effects_perform(struct host *host);
 void host_effects_reset(struct host *host);
 /* host_opened tells the node that its store is open under the present boot record. */
 void host_opened(struct host *host, bool is_recovering);
+/* Logs the `detail` of a successful open of the store, if there is any. */
+void host_log_opened(struct host *host, bool is_recovering, const char *detail);
 
 /* --- host_signal.c */
 

@@ -28,19 +28,27 @@ void host_members_save(struct host *host)
         host->members_hash = hash;
 }
 
-bool host_members_load(struct host *host)
+enum status host_members_load(struct host *host)
 {
     char path[HOST_PATH_SIZE], text[MEMBERS_SIZE], *seeds;
+    enum status status;
     size_t size;
 
-    if (host->seeds[0] != 0 || !host_file_path(path, host->directory.path, MEMBERS_NAME) ||
-        host_file_read(path, text, sizeof text, &size) != STATUS_OK || size == 0)
-        return false;
+    if (host->seeds[0] != 0 || !host_file_path(path, host->directory.path, MEMBERS_NAME))
+        return STATUS_MISSING;
+    status = host_file_read(path, text, sizeof text, &size);
+    if (status == STATUS_MISSING || (status == STATUS_OK && size == 0))
+        return STATUS_MISSING;
+    if (status != STATUS_OK) {
+        host_log(&host->log, LEVEL_ERROR, "cannot read %s: %s; repair it, or set mesh.seeds", path,
+                 status_text(status));
+        return status;
+    }
     seeds = strndup(text, size);
     ensure(seeds);
     free(host->seeds);
     host->seeds = seeds;
     host_log(&host->log, LEVEL_WARN, "mesh.seeds is empty; rejoining through the addresses in %s",
              path);
-    return true;
+    return STATUS_OK;
 }

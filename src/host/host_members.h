@@ -8,7 +8,8 @@
 
 /* host_members_save updates the file if the members have changed. */
 void host_members_save(struct host *host);
-/* host_members_load makes them the seeds, unless the peer has some, and returns whether it did. */
-bool host_members_load(struct host *host);
+/* Makes the former members the seeds. OK; MISSING: there are none, or the peer has seeds. Any other
+ * status is an error, which has been logged. */
+enum status host_members_load(struct host *host) MUST_USE;
 
 #endif

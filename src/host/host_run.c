@@ -78,21 +78,25 @@ static int host_start_storage(struct host *host, bool *is_recovering)
     struct host_storage_config config = host_setup_storage(host);
     char detail[HOST_DETAIL_SIZE] = "";
     enum status status = host_storage_open(&host->storage, &config, is_recovering, detail);
+    bool was_long_absent;
 
     if (status != STATUS_OK) {
         host_log(&host->log, LEVEL_ERROR, "cannot open the store: %s", detail);
         return host_setup_exit(status);
     }
-    if (*is_recovering)
-        host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
+    host_log_opened(host, *is_recovering, detail);
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
     /* A peer that has former members at its first start has lost its boot counter. */
-    if ((*is_recovering || host->directory.boot.counter == 1) && host_members_load(host)) {
-        host->are_seeds_volatile = config.is_memory;
-        *is_recovering = true;
+    if (*is_recovering || host->directory.boot.counter == 1) {
+        status = host_members_load(host);
+        if (status != STATUS_OK && status != STATUS_MISSING)
+            return host_setup_exit(status);
+        host->are_seeds_volatile |= status == STATUS_OK && config.is_memory;
+        *is_recovering |= status == STATUS_OK;
     }
-    *is_recovering |= host_absence_is_long(host);
-    return HOST_EXIT_OK;
+    status = host_absence_check(host, &was_long_absent);
+    *is_recovering |= was_long_absent;
+    return status == STATUS_OK ? HOST_EXIT_OK : host_setup_exit(status);
 }
 
 static int host_start_node(struct host *host, const struct host_sockets *sockets)

@@ -235,7 +235,12 @@ void node_boot_loaded(struct node *node, enum node_read_kind kind, const struct 
             boot_sys_row(node, last);
     }
     if (event->loaded.status == STATUS_CORRUPT && node_store_damaged(node))
-        return; /* once more when it is open again */
+        return;                              /* once more when it is open again */
+    if (event->loaded.status == STATUS_IO) { /* the unread rows may be intact */
+        node->phase = NODE_STOPPED;
+        effects_push(node->fx, EFFECT_STOP)->stop.reason = STATUS_IO;
+        return;
+    }
     node->is_uncounted |= !is_sys && last && !node->sync;
     if (event->loaded.status == STATUS_OK && last && is_sys) {
         uint8_t next[STORE_KEY_SIZE_MAX + 64];

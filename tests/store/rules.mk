@@ -1,6 +1,7 @@
 # The real store under test: RocksDB = memory, SIGKILL while committing, damaged files, power cuts.
 #
 #   CRASH_IMAGES=2000   disks of power cuts that are opened (200; BRIEF: 50)   CRASH_SEED=5  which
+#   ERROR_STEP=1        runs every nth case of an I/O error during an open (7; BRIEF: 31)
 STORE_TESTS := $(call test_programs,tests/store/*_test.c)
 CHECK_STEPS += store
 STORE_SHIM := $(BUILD)/crash_shim.so
@@ -19,7 +20,14 @@ $(STORE_SHIM): tests/store/crash_shim.c
 
 .PHONY: store
 store: $(STORE_TESTS) $(STORE_SHIM) ## the real store: conformance, crashes, damage
-	@$(if $(BRIEF),CRASH_IMAGES=50) CRASH_SHIM=$(abspath $(STORE_SHIM)) $(RUN) $(STORE_TESTS)
+	@$(if $(BRIEF),CRASH_IMAGES=50 ERROR_STEP=31) CRASH_SHIM=$(abspath $(STORE_SHIM)) $(RUN) $(STORE_TESTS)
+
+KILLS ?= 5
+CHECK_STEPS += $(if $(BRIEF),,kills)
+LIMIT_kills := 180
+.PHONY: kills
+kills: all ## kill a peer KILLS times during large writes, while another is down
+	@BUILD=$(abspath $(BUILD)) unshare --map-root-user --net tests/store/kills.py $(KILLS)
 
 .PHONY: full-disk
 full-disk: all ## fill small file systems, delete half of the data, write again

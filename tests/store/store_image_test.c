@@ -398,11 +398,23 @@ static void image_write(const struct image *image, const char *directory)
     }
 }
 
+/* Few random cuts fall between a write to the log and its sync, so this moves the cut there. */
+static void image_aim_at_log(struct image *image, const struct history *history)
+{
+    for (uint32_t i = image->cut; i < history->count; i++)
+        if (history->ops[i].kind == WRITE && strstr(history->ops[i].path, ".log")) {
+            image->cut = i + 1;
+            return;
+        }
+}
+
 static void image_make(struct image *image, const struct history *history, struct prng *prng,
                        const char *directory)
 {
     memset(image, 0, sizeof *image);
     image->cut = (uint32_t)prng_between(prng, 20, history->count);
+    if (prng_chance(prng, 1, 2))
+        image_aim_at_log(image, history);
     image_follow(image, history);
     image_draw(image, prng);
     image_fill(image, history, prng);
@@ -415,7 +427,7 @@ static void image_make(struct image *image, const struct history *history, struc
 /* --- what is found on it */
 
 struct tally {
-    unsigned images, recovering;
+    unsigned images, recovering, torn;
     uint64_t acknowledged, recovered, attempted;
 };
 
@@ -476,6 +488,9 @@ static void check(const struct history *history, const struct image *image, cons
     assert_int_equal(status, STATUS_OK); /* cut short in its first moments it is made anew */
     store = host_rocks_ports_blocking(rocks);
     heard(history, image->cut, &attempted, acks);
+    if (is_recovering && attempted > 0) /* a power cut loses nothing that was synced */
+        fail_msg("cut at %u, names at %u: %s", image->cut, image->names, detail);
+    tally->torn += strstr(detail, "unfinished write") != NULL;
     for (uint64_t batch = 0; batch < SESSIONS * BATCHES; batch++) {
         unsigned found = rows_found(&store, batch);
 
@@ -545,12 +560,13 @@ TEST(test_D14_images_of_power_cuts)
         scratch_remove(directory);
     }
     print_message("%u disks of %u operations: %llu batches attempted, %llu recovered, %llu "
-                  "acknowledged; %u in recovery\n",
+                  "acknowledged; %u torn logs, %u in recovery\n",
                   tally.images, history.count, (unsigned long long)tally.attempted,
                   (unsigned long long)tally.recovered, (unsigned long long)tally.acknowledged,
-                  tally.recovering);
+                  tally.torn, tally.recovering);
     assert_true(tally.acknowledged <= tally.recovered && tally.recovered <= tally.attempted);
     assert_true(images < 50 || tally.recovered > tally.acknowledged);
+    assert_true(images < 200 || tally.torn > 0);
     scratch_remove(work);
     scratch_remove(logs);
     history_free(&history);

@@ -1,5 +1,6 @@
 #include "host_config.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -206,6 +207,14 @@ uint64_t host_config_memory(const struct host_config *config, unsigned peers)
     return memory > MEMORY_DEFAULT_MIN ? memory : MEMORY_DEFAULT_MIN;
 }
 
+/* After an I/O error the directory may hold our data, so no other one must be chosen. */
+static bool config_may_write(const char *path)
+{
+    enum status status = access(path, W_OK) == 0 ? STATUS_OK : host_file_status(errno);
+
+    return status != STATUS_MISSING && status != STATUS_PERMISSION;
+}
+
 void host_config_directory(const struct host_config *config, char *path)
 {
     const char *set = host_config_text(config, SETTING_STORAGE_DIR);
@@ -213,7 +222,7 @@ void host_config_directory(const struct host_config *config, char *path)
 
     if (set[0] != 0)
         snprintf(path, HOST_PATH_SIZE, "%s", set);
-    else if (geteuid() == 0 || !home || access("/var/lib/gossamer", W_OK) == 0)
+    else if (geteuid() == 0 || !home || config_may_write("/var/lib/gossamer"))
         snprintf(path, HOST_PATH_SIZE, "/var/lib/gossamer");
     else if (data && data[0] == '/')
         snprintf(path, HOST_PATH_SIZE, "%s/gossamer", data);

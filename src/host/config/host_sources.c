@@ -121,14 +121,15 @@ static void host_file_apply(struct host_config *config, const char *directory, c
                      "ignored, because its name does not end in .yaml");
 }
 
-/* Says that settings may stand where we cannot look. Nothing there is the usual case. */
+/* Reports a path of settings that cannot be read. A missing one is normal, and so is one of another
+ * user. After an I/O error, the defaults could make the peer start with another data directory. */
 static void host_files_hidden(struct host_config *config, const char *path)
 {
     struct host_place place = {.source = path};
 
     if (errno != ENOENT && errno != ENOTDIR)
-        host_problem(&config->problems, HOST_WARNING, &place, "cannot read its settings: %s",
-                     strerror(errno));
+        host_problem(&config->problems, errno == EACCES ? HOST_WARNING : HOST_ERROR, &place,
+                     "cannot read its settings: %s", strerror(errno));
 }
 
 void host_files_apply(struct host_config *config, const char *path)

@@ -43,6 +43,13 @@ const char *host_file_status_text(enum status status)
     return status == STATUS_MISSING ? "no such file or directory" : status_text(status);
 }
 
+enum status host_file_find(const char *path)
+{
+    struct stat info;
+
+    return lstat(path, &info) == 0 ? STATUS_OK : host_file_status(errno);
+}
+
 enum status host_file_read_open(int fd, void *into, size_t size_max, size_t *size)
 {
     uint8_t more;

@@ -29,5 +29,7 @@ enum status host_file_read_open(int fd, void *into, size_t size_max, size_t *siz
 enum status host_file_replace(const char *directory, const char *name, struct slice bytes) MUST_USE;
 /* host_file_sync_directory makes names in a directory durable. OK, IO. */
 enum status host_file_sync_directory(const char *directory) MUST_USE;
+/* Checks whether a path exists. OK, MISSING, or the status of an error that leaves it unknown. */
+enum status host_file_find(const char *path) MUST_USE;
 
 #endif

@@ -101,12 +101,11 @@ static enum status host_directory_make_key(struct host_directory *directory, cha
     return host_explain(status, directory->path, "cannot write identity.key in", detail);
 }
 
-static bool host_directory_has(const struct host_directory *directory, const char *name)
+static enum status host_directory_find(const struct host_directory *directory, const char *name)
 {
     char path[HOST_PATH_SIZE];
-    struct stat info;
 
-    return host_file_path(path, directory->path, name) && lstat(path, &info) == 0;
+    return host_file_path(path, directory->path, name) ? host_file_find(path) : STATUS_IO;
 }
 
 static enum status host_directory_bad_key(const char *path, const char *how, char *detail)
@@ -131,8 +130,11 @@ static enum status host_directory_read_key(struct host_directory *directory, boo
         return host_explain(STATUS_IO, directory->path, "cannot use", detail);
     status = host_secret_read(path, seed, sizeof seed, &size, detail);
     if (status == STATUS_MISSING) {
-        if (!host_directory_has(directory, BOOT_NAME))
+        status = host_directory_find(directory, BOOT_NAME);
+        if (status == STATUS_MISSING)
             return is_look ? STATUS_OK : host_directory_make_key(directory, detail);
+        if (status != STATUS_OK)
+            return host_explain(status, directory->path, "cannot read", detail);
         return host_directory_bad_key(
             path, "is missing from a data directory that has been used before", detail);
     }

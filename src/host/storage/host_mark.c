@@ -1,9 +1,14 @@
-/* host_mark.c: | "GOSMARK1" | commit u64 | manifest number u64 | size u64 | flags u8 | check u64 |
- */
+/* host_mark.c: the files that record the store's progress.
+ *
+ *   mark       "GOSMARK1" | commit u64 | manifest number u64 | size u64 | flags u8 | check u64
+ *   db/SYNCED  commit u64 | check u64 */
 #include "host_mark.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "bytes.h"
 #include "hash.h"
@@ -16,6 +21,8 @@
 #define MARK_SIZE (MARK_CHECKED_SIZE + 8u)
 #define MARK_RECOVERING 1u
 #define MARK_LOST_COMMITS 2u
+#define SYNCED_NAME "SYNCED"
+#define SYNCED_SIZE 16u
 #define CURRENT_SIZE_MAX 64u /* bytes; "MANIFEST-000005\n" */
 #define MANIFEST_PREFIX "MANIFEST-"
 
@@ -80,22 +87,90 @@ static uint64_t host_mark_number(struct slice name)
     return number;
 }
 
-void host_mark_look(const char *database, struct host_mark *mark)
+/* RocksDB may be appending to the manifest. Without the sync, a power failure could leave it
+ * shorter than the mark says, which would look like a loss. */
+static enum status host_mark_manifest_size(const char *path, uint64_t known, uint64_t *size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    enum status status = STATUS_OK;
+    struct stat info;
+
+    if (fd < 0)
+        return host_file_status(errno);
+    if (fstat(fd, &info) != 0 || ((uint64_t)info.st_size != known && fdatasync(fd) != 0))
+        status = host_file_status(errno);
+    else
+        *size = (uint64_t)info.st_size;
+    close(fd);
+    return status;
+}
+
+enum status host_mark_look(const char *database, struct host_mark *mark)
 {
     char path[HOST_PATH_SIZE], name[CURRENT_SIZE_MAX + 1];
-    struct stat info;
+    uint64_t known = mark->manifest_size;
+    enum status status;
     size_t size;
 
     mark->manifest_number = mark->manifest_size = 0;
-    if (!host_file_path(path, database, "CURRENT") ||
-        host_file_read(path, name, CURRENT_SIZE_MAX, &size) != STATUS_OK)
-        return;
+    if (!host_file_path(path, database, "CURRENT"))
+        return STATUS_IO;
+    status = host_file_read(path, name, CURRENT_SIZE_MAX, &size);
+    if (status != STATUS_OK)
+        return status == STATUS_MISSING || status == STATUS_TOO_LARGE ? STATUS_OK : status;
     while (size > 0 && name[size - 1] == '\n')
         size--;
     name[size] = 0;
     mark->manifest_number = host_mark_number(slice_of(name, size));
-    if (!memchr(name, '/', size) && host_file_path(path, database, name) && stat(path, &info) == 0)
-        mark->manifest_size = (uint64_t)info.st_size;
+    if (mark->manifest_number > 0 && !memchr(name, '/', size) &&
+        host_file_path(path, database, name))
+        status = host_mark_manifest_size(path, known, &mark->manifest_size);
+    return status == STATUS_MISSING ? STATUS_OK : status;
+}
+
+enum status host_mark_synced_read(const char *database, uint64_t *commit)
+{
+    char path[HOST_PATH_SIZE];
+    uint8_t bytes[SYNCED_SIZE];
+    enum status status;
+    size_t size;
+
+    *commit = 0;
+    if (!host_file_path(path, database, SYNCED_NAME))
+        return STATUS_IO;
+    status = host_file_read(path, bytes, sizeof bytes, &size);
+    if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_TOO_LARGE)
+        return status;
+    if (size == sizeof bytes && bytes_load_u64(bytes + 8) == hash_sip64(host_mark_key, bytes, 8))
+        *commit = bytes_load_u64(bytes);
+    return STATUS_OK;
+}
+
+static bool host_mark_synced_put(int fd, uint64_t commit)
+{
+    uint8_t bytes[SYNCED_SIZE];
+
+    bytes_store_u64(bytes, commit);
+    bytes_store_u64(bytes + 8, hash_sip64(host_mark_key, bytes, 8));
+    return pwrite(fd, bytes, sizeof bytes, 0) == (ssize_t)sizeof bytes;
+}
+
+enum status host_mark_synced_open(const char *database, uint64_t commit, int *fd)
+{
+    char path[HOST_PATH_SIZE];
+
+    if (!host_file_path(path, database, SYNCED_NAME))
+        return STATUS_IO;
+    *fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    /* After a loss the number falls, and the old one must not come back. */
+    if (*fd < 0 || !host_mark_synced_put(*fd, commit) || fdatasync(*fd) != 0)
+        return host_file_status(errno);
+    return STATUS_OK;
+}
+
+void host_mark_synced_write(int fd, uint64_t commit)
+{
+    (void)host_mark_synced_put(fd, commit);
 }
 
 bool host_mark_is_ahead(const struct host_mark *mark, const struct host_mark *found)

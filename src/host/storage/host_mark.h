@@ -1,6 +1,6 @@
-/* host_mark.h: the file `mark`, a second memory of how far the store has come. RocksDB opens a
- * truncated MANIFEST without a word and with whole files missing
- * (docs/internals/storage.md#opening); what the mark remembers shows it. */
+/* host_mark.h: two files that record how far the store has been written, because RocksDB does not
+ * notice a truncated manifest or log (docs/internals/storage.md#opening). `mark` is synced, but
+ * only about once a second. `db/SYNCED` is written after every commit, but not synced. */
 #ifndef GOSSAMER_HOST_MARK_H
 #define GOSSAMER_HOST_MARK_H
 
@@ -20,9 +20,17 @@ struct host_mark {
 enum status host_mark_read(const char *directory, struct host_mark *mark) MUST_USE;
 /* host_mark_write replaces `mark`, durably. OK, NO_SPACE, PERMISSION, IO. */
 enum status host_mark_write(const char *directory, const struct host_mark *mark) MUST_USE;
-/* host_mark_look fills the two manifest fields from the store in `database`, zero when it has
- * none. */
-void host_mark_look(const char *database, struct host_mark *mark);
+/* Fills the two manifest fields from the store in `database`, with zero if it has no manifest. OK,
+ * or the status of an I/O error. */
+enum status host_mark_look(const char *database, struct host_mark *mark) MUST_USE;
+/* Reads the commit in SYNCED, or 0 if the file is missing or invalid, as it may be after a power
+ * failure. OK, or the status of an I/O error. */
+enum status host_mark_synced_read(const char *database, uint64_t *commit) MUST_USE;
+/* Opens SYNCED and sets it to `commit`. The caller closes `fd` if it is not negative, even after a
+ * failure. OK, or the status of an I/O error. */
+enum status host_mark_synced_open(const char *database, uint64_t commit, int *fd) MUST_USE;
+/* Records a commit that has been synced. A failure leaves a lower number, which is still true. */
+void host_mark_synced_write(int fd, uint64_t commit);
 /* host_mark_is_ahead tells whether `mark` knows of something that `found` lacks. */
 bool host_mark_is_ahead(const struct host_mark *mark, const struct host_mark *found);
 

@@ -1,4 +1,4 @@
-/* host_rocks.h: the RocksDB engine behind `struct store`. It opens in two steps and says when rows
+/* host_rocks.h: the RocksDB engine behind `struct store`. Opening it reports whether rows
  * may be missing; a failed write ends it until it is reopened. */
 #ifndef GOSSAMER_HOST_ROCKS_H
 #define GOSSAMER_HOST_ROCKS_H
@@ -19,8 +19,8 @@ struct host_rocks_options {
 struct host_rocks;
 
 /* host_rocks_open opens or creates `directory`/db, where `directory` is the locked data directory.
- * `detail` (HOST_DETAIL_SIZE bytes) is a sentence for people after anything but OK, and after OK
- * when *is_recovering: rows may be missing until the peer has compared itself with others. OK;
+ * `detail` (HOST_DETAIL_SIZE bytes) explains a failure or a repair, and is otherwise empty.
+ * *is_recovering: rows may be missing until the peer has compared itself with others. OK;
  * CORRUPT: damaged and may not be refilled; BUSY: another process has it; NO_SPACE; PERMISSION;
  * UNSUPPORTED: written by a newer version; MEMORY: also out of file descriptors; IO. */
 enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
@@ -30,8 +30,8 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
  * Nobody else may be inside. Statuses as host_rocks_open; after anything but OK every read answers
  * IO and every write UNKNOWN_OUTCOME. */
 enum status host_rocks_reopen(struct host_rocks *rocks, bool *is_recovering, char *detail) MUST_USE;
-/* Returns whether the last open found that committed rows are missing. A log that was cut short is
- * no proof of that, because a crash has the same effect. */
+/* Returns whether the last open found that committed rows are missing. A damaged log alone does not
+ * prove that, because the damage may be in a record that was never synced. */
 bool host_rocks_has_lost_commits(const struct host_rocks *rocks);
 /* host_rocks_close writes the mark and frees everything. Every pin must be released before. */
 void host_rocks_close(struct host_rocks *rocks);

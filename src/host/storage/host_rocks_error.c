@@ -3,8 +3,10 @@
 #include <stddef.h>
 #include <string.h>
 
-/* A row matches when the text begins with `prefix` and holds `inside`. The first match counts. The
- * wording is that of the packaged 7.8.3; host_rocks_test.c and tests/store hold it to that. */
+/* A row matches when the text begins with `prefix` and contains `inside`. The first match counts.
+ * An unknown text is an I/O error, so a change of wording cannot make a store count as damaged.
+ * The tests in tests/unit/host/storage and tests/store provoke these texts in the installed
+ * version. */
 struct host_rocks_error_row {
     const char *prefix, *inside;
     enum status status;
@@ -22,12 +24,9 @@ static const struct host_rocks_error_row host_rocks_errors[] = {
     {"IO error", "Read-only file system", STATUS_PERMISSION},
     {"IO error", "Too many open files", STATUS_MEMORY},
     {"IO error", "Cannot allocate memory", STATUS_MEMORY},
-    {"IO error: No such file or directory", "", STATUS_CORRUPT},
     {"IO error", "No such file or directory", STATUS_CORRUPT},
     {"IO error", "exists but is not a directory", STATUS_CORRUPT},
     {"IO error", "", STATUS_IO},
-    {"Corruption", "Permission denied", STATUS_PERMISSION},
-    {"Corruption", "Too many open files", STATUS_MEMORY},
     {"Corruption", "", STATUS_CORRUPT},
     {"Invalid argument: Column families not opened", "", STATUS_UNSUPPORTED},
     {"Invalid argument: Column family not found", "", STATUS_CORRUPT},
@@ -37,6 +36,11 @@ static const struct host_rocks_error_row host_rocks_errors[] = {
 
 enum status host_rocks_error(const char *text)
 {
+    const char *inner = strstr(text, "IO error");
+
+    /* RocksDB wraps some I/O errors in a report of corruption. */
+    if (inner && strncmp(text, "Corruption", strlen("Corruption")) == 0)
+        text = inner;
     for (size_t i = 0; i < sizeof host_rocks_errors / sizeof host_rocks_errors[0]; i++) {
         const struct host_rocks_error_row *row = &host_rocks_errors[i];
 

@@ -46,6 +46,9 @@ struct host_rocks {
     struct host_reclaim reclaim;
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */
+    int synced_fd;             /* owned; the file SYNCED of host_mark.h, or -1 */
+    unsigned replaced_count;   /* stores set aside, each within an hour of the previous one */
+    uint64_t replaced_ms;      /* monotonic time of the latest */
     atomic_bool is_recovering; /* goes into the mark */
     atomic_bool is_mark_due;   /* what goes into the mark has changed: the next commit writes it */
     atomic_bool is_damaged;    /* the library refused what it read: reopening copies the rest */
@@ -62,11 +65,11 @@ void host_rocks_release(void *context, struct store_pin *pin);
 /* host_rocks_families names the column families. */
 extern const char *const host_rocks_families[FAMILIES];
 /* host_rocks_salvage copies what can be read of the store at `aside` into the one that is open and
- * new, and counts it in `rows`. OK, also when nothing could be copied; IO: writing failed.
+ * new, and counts it in `rows`. OK, also when nothing could be copied; IO: an I/O error.
  */
 enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside,
                                uint64_t *rows) MUST_USE;
-/* host_rocks_mark replaces the mark if its time has come, or in any case when `is_now`. */
+/* Records the last commit in SYNCED, and in `mark` if that is due or `is_now`. */
 void host_rocks_mark(struct host_rocks *rocks, bool is_now);
 
 /* --- host_rocks_reclaim.c: the thread that returns the space of deleted rows to the file system */

@@ -1,15 +1,14 @@
-/* host_rocks_open.c: the two-step open (docs/internals/storage.md#opening):
+/* host_rocks_open.c: opens the store, and finds out whether it has lost commits
+ * (docs/internals/storage.md#opening). Each step is tried only if the previous one finds damage:
  *
- *   absolute consistency --refused--> point in time --refused--> set aside, start empty
- *            |                              |                            |
- *     mark agrees?                     in recovery                  in recovery
- *       yes: healthy    no: in recovery
+ *   1. absolute consistency                          healthy, if the marks agree
+ *   2. the same, after removing a torn last record   healthy, if the marks agree
+ *   3. point in time                                 in recovery
+ *   4. set the store aside, and start empty          in recovery
  *
- * Point in time alone opened a damaged log without a word and without half of its rows (measured);
- * absolute consistency alone refuses after an ordinary power cut. */
+ * An I/O error is never taken for damage or for a missing file. It makes the open fail. */
 #include "host_rocks_impl.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,9 +18,14 @@
 
 #include "bytes.h"
 #include "ensure.h"
+#include "host_rocks_files.h"
+#include "os/host_secret.h"
 
 #define ASIDE_SIZE (HOST_PATH_SIZE + 32)
 #define ASIDE_MAX 10000 /* names tried for a store set aside; no reason but a bound */
+/* The same limit as in node_damage.c, which covers only the damage that a read finds. */
+#define STORE_REPLACE_MAX 3u
+#define STORE_REPLACE_PERIOD_S 3600u
 #define ROCKS_MAGIC 0x726f636bu
 
 const char *const host_rocks_families[FAMILIES] = {
@@ -40,52 +44,83 @@ static uint64_t host_rocks_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* A mark that cannot be written is only older than it could be: that is no failure of a commit. */
+static enum status host_rocks_write_mark(struct host_rocks *rocks)
+{
+    enum status status = host_mark_look(rocks->database, &rocks->mark);
+
+    rocks->mark_written_ms = host_rocks_now_ms();
+    rocks->mark.is_recovering = atomic_load(&rocks->is_recovering);
+    return status == STATUS_OK ? host_mark_write(rocks->directory, &rocks->mark) : status;
+}
+
+/* A mark that cannot be written is only older than it could be, so the commit does not fail. */
 void host_rocks_mark(struct host_rocks *rocks, bool is_now)
 {
-    uint64_t now = host_rocks_now_ms();
-
+    host_mark_synced_write(rocks->synced_fd, rocks->mark.commit);
     is_now |= atomic_exchange(&rocks->is_mark_due, false);
-    if (!is_now && now - rocks->mark_written_ms < rocks->options.mark_interval_ms)
+    if (!is_now && host_rocks_now_ms() - rocks->mark_written_ms < rocks->options.mark_interval_ms)
         return;
-    rocks->mark_written_ms = now;
-    rocks->mark.is_recovering = atomic_load(&rocks->is_recovering);
-    host_mark_look(rocks->database, &rocks->mark);
-    if (host_mark_write(rocks->directory, &rocks->mark) != STATUS_OK)
-        return; /* nothing to do about it */
+    if (host_rocks_write_mark(rocks) != STATUS_OK)
+        return; /* the next interval tries again */
+}
+
+/* Reads what the marks require of the store, and the state of its manifest. This must precede the
+ * open, which starts a new manifest. A mark that is lost or damaged counts as a loss. */
+static enum status host_rocks_read_marks(struct host_rocks *rocks, struct host_mark *found,
+                                         char *detail)
+{
+    enum status has_files = host_rocks_files_find(rocks->database, detail), status;
+    uint64_t synced;
+
+    if (has_files != STATUS_OK && has_files != STATUS_MISSING)
+        return has_files;
+    status = host_mark_read(rocks->directory, &rocks->mark);
+    if (status == STATUS_MISSING || status == STATUS_CORRUPT)
+        rocks->mark = (struct host_mark){.has_lost_commits =
+                                             status == STATUS_CORRUPT || has_files == STATUS_OK};
+    else if (status != STATUS_OK)
+        return host_explain(status, rocks->directory, "cannot read the file `mark` in", detail);
+    status = host_mark_synced_read(rocks->database, &synced);
+    if (status == STATUS_OK)
+        status = host_mark_look(rocks->database, found);
+    if (status != STATUS_OK)
+        return host_explain(status, rocks->database, "cannot read the files in", detail);
+    if (synced > rocks->mark.commit)
+        rocks->mark.commit = synced;
+    return STATUS_OK;
+}
+
+/* Records a loss before the step that would erase its evidence, in case the process dies. */
+static enum status host_rocks_mark_recovery(struct host_rocks *rocks, char *detail)
+{
+    enum status status;
+
+    rocks->mark.is_recovering = true;
+    status = host_mark_write(rocks->directory, &rocks->mark);
+    return status == STATUS_OK
+               ? status
+               : host_explain(status, rocks->directory, "cannot write the file `mark` in", detail);
 }
 
 /* --- opening */
-
-/* A directory that is there and cannot be looked into counts as a full one. */
-static unsigned host_rocks_count_files(const char *directory)
-{
-    DIR *entries = opendir(directory);
-    unsigned count = 0;
-
-    if (!entries)
-        return errno != ENOENT;
-    while (readdir(entries))
-        count++;
-    closedir(entries);
-    return count > 2 ? count - 2 : 0; /* . and .. */
-}
 
 /* Tries one step. CORRUPT means that the next step may be tried. */
 static enum status host_rocks_try(struct host_rocks *rocks, enum host_rocks_mode mode, char *detail)
 {
     const rocksdb_options_t *options[FAMILIES];
-    unsigned count = host_rocks_count_files(rocks->database);
+    enum status status = host_rocks_files_find(rocks->database, detail);
+    bool is_new = status == STATUS_MISSING;
     char *error = NULL;
-    enum status status;
 
+    if (status != STATUS_OK && !is_new)
+        return status;
     if (mkdir(rocks->database, S_IRWXU) != 0 && errno != EEXIST) {
         status = host_file_status(errno);
         snprintf(detail, HOST_DETAIL_SIZE, "cannot create %.500s: %s", rocks->database,
                  status_text(status));
         return status == STATUS_IO || status == STATUS_MISSING ? STATUS_PERMISSION : status;
     }
-    host_rocks_settings_mode(&rocks->settings, mode, count == 0);
+    host_rocks_settings_mode(&rocks->settings, mode, is_new);
     for (unsigned i = 0; i < FAMILIES; i++)
         options[i] = i == STORE_OBJ ? rocks->settings.objects : rocks->settings.plain;
     rocks->db = rocksdb_open_column_families(rocks->settings.plain, rocks->database, FAMILIES,
@@ -94,30 +129,48 @@ static enum status host_rocks_try(struct host_rocks *rocks, enum host_rocks_mode
         return STATUS_OK;
     rocks->db = NULL;
     snprintf(detail, HOST_DETAIL_SIZE, "%.900s", error);
-    return host_rocks_take_error(error);
+    status = host_rocks_take_error(error);
+    if (status != STATUS_CORRUPT)
+        return status;
+    status = host_rocks_files_probe(rocks->database, detail);
+    return status == STATUS_OK ? STATUS_CORRUPT : status;
 }
 
-/* A disk that fails is none to write a new store to, and what it holds may still be good. */
-static bool host_rocks_is_damage(enum status status)
+/* Returns OK if a running peer may replace its store. Each replaced store stays on the disk. */
+static enum status host_rocks_may_replace(struct host_rocks *rocks, char *detail)
 {
-    return status == STATUS_CORRUPT;
+    uint64_t now = host_rocks_now_ms();
+
+    if (!rocks->options.may_refill)
+        return STATUS_CORRUPT;
+    if (now - rocks->replaced_ms >= STORE_REPLACE_PERIOD_S * 1000u)
+        rocks->replaced_count = 0;
+    if (rocks->replaced_count < STORE_REPLACE_MAX)
+        return STATUS_OK;
+    snprintf(detail, HOST_DETAIL_SIZE,
+             "%.500s is damaged again, and has already been replaced %u times; check the disk",
+             rocks->database, STORE_REPLACE_MAX);
+    return STATUS_CORRUPT;
 }
 
 /* Moves the store to db.corrupt-1, -2, ...: nothing is thrown away that an operator could want. */
 static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *from, char *aside,
                                         char *detail)
 {
+    enum status status;
     char reason[300];
-    struct stat info;
 
     snprintf(reason, sizeof reason, "%.299s", detail);
     for (unsigned i = 1; i < ASIDE_MAX; i++) {
         snprintf(aside, ASIDE_SIZE, "%s.corrupt-%u", rocks->database, i);
-        if (lstat(aside, &info) == 0)
+        status = host_file_find(aside);
+        if (status == STATUS_OK)
             continue;
-        if (rename(from, aside) != 0)
+        if (status != STATUS_MISSING || rename(from, aside) != 0)
             break;
         rocks->has_lost_commits = true;
+        rocks->replaced_count++;
+        rocks->replaced_ms = host_rocks_now_ms();
         snprintf(
             detail, HOST_DETAIL_SIZE,
             "the store was damaged and has been moved to %.500s; starting with an empty store (%s)",
@@ -125,23 +178,48 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *fr
         return host_file_sync_directory(rocks->directory);
     }
     snprintf(detail, HOST_DETAIL_SIZE, "cannot move %.500s out of the way (%s)", from, reason);
-    return STATUS_CORRUPT;
+    return STATUS_IO;
+}
+
+/* Opens the store if it has no damage. The second attempt is made even if the log was not torn,
+ * because the first may have met a transient I/O error that RocksDB did not report as one. */
+static enum status host_rocks_try_undamaged(struct host_rocks *rocks, char *detail)
+{
+    enum status status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
+    uint64_t removed;
+
+    if (status != STATUS_CORRUPT)
+        return status;
+    status = host_rocks_files_trim_log(rocks->database, &removed, detail);
+    if (status == STATUS_OK)
+        status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
+    if (status != STATUS_OK)
+        return status;
+    detail[0] = 0;
+    if (removed > 0)
+        snprintf(detail, HOST_DETAIL_SIZE,
+                 "removed an unfinished write of %llu bytes from the end of the write-ahead log; "
+                 "it had not been acknowledged",
+                 (unsigned long long)removed);
+    return STATUS_OK;
 }
 
 static enum status host_rocks_steps(struct host_rocks *rocks, bool *is_recovering, char *detail)
 {
     char aside[ASIDE_SIZE];
-    enum status status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
+    enum status status = host_rocks_try_undamaged(rocks, detail);
 
-    if (!host_rocks_is_damage(status))
+    if (status != STATUS_CORRUPT)
         return status;
     *is_recovering = true;
-    status = host_rocks_try(rocks, HOST_ROCKS_POINT_IN_TIME, detail);
-    if (!host_rocks_is_damage(status))
+    status = host_rocks_mark_recovery(rocks, detail);
+    if (status == STATUS_OK)
+        status = host_rocks_try(rocks, HOST_ROCKS_POINT_IN_TIME, detail);
+    if (status != STATUS_CORRUPT)
         return status;
-    if (!rocks->options.may_refill)
-        return STATUS_CORRUPT;
-    status = host_rocks_set_aside(rocks, rocks->database, aside, detail);
+    status = host_rocks_may_replace(rocks, detail);
+    if (status == STATUS_OK)
+        status = host_rocks_set_aside(rocks, rocks->database, aside, detail);
     if (status != STATUS_OK)
         return status;
     {
@@ -178,24 +256,6 @@ static enum status host_rocks_read_seal(struct host_rocks *rocks, uint64_t *comm
     return status;
 }
 
-/* Compares what was opened with what the mark remembers. `found` holds the manifest as it was
- * before the opening, which starts a new one. */
-static bool host_rocks_is_behind(struct host_rocks *rocks, struct host_mark *found, bool had_files,
-                                 enum status has_seal)
-{
-    struct host_mark mark;
-    enum status has_mark = host_mark_read(rocks->directory, &mark);
-
-    found->is_recovering = mark.is_recovering;
-    if (has_mark == STATUS_MISSING)
-        rocks->has_lost_commits |= had_files || has_seal == STATUS_CORRUPT;
-    else
-        rocks->has_lost_commits |= has_mark != STATUS_OK || mark.has_lost_commits ||
-                                   (has_seal != STATUS_OK && has_seal != STATUS_MISSING) ||
-                                   host_mark_is_ahead(&mark, found);
-    return rocks->has_lost_commits || (has_mark == STATUS_OK && mark.is_recovering);
-}
-
 static void host_rocks_shut(struct host_rocks *rocks)
 {
     if (!rocks->db)
@@ -205,6 +265,9 @@ static void host_rocks_shut(struct host_rocks *rocks)
         rocksdb_column_family_handle_destroy(rocks->families[i]);
     rocksdb_close(rocks->db);
     rocks->db = NULL;
+    if (rocks->synced_fd >= 0)
+        close(rocks->synced_fd);
+    rocks->synced_fd = -1;
 }
 
 /* Copies what can be read of a damaged store into the open one, unless that has been used since. */
@@ -212,14 +275,16 @@ static enum status host_rocks_rebuild(struct host_rocks *rocks, const char *dama
 {
     char aside[ASIDE_SIZE];
     uint64_t commit, rows = 0;
-    enum status status;
+    enum status status = host_rocks_read_seal(rocks, &commit);
 
-    if (host_rocks_read_seal(rocks, &commit) == STATUS_MISSING &&
-        host_rocks_salvage(rocks, damaged, &rows) != STATUS_OK) {
-        snprintf(detail, HOST_DETAIL_SIZE,
-                 "cannot copy the readable rows of %.500s; free disk space, or move that directory "
-                 "away to fetch the data from the other peers",
-                 damaged);
+    if (status == STATUS_MISSING)
+        status = host_rocks_salvage(rocks, damaged, &rows);
+    if (status == STATUS_IO) {
+        snprintf(
+            detail, HOST_DETAIL_SIZE,
+            "cannot copy the readable rows of %.500s; check the disk and its free space, or move "
+            "that directory away to fetch the data from the other peers",
+            damaged);
         return STATUS_IO;
     }
     status = host_rocks_set_aside(rocks, damaged, aside, detail);
@@ -237,66 +302,96 @@ static enum status host_rocks_open_intact(struct host_rocks *rocks, bool *is_rec
                                           char *detail)
 {
     char damaged[ASIDE_SIZE];
-    struct stat info;
     enum status status;
 
     snprintf(damaged, sizeof damaged, "%s.salvaging", rocks->database);
-    if (atomic_exchange(&rocks->is_damaged, false)) {
+    if (atomic_load(&rocks->is_damaged)) {
         snprintf(detail, HOST_DETAIL_SIZE, "a block cannot be read");
-        if (!rocks->options.may_refill || rename(rocks->database, damaged) != 0 ||
-            host_file_sync_directory(rocks->directory) != STATUS_OK)
-            return STATUS_CORRUPT;
+        status = host_rocks_may_replace(rocks, detail);
+        if (status != STATUS_OK)
+            return status;
+        if (rename(rocks->database, damaged) != 0)
+            return host_explain(host_file_status(errno), rocks->database, "cannot move", detail);
+        atomic_store(&rocks->is_damaged, false);
+        if (host_file_sync_directory(rocks->directory) != STATUS_OK)
+            return host_explain(STATUS_IO, rocks->directory, "cannot sync", detail);
     }
+    status = host_file_find(damaged);
+    if (status == STATUS_MISSING)
+        return host_rocks_steps(rocks, is_recovering, detail);
+    if (status != STATUS_OK)
+        return host_explain(status, damaged, "cannot read", detail);
     status = host_rocks_steps(rocks, is_recovering, detail);
-    if (status != STATUS_OK || lstat(damaged, &info) != 0)
+    if (status != STATUS_OK)
         return status;
     *is_recovering = true;
-    status = host_rocks_rebuild(rocks, damaged, detail);
-    if (status != STATUS_OK)
-        host_rocks_shut(rocks);
-    return status;
+    return host_rocks_rebuild(rocks, damaged, detail);
 }
 
-static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recovering, char *detail)
+/* Compares the open store with its marks. `found` has its manifest from before the open. */
+static enum status host_rocks_verify(struct host_rocks *rocks, struct host_mark *found,
+                                     bool *is_recovering, char *detail)
 {
-    bool had_files = host_rocks_count_files(rocks->database) > 0;
-    struct host_mark found = {.commit = 0};
-    enum status status, has_seal;
+    enum status status = host_rocks_read_seal(rocks, &found->commit);
 
-    detail[0] = 0;
-    *is_recovering = rocks->has_lost_commits = false;
-    host_mark_look(rocks->database, &found);
-    status = host_rocks_open_intact(rocks, is_recovering, detail);
-    if (status != STATUS_OK)
-        return status;
-    has_seal = host_rocks_read_seal(rocks, &found.commit);
-    if (has_seal == STATUS_UNSUPPORTED) {
-        host_rocks_shut(rocks);
+    if (status == STATUS_UNSUPPORTED) {
         snprintf(detail, HOST_DETAIL_SIZE,
                  "%.500s is not in storage format %d; run the version of gossamerd that wrote it, "
                  "or start with a directory that contains only identity.key to fetch the data from "
                  "the other peers",
                  rocks->database, STORE_FORMAT);
-        return STATUS_UNSUPPORTED;
+        return status;
     }
-    if (host_rocks_is_behind(rocks, &found, had_files, has_seal)) {
-        if (!*is_recovering)
-            snprintf(
-                detail, HOST_DETAIL_SIZE,
-                "the store in %.500s is older than its last recorded commit: rows may be missing",
-                rocks->database);
+    if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT)
+        return host_explain(status, rocks->database, "cannot read the last commit in", detail);
+    rocks->has_lost_commits |= status == STATUS_CORRUPT || rocks->mark.has_lost_commits ||
+                               host_mark_is_ahead(&rocks->mark, found);
+    if (!*is_recovering && (rocks->has_lost_commits || rocks->mark.is_recovering)) {
+        snprintf(detail, HOST_DETAIL_SIZE,
+                 "the store in %.500s is older than its last recorded commit: rows may be missing",
+                 rocks->database);
         *is_recovering = true;
     }
-    rocks->mark.commit = found.commit;
-    rocks->mark.has_lost_commits = rocks->has_lost_commits;
+    return STATUS_OK;
+}
+
+/* Resets the marks to the open store, whose last commit is `commit`. */
+static enum status host_rocks_start_marks(struct host_rocks *rocks, uint64_t commit, char *detail)
+{
+    enum status status;
+
+    rocks->mark = (struct host_mark){.commit = commit, .has_lost_commits = rocks->has_lost_commits};
+    status = host_rocks_write_mark(rocks);
+    if (status != STATUS_OK && atomic_load(&rocks->is_recovering))
+        return host_explain(status, rocks->directory, "cannot write the file `mark` in", detail);
+    status = host_mark_synced_open(rocks->database, commit, &rocks->synced_fd);
+    return status == STATUS_OK ? status
+                               : host_explain(status, rocks->database, "cannot write in", detail);
+}
+
+static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recovering, char *detail)
+{
+    struct host_mark found = {.commit = 0};
+    enum status status;
+
+    detail[0] = 0;
+    *is_recovering = rocks->has_lost_commits = false;
+    status = host_rocks_read_marks(rocks, &found, detail);
+    if (status == STATUS_OK)
+        status = host_rocks_open_intact(rocks, is_recovering, detail);
+    if (status == STATUS_OK)
+        status = host_rocks_verify(rocks, &found, is_recovering, detail);
     atomic_store(&rocks->is_recovering, *is_recovering);
-    atomic_store(&rocks->is_failed, false);
-    host_rocks_mark(rocks, true);
-    if (host_rocks_reclaim_start(rocks) == STATUS_OK)
-        return STATUS_OK;
-    host_rocks_shut(rocks);
-    snprintf(detail, HOST_DETAIL_SIZE, "cannot start the storage threads");
-    return STATUS_MEMORY;
+    if (status == STATUS_OK)
+        status = host_rocks_start_marks(rocks, found.commit, detail);
+    atomic_store(&rocks->is_failed, status != STATUS_OK);
+    if (status == STATUS_OK && host_rocks_reclaim_start(rocks) != STATUS_OK) {
+        snprintf(detail, HOST_DETAIL_SIZE, "cannot start the storage threads");
+        status = STATUS_MEMORY;
+    }
+    if (status != STATUS_OK)
+        host_rocks_shut(rocks);
+    return status;
 }
 
 /* --- life */
@@ -316,6 +411,7 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
         return STATUS_MEMORY;
     new->magic = ROCKS_MAGIC;
     new->options = *options;
+    new->synced_fd = -1;
     snprintf(new->directory, sizeof new->directory, "%s", directory);
     snprintf(detail, HOST_DETAIL_SIZE, "the installed RocksDB does not support a required option");
     status = host_rocks_settings_init(&new->settings, budget, options->is_compressed);
@@ -324,6 +420,7 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
     if (status == STATUS_OK)
         status = host_rocks_start(new, is_recovering, detail);
     if (status == STATUS_OK) {
+        new->replaced_count = 0; /* the limit applies while the peer runs */
         *rocks = new;
         return STATUS_OK;
     }

@@ -14,6 +14,7 @@
 
 #include "bytes.h"
 #include "ensure.h"
+#include "host_rocks_files.h"
 #include "os/host_notify.h"
 
 #define SALVAGE_BATCH (1u << 20) /* bytes of one batch */
@@ -103,14 +104,15 @@ static bool salvage_skip_sys(rocksdb_iterator_t *at, uint64_t *prefix)
     return false;
 }
 
-static bool salvage_is_hole(rocksdb_iterator_t *at)
+/* Returns whether the iterator has stopped at a corrupt block. An I/O error fails the copy. */
+static bool salvage_is_hole(struct salvage *salvage, rocksdb_iterator_t *at)
 {
     char *error = NULL;
 
     rocksdb_iter_get_error(at, &error);
     if (!error)
         return false;
-    rocksdb_free(error);
+    salvage->is_failed |= host_rocks_take_error(error) != STATUS_CORRUPT;
     return true;
 }
 
@@ -129,8 +131,9 @@ static void salvage_family(struct salvage *salvage, unsigned family)
         uint8_t padded[8] = {0};
 
         if (!rocksdb_iter_valid(at)) {
-            if (salvage_is_hole(at) && ((family == STORE_OBJ && salvage_skip(at, &prefix)) ||
-                                        (family == STORE_SYS && salvage_skip_sys(at, &prefix))))
+            if (salvage_is_hole(salvage, at) &&
+                ((family == STORE_OBJ && salvage_skip(at, &prefix)) ||
+                 (family == STORE_SYS && salvage_skip_sys(at, &prefix))))
                 continue;
             break;
         }
@@ -144,7 +147,7 @@ static void salvage_family(struct salvage *salvage, unsigned family)
     rocksdb_readoptions_destroy(options);
 }
 
-static bool salvage_open(struct salvage *salvage, const char *aside)
+static enum status salvage_open(struct salvage *salvage, const char *aside)
 {
     const rocksdb_options_t *options[FAMILIES];
     struct host_rocks_settings *settings = &salvage->rocks->settings;
@@ -158,10 +161,7 @@ static bool salvage_open(struct salvage *salvage, const char *aside)
     salvage->old = rocksdb_open_for_read_only_column_families(settings->plain, aside, FAMILIES,
                                                               host_rocks_families, options,
                                                               salvage->families, 0, &error);
-    if (!error)
-        return true;
-    rocksdb_free(error);
-    return false;
+    return error ? host_rocks_take_error(error) : STATUS_OK;
 }
 
 static void salvage_close(struct salvage *salvage)
@@ -190,9 +190,13 @@ static void salvage_flush(struct salvage *salvage)
 enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, uint64_t *rows)
 {
     struct salvage salvage = {.rocks = rocks};
+    enum status status = salvage_open(&salvage, aside);
+    char detail[HOST_DETAIL_SIZE];
 
-    if (!salvage_open(&salvage, aside))
-        return STATUS_OK;
+    if (status == STATUS_CORRUPT && host_rocks_files_probe(aside, detail) == STATUS_OK)
+        return STATUS_OK; /* nothing can be copied */
+    if (status != STATUS_OK)
+        return STATUS_IO;
     salvage.unsynced = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(salvage.unsynced, 1);
     salvage.batch = rocksdb_writebatch_create();

@@ -129,11 +129,14 @@ enum status host_storage_open(struct host_storage **storage,
     if (!config->is_memory)
         snprintf(new->directory, sizeof new->directory, "%s", config->directory);
     new->config.directory = new->directory;
+    detail[0] = 0;
     if (config->is_memory)
         status = host_storage_open_memory(new);
     else
         status = host_storage_open_rocks(new, is_recovering, detail);
     if (status != STATUS_OK) {
+        if (detail[0] == 0)
+            snprintf(detail, HOST_DETAIL_SIZE, "out of memory");
         host_storage_close(new);
         return status;
     }

@@ -27,8 +27,8 @@ struct host_storage_config {
 struct host_storage;
 
 /* host_storage_open opens the engine and starts its threads. *is_recovering: rows may be missing
- * (EVENT_OPENED carries it). `detail` (HOST_DETAIL_SIZE bytes) is a sentence for people after
- * anything but OK, and when recovering. OK; CORRUPT (exit 65); BUSY (75); PERMISSION (77);
+ * (EVENT_OPENED carries it). `detail` (HOST_DETAIL_SIZE bytes) explains a failure or a repair, and
+ * is otherwise empty. OK; CORRUPT (exit 65); BUSY (75); PERMISSION (77);
  * NO_SPACE; UNSUPPORTED; MEMORY; IO. */
 enum status host_storage_open(struct host_storage **storage,
                               const struct host_storage_config *config, bool *is_recovering,

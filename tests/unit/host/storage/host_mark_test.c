@@ -55,19 +55,19 @@ TEST(test_look_follows_current)
     struct host_mark mark;
 
     scratch_make(directory);
-    host_mark_look(directory, &mark);
+    assert_int_equal(host_mark_look(directory, &mark), STATUS_OK);
     assert_true(mark.manifest_number == 0 && mark.manifest_size == 0);
     assert_int_equal(host_file_replace(directory, "CURRENT", slice_text("MANIFEST-000012\n")),
                      STATUS_OK);
-    host_mark_look(directory, &mark);
+    assert_int_equal(host_mark_look(directory, &mark), STATUS_OK);
     assert_true(mark.manifest_number == 12 && mark.manifest_size == 0);
     assert_int_equal(host_file_replace(directory, "MANIFEST-000012", slice_text("12345")),
                      STATUS_OK);
-    host_mark_look(directory, &mark);
+    assert_int_equal(host_mark_look(directory, &mark), STATUS_OK);
     assert_true(mark.manifest_number == 12 && mark.manifest_size == 5);
     for (size_t i = 0; i < sizeof odd / sizeof odd[0]; i++) {
         assert_int_equal(host_file_replace(directory, "CURRENT", slice_text(odd[i])), STATUS_OK);
-        host_mark_look(directory, &mark);
+        assert_int_equal(host_mark_look(directory, &mark), STATUS_OK);
         assert_true(mark.manifest_number == 0);
     }
     scratch_remove(directory);

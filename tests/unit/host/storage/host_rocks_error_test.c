@@ -28,6 +28,12 @@ TEST(test_texts)
          STATUS_CORRUPT},
         {"IO error: While pread offset 0 len 53: /d/db/000009.sst: Input/output error", STATUS_IO},
         {"Corruption: block checksum mismatch: stored = 1", STATUS_CORRUPT},
+        {"Corruption: Can't access /000009.sst: IO error: while stat a file for size: "
+         "/d/db/000009.sst: Input/output error",
+         STATUS_IO},
+        {"Corruption: Can't access /000009.sst: IO error: No such file or directory: while stat a "
+         "file for size: /d/db/000009.sst: No such file or directory",
+         STATUS_CORRUPT},
         {"Invalid argument: Column families not opened: later", STATUS_UNSUPPORTED},
         {"Invalid argument: Column family not found: obj", STATUS_CORRUPT},
         {"Invalid argument: /d/db: does not exist (create_if_missing is false)", STATUS_CORRUPT},

@@ -248,3 +248,28 @@ TEST(test_another_format_is_refused)
         scratch_remove(directory);
     }
 }
+
+TEST(test_a_running_peer_replaces_its_store_three_times_an_hour)
+{
+    char directory[SCRATCH_SIZE], path[HOST_PATH_SIZE], detail[HOST_DETAIL_SIZE];
+    struct host_rocks *rocks;
+    bool is_recovering;
+
+    scratch_make(directory);
+    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+    for (unsigned i = 0; i < 4; i++) {
+        if (i == 1)
+            rocks->is_damaged = true; /* as after a failed compaction */
+        else
+            overwrite(directory, "CURRENT", "MANIFEST-999999\n");
+        assert_int_equal(host_rocks_reopen(rocks, &is_recovering, detail),
+                         i < 3 ? STATUS_OK : STATUS_CORRUPT);
+    }
+    assert_non_null(strstr(detail, "already been replaced 3 times"));
+    assert_int_equal(host_file_find(host_file_path(path, directory, "db.corrupt-4")),
+                     STATUS_MISSING);
+    rocks->replaced_ms -= 3600000;
+    assert_int_equal(host_rocks_reopen(rocks, &is_recovering, detail), STATUS_OK);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}

@@ -154,3 +154,21 @@ TEST(test_a_count_repeats_a_page_that_could_not_be_read)
     check_sums(net, true);
     net_delete(net);
 }
+
+TEST(test_an_io_error_at_the_start_stops_the_peer_and_loses_nothing)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_fill(net, 3, 10);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net->peers[0].scan_error = STATUS_IO;
+    net_boot(net, 0);
+    net_run(net, 100);
+    assert_int_equal(net->peers[0].stopped, STATUS_IO);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    net_run(net, 3000);
+    assert_false(node_is_recovering(net->peers[0].node));
+    net_delete(net);
+}
