@@ -27,6 +27,9 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "some keys cannot reach their quorum for writes, and strong reads can fail";
     if (cluster->outage.unwritable && !cluster->outage.unreadable)
         return "some keys cannot reach their quorum for writes";
+    if (cluster->partitions_unavailable && cluster->outage.recovering && cluster->dead)
+        return "some keys cannot reach their quorum: a recovering peer needs the data of a peer "
+               "that is down";
     if (cluster->partitions_unavailable)
         return "some keys cannot reach their quorum";
     if (cluster->lost_rows.size > 0)
@@ -137,9 +140,9 @@ static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
                    "%.*s may have lost part of its store: keys with too few intact replicas "
                    "can be missing or outdated",
                    (int)c->lost_rows.size, c->lost_rows.text);
-    edge_warn(warnings, c->lost_rows.size > 0, "rows-lost", text,
-              "restore a backup unless that peer only crashed during a write (see its log), then "
-              "restart it to clear this warning");
+    edge_warn(
+        warnings, c->lost_rows.size > 0, "rows-lost", text,
+        "read that peer's log and restore a backup, then restart the peer to clear this warning");
 }
 
 /* Names the peers whose disks are full: each takes no new values, and what two owners of a key
@@ -208,6 +211,12 @@ static void edge_warn_few(json_t *warnings, const struct result_cluster *c)
                   "machine");
 }
 
+/* The ways out when a recovering replica waits for a peer that is down. */
+static const char edge_summary_needs_peer[] =
+    "bring back the peers that are down: a recovering replica needs their data, and does not count "
+    "toward a quorum until it has that data. If a peer is lost for good, `gossamer forget PEER` "
+    "ends the wait, but can lose acknowledged writes and the history; run it with --dry-run first";
+
 /* The next step depends on why replicas do not count. */
 static void edge_warn_unavailable(json_t *warnings, const struct result_cluster *c)
 {
@@ -216,8 +225,7 @@ static void edge_warn_unavailable(json_t *warnings, const struct result_cluster 
     if (edge_summary_is_parted(c))
         next = "repair the network, or start the peers that store these partitions";
     else if (c->outage.recovering > 0 && c->dead + c->suspect > 0)
-        next = "bring back the dead peers: a recovering replica needs their data, and does not "
-               "count toward a quorum until it has that data";
+        next = edge_summary_needs_peer;
     else if (c->outage.recovering > 0)
         next =
             "wait until the recovering peers have their data; `gossamer jobs` shows the progress";
@@ -231,6 +239,20 @@ static void edge_warn_unavailable(json_t *warnings, const struct result_cluster 
                                 "keys and locks can be neither read nor written"
                               : "partitions are below their quorum",
               next);
+}
+
+static void edge_warn_recovering(json_t *warnings, const struct result_cluster *c)
+{
+    const char *next = "wait; reads use the other replicas in the meantime";
+
+    if (!c->is_founded)
+        next = "start the other peers; if there are none, restore a backup into a new cluster";
+    else if (c->outage.unreadable > 0 && c->dead > 0)
+        next = edge_summary_is_parted(c)
+                   ? "start the other peers, or repair the network: the recovery needs their data"
+                   : edge_summary_needs_peer;
+    edge_warn(warnings, c->is_recovering, "recovering",
+              "this peer is recovering its data from other replicas", next);
 }
 
 static json_t *edge_summary_warnings(const struct edge *edge, const struct result_cluster *c)
@@ -273,12 +295,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",
               "check the log and the free disk space");
     edge_warn_full(warnings, c);
-    edge_warn(
-        warnings, c->is_recovering, "recovering",
-        "this peer is recovering its data from other replicas",
-        c->is_founded
-            ? "wait; reads use the other replicas in the meantime"
-            : "start the other peers; if there are none, restore a backup into a new cluster");
+    edge_warn_recovering(warnings, c);
     edge_warn(
         warnings, c->are_hints_lost, "hints-dropped",
         "a replica missed more writes than other peers can keep for it as hints, or was down for "

@@ -208,3 +208,24 @@ TEST(test_a_clock_error_is_not_healthy)
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"the clocks disagree");
     client_close(&client);
 }
+
+TEST(test_a_recovery_that_needs_a_dead_peer_names_the_way_out)
+{
+    struct result_cluster cluster = {.alive = 2,
+                                     .dead = 1,
+                                     .active = 3,
+                                     .replicas = 3,
+                                     .partitions_unavailable = 9,
+                                     .outage = {.unreadable = 9, .recovering = 1},
+                                     .is_recovering = true,
+                                     .is_founded = true};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
+    const char *reply;
+
+    client_open(&client, NULL);
+    reply = ask("GET /v1/cluster", &result);
+    assert_has(reply, "a recovering peer needs the data of a peer that is down");
+    assert_has(reply, "`gossamer forget PEER` ends the wait");
+    assert_null(strstr(reply, "wait; reads use"));
+    client_close(&client);
+}
