@@ -460,7 +460,7 @@ enum sim_space_left sim_disk_level(const struct sim_node *peer);
 /* Visits all synced rows of a family. */
 void sim_disk_each(const struct sim_node *peer, enum store_family family, store_visit *visit,
                    void *context);
-/* Keeps a prefix of what was not synced; true when a batch was torn. */
+/* Keeps a prefix of what was not synced; returns whether the log looks damaged afterwards. */
 bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped);
 bool sim_disk_get(const struct sim_node *peer, struct slice row_key, struct crdt_object *object);
 

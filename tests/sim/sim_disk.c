@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "sim.h"
+#include "wal.h"
 
 #define MIN_FREE (64ull << 20) /* storage.min_free: far more than a run writes */
 
@@ -373,10 +374,35 @@ void sim_disk_worked(struct sim *sim, struct sim_node *peer, const struct sim_ev
     disk_work_after(sim, peer, event->work, true);
 }
 
+/* Builds the end of a log whose last write a crash has interrupted, and returns whether the
+ * daemon's check finds it damaged. While faults are injected, half of these writes leave garbage.
+ */
+static bool disk_tear_log(const struct sim *sim)
+{
+    static struct wal wal;
+    uint64_t intact_size;
+    size_t synced, at;
+    struct prng rng;
+
+    prng_init(&rng, sim->seed * 7919u + sim->crashes);
+    wal.size = 0;
+    wal_append(&wal, prng_between(&rng, 12, STORE_LOG_BLOCK_SIZE), &rng);
+    synced = wal.size;
+    wal_append(&wal, prng_between(&rng, 2000, 2 * STORE_LOG_BLOCK_SIZE), &rng);
+    at = prng_between(&rng, synced + 1024, wal.size - 1);
+    if (sim->is_faulty && prng_chance(&rng, 1, 2))
+        wal.bytes[at] ^= 1;
+    else if (prng_chance(&rng, 1, 2))
+        memset(wal.bytes + at / 512 * 512 - 512, 0, 512);
+    else
+        wal.size = at;
+    return wal_scan(&wal, &intact_size) == STORE_LOG_DAMAGED;
+}
+
 bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
 {
     struct sim_disk *disk = &peer->disk;
-    bool is_torn = false;
+    bool is_damaged;
 
     while (disk->first && !is_wiped && prng_chance(&sim->rng, 1, 2)) {
         struct sim_batch *batch = disk->first;
@@ -387,8 +413,7 @@ bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
         free(batch->rows);
         free(batch);
     }
-    if (disk->first)
-        is_torn = prng_chance(&sim->rng, 1, 4);
+    is_damaged = disk->first && prng_chance(&sim->rng, 1, 4) && disk_tear_log(sim);
     disk_drop(disk);
     disk->is_failed = false;
     peer->busy_until = 0;
@@ -399,7 +424,7 @@ bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
         store_memory_delete(disk->synced);
         sim_disk_open(peer);
     }
-    return is_torn;
+    return is_damaged;
 }
 
 void sim_disk_each(const struct sim_node *peer, enum store_family family, store_visit *visit,

@@ -119,7 +119,7 @@ void sim_boot(struct sim *sim, struct sim_node *peer)
 
 void sim_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
 {
-    bool is_torn, is_suspect;
+    bool is_damaged, is_suspect;
 
     if (!peer->node)
         return;
@@ -142,9 +142,9 @@ void sim_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
     node_delete(peer->node);
     peer->node = NULL;
     peer->timer = NULL; /* the event finds another life and does nothing */
-    is_torn = sim_disk_crash(sim, peer, is_wiped);
+    is_damaged = sim_disk_crash(sim, peer, is_wiped);
     /* INSTANT_NEVER is the mark of a store that may lack rows: it opens in recovery. */
-    peer->down_since = is_torn || is_wiped || is_suspect ? INSTANT_NEVER : sim->now;
+    peer->down_since = is_damaged || is_wiped || is_suspect ? INSTANT_NEVER : sim->now;
 }
 
 /* --- effects */

@@ -101,7 +101,6 @@ static void regain_stop_waiting(struct sim *sim)
         if (!peer->node)
             continue;
         sim_crash(sim, peer, false);
-        peer->down_since = sim->now; /* a torn log would take a second replica out of quorums */
         disk = store_memory_ports(peer->disk.synced);
         if (disk.apply(disk.context, &row, 1) != STATUS_OK)
             ensure_unreachable();
