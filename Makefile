@@ -4,7 +4,7 @@
 #   CC=gcc       compiler of the release build               ASAN_CC=clang          of the other one
 #   CC=aarch64-linux-gnu-gcc  cross-compiles (docs/how-to/install.md#cross-compile-for-arm64)
 #   SAN=1|0      tests with sanitizers, or on the release build
-#   BRIEF=1      the shorter form of a test step, as in `make check` (docs/internals/testing.md)
+#   BRIEF=1      the shorter form of a test step, as in `make check`; implies SAN=0 (docs/internals/testing.md)
 #   DEBUG=-g     describes variables to a debugger in the build with sanitizers
 #
 # $(BUILD)/lto/ is the programs that are shipped, optimised across files and compiled by the folder;
@@ -14,7 +14,7 @@
 #
 # A directory under tests/ that needs more than this file gives has its own tests/<x>/rules.mk:
 #   CHECK_STEPS += x            `make check` gains the step x, which runs `make x`; two run at a time
-#   CHECK_ALONE += x            the same, for a step that runs several programs at a time itself
+#   CHECK_ALONE += x            the same, for a step that needs the machine to itself
 #   CHECK_BESIDE += x           the same, for a step that ignores the clock and gets the spare CPU time
 #   LIMIT_x := 40               seconds after which the step fails (600)
 #   CHECK_BUILDS += file        what `make check` builds beforehand, in parallel
@@ -24,7 +24,7 @@
 # Objects of any .c file: $(BUILD)/asan/obj/<path>.o and $(BUILD)/release/obj/<path>.o.
 
 BUILD ?= build
-SAN ?= 1
+SAN ?= $(if $(BRIEF),0,1)
 ASAN_CC ?= clang
 PREFIX ?= /usr/local
 VERSION := 0.2.0
@@ -40,8 +40,9 @@ ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow files certs redis dns proxy h2 script sql node
 ROOMS ?= $(CORE_ROOMS)
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
-# The directory with the programs for tests that put real peers under load.
-LOAD_BUILD := $(if $(BRIEF),$(BUILD),$(BUILD)/$(FLAVOR))
+# The directory of the programs that the tests of real peers run.
+TESTED := $(BUILD)/$(FLAVOR)
+TESTED_PROGRAMS := $(TESTED)/gossamerd $(TESTED)/gossamer
 
 # ---------------------------------------------------------------- libraries
 # What the build needs, and the Debian package that provides it. .ci/libraries explains the notation.
@@ -77,12 +78,11 @@ CC_trial = $(CC)
 CC_asan = $(ASAN_CC)
 DEBUG ?= -g1
 FLAGS_asan := $(DEBUG) -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
-# Unit tests are compiled once and run once. gcc warns of other things when it does not optimise, and
-# else of texts that might not fit.
+# Optimising these files takes longer than it saves.
+UNOPTIMISED_release := tests/unit/% tests/cluster/%
+UNOPTIMISED_asan := $(UNOPTIMISED_release) src/cli/% src/host/%
 UNIT_asan := -O0
-# Optimising these files for the sanitizer build also takes longer than it saves.
-UNOPTIMISED_asan := src/cli/% src/host/% tests/cluster/%
-UNIT_release := -O2 -Wno-format-truncation
+UNIT_release := -O0 -U_FORTIFY_SOURCE
 # Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
 LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1 -Xlinker -O0)
 LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
@@ -143,12 +143,13 @@ LIBS_test := -lcmocka -lm
 # ---------------------------------------------------------------- packages
 DEPS_BUILD := gcc libc6-dev binutils make pkgconf bash mawk procps curl \
 	$(sort $(foreach l,$(LIBRARIES),$(word 2,$(subst =, ,$(l)))))
-DEPS_TEST := clang lld llvm libclang-rt-dev clang-format libcmocka-dev python3 jq iproute2 shellcheck \
+DEPS_TEST := $(if $(BRIEF),,clang llvm libclang-rt-dev) lld patch libcmocka-dev python3 jq iproute2 shellcheck \
 	python3-venv mypy bind9-dnsutils nghttp2-client redis-tools util-linux xdg-utils zsh fish chromium docker-compose
 # Debian's packages of these programs conflict with their makers' own, so any installed version is accepted.
 unless_installed = $(if $(shell command -v $(1)),,$(2))
 DEPS_PROGRAMS = $(call unless_installed,npm,npm) $(call unless_installed,kubectl,kubernetes-client)
 TOOLS := $(BUILD)/tools
+CLANG_FORMAT := CLANG_FORMAT=$(abspath $(TOOLS))/bin/clang-format
 TEST_TOOLS := $(TOOLS)/installed $(TOOLS)/bin/promtool
 
 # ---------------------------------------------------------------- files
@@ -168,9 +169,7 @@ LAWS := $(filter-out $(MODELS:%=$(BUILD)/$(FLAVOR)/test/laws/%_test),$(call test
 SIM_SOURCES := $(wildcard tests/sim/*.c)
 # Compiling a folder at a time saves reading the headers for each file. It makes small rebuilds slower.
 folders = $(patsubst %/,%,$(sort $(dir $(1))))
-# src/host has files that only the release build may link.
-by_folder = $(or $(filter lto trial,$(1)),$(and $(BRIEF),$(filter asan,$(1)),$(filter-out src/host/%,$(2))))
-product_objects = $(if $(call by_folder,$(1),$(2)),$(patsubst %,$(BUILD)/$(1)/obj/%/folder.o,$(call folders,$(2))),$(call objects,$(1),$(2)))
+product_objects = $(if $(filter lto trial,$(1)),$(patsubst %,$(BUILD)/$(1)/obj/%/folder.o,$(call folders,$(2))),$(call objects,$(1),$(2)))
 RUN := tests/run -l $(BUILD)/log
 SELF := $(MAKE) --no-print-directory
 # Compilers and the simulator spend less time in page faults if malloc uses transparent huge pages.
@@ -200,7 +199,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
 	@$$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(call extra_flags,$$<) \
-		$$(if $$(filter tests/unit/% $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -c $$< -o $$@ $$(SAVE_WARNINGS)
+		$$(if $$(filter $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -c $$< -o $$@ $$(SAVE_WARNINGS)
 
 $(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
@@ -211,7 +210,7 @@ $(BUILD)/$(1)/obj/llhttp/%.o: $(LLHTTP)/%.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
 	@$$(CC_$(1)) -std=gnu11 -w -g -MMD -MP -DLLHTTP_STRICT_MODE=1 $(INCLUDES) \
-		$$(FLAGS_$(1)) $$(UNIT_$(1)) -c $$< -o $$@
+		$$(FLAGS_$(1)) $$(if $$(filter asan,$(1)),-O0) -c $$< -o $$@
 
 LIBCORE_$(1) := $$(call product_objects,$(1),$$(CORE_SOURCES)) \
 	$$(patsubst $(LLHTTP)/%.c,$(BUILD)/$(1)/obj/llhttp/%.o,$$(LLHTTP_SOURCES)) \
@@ -261,8 +260,12 @@ $(BUILD)/$(1)/test/unit/cli/%: $(BUILD)/$(1)/obj/tests/unit/cli/%.o $(BUILD)/$(1
 	$$(call link_$(1),$(LIBS_test) $(LIBS_cli))
 endef
 $(foreach f,asan release lto trial,$(eval $(call flavor_rules,$(f))))
-# The stubs of these tests take precedence over the functions in a folder's object.
-$(BUILD)/asan/test/unit/host/alone/%: private LINK_asan += -Wl,--allow-multiple-definition
+# The stubs of these tests take precedence over the product's functions.
+$(BUILD)/$(FLAVOR)/test/unit/host/alone/%: private LINK_$(FLAVOR) += -Wl,--allow-multiple-definition
+# gcc warns of every text that might not fit its buffer, which is harmless in a test.
+$(BUILD)/release/obj/tests/%.o: private WARNINGS += -Wno-format-truncation
+# LeakSanitizer needs no instrumented code, so unit tests also detect leaks in the release build.
+$(BUILD)/release/unit/% $(BUILD)/release/test/unit/%: private LINK_release += -fsanitize=leak
 
 # A file that includes the sources of a folder, and forgets the macros of each.
 define folder_rule
@@ -270,12 +273,12 @@ $(BUILD)/lto/obj/$(1)/folder.c: FORCE
 	@mkdir -p $$(@D)
 	@text=$$$$(sed -nE '1F; s/^# *define (\w+).*/#undef \1/p' -s $(wildcard $(1)/*.c) | sed 's/^src.*/#include "&"/'); \
 		echo "$$$$text" | cmp -s - $$@ || echo "$$$$text" >$$@
-$(foreach f,lto trial asan,$(BUILD)/$(f)/obj/$(1)/folder.o): $(BUILD)/%/obj/$(1)/folder.o: \
+$(foreach f,lto trial,$(BUILD)/$(f)/obj/$(1)/folder.o): $(BUILD)/%/obj/$(1)/folder.o: \
 		$(BUILD)/lto/obj/$(1)/folder.c $(BUILD)/%/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $$* $(1)"
 	@$$(CC_$$*) $$(COMMON) $$(WARNINGS) $$(FLAGS_$$*) -iquote . -ffile-prefix-map=./= $$(call extra_flags,$(1)/) \
-		$$(if $$(filter $$(UNOPTIMISED_$$*),$(1)/),$$(UNIT_$$*)) -c $$< -o $$@ $$(SAVE_WARNINGS)
+		-c $$< -o $$@ $$(SAVE_WARNINGS)
 $(BUILD)/lto/obj/$(1)/folder.ok: $(BUILD)/lto/obj/$(1)/folder.c $(wildcard $(1)/*.c)
 	@$$(CC_lto) $$(filter-out -M%,$$(COMMON)) -iquote . $$(call extra_flags,$(1)/) -fsyntax-only $$< && touch $$@
 endef
@@ -317,7 +320,7 @@ unit: $(UNIT) ## every unit test; unit-<room> for one room
 	@$(RUN) -j $(JOBS) $(foreach r,$(UNIT_ROOMS),$(call unit_items,$(r),%))
 
 .PHONY: unit-core
-unit-core: $(UNIT) ## the unit tests that read no clock: all but those of host and cli
+unit-core: $(foreach r,$(ROOMS),$(UNIT_$(r))) ## the unit tests that read no clock: all but those of host and cli
 	@$(RUN) -j $(JOBS) $(foreach r,$(ROOMS),$(call unit_items,$(r),%))
 
 .PHONY: manual
@@ -329,10 +332,14 @@ laws: $(LAWS) ## exhaustive small spaces
 
 sim: $(if $(SIM_SOURCES),$(BUILD)/$(FLAVOR)/simtest) ## build the simulator (tests/sim/rules.mk runs it)
 
-tidy: ## format, limits, include direction, purity
+tidy: $(TOOLS)/installed ## format, limits, include direction, purity
 	@$(SELF) -j$(JOBS) release-lib $(if $(LTO),,$(FOLDERS:%=$(BUILD)/lto/obj/%/folder.ok))
-	@tests/tidy/self
-	@python3 tests/tidy/tidy.py --build $(BUILD)
+	@$(CLANG_FORMAT) tests/tidy/self
+	@$(CLANG_FORMAT) python3 tests/tidy/tidy.py --build $(BUILD)
+
+.PHONY: format
+format: $(TOOLS)/installed ## format the C files that differ from the last commit
+	@$(if $(C_CHANGED),$(TOOLS)/bin/clang-format -i $(C_CHANGED))
 
 tidy-report: ## measured sizes of files and functions
 	@python3 tests/tidy/tidy.py --report
@@ -340,7 +347,8 @@ tidy-report: ## measured sizes of files and functions
 CHECK_STEPS := tidy $(addprefix unit-,$(filter-out $(ROOMS),$(UNIT_ROOMS)))
 CHECK_ALONE :=
 CHECK_BESIDE := unit-core $(if $(LAWS),laws)
-CHECK_BUILDS := $(TEST_TOOLS) all lib $(UNIT) $(LAWS)
+# The steps of CHECK_BESIDE compile their own tests, while the other steps mostly wait for real peers.
+CHECK_BUILDS := $(TEST_TOOLS) all $(TESTED_PROGRAMS) $(TESTED)/libtest.a $(UNIT_host) $(UNIT_cli)
 PROVIDES :=
 LIMIT_tidy := 120
 LIMIT_unit-core := 3000
@@ -354,10 +362,10 @@ check-builds: $(CHECK_BUILDS)
 
 check_item = '$(1):$(or $(LIMIT_$(1)),600)=$(SELF) $(1)'
 check-all quick: export WERROR := -Werror
-check: ## every test, in its shorter form; the last line is `N passed, N failed`
+check: ## the test suite, on one build of the product; the last line is `N passed, N failed`
 	@$(SELF) BRIEF=1 LTO= check-all
-check-all: deps-test ## the same with more simulator seeds, more sanitizers and link-time optimization
-	@$(RUN) -v -j 2 -a 'build:$(LIMIT_build)=$(HUGE_PAGES) $(SELF) -j$(JOBS) check-builds' \
+check-all: deps-test ## the same with the slow tests, sanitizers and link-time optimization
+	@$(RUN) -v -j $(if $(BRIEF),3,2) -a 'build:$(LIMIT_build)=$(HUGE_PAGES) $(SELF) -j$(JOBS) check-builds' \
 		$(foreach s,$(CHECK_ALONE),-a $(call check_item,$(s))) \
 		$(foreach s,$(CHECK_BESIDE),-b $(call check_item,$(s))) \
 		$(foreach s,$(CHECK_STEPS),$(call check_item,$(s)))

@@ -23,17 +23,17 @@ LIMIT_files := 600
 DEPS_TEST += python3-boto3
 
 .PHONY: files
-files: $(LOAD_BUILD)/gossamerd $(LOAD_BUILD)/gossamer $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
-	@BUILD=$(LOAD_BUILD) /usr/bin/python3 -B tests/clients/files.py
-	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_options.py
-	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_versions.py
+files: $(TESTED_PROGRAMS) ## files and S3 through boto3, with three peers
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/files.py
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_options.py
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_versions.py
 
 CHECK_STEPS += rollbacks
 LIMIT_rollbacks := 300
 
 .PHONY: rollbacks
-rollbacks: $(LOAD_BUILD)/gossamerd $(LOAD_BUILD)/gossamer ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
-	@BUILD=$(LOAD_BUILD) python3 -B tests/clients/rollbacks.py
+rollbacks: $(TESTED_PROGRAMS) ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
+	@BUILD=$(TESTED) python3 -B tests/clients/rollbacks.py
 
 CHECK_STEPS += sql-random
 LIMIT_sql-random := 120
@@ -48,25 +48,25 @@ CHECK_STEPS += sites
 LIMIT_sites := 300
 
 .PHONY: sites
-sites: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## static sites, with three peers
-	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/sites.py
+sites: $(TESTED_PROGRAMS) ## static sites, with three peers
+	@BUILD=$(TESTED) python3 -B tests/clients/sites.py
 
 CHECK_STEPS += backends
 LIMIT_backends := 300
 
 .PHONY: backends
-backends: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## the proxy with HTTPS and HTTP/2 instances
-	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/backends.py
+backends: $(TESTED_PROGRAMS) ## the proxy with HTTPS and HTTP/2 instances
+	@BUILD=$(TESTED) python3 -B tests/clients/backends.py
 
 CHECK_STEPS += apply proxy-cache
 LIMIT_apply := 120
 LIMIT_proxy-cache := 120
 
 .PHONY: apply proxy-cache
-apply: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## `gossamer apply`, with one peer
-	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/apply.py
-proxy-cache: $(BUILD)/$(FLAVOR)/gossamerd ## revalidation in the proxy's cache, with one peer
-	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/proxy_cache.py
+apply: $(TESTED_PROGRAMS) ## `gossamer apply`, with one peer
+	@BUILD=$(TESTED) python3 -B tests/clients/apply.py
+proxy-cache: $(TESTED)/gossamerd ## revalidation in the proxy's cache, with one peer
+	@BUILD=$(TESTED) python3 -B tests/clients/proxy_cache.py
 
 CHECK_STEPS += backups
 LIMIT_backups := 300
@@ -74,12 +74,12 @@ DEPS_TEST += faketime
 
 # Only the command line tool is under test, so the peers run without sanitizers.
 .PHONY: backups
-backups: all $(BUILD)/$(FLAVOR)/gossamer ## incremental and encrypted backups, to directories and S3
-	@BUILD=$(BUILD) TOOL=$(BUILD)/$(FLAVOR)/gossamer python3 -B tests/clients/backups.py
+backups: all $(TESTED)/gossamer ## incremental and encrypted backups, to directories and S3
+	@BUILD=$(BUILD) TOOL=$(TESTED)/gossamer python3 -B tests/clients/backups.py
 
 CHECK_STEPS += snapshots
 LIMIT_snapshots := 300
 
 .PHONY: snapshots
-snapshots: $(BUILD)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## backups during bank transfers and faults; BACKUPS=100 takes more
-	@BUILD=$(BUILD) TOOL=$(BUILD)/$(FLAVOR)/gossamer python3 -B tests/clients/snapshots.py
+snapshots: $(BUILD)/gossamerd $(TESTED)/gossamer ## backups during bank transfers and faults; BACKUPS=100 takes more
+	@BUILD=$(BUILD) TOOL=$(TESTED)/gossamer python3 -B tests/clients/snapshots.py

@@ -19,7 +19,7 @@ static bool succeeds(void *line)
     int status;
 
     snprintf(script, sizeof script,
-             "set -eo pipefail; PATH=${BUILD:-build}/asan:${BUILD:-build}:$PATH; "
+             "set -eo pipefail; PATH=${BUILD:-build}:$PATH; "
              "log() { gossamer audit --addr $1 -o json | jq -r '.entries[] | [.action, .target, "
              ".outcome, .auth, .name, .from, .listener, .count] | join(\"|\")'; }; %s",
              (const char *)line);

@@ -17,15 +17,11 @@ static unsigned long long saved_token; /* of the lock that was held */
 
 static int run_tool(const char *command, const char *file, const struct cluster *to)
 {
-    static char path[512], addr[400];
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
+    static char addr[400];
     size_t at = 0;
-    char *argv[] = {path, (char *)(uintptr_t)command, (char *)(uintptr_t)file, "--addr", addr,
-                    NULL};
+    char *argv[] = {
+        cluster_tool(), (char *)(uintptr_t)command, (char *)(uintptr_t)file, "--addr", addr, NULL};
 
-    snprintf(path, sizeof path, "%s/asan/gossamer", build);
-    if (access(path, X_OK) != 0)
-        snprintf(path, sizeof path, "%s/gossamer", build);
     addr[0] = 0;
     for (unsigned i = 0; to && i < to->count; i++)
         at += (size_t)snprintf(addr + at, sizeof addr - at, "%s127.0.0.1:%u", i ? "," : "",

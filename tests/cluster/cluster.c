@@ -1,3 +1,4 @@
+#include <limits.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,18 +11,42 @@ struct cluster cluster;
 struct keys keys;
 const char *const cluster_syncing[] = {"--set", "sync.interval=1s", NULL};
 
+static const char *find_program(const char *name, char path[PATH_MAX])
+{
+    const char *build = getenv("BUILD");
+    char relative[PATH_MAX];
+
+    snprintf(relative, sizeof relative, "%s/%s", build ? build : "build", name);
+    if (!path[0] && !realpath(relative, path))
+        fail_msg("%s has not been built", relative);
+    return path;
+}
+
 const char *cluster_daemon(void)
 {
-    static char path[512];
-    const char *given = getenv("GOSSAMERD"), *build = getenv("BUILD");
+    static char path[PATH_MAX];
+    const char *given = getenv("GOSSAMERD");
 
-    if (given && given[0])
-        return given;
-    build = build ? build : "build";
-    snprintf(path, sizeof path, "%s/asan/gossamerd", build);
-    if (access(path, X_OK) != 0)
-        snprintf(path, sizeof path, "%s/gossamerd", build);
+    return given && given[0] ? given : find_program("gossamerd", path);
+}
+
+char *cluster_tool(void)
+{
+    static char path[PATH_MAX];
+
+    find_program("gossamer", path);
     return path;
+}
+
+void cluster_tool_in_path(void)
+{
+    const char *tool = cluster_tool();
+    char *path;
+
+    assert_true(asprintf(&path, "%.*s:%s", (int)(strrchr(tool, '/') - tool), tool, getenv("PATH")) >
+                0);
+    setenv("PATH", path, 1);
+    free(path);
 }
 
 static void cluster_key_make(void)

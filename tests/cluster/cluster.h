@@ -46,9 +46,12 @@ extern const char *const cluster_syncing[];
 /* A teardown fixture: stops the cluster and forgets the keys that were written. */
 int cluster_down(void **state);
 
-/* cluster_daemon returns the path of the daemon under test: GOSSAMERD, or the build's sanitized one
- * if it is there, else the release one. */
+/* cluster_daemon returns the path of the daemon under test: $GOSSAMERD, or $BUILD/gossamerd. */
 const char *cluster_daemon(void);
+/* cluster_tool returns the absolute path of $BUILD/gossamer. */
+char *cluster_tool(void);
+/* cluster_tool_in_path puts the directory of that program at the front of $PATH. */
+void cluster_tool_in_path(void);
 /* cluster_open makes a directory, a cluster key and `count` peers, starts them and waits until each
  * sees all. The assertions in here and below fail the running test. */
 void cluster_open(unsigned count);

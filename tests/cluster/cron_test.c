@@ -334,18 +334,10 @@ TEST(test_tokens)
 
 FIXTURE(cron_up)
 {
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
-    char text[4096], *tool;
+    char text[16];
 
     cluster_open(3);
-    snprintf(text, sizeof text, "%s/asan/gossamer", build);
-    if (getenv("CRON_SECONDS") || access(text, X_OK) != 0)
-        snprintf(text, sizeof text, "%s/gossamer", build);
-    tool = realpath(text, NULL);
-    assert_non_null(tool);
-    snprintf(text, sizeof text, "%.*s:%s", (int)(strrchr(tool, '/') - tool), tool, getenv("PATH"));
-    free(tool);
-    setenv("PATH", text, 1);
+    cluster_tool_in_path();
     snprintf(text, sizeof text, "%u", cluster.peers[0].http);
     setenv("GOSSAMER_ADDR", text, 1);
     setenv("no_proxy", "*", 1);

@@ -9,7 +9,7 @@
  * `http` prints a whole response, `moment` the present time, and `column` a field of all versions.
  */
 #define PRELUDE                                                                                    \
-    "set -eo pipefail; PATH=${BUILD:-build}/asan:${BUILD:-build}:$PATH; "                          \
+    "set -eo pipefail; PATH=${BUILD:-build}:$PATH; "                                               \
     "says() { out=$(\"${@:2}\" 2>&1 || true); [[ $out == *\"$1\"* ]] || { echo \"${*:2}: $out\"; " \
     "exit 1; }; }; "                                                                               \
     "http() { curl -si -H \"Authorization: Bearer $GOSSAMER_TOKEN\" $GOSSAMER_ADDR/v1/\"$@\"; }; " \

@@ -158,21 +158,12 @@ static bool has_file(void *path)
     return access(path, F_OK) == 0;
 }
 
-static void find_tool(char tool[300])
-{
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
-
-    snprintf(tool, 300, "%s/asan/gossamer", build);
-    if (access(tool, X_OK) != 0)
-        snprintf(tool, 300, "%s/gossamer", build);
-}
-
 /* The tool, its warden and its program stand still. When the program wakes up first it still
  * believes in its lock, and the store does not. */
 TEST(test_a_frozen_holder_writes_nothing)
 {
     struct client *client = &cluster.peers[0].client;
-    char tool[300], addr[32], log[300], pid[300], script[2400], wrote[300];
+    char *tool = cluster_tool(), addr[32], log[300], pid[300], script[2400], wrote[300];
     char *argv[] = {tool, "lock", "strong/ice", "--ttl", "1s",   "--addr",
                     addr, "--",   "sh",         "-c",    script, NULL};
     struct client_reply reply;
@@ -180,7 +171,6 @@ TEST(test_a_frozen_holder_writes_nothing)
     FILE *file;
     int sleeper, warden;
 
-    find_tool(tool);
     snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
     snprintf(log, sizeof log, "%s/lock.log", cluster.directory);
     snprintf(pid, sizeof pid, "%s/pid", cluster.directory);
@@ -207,12 +197,11 @@ TEST(test_a_frozen_holder_writes_nothing)
 
 TEST(test_a_leader_runs_for_election_again_after_an_outage)
 {
-    char tool[300], addr[32], log[300], ran[300];
+    char *tool = cluster_tool(), addr[32], log[300], ran[300];
     char *argv[] = {tool, "elect", "strong/lead",          "--ttl", "1s", "--addr", addr, "--",
                     "sh", "-c",    ": >$0; exec sleep 60", ran,     NULL};
     pid_t leader;
 
-    find_tool(tool);
     snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
     snprintf(log, sizeof log, "%s/elect.log", cluster.directory);
     snprintf(ran, sizeof ran, "%s/ran", cluster.directory);

@@ -173,7 +173,7 @@ FIXTURE(set_up)
     char path[2 * SCRATCH_SIZE + 4096];
     FILE *file;
 
-    scripts_begin(home, PEERS, "");
+    scripts_begin(home, PEERS);
     for (size_t i = 0; i < 2; i++) {
         do /* The scripts use the first ports of each thousand above their base. */
             app_ports[i] = proc_port();

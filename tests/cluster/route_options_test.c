@@ -148,18 +148,6 @@ static void set_number(const char *name, unsigned number)
     setenv(name, text, 1);
 }
 
-static void set_tool(void)
-{
-    const char *build = getenv("BUILD");
-    char path[4096], whole[PATH_MAX];
-
-    snprintf(path, sizeof path, "%s/asan/gossamer", build ? build : "build");
-    if (access(path, X_OK) != 0)
-        snprintf(path, sizeof path, "%s/gossamer", build ? build : "build");
-    assert_non_null(realpath(path, whole));
-    setenv("TOOL", whole, 1);
-}
-
 FIXTURE(setup)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -177,7 +165,7 @@ FIXTURE(setup)
     peer_start_with(cluster_add(), (const char *const[]){"--set", setting, "--set",
                                                          "proxy.trusted=127.0.0.2", NULL});
     cluster_await_full(2);
-    set_tool();
+    setenv("TOOL", cluster_tool(), 1);
     setenv("WORK", cluster.directory, 1);
     set_number("PROXY", port);
     set_number("BACKEND", ntohs(name.sin_port));

@@ -1,11 +1,15 @@
-# Real daemons on this machine: killed, cut, grown, damaged. The sanitized daemon if it was built
-# (`make check` builds it), else the release one; GOSSAMERD=path names another.
+# Real daemons on this machine: killed, cut, grown, damaged. The tests run the programs in $BUILD;
+# GOSSAMERD=path names another daemon.
 CLUSTER_TESTS := $(call test_programs,tests/cluster/*_test.c)
 CLUSTER_LIB := $(call objects,$(FLAVOR),tests/cluster/cluster.c tests/cluster/client.c tests/cluster/capture.c \
 	tests/cluster/scripts.c)
+ifdef BRIEF
+CHECK_STEPS := cluster $(CHECK_STEPS)
+else
 CHECK_ALONE += cluster
+endif
 CLUSTER_SHIM := $(BUILD)/eio_shim.so
-CHECK_BUILDS += $(CLUSTER_TESTS) $(CLUSTER_SHIM) $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer
+CHECK_BUILDS += $(CLUSTER_TESTS) $(CLUSTER_SHIM)
 LIMIT_cluster := 1200
 
 $(CLUSTER_TESTS): $(BUILD)/$(FLAVOR)/test/cluster/%: $(BUILD)/$(FLAVOR)/obj/tests/cluster/%.o $(CLUSTER_LIB) \
@@ -18,16 +22,14 @@ $(CLUSTER_SHIM): tests/cluster/eio_shim.c
 	@echo "  CC    $@"
 	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
 
-# With BRIEF, the peers of these long tests run without sanitizers.
-CLUSTER_LONG := backup cells cron damage demo elastic flips grow history invite kill lock partition peers recover \
-	resize resp restart scale tool watch
-CLUSTER_PLAIN := $(if $(BRIEF),$(CLUSTER_LONG:%=$(BUILD)/$(FLAVOR)/test/cluster/%_test))
-CLUSTER_ITEMS := $(foreach t,$(CLUSTER_PLAIN),'cluster/$(notdir $(t))=GOSSAMERD=$(abspath $(BUILD))/gossamerd $(t)') \
-	$(patsubst %/manual_test,manual:300=%/manual_test,$(filter-out $(CLUSTER_PLAIN),$(CLUSTER_TESTS)))
+# Only `make check-all` runs these slow tests. The simulator has a profile for each of their subjects.
+CLUSTER_SLOW := cells elastic flips grow scale
+CLUSTER_RUN := $(filter-out $(if $(BRIEF),$(CLUSTER_SLOW:%=$(TESTED)/test/cluster/%_test)),$(CLUSTER_TESTS))
 
 .PHONY: cluster
-cluster: $(CLUSTER_TESTS) $(CLUSTER_SHIM) $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer all ## real daemons: kill, restart, partition, grow, faults
-	@BUILD=$(BUILD) EIO_SHIM=$(abspath $(CLUSTER_SHIM)) $(RUN) -j 2 $(CLUSTER_ITEMS)
+cluster: $(CLUSTER_RUN) $(CLUSTER_SHIM) $(TESTED_PROGRAMS) all ## real daemons: kill, restart, partition, grow, faults
+	@BUILD=$(TESTED) EIO_SHIM=$(abspath $(CLUSTER_SHIM)) $(RUN) -j 2 \
+		$(patsubst %/manual_test,'manual:300=BUILD=$(BUILD) %/manual_test',$(CLUSTER_RUN))
 
 # Sixty-four processes: the release daemon, for it takes a tenth of the memory.
 .PHONY: cells

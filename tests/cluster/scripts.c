@@ -44,7 +44,7 @@ static void choose_ports(unsigned peers)
     setenv("GOSSAMER_PORT_BASE", text, 1);
 }
 
-void scripts_begin(char home[SCRATCH_SIZE], unsigned peers, const char *programs)
+void scripts_begin(char home[SCRATCH_SIZE], unsigned peers)
 {
     const char *build = getenv("BUILD");
     char text[4096], *whole;
@@ -52,10 +52,8 @@ void scripts_begin(char home[SCRATCH_SIZE], unsigned peers, const char *programs
     scratch_make(home);
     snprintf(log_path, sizeof(log_path), "%s/said", home);
     choose_ports(peers);
-    snprintf(text, sizeof(text), "%s/%s", build ? build : "build", programs);
-    whole = realpath(text, NULL);
-    if (!whole)
-        fail_msg("no directory %s", text);
+    whole = realpath(build ? build : "build", NULL);
+    assert_non_null(whole);
     setenv("BUILD", whole, 1);
     free(whole);
     snprintf(text, sizeof(text), "%s/run", home);

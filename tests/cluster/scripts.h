@@ -6,9 +6,8 @@
 #include "scratch.h"
 
 /* scripts_begin makes the directory `home` and lets every script that is run from now on keep its
- * peers there, up to `peers` and one more, started from `programs` below the build directory
- * ("asan", or "" for the release build). */
-void scripts_begin(char home[SCRATCH_SIZE], unsigned peers, const char *programs);
+ * peers there, up to `peers` and one more, with the programs in $BUILD. */
+void scripts_begin(char home[SCRATCH_SIZE], unsigned peers);
 /* scripts_end stops the peers and removes the directory. */
 void scripts_end(const char *home);
 /* scripts_port returns the port N when peers listen from 17000 on, as it is here. */

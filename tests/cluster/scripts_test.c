@@ -27,7 +27,7 @@ static void assert_said(const char *text)
 
 FIXTURE(set_up)
 {
-    scripts_begin(home, PEERS, "asan");
+    scripts_begin(home, PEERS);
     if (script("up", "3", NULL) != 0)
         fail_msg("%s", said);
     return 0;

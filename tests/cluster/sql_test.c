@@ -13,19 +13,15 @@
  * In the command, `g` runs the client against the first peer. */
 static void expect(const char *command, const char *want)
 {
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
-    char tool[512], script[2048], log[128], got[4096];
+    char script[2048], log[128], got[4096];
     char *argv[] = {"bash", "-c", script, NULL};
     FILE *file;
     int code;
 
-    snprintf(tool, sizeof tool, "%s/asan/gossamer", build);
-    if (access(tool, X_OK) != 0)
-        snprintf(tool, sizeof tool, "%s/gossamer", build);
     snprintf(script, sizeof script,
-             "set -eo pipefail; tool=$(realpath '%s'); cd '%s'; export TMPDIR=. LC_ALL=C\n"
+             "set -eo pipefail; tool='%s'; cd '%s'; export TMPDIR=. LC_ALL=C\n"
              "g() { \"$tool\" --addr 127.0.0.1:%u \"$@\"; }\n%s",
-             tool, cluster.directory, cluster.peers[0].http, command);
+             cluster_tool(), cluster.directory, cluster.peers[0].http, command);
     snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
     (void)unlink(log);
     code = proc_wait(proc_start(argv, log), 60000);

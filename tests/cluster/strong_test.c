@@ -22,14 +22,10 @@ static atomic_uint made, unknown; /* increments of all clients */
 
 static int tool_set(const char *space)
 {
-    static char path[512], addr[32], log[SCRATCH_SIZE + 16];
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
-    char *argv[] = {path,     "namespaces", "set", (char *)(uintptr_t)space, "conflict=strong",
-                    "--addr", addr,         NULL};
+    static char addr[32], log[SCRATCH_SIZE + 16];
+    char *argv[] = {cluster_tool(),    "namespaces", "set", (char *)(uintptr_t)space,
+                    "conflict=strong", "--addr",     addr,  NULL};
 
-    snprintf(path, sizeof path, "%s/asan/gossamer", build);
-    if (access(path, X_OK) != 0)
-        snprintf(path, sizeof path, "%s/gossamer", build);
     snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
     snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
     return proc_wait(proc_start(argv, log), 20000);

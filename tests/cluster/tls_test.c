@@ -239,14 +239,10 @@ TEST(test_a_download_continues_after_a_partial_write)
 /* Starts the tool with four words, trusting a certificate. */
 static pid_t tool_start(const char *const words[4], const char *trusted)
 {
-    static char path[512], log[256];
-    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
-    const char *argv[] = {path,     words[0],    words[1],      words[2],
-                          words[3], "--ca-file", file(trusted), NULL};
+    static char log[256];
+    const char *argv[] = {cluster_tool(), words[0],    words[1],      words[2],
+                          words[3],       "--ca-file", file(trusted), NULL};
 
-    (void)snprintf(path, sizeof path, "%s/asan/gossamer", build);
-    if (access(path, X_OK) != 0)
-        (void)snprintf(path, sizeof path, "%s/gossamer", build);
     (void)snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
     (void)unlink(log);
     return proc_start((char **)(uintptr_t)argv, log);

@@ -18,21 +18,10 @@ static char said[SAID_MAX];
 /* The tool is found as any program, and asks peer 1. */
 FIXTURE(find_tool)
 {
-    const char *build = getenv("BUILD");
-    char path[4096], addr[32], *whole;
+    char addr[32];
 
-    snprintf(path, sizeof path, "%s/asan/gossamer", build ? build : "build");
-    whole = realpath(path, NULL);
-    if (!whole) {
-        snprintf(path, sizeof path, "%s/gossamer", build ? build : "build");
-        whole = realpath(path, NULL);
-    }
-    assert_non_null(whole);
-    *strrchr(whole, '/') = 0;
-    snprintf(path, sizeof path, "%s:%s", whole, getenv("PATH"));
-    free(whole);
+    cluster_tool_in_path();
     snprintf(addr, sizeof addr, "%u", cluster.peers[0].http);
-    setenv("PATH", path, 1);
     setenv("GOSSAMER_ADDR", addr, 1);
     setenv("TERM", "dumb", 1);
     setenv("TMPDIR", cluster.directory, 1);

@@ -4,14 +4,14 @@
 #   tests/fuzz/corpus/<target>/     committed inputs: small files, one per thing worth keeping; an
 #                                   input that once failed stays there for ever
 #
-#   make fuzz-check                 replays every corpus, then a fixed short run (part of make check)
+#   make fuzz-check                 replays every corpus, then a fixed short run (part of make check-all)
 #   make fuzz                       FUZZ_MINUTES (4) per target; what reaches new code is added to
 #                                   its corpus, to be committed
 #   make fuzz FUZZ_TARGETS=stream   one target only
 #
 # The third flavor, $(BUILD)/fuzz, is the core compiled once more with coverage instrumentation.
 # fuzz-check does without it: only the target's own file is instrumented, the core is that of the
-# other tests, which saves `make check` a third of its compiling.
+# other tests, which saves `make check-all` a third of its compiling.
 # libFuzzer also gets tests/fuzz/dictionaries/<target>.dict, if there is one.
 # An input that fails is kept as $(BUILD)/fuzz/failed/<target>-...; run the target with it as its
 # argument to see it again.
@@ -66,7 +66,7 @@ fuzz: $(FUZZ_PROGRAMS) ## fuzz every decoder for FUZZ_MINUTES (4) each
 		tests/fuzz/corpus/$(t) && $(BUILD)/fuzz/$(t)_fuzz -merge=1 tests/fuzz/corpus/$(t) \
 		$(BUILD)/fuzz/found/$(t)')
 
-CHECK_STEPS += fuzz-check
-CHECK_BUILDS += $(FUZZ_CHECKS)
+CHECK_STEPS += $(if $(BRIEF),,fuzz-check)
+CHECK_BUILDS += $(if $(BRIEF),,$(FUZZ_CHECKS))
 LIMIT_fuzz-check := 240
 PROVIDES += fuzz

@@ -1,20 +1,20 @@
 # The simulator in `make check`, its tests of itself, and the planted bugs (docs/internals/simulator.md).
 #
 #   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-335   what sim-check runs
-#   SIM_SCALE=5       multiplies its seeds of single profiles; BRIEF runs a fifth, without sanitizers
+#   SIM_SCALE=10      the number of seeds of each profile; BRIEF runs one, without sanitizers
 #   SOAK_HOURS=8      FROM=12345               the length and the first seed of `make soak`
 #   MUTANTS="a b"     MUTANT_SECONDS=600       the planted bugs of sim-mutants, and the CPU time for each
-SIM_SEEDS ?= $(if $(BRIEF),1-60,1-300)
+SIM_SEEDS ?= $(if $(BRIEF),1-30,1-300)
 SIM_ASAN_SEEDS ?= 301-335
-SIM_SCALE ?= $(if $(BRIEF),1,5)
+SIM_SCALE ?= $(if $(BRIEF),1,10)
 SOAK_HOURS ?= 8
 
 CHECK_STEPS += sim-meta
 CHECK_BESIDE += sim-check $(if $(BRIEF),sim-patches,sim-mutants)
 LIMIT_sim-meta := 120
-# These steps get only the CPU time that the others leave. mutants.sh limits each seed separately.
+# These steps get only the CPU time that the others leave. mutants.sh limits each search separately.
 LIMIT_sim-check := 3000
-LIMIT_sim-mutants := 3000
+LIMIT_sim-mutants := 7200
 PROVIDES += soak
 .PHONY: deletes replay day year
 

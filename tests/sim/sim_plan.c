@@ -9,7 +9,7 @@
 #include "sim_replace.h"
 
 #define ERAS_FROM 2000000u        /* smaller seeds start in 2026, except in the profile `clocks` */
-#define STALE_READS_FROM 1000000u /* the seeds that are recorded for planted bugs are smaller */
+#define STALE_READS_FROM 1000000u /* the seeds in seeds.txt are smaller */
 
 static const char *const plan_profiles[] = {"store", "membership", "rebalance", "routing"};
 

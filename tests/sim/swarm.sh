@@ -67,7 +67,7 @@ sometimes() { # seeds
     while read -r name _; do
         case $name in '' | '#'*) continue ;; esac
         count=$(awk -v n="$name" '$1 == "reached" && $2 == n {sum += $3} END {print sum + 0}' \
-            "$log"/release-*.log "$log"/seed-*.log)
+            "$log"/release-*.log)
         verdict "no seed of $1 reaches $name" $((count == 0))
     done <"$here/sometimes.txt"
 }
@@ -82,56 +82,41 @@ recorded() {
     grep -vE '^(#|$)' "$here/seeds.txt"
 }
 
+# Starts one run as soon as a process is free. check counts all logs at the end.
+start() { # log program options...
+    turn
+    "$2" --reached "${@:3}" >"$log/$1.log" 2>&1 &
+}
+
 check() {
-    local seed profile seconds=$SECONDS options scale=${SIM_SCALE:-5}
+    local seed profile file options scale=${SIM_SCALE:-10}
     rm -f "$log"/*.log
-    halves "$release" release "$3"
-    echo "release: seeds $3 in $((SECONDS - seconds)) s"
-    seconds=$SECONDS
-    if [ -n "$sanitized" ]; then
-        # Detecting uses of returned stack frames is left to the profiles and unit tests.
-        ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
-        echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
-    fi
-    seconds=$SECONDS
-    "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1 &
-    "$release" --reached --profile all --seeds 2-3 >"$log/release-all.log" 2>&1 &
-    turn
-    "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
-    turn
-    "$release" --reached --profile upkeep --seeds "$((2 * scale + 1))-$((13 * scale))" >"$log/release-upkeep-more.log" 2>&1 &
-    turn
-    "$release" --reached --profile frontend --seeds "$((2 * scale + 1))-$((16 * scale))" >"$log/release-frontend-more.log" 2>&1 &
+    start release-any "$release" --seeds "$3"
+    start release-all "$release" --profile all --seeds "2-$((2 + (scale > 1)))"
+    start release-trips "$release" --profile trips --seeds 1-2
+    start release-upkeep-more "$release" --profile upkeep --seeds "$((scale + 1))-$((13 * scale / 2))"
+    start release-frontend-more "$release" --profile frontend --seeds "$((scale + 1))-$((8 * scale + 8))"
     for profile in $profiles; do
-        turn
-        "$release" --reached --profile "$profile" --seeds "1-$((2 * scale))" >"$log/release-$profile.log" 2>&1 &
-    done
-    for profile in $sanitized; do
-        turn
-        "$asan" --profile "$profile" --seeds "41-$((41 + (scale - 1) / 5))" >"$log/asan-$profile.log" 2>&1 &
+        start "release-$profile" "$release" --profile "$profile" --seeds "1-$scale"
     done
     while read -r seed profile _; do
         options=(--seed "$seed")
         [ "$profile" = any ] || options+=(--profile "$profile")
-        turn
-        "$release" --reached "${options[@]}" >"$log/seed-$seed.log" 2>&1 &
+        start "release-seed-$profile-$seed" "$release" "${options[@]}"
     done < <(recorded)
-    wait
-    echo "profiles $profiles deletes and seeds.txt in $((SECONDS - seconds)) s"
-    count "profile all" "$log/release-all.log"
-    count "profile trips" "$log/release-trips.log"
-    count "profile upkeep, more seeds" "$log/release-upkeep-more.log"
-    count "profile frontend, more seeds" "$log/release-frontend-more.log"
-    for profile in $profiles deletes; do
-        count "profile $profile" "$log/release-$profile.log"
-    done
+    if [ -n "$sanitized" ]; then
+        start release-deletes "$release" --profile deletes --seed 1
+        # Detecting uses of returned stack frames is left to the profiles and unit tests.
+        ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 start asan-any "$asan" --seeds "$4"
+    fi
     for profile in $sanitized; do
-        count "profile $profile, sanitizers" "$log/asan-$profile.log"
+        start "asan-$profile" "$asan" --profile "$profile" --seeds "41-$((41 + (scale - 1) / 10))"
     done
-    while read -r seed _; do
-        count "seed $seed of seeds.txt" "$log/seed-$seed.log"
-    done < <(recorded)
-    sometimes "$3"
+    wait
+    for file in "$log"/*.log; do
+        count "$file" "$file"
+    done
+    [ -n "${BRIEF:-}" ] || sometimes "$3"
     finish
 }
 
