@@ -21,7 +21,7 @@
 #define CERT_KEY_MAX 8192u       /* bytes of PEM */
 #define CERT_RECORD_MAX 61440u   /* bytes of JSON */
 #define CERT_DIGEST_SIZE 32u     /* SHA-256 */
-#define CERT_ERROR_MAX 400u      /* bytes of a message, with its terminating zero */
+#define CERT_ERROR_MAX 1024u     /* bytes of a message, with its terminating zero */
 #define ACME_RESPONSE_MAX 65536u /* bytes of a body */
 #define ACME_TIMEOUT_MS 10000u   /* of one HTTP request */
 
@@ -33,6 +33,10 @@ struct seal_keyring;
 struct cert_facts {
     uint64_t not_before_ms, not_after_ms;
     char issuer[128];
+    /* Its Authority Key Identifier, and the content bytes of its serial number in DER. A size is 0
+     * if the field is missing or too long. */
+    uint8_t issuer_key[64], serial[32];
+    size_t issuer_key_size, serial_size;
     unsigned name_count;
     char names[CERT_NAMES_MAX][CERT_NAME_MAX + 1]; /* its DNS names, in lower case */
 };
@@ -137,7 +141,7 @@ struct certs_add {
 /* certs_add stores a certificate under each of its names. It returns NULL, or why it refuses. */
 const char *certs_add(struct certs_add *add, struct slice chain, struct slice key);
 
-/* --- orders (acme_order.c, acme_request.c). One order runs at a time. */
+/* --- orders (acme_*.c). One order runs at a time. */
 
 /* What the driver must do next. */
 struct acme_action {
@@ -158,7 +162,8 @@ struct acme_response {
     struct slice body, nonce, location, retry_after;
 };
 
-/* acme_start begins an order if one is due. Call it whenever the mirror has been synchronized. */
+/* acme_start begins an order, or a check for renewal information, if one is due. Call it whenever
+ * the mirror has been synchronized. */
 struct acme_action acme_start(struct certs *certs);
 struct acme_action acme_continue(struct certs *certs);
 struct acme_action acme_respond(struct certs *certs, const struct acme_response *response);

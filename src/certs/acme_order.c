@@ -16,10 +16,10 @@
 
 #define LEASE_MS (2 * ACME_TIMEOUT_MS)
 #define POLL_MS 250u /* it grows with each poll */
-#define POLLS_MAX 30u
+#define POLL_MAX_MS 60000u
+#define SLOW_POLLS 12u     /* further polls of an order that is `processing`, over three hours */
 #define SLEEP_MAX_MS 8000u /* to wait longer, the holder releases its lease */
 #define YIELD_MAX_MS 60000u
-#define NEW_ACCOUNT_MS 30000u
 /* The pause after a failure triples each time. Authorities allow few failed validations an hour. */
 #define TRANSIENT_FIRST_MS 2000u
 #define TRANSIENT_MAX_MS 1800000u
@@ -28,20 +28,15 @@
 
 static acme_step order_poll, order_use_account, order_read_account;
 
-static json_t *order_of(const struct acme *acme)
-{
-    return json_object_get(acme->record, "order");
-}
-
-static json_t *order_time(const struct acme *acme, uint64_t from_now_ms)
+json_t *acme_time(const struct acme *acme, uint64_t from_now_ms)
 {
     return json_integer((json_int_t)(acme->base.certs->wall_ms + from_now_ms));
 }
 
 void acme_close(struct acme *acme)
 {
-    json_t *owned[] = {acme->record,  acme->directory, acme->account, acme->url,
-                       acme->payload, acme->reply,     acme->location};
+    json_t *owned[] = {acme->record,  acme->directory, acme->account,  acme->url,
+                       acme->payload, acme->reply,     acme->location, acme->polled};
 
     for (size_t i = 0; i < sizeof owned / sizeof *owned; i++)
         json_decref(owned[i]);
@@ -51,7 +46,7 @@ void acme_close(struct acme *acme)
     *acme = (struct acme){.base.certs = acme->base.certs, .paused_until = acme->paused_until};
 }
 
-static struct acme_action order_end(struct acme *acme)
+struct acme_action acme_end(struct acme *acme)
 {
     acme_close(acme);
     return (struct acme_action){.kind = ACME_IDLE};
@@ -96,30 +91,34 @@ static struct acme_action order_write(struct acme *acme, const char *key, const 
     acme->base.is_done = false;
     return fits && certs_swap(&acme->base, order_stored, key, cert_bytes(&acme->bytes), etag)
                ? order_run(acme, then)
-               : order_end(acme);
+               : acme_end(acme);
 }
 
-/* Writes the record, and renews the lease. */
-static struct acme_action order_save(struct acme *acme, acme_step *then)
+struct acme_action acme_write(struct acme *acme, acme_step *then)
 {
-    cert_set(acme->record, "written", order_time(acme, 0));
-    cert_set(order_of(acme), "until", order_time(acme, LEASE_MS));
     return order_write(acme, acme->key, acme->record, acme->etag, then);
+}
+
+struct acme_action acme_save(struct acme *acme, acme_step *then)
+{
+    cert_set(acme->record, "written", acme_time(acme, 0));
+    cert_set(acme_order(acme), "until", acme_time(acme, LEASE_MS));
+    return acme_write(acme, then);
 }
 
 /* Writes the record without a lease. The name is due again after `pause_ms`. */
 static struct acme_action order_release(struct acme *acme, uint64_t pause_ms)
 {
-    json_object_del(order_of(acme), "until");
-    cert_set(acme->record, "written", order_time(acme, 0));
-    cert_set(acme->record, "next_attempt", order_time(acme, pause_ms));
-    return order_write(acme, acme->key, acme->record, acme->etag, order_next);
+    json_object_del(acme_order(acme), "until");
+    cert_set(acme->record, "written", acme_time(acme, 0));
+    cert_set(acme->record, "next_attempt", acme_time(acme, pause_ms));
+    return acme_write(acme, order_next);
 }
 
 struct acme_action acme_hold(struct acme *acme, acme_step *then)
 {
-    return cert_number(order_of(acme), "until") < acme->base.certs->wall_ms + LEASE_MS * 3 / 4
-               ? order_save(acme, then)
+    return cert_number(acme_order(acme), "until") < acme->base.certs->wall_ms + LEASE_MS * 3 / 4
+               ? acme_save(acme, then)
                : then(acme);
 }
 
@@ -131,16 +130,25 @@ struct acme_action acme_continue(struct certs *certs)
         certs_log(certs, true, "cannot order certificates: %s", acme->base.error);
     if (acme->base.error)
         certs->obstacle = acme->base.error;
-    return acme->base.is_done ? acme->then(acme) : order_end(acme);
+    return acme->base.is_done ? acme->then(acme) : acme_end(acme);
+}
+
+uint64_t acme_backoff(uint64_t first_ms, uint64_t max_ms, uint64_t count)
+{
+    uint64_t pause = first_ms;
+
+    for (uint64_t i = 1; i < count && pause < max_ms; i++)
+        pause = 3 * pause < max_ms ? 3 * pause : max_ms;
+    return pause;
 }
 
 struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const char *format, ...)
 {
     uint64_t failures = cert_number(acme->record, "failures") + 1;
     uint64_t refusals = cert_number(acme->record, "refusals") + (fault == ACME_REFUSED);
-    uint64_t alike = fault == ACME_REFUSED ? refusals : failures - refusals;
-    uint64_t pause = fault == ACME_TRANSIENT ? TRANSIENT_FIRST_MS : REFUSED_FIRST_MS;
-    uint64_t most = fault == ACME_TRANSIENT ? TRANSIENT_MAX_MS : REFUSED_MAX_MS;
+    uint64_t pause = fault == ACME_REFUSED
+                         ? acme_backoff(REFUSED_FIRST_MS, REFUSED_MAX_MS, refusals)
+                         : acme_backoff(TRANSIENT_FIRST_MS, TRANSIENT_MAX_MS, failures - refusals);
     struct cert_entry *entry = certs_entry(acme->base.certs, acme->key, false);
     bool is_paused = acme->paused_until > acme->base.certs->wall_ms && acme->retry_after_ms == 0;
     char text[CERT_ERROR_MAX];
@@ -151,9 +159,10 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     va_end(arguments);
     for (char *c = text; *c; c++)
         *c = *c >= ' ' && *c <= '~' ? *c : '?';
-    for (uint64_t i = 1; i < alike && pause < most; i++)
-        pause = 3 * pause < most ? 3 * pause : most;
-    pause = pause > acme->retry_after_ms ? pause : acme->retry_after_ms;
+    if (acme->is_check)
+        return acme_check_fail(acme, text);
+    if (acme->is_error && pause < acme->retry_after_ms)
+        pause = acme->retry_after_ms;
     if (entry) {
         entry->failed_ms = acme->base.certs->wall_ms;
         entry->retry_ms = entry->failed_ms + pause;
@@ -167,28 +176,43 @@ struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const cha
     cert_set(acme->record, "error", json_string(text));
     if (fault == ACME_REFUSED) {
         (void)json_object_set(acme->record, "failed_challenge",
-                              json_object_get(order_of(acme), "challenge"));
+                              json_object_get(acme_order(acme), "challenge"));
         json_object_del(acme->record, "order");
     }
     return order_release(acme, pause);
 }
 
-static struct acme_action order_sleep(struct acme *acme, uint32_t ms, acme_step *then)
+struct acme_action acme_sleep(struct acme *acme, uint32_t ms, acme_step *then)
 {
     acme->then = then;
     return (struct acme_action){.kind = ACME_SLEEP, .sleep_ms = ms};
 }
 
+/* Some authorities ask for a pause of a day although they finish within seconds. Such a Retry-After
+ * only makes the pauses double. */
+static uint64_t order_poll_pause(const struct acme *acme)
+{
+    uint64_t own = POLL_MS * (uint64_t)acme->polls, wanted = acme->retry_after_ms;
+
+    if (wanted > POLL_MAX_MS)
+        wanted = acme->polls < 6 ? 1000u << acme->polls : POLL_MAX_MS;
+    return own > wanted ? own : wanted;
+}
+
 struct acme_action acme_wait(struct acme *acme)
 {
-    uint64_t ms = POLL_MS * (uint64_t)++acme->polls;
+    bool is_issuing = cert_has_status(acme->polled, "processing");
+    uint64_t ms;
 
-    ms = ms > acme->retry_after_ms ? ms : acme->retry_after_ms;
-    if (acme->polls > POLLS_MAX)
-        return acme_fail(acme, ACME_REFUSED, "the authority does not finish the order");
-    cert_set(order_of(acme), "polls", json_integer(acme->polls));
-    return ms > SLEEP_MAX_MS ? order_release(acme, ms)
-                             : order_sleep(acme, (uint32_t)ms, order_poll);
+    cert_set(acme_order(acme), "polls", json_integer(++acme->polls));
+    if (acme->polls > ACME_POLLS_MAX)
+        return acme_fail(acme,
+                         is_issuing && acme->polls <= ACME_POLLS_MAX + SLOW_POLLS ? ACME_TRANSIENT
+                                                                                  : ACME_REFUSED,
+                         "the authority does not finish the order, which is still %s",
+                         cert_text(acme->polled, "status"));
+    ms = order_poll_pause(acme);
+    return ms > SLEEP_MAX_MS ? order_release(acme, ms) : acme_sleep(acme, (uint32_t)ms, order_poll);
 }
 
 /* --- the certificate */
@@ -221,6 +245,7 @@ static const char *order_take_chain(struct acme *acme, struct slice key, struct 
         return "it is about to expire, or the clocks of the cluster are wrong";
     }
     cert_set(record, "source", json_string("acme"));
+    cert_set(record, "renewal", acme_renewal_new(acme));
     json_decref(acme->record);
     acme->record = record;
     return NULL;
@@ -231,21 +256,21 @@ static struct acme_action order_downloaded(struct acme *acme)
     struct cert_facts *facts = malloc(sizeof *facts);
     struct buffer key;
     const char *error =
-        certs_open(acme->base.certs, cert_text(order_of(acme), "key"), &key) && facts
+        certs_open(acme->base.certs, cert_text(acme_order(acme), "key"), &key) && facts
             ? order_take_chain(acme, cert_bytes(&key), facts)
             : "its private key cannot be decrypted";
 
     certs_wipe(&key);
     free(facts);
     return error ? acme_fail(acme, ACME_REFUSED, "cannot use the new certificate: %s", error)
-                 : order_write(acme, acme->key, acme->record, acme->etag, order_finished);
+                 : acme_write(acme, order_finished);
 }
 
 static struct acme_action order_finalize(struct acme *acme)
 {
     const struct certs *certs = acme->base.certs;
     struct buffer key, der = {.max = CERT_KEY_MAX};
-    json_t *payload = certs_open(certs, cert_text(order_of(acme), "key"), &key) &&
+    json_t *payload = certs_open(certs, cert_text(acme_order(acme), "key"), &key) &&
                               certs->config.crypto.request(cert_bytes(&key), acme->name, &der)
                           ? json_pack("{s:o}", "csr", certs_base64(cert_bytes(&der)))
                           : NULL;
@@ -256,89 +281,6 @@ static struct acme_action order_finalize(struct acme *acme)
                    : acme_fail(acme, ACME_REFUSED, "cannot create a certificate request");
 }
 
-/* --- challenges */
-
-static struct acme_action order_answer(struct acme *acme)
-{
-    return acme_post(acme, cert_text(order_of(acme), "answer"), json_object(), acme_wait);
-}
-
-/* The authority may connect to any peer, so all of them must first have synchronized. They answer
- * HTTP-01 from the account alone. */
-static struct acme_action order_announced(struct acme *acme)
-{
-    const struct certs *certs = acme->base.certs;
-
-    return cert_text(order_of(acme), "digest")[0] ||
-                   certs->wall_ms < cert_number(acme->account, "created") + NEW_ACCOUNT_MS
-               ? order_sleep(acme, 2 * certs_interval_ms(certs), order_answer)
-               : order_answer(acme);
-}
-
-/* Prefers the type that this order has used already, and then one that has not just failed. */
-static const json_t *order_choose(const struct acme *acme)
-{
-    const json_t *challenge, *best = NULL;
-    unsigned best_rank = 0;
-    size_t i;
-
-    json_array_foreach(json_object_get(acme->reply, "challenges"), i, challenge)
-    {
-        const char *type = cert_text(challenge, "type");
-        unsigned bit = strcmp(type, "http-01") == 0       ? ACME_HTTP_01
-                       : strcmp(type, "tls-alpn-01") == 0 ? ACME_TLS_ALPN_01
-                                                          : 0;
-        unsigned rank = !(bit & acme->base.certs->config.challenges) ? 0
-                        : strcmp(type, cert_text(acme->record, "failed_challenge")) == 0
-                            ? 1
-                            : 2u + (bit == ACME_HTTP_01);
-
-        if (strcmp(type, cert_text(order_of(acme), "challenge")) == 0)
-            return challenge;
-        if (rank > best_rank) {
-            best = challenge;
-            best_rank = rank;
-        }
-    }
-    return best;
-}
-
-static struct acme_action order_challenge(struct acme *acme, const json_t *challenge)
-{
-    json_t *order = order_of(acme);
-
-    cert_set(order, "challenge", json_string(cert_text(challenge, "type")));
-    cert_set(order, "answer", json_string(cert_text(challenge, "url")));
-    if (strcmp(cert_text(challenge, "type"), "tls-alpn-01") == 0) {
-        json_t *proof = json_sprintf("%s.%s", cert_text(challenge, "token"),
-                                     cert_text(acme->account, "thumbprint"));
-
-        cert_set(order, "digest", acme_digest(proof));
-        json_decref(proof);
-    }
-    return order_save(acme, order_announced);
-}
-
-static bool order_has_status(const json_t *object, const char *status)
-{
-    return strcmp(cert_text(object, "status"), status) == 0;
-}
-
-static struct acme_action order_authorization_read(struct acme *acme)
-{
-    const json_t *challenge = order_choose(acme);
-
-    if (order_has_status(acme->reply, "valid"))
-        return acme_wait(acme);
-    if (!challenge)
-        return acme_fail(acme, ACME_REFUSED, "the authority offers no challenge that may be used");
-    if (!order_has_status(acme->reply, "pending"))
-        return acme_fail(acme, ACME_REFUSED, "%s has failed: %s", cert_text(challenge, "type"),
-                         cert_text(json_object_get(challenge, "error"), "detail"));
-    return order_has_status(challenge, "pending") ? order_challenge(acme, challenge)
-                                                  : acme_wait(acme);
-}
-
 /* --- the order */
 
 /* An order that has failed its validation says why in its authorization. */
@@ -347,22 +289,25 @@ static struct acme_action order_polled(struct acme *acme)
     const json_t *reply = acme->reply, *error = json_object_get(reply, "error");
     const char *authorization =
         json_string_value(json_array_get(json_object_get(reply, "authorizations"), 0));
+    char reason[CERT_ERROR_MAX];
 
-    if (order_has_status(reply, "valid"))
+    json_decref(acme->polled);
+    acme->polled = json_incref(acme->reply);
+    if (cert_has_status(reply, "valid"))
         return acme_post(acme, cert_text(reply, "certificate"), NULL, order_downloaded);
-    if (order_has_status(reply, "ready"))
+    if (cert_has_status(reply, "ready"))
         return order_finalize(acme);
-    if (order_has_status(reply, "processing"))
+    if (cert_has_status(reply, "processing"))
         return acme_wait(acme);
-    if (!authorization || (error && !cert_text(order_of(acme), "challenge")[0]))
+    if (!authorization || (error && !cert_text(acme_order(acme), "challenge")[0]))
         return acme_fail(acme, ACME_REFUSED, "the order is invalid: %s",
-                         cert_text(error, "detail"));
-    return acme_post(acme, authorization, NULL, order_authorization_read);
+                         acme_reason(error, reason));
+    return acme_post(acme, authorization, NULL, acme_authorize);
 }
 
 static struct acme_action order_poll(struct acme *acme)
 {
-    return acme_post(acme, cert_text(order_of(acme), "url"), NULL, order_polled);
+    return acme_post(acme, cert_text(acme_order(acme), "url"), NULL, order_polled);
 }
 
 /* An authority may return a pending order again, so the key is made only now. */
@@ -374,27 +319,34 @@ static struct acme_action order_created(struct acme *acme)
         certs->config.crypto.new_key(&key) ? certs_seal(certs, cert_bytes(&key)) : NULL;
 
     certs_wipe(&key);
-    cert_set(order_of(acme), "key", sealed);
-    (void)json_object_set(order_of(acme), "url", acme->location);
-    (void)json_object_set(order_of(acme), "account", json_object_get(acme->account, "url"));
-    return order_save(acme, order_polled);
+    cert_set(acme_order(acme), "key", sealed);
+    (void)json_object_set(acme_order(acme), "url", acme->location);
+    (void)json_object_set(acme_order(acme), "account", json_object_get(acme->account, "url"));
+    return acme_save(acme, order_polled);
+}
+
+struct acme_action acme_create(struct acme *acme, const char *replaces)
+{
+    return acme_post(acme, cert_text(acme->directory, "newOrder"),
+                     json_pack("{s:[{s:s, s:s}], s:s*}", "identifiers", "type", "dns", "value",
+                               acme->name, "replaces", replaces),
+                     order_created);
 }
 
 /* An order belongs to the account that has created it. */
 static struct acme_action order_use_account(struct acme *acme)
 {
-    static const char *const fields[] = {"url", "key", "challenge", "answer", "digest"};
-    json_t *order = order_of(acme);
+    static const char *const fields[] = {"url",    "key",      "challenge", "answer",
+                                         "digest", "answered", "accepted"};
+    const char *id = cert_text(json_object_get(acme->record, "renewal"), "id");
+    json_t *order = acme_order(acme);
 
     if (cert_text(order, "url")[0] &&
         strcmp(cert_text(order, "account"), cert_text(acme->account, "url")) == 0)
         return order_poll(acme);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         json_object_del(order, fields[i]);
-    return acme_post(
-        acme, cert_text(acme->directory, "newOrder"),
-        json_pack("{s:[{s:s, s:s}]}", "identifiers", "type", "dns", "value", acme->name),
-        order_created);
+    return acme_create(acme, id[0] && cert_text(acme->directory, "renewalInfo")[0] ? id : NULL);
 }
 
 /* --- the account. One key serves for all authorities, so HTTP-01 has one thumbprint. */
@@ -433,7 +385,7 @@ static struct acme_action order_create_account(struct acme *acme)
 
     acme->account =
         jwk ? json_pack("{s:o, s:o, s:o, s:o}", "key", certs_seal(certs, cert_bytes(&key)),
-                        "thumbprint", acme_digest(jwk), "jwk", jwk, "created", order_time(acme, 0))
+                        "thumbprint", acme_digest(jwk), "jwk", jwk, "created", acme_time(acme, 0))
             : NULL;
     certs_wipe(&key);
     return order_write(acme, KEY_ACCOUNT, acme->account, acme->account_etag, order_read_account);
@@ -483,12 +435,13 @@ static struct acme_action order_claimed(struct acme *acme)
 
 static struct acme_action order_claim(struct acme *acme)
 {
-    if (!json_is_object(order_of(acme)))
+    if (!json_is_object(acme_order(acme)))
         cert_set(acme->record, "order", json_object());
-    cert_set(order_of(acme), "holder", json_integer((json_int_t)acme->base.certs->config.self));
+    cert_set(acme_order(acme), "holder", json_integer((json_int_t)acme->base.certs->config.self));
     json_object_del(acme->record, "next_attempt");
-    acme->polls = (unsigned)cert_number(order_of(acme), "polls");
-    return order_save(acme, order_claimed);
+    json_object_del(acme->record, "limited_until");
+    acme->polls = (unsigned)cert_number(acme_order(acme), "polls");
+    return acme_save(acme, order_claimed);
 }
 
 /* The lease of a dead peer counts as ended. If it is only cut off, its next write fails. */
@@ -500,7 +453,10 @@ bool acme_must_wait(const struct certs *certs, const json_t *record)
 
     if (cert_number(record, "written") > certs->wall_ms + CERT_SKEW_MS)
         return false;
-    if (cert_number(record, "next_attempt") > certs->wall_ms)
+    /* Older versions stored any Retry-After as the pause between two polls. */
+    if (cert_number(record, "next_attempt") > certs->wall_ms &&
+        (cert_number(record, "failures") > 0 ||
+         cert_number(record, "written") + POLL_MAX_MS > certs->wall_ms))
         return true;
     if (cert_number(order, "until") <= certs->wall_ms || holder == certs->config.self)
         return false;
@@ -520,14 +476,14 @@ static bool order_is_due(struct certs *certs, const struct cert_entry *entry)
 }
 
 /* Chooses at random, so that the peers work on different names. */
-static const struct cert_entry *order_pick(struct certs *certs)
+static const struct cert_entry *order_pick(struct certs *certs, bool is_check)
 {
     const struct cert_entry *picked = NULL;
     uint32_t count = 0, draw;
     void *entry;
 
     for (const struct map_entry *at = NULL; (at = map_next(&certs->entries, at, NULL, &entry));) {
-        if (!order_is_due(certs, entry))
+        if (!(is_check ? acme_is_check_due(certs, entry) : order_is_due(certs, entry)))
             continue;
         certs->config.crypto.random(&draw, sizeof draw);
         if (draw % ++count == 0)
@@ -540,19 +496,24 @@ struct acme_action acme_start(struct certs *certs)
 {
     struct acme *acme = &certs->acme;
     const struct cert_entry *entry;
+    acme_step *first = order_claim;
 
     ensure(!acme->record);
     certs_follow_routes(certs);
     if (!certs->config.directory[0] || certs->wall_ms < acme->paused_until)
-        return order_end(acme);
-    if (!(entry = order_pick(certs)))
+        return acme_end(acme);
+    if (certs->limited || !(entry = order_pick(certs, false))) {
+        entry = order_pick(certs, true);
+        first = acme_check;
+    }
+    if (!entry)
         certs->obstacle = NULL;
     if (!entry || !(acme->record = entry->record ? json_deep_copy(entry->record) : json_object()))
-        return order_end(acme);
+        return acme_end(acme);
     (void)snprintf(acme->key, sizeof acme->key, "%s", entry->key);
     (void)snprintf(acme->name, sizeof acme->name, "%s", certs_name(entry));
     acme->etag = entry->etag;
     acme->bytes.max = acme->nonce.max = acme->body.max = ACME_RESPONSE_MAX;
     certs_prepare(&acme->base, NULL);
-    return order_run(acme, order_claim);
+    return order_run(acme, first);
 }

@@ -200,6 +200,38 @@ static void request_keep(struct acme *acme, const struct acme_response *response
     acme->retry_after_ms = request_retry_after(response->retry_after, acme->base.certs->wall_ms);
 }
 
+/* --- errors */
+
+const char *acme_reason(const json_t *problem, char text[CERT_ERROR_MAX])
+{
+    const char *detail = cert_text(problem, "detail"), *type = cert_text(problem, "type");
+    const json_t *part;
+    size_t i;
+
+    if (strncmp(type, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0)
+        type += strlen(ERROR_PREFIX);
+    (void)snprintf(text, CERT_ERROR_MAX, "%s",
+                   detail[0] ? detail
+                   : type[0] ? type
+                             : "it gives no reason");
+    json_array_foreach(json_object_get(problem, "subproblems"), i, part)
+    {
+        size_t size = strlen(text);
+
+        if (!strstr(text, cert_text(part, "detail")))
+            (void)snprintf(text + size, CERT_ERROR_MAX - size, "; %s", cert_text(part, "detail"));
+    }
+    return text;
+}
+
+static bool request_has_error(const struct acme *acme, const char *type)
+{
+    const char *full = cert_text(acme->reply, "type");
+
+    return strncmp(full, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0 &&
+           strcmp(full + strlen(ERROR_PREFIX), type) == 0;
+}
+
 /* Returns whether the request was for the directory, a nonce or the account. */
 static bool request_is_for_all_names(const struct acme *acme)
 {
@@ -207,38 +239,81 @@ static bool request_is_for_all_names(const struct acme *acme)
            json_equal(acme->url, json_object_get(acme->directory, "newAccount"));
 }
 
+/* Returns whether a rate limit applies only to this name or its domain. ACME has one error type for
+ * all limits, so only the text shows that. The phrases are Boulder's. */
+static bool request_limits_name(const struct acme *acme)
+{
+    const char *detail = cert_text(acme->reply, "detail");
+
+    return strstr(detail, acme->name) || strstr(detail, "too many certificates") ||
+           strstr(detail, "failed authorizations") || json_object_get(acme->reply, "subproblems");
+}
+
+/* Pauses other names too if the error is not specific to this one: at this peer if the cause may be
+ * its own address or network, and at all peers if the account has reached a limit. */
+static void request_pause(struct acme *acme, unsigned status)
+{
+    uint64_t ms = acme->retry_after_ms < PAUSE_MS       ? PAUSE_MS
+                  : acme->retry_after_ms < PAUSE_MAX_MS ? acme->retry_after_ms
+                                                        : PAUSE_MAX_MS;
+
+    if (status != 429 && acme->retry_after_ms > PAUSE_MAX_MS)
+        acme->retry_after_ms = PAUSE_MAX_MS;
+    if (status == 0 || status == 503 || (status == 429 && request_is_for_all_names(acme)))
+        acme->paused_until = acme->base.certs->wall_ms + ms;
+    else if (status == 429 && !request_limits_name(acme))
+        cert_set(acme->record, "limited_until", acme_time(acme, ms));
+}
+
+static struct acme_action request_fail(struct acme *acme, const struct acme_response *response)
+{
+    unsigned status = response->status;
+    bool is_transient = status >= 500 || status == 429;
+    char reason[CERT_ERROR_MAX];
+
+    if (status == 0)
+        return acme_fail(acme, ACME_TRANSIENT, "cannot reach the authority: %.*s",
+                         (int)response->body.size, response->body.data);
+    if (!acme->directory && !is_transient)
+        return acme_fail(acme, ACME_TRANSIENT, "check acme.directory: %s responds with %u",
+                         acme->base.certs->config.directory, status);
+    return acme_fail(acme, is_transient ? ACME_TRANSIENT : ACME_REFUSED,
+                     "the authority responds with %u%s: %s", status,
+                     !acme->is_check && json_object_get(acme->record, "limited_until")
+                         ? ", which pauses all orders"
+                         : "",
+                     acme_reason(acme->reply, reason));
+}
+
 struct acme_action acme_respond(struct certs *certs, const struct acme_response *response)
 {
     struct acme *acme = &certs->acme;
     unsigned status = response->status;
-    const char *type;
+    bool is_sent = acme->then != request_got_nonce;
+    bool may_have_run = is_sent && (status == 0 || status == 502 || status == 504);
 
     request_keep(acme, response);
-    type = cert_text(acme->reply, "type");
-    if (status / 100 == 2)
+    acme->is_error = status / 100 != 2;
+    if (!acme->is_error)
         return acme->then(acme);
-    if (status == 0 || status == 503 || (status == 429 && request_is_for_all_names(acme)))
-        acme->paused_until =
-            certs->wall_ms + (acme->retry_after_ms < PAUSE_MS       ? PAUSE_MS
-                              : acme->retry_after_ms < PAUSE_MAX_MS ? acme->retry_after_ms
-                                                                    : PAUSE_MAX_MS);
-    if (status == 0)
-        return acme_fail(acme, ACME_TRANSIENT, "cannot reach the authority: %.*s",
-                         (int)response->body.size, response->body.data);
-    if (strcmp(type, ERROR_PREFIX "badNonce") == 0 && acme->url)
-        return acme->nonce_retries++ < NONCE_RETRIES
-                   ? acme_hold(acme, request_send)
-                   : acme_fail(acme, ACME_TRANSIENT, "the authority rejects every nonce");
-    if (strcmp(type, ERROR_PREFIX "accountDoesNotExist") == 0 &&
-        cert_text(acme->account, "url")[0] && acme->polls++ < 3)
+    if (acme->is_check)
+        return request_fail(acme, response);
+    request_pause(acme, status);
+    if (request_has_error(acme, "badNonce") && acme->url && acme->nonce_retries++ < NONCE_RETRIES)
+        return acme_hold(acme, request_send);
+    if (acme->then == acme_answered && status == 409) /* Boulder is validating it already */
+        return acme_answered(acme);
+    if (acme->on_reply == acme_answered && !may_have_run)
+        json_object_del(acme_order(acme), "answered");
+    if (request_has_error(acme, "badNonce"))
+        return acme_fail(acme, ACME_TRANSIENT, "the authority rejects every nonce");
+    if (request_has_error(acme, "accountDoesNotExist") && cert_text(acme->account, "url")[0] &&
+        acme->polls++ < 3)
         return acme_register(acme);
-    if (strcmp(type, ERROR_PREFIX "orderNotReady") == 0)
+    if (request_has_error(acme, "orderNotReady"))
         return acme_wait(acme); /* a former holder has just finalized it */
-    if (!acme->directory && status / 100 != 5 && status != 429)
-        return acme_fail(acme, ACME_TRANSIENT, "check acme.directory: %s responds with %u",
-                         certs->config.directory, status);
-    return acme_fail(acme, status >= 500 || status == 429 ? ACME_TRANSIENT : ACME_REFUSED,
-                     "the authority responds with %u%s%s", status,
-                     cert_text(acme->reply, "detail")[0] ? ": " : "",
-                     cert_text(acme->reply, "detail"));
+    /* The certificate may belong to another account, or an abandoned order may replace it. */
+    if (status / 100 == 4 && status != 429 && json_object_get(acme->payload, "replaces"))
+        return acme_create(acme, NULL);
+    return request_fail(acme, response);
 }

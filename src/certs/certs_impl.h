@@ -4,7 +4,11 @@
  *   key         id, cluster_key, key: the data key, a hash of it, and the id of what encrypts it
  *   name/NAME   source, chain, key, issuer, not_before, not_after: the certificate, if there is one
  *               failures, refusals, error, next_attempt, written: since the last successful order
- *               order: holder, until; url, key, polls; challenge, digest
+ *               limited_until: the account has reached a limit, so no name is ordered until then
+ *               order: holder, until; url, key, polls; challenge, digest, answer (its URL),
+ *                      answered (when that was requested), accepted, had_error (before the answer)
+ *               renewal: check (when to ask the authority next), attempts; id, start, end (its
+ *                        last response); at (the chosen time), earliest
  *
  * A `key` is encrypted and in base64url. Times are milliseconds since 1970. */
 #ifndef GOSSAMER_CERTS_IMPL_H
@@ -22,6 +26,7 @@
 #define KEY_DATA "key"
 #define CERT_SKEW_MS 60000u /* a time that is further in the future comes from a wrong clock */
 #define KEY_NAME "name/"
+#define ACME_POLLS_MAX 30u /* of one order */
 
 /* A key of the namespace, as the mirror knows it. */
 struct cert_entry {
@@ -41,13 +46,15 @@ struct cert_entry {
 struct acme;
 typedef struct acme_action acme_step(struct acme *acme);
 
-/* The order that this peer is running. */
+/* The order, or the check of renewal information, that this peer is running. */
 struct acme {
     struct certs_flow base;
     acme_step *then; /* follows the flow, the sleep or a successful response */
     char name[CERT_NAME_MAX + 1], key[CERT_NAME_MAX + 8];
     json_t *record, *directory, *account; /* owned; `record` is NULL unless an order is running */
     uint64_t etag, account_etag;
+    bool is_check;
+    json_t *polled; /* owned: the authority's order object as it was last read; may be NULL */
     unsigned polls;
     uint64_t paused_until; /* the authority is unavailable until then */
     /* The request. */
@@ -59,6 +66,7 @@ struct acme {
     struct buffer body;
     json_t *reply, *location; /* owned; may be NULL */
     uint64_t retry_after_ms;  /* 0: none was given */
+    bool is_error;            /* its status is not 2xx */
 };
 
 struct certs {
@@ -71,6 +79,9 @@ struct certs {
     uint8_t data_key[crypto_secretbox_KEYBYTES];
     struct acme acme;
     const char *obstacle; /* why this peer cannot start orders; or NULL */
+    /* The entry whose `limited_until` pauses all orders, or NULL. It is valid only directly after
+     * certs_follow_routes. */
+    const struct cert_entry *limited;
 };
 
 /* --- JSON. A missing field reads as "" or 0. */
@@ -85,6 +96,21 @@ static inline const char *cert_text(const json_t *object, const char *field)
 static inline uint64_t cert_number(const json_t *object, const char *field)
 {
     return (uint64_t)json_integer_value(json_object_get(object, field));
+}
+
+static inline bool cert_has_status(const json_t *object, const char *status)
+{
+    return strcmp(cert_text(object, "status"), status) == 0;
+}
+
+static inline uint64_t cert_lifetime(const json_t *record)
+{
+    return cert_number(record, "not_after") - cert_number(record, "not_before");
+}
+
+static inline json_t *acme_order(const struct acme *acme)
+{
+    return json_object_get(acme->record, "order");
 }
 
 /* Takes over `value`. */
@@ -132,7 +158,8 @@ void certs_apply(struct certs *certs, const char *key, json_t *record, const str
 void certs_serve_all(struct certs *certs);
 /* Writes the local files that could not be written before. */
 void certs_save_again(struct certs *certs);
-/* Updates `is_wanted` from the routes, and frees the entries that are of no use. */
+/* Updates `is_wanted` from the routes and `limited` from the records, and frees the entries that
+ * are of no use. */
 void certs_follow_routes(struct certs *certs);
 /* Returns whether two thirds of a certificate's lifetime have passed, or there is none. */
 bool certs_is_old(const struct certs *certs, const json_t *record);
@@ -174,6 +201,25 @@ json_t *acme_digest(const json_t *value);
 /* Returns the externalAccountBinding for a JWK, or NULL if its key is not in base64url. */
 json_t *acme_binding(const struct certs *certs, const json_t *jwk, const char *url);
 
+/* Writes the explanation in a problem document (RFC 8555 section 6.7), and returns `text`. */
+const char *acme_reason(const json_t *problem, char text[CERT_ERROR_MAX]);
+
+/* --- acme_challenge.c */
+
+/* These continue an order with the response for its authorization, and for its challenge. */
+acme_step acme_authorize, acme_answered;
+
+/* --- acme_renewal.c */
+
+/* Returns whether the time that the authority suggests has come; without one, certs_is_old. */
+bool acme_is_renewal_due(const struct certs *certs, const json_t *record);
+/* Returns whether the authority should be asked for that time, which acme_check does. */
+bool acme_is_check_due(const struct certs *certs, const struct cert_entry *entry);
+acme_step acme_check;
+struct acme_action acme_check_fail(struct acme *acme, const char *reason);
+/* Returns the field `renewal` for the certificate that replaces acme->record. */
+json_t *acme_renewal_new(const struct acme *acme);
+
 /* --- acme_order.c */
 
 enum acme_fault {
@@ -183,6 +229,18 @@ enum acme_fault {
 /* Records a failure, and ends the order. */
 struct acme_action acme_fail(struct acme *acme, enum acme_fault fault, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Returns the pause after `count` failures, which triples each time. */
+uint64_t acme_backoff(uint64_t first_ms, uint64_t max_ms, uint64_t count);
+/* Returns a time in the future as a JSON number. */
+json_t *acme_time(const struct acme *acme, uint64_t from_now_ms);
+/* These write the record, and end the order if it has changed. acme_save also renews the lease. */
+struct acme_action acme_write(struct acme *acme, acme_step *then);
+struct acme_action acme_save(struct acme *acme, acme_step *then);
+struct acme_action acme_sleep(struct acme *acme, uint32_t ms, acme_step *then);
+/* Ends the order or the check without a write. */
+acme_step acme_end;
+/* Requests a new order. `replaces` identifies the present certificate (RFC 9773), or is NULL. */
+struct acme_action acme_create(struct acme *acme, const char *replaces);
 /* Renews the lease if it could end during a request, and continues with `then`. */
 struct acme_action acme_hold(struct acme *acme, acme_step *then);
 /* Polls the order again, when the authority has had time to work. */

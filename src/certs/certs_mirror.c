@@ -229,19 +229,14 @@ json_t *certs_record(const struct certs *certs, const char *chain, struct slice 
                      (json_int_t)facts->not_after_ms);
 }
 
-static uint64_t mirror_lifetime(const json_t *record)
-{
-    return cert_number(record, "not_after") - cert_number(record, "not_before");
-}
-
 bool certs_is_old(const struct certs *certs, const json_t *record)
 {
-    return certs->wall_ms + mirror_lifetime(record) / 3 >= cert_number(record, "not_after");
+    return certs->wall_ms + cert_lifetime(record) / 3 >= cert_number(record, "not_after");
 }
 
 static enum cert_state mirror_state(const struct certs *certs, const json_t *record)
 {
-    uint64_t end = cert_number(record, "not_after"), margin = mirror_lifetime(record) / 4;
+    uint64_t end = cert_number(record, "not_after"), margin = cert_lifetime(record) / 4;
 
     if (end == 0)
         return CERT_PENDING;
@@ -287,9 +282,10 @@ bool certs_needs_order(struct certs *certs, const struct cert_entry *entry)
         return false;
     if (mirror_is_unusable(certs, entry))
         return true;
-    return mirror_is_manual(record)
-               ? mirror_state(certs, record) != CERT_VALID
-               : certs_is_old(certs, record) && !certs_is_covered(certs, entry);
+    if (mirror_is_manual(record))
+        return mirror_state(certs, record) != CERT_VALID;
+    return acme_is_renewal_due(certs, record) &&
+           !(certs_is_old(certs, record) && certs_is_covered(certs, entry));
 }
 
 static void mirror_want(struct certs *certs)
@@ -312,6 +308,17 @@ static void mirror_want(struct certs *certs)
     }
 }
 
+/* Returns until when the record of an entry pauses all orders, or 0. The entry may be NULL. */
+static uint64_t mirror_limit(const struct certs *certs, const struct cert_entry *entry)
+{
+    uint64_t until = entry ? cert_number(entry->record, "limited_until") : 0;
+
+    return until > certs->wall_ms &&
+                   cert_number(entry->record, "written") <= certs->wall_ms + CERT_SKEW_MS
+               ? until
+               : 0;
+}
+
 void certs_follow_routes(struct certs *certs)
 {
     uint64_t changed = catalog_changed(certs->config.catalog, SLICE_NONE);
@@ -320,11 +327,14 @@ void certs_follow_routes(struct certs *certs)
     if (changed != certs->catalog_seen)
         mirror_want(certs);
     certs->catalog_seen = changed;
+    certs->limited = NULL;
     for (const struct map_entry *at = map_next(&certs->entries, NULL, NULL, &value); at;
          value = next) {
         struct cert_entry *entry = value;
 
         at = map_next(&certs->entries, at, NULL, &next);
+        if (mirror_limit(certs, entry) > mirror_limit(certs, certs->limited))
+            certs->limited = entry;
         if (entry->is_wanted || entry->wanted_ms == 0)
             entry->wanted_ms = certs->wall_ms;
         if (!entry->is_wanted && !entry->record && list_is_empty(&entry->in_stale))
@@ -353,6 +363,11 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
                      "certificate";
     else if (certs->obstacle && certs_needs_order(certs, entry))
         view.error = certs->obstacle;
+    if (mirror_limit(certs, certs->limited) > view.next_attempt_ms &&
+        certs_needs_order(certs, entry)) {
+        view.next_attempt_ms = mirror_limit(certs, certs->limited);
+        view.error = view.error ? view.error : cert_text(certs->limited->record, "error");
+    }
     if (certs->acme.paused_until > certs->wall_ms &&
         certs->acme.paused_until > view.next_attempt_ms && certs_needs_order(certs, entry)) {
         view.next_attempt_ms = certs->acme.paused_until;

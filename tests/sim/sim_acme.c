@@ -1,14 +1,17 @@
-/* sim_acme.c: a certificate authority that speaks RFC 8555, and cryptography that is only good
- * enough to notice a wrong key (sim_acme.h). */
+/* sim_acme.c: a certificate authority that behaves like Boulder, which Let's Encrypt runs, and
+ * cryptography that is only good enough to notice a wrong key (sim_acme.h). */
 #include <inttypes.h>
 #include <sodium.h>
 
+#include "date.h"
 #include "sim_acme.h"
 
 #define BASE "https://ca/"
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
-#define WORK_US INSTANT_MS(400) /* of a validation */
+#define WORK_US INSTANT_MS(1500) /* the longest validation or issuance */
 #define LIMIT_S 9u
+#define SPREAD_US INSTANT_S(3)   /* until all peers know of a limit on the account */
+#define REPLACE_US INSTANT_S(32) /* from a revocation to the new certificate */
 
 static struct prng acme_rng;
 
@@ -66,6 +69,10 @@ static const char *crypto_inspect(struct slice chain, struct slice key, struct c
     facts->not_after_ms = facts->not_before_ms + ACME_LIFETIME_MS;
     facts->name_count = 1;
     facts->issuer[0] = 0;
+    facts->issuer_key[0] = (uint8_t)text[0];
+    facts->issuer_key_size = 1;
+    bytes_store_u64(facts->serial, facts->not_before_ms);
+    facts->serial_size = 8;
     (void)snprintf(facts->names[0], sizeof facts->names[0], "%.*s", (int)strcspn(text, " "), text);
     return NULL;
 }
@@ -93,11 +100,12 @@ static json_t *acme_part(const json_t *jws, const char *name)
     return json_loads(text, 0, NULL);
 }
 
-static void acme_error(struct acme_reply *reply, unsigned status, const char *type)
+static void acme_error(struct acme_reply *reply, unsigned status, const char *type,
+                       const char *detail)
 {
     reply->response.status = status;
     front_add(reply->body, "{\"type\":\"urn:ietf:params:acme:error:%s\",\"detail\":\"%s\"}", type,
-              type);
+              detail);
 }
 
 static void acme_account(struct acme_authority *ca, const json_t *jwk)
@@ -139,39 +147,143 @@ static bool acme_admits(struct acme_authority *ca, const char *url, const json_t
     json_decref(header);
     ca->is_nonce_fresh[nonce] = false;
     if (ca->is_busy && prng_chance(&ca->rng, 1, 5))
-        acme_error(reply, 400, "badNonce");
+        acme_error(reply, 400, "badNonce", "JWS has an invalid anti-replay nonce");
     return reply->response.status == 200;
+}
+
+/* --- renewal information */
+
+/* Reads the identifier of a certificate. Returns its name, and sets its `not_before`. */
+static uint32_t acme_identify(const char *id, uint64_t *issued_ms)
+{
+    char issuer[FRONT_TEXT_SIZE] = "", bytes[FRONT_TEXT_SIZE];
+
+    front_add(issuer, "%.*s", (int)strcspn(id, "."), id);
+    ensure(strchr(id, '.') && acme_decode(strchr(id, '.') + 1, bytes) == 8);
+    *issued_ms = bytes_load_u64((const uint8_t *)bytes);
+    ensure(acme_decode(issuer, bytes) == 1 && (unsigned)(bytes[0] - '0') < ACME_NAMES);
+    return (uint32_t)(bytes[0] - '0');
+}
+
+static bool acme_is_revoked(const struct acme_authority *ca, uint32_t name)
+{
+    return ca->names[name].revoked && ca->sim->now >= ca->names[name].revoked;
+}
+
+/* The window of a revoked certificate is in the past. */
+static void acme_show_renewal(const struct acme_authority *ca, const char *id,
+                              struct acme_reply *reply)
+{
+    uint64_t issued_ms, start_ms;
+    uint32_t name = acme_identify(id, &issued_ms);
+    char start[24], end[24];
+
+    start_ms =
+        acme_is_revoked(ca, name) && issued_ms == sim_true_ms(ca->sim, ca->names[name].issued)
+            ? sim_true_ms(ca->sim, ca->sim->now) - 3600000
+            : issued_ms + ACME_LIFETIME_MS * 3 / 5;
+    date_rfc3339(start_ms, start);
+    date_rfc3339(start_ms + ACME_LIFETIME_MS / 20, end);
+    front_add(reply->body, "{\"suggestedWindow\":{\"start\":\"%.24s\",\"end\":\"%.24s\"}}", start,
+              end);
+    reply->response.retry_after = slice_text("10");
+}
+
+void acme_check_revoked(const struct acme_authority *ca)
+{
+    for (uint32_t name = 0; name < ACME_NAMES; name++)
+        if (ca->names[name].revoked && ca->sim->now > ca->names[name].revoked + REPLACE_US)
+            sim_fail(ca->sim, "C7: the revoked certificate of name %u is not replaced", name);
 }
 
 /* --- orders */
 
-static const char *acme_status(const struct acme_authority *ca, const struct acme_order *order,
-                               const char *const texts[4])
+static const char *acme_status(const struct acme_authority *ca, const struct acme_order *order)
 {
-    return texts[ca->sim->now < order->validated + WORK_US ? ORDER_PENDING : order->status];
+    static const char *const texts[] = {"pending", "ready", "valid", "invalid"};
+
+    if (ca->sim->now >= order->shown)
+        return texts[order->status];
+    return order->status == ORDER_VALID ? "processing" : "pending";
 }
 
 static void acme_show(const struct acme_authority *ca, uint32_t id, struct acme_reply *reply)
 {
-    static const char *const texts[] = {"pending", "ready", "valid", "invalid"};
+    const char *status = acme_status(ca, &ca->orders[id]);
 
     front_add(reply->body,
               "{\"status\":\"%s\",\"authorizations\":[\"" BASE "authz/%u\"],\"finalize\":\"" BASE
-              "finalize/%u\",\"certificate\":\"" BASE "chain/%u\"}",
-              acme_status(ca, &ca->orders[id], texts), id, id, id);
+              "finalize/%u\"",
+              status, id, id);
+    if (strcmp(status, "valid") == 0)
+        front_add(reply->body, ",\"certificate\":\"" BASE "chain/%u\"", id);
+    front_add(reply->body, "}");
+    if (strcmp(status, "processing") == 0)
+        reply->response.retry_after = slice_text("3");
 }
 
+/* Nothing shows that a validation is running. Afterwards only its challenge is listed. */
 static void acme_show_authorization(const struct acme_authority *ca, uint32_t id,
                                     struct acme_reply *reply)
 {
-    static const char *const texts[] = {"pending", "valid", "valid", "invalid"};
-    const char *status = ca->orders[id].validated ? "processing" : "pending";
+    const struct acme_order *order = &ca->orders[id];
+    const char *status = order->status == ORDER_INVALID ? "invalid" : "valid";
 
+    if (strcmp(acme_status(ca, order), "pending") != 0) {
+        front_add(reply->body,
+                  "{\"status\":\"%s\",\"challenges\":[{\"type\":\"%s\",\"status\":\"%s\"%s}]}",
+                  status, order->is_alpn ? "tls-alpn-01" : "http-01", status,
+                  order->status == ORDER_INVALID ? ",\"error\":{\"detail\":\"wrong proof\"}" : "");
+        return;
+    }
     front_add(reply->body,
-              "{\"status\":\"%s\",\"challenges\":[{\"type\":\"dns-01\",\"status\":\"pending\"},"
-              "{\"type\":\"tls-alpn-01\",\"url\":\"" BASE "alpn/%u\",\"token\":\"t%u\",\"status\":"
-              "\"%s\"},{\"type\":\"http-01\",\"url\":\"" BASE "http/%u\",\"status\":\"%s\"}]}",
-              acme_status(ca, &ca->orders[id], texts), id, id, status, id, status);
+              "{\"status\":\"pending\",\"challenges\":[{\"type\":\"dns-01\",\"status\":"
+              "\"pending\"},{\"type\":\"tls-alpn-01\",\"url\":\"" BASE "alpn/%u\",\"token\":"
+              "\"t%u\",\"status\":\"pending\"},{\"type\":\"http-01\",\"url\":\"" BASE
+              "http/%u\",\"status\":\"pending\"}]}",
+              id, id, id);
+    if (ca->is_busy && !ca->names[order->name].issued) /* as some other authorities do */
+        reply->response.retry_after = slice_text("86400");
+}
+
+/* Applies the limits of the account and of a name. False: the request has an error response. */
+static bool acme_allows(struct acme_authority *ca, uint32_t name, struct acme_reply *reply)
+{
+    const instant limit = INSTANT_S(LIMIT_S - 2); /* clocks differ */
+    struct sim *sim = ca->sim;
+    bool is_limited = ca->account_limited && sim->now < ca->account_limited + limit;
+    char detail[FRONT_TEXT_SIZE] = "";
+
+    if (sim->plan.is_calm && (sim->now < ca->names[name].limited_until ||
+                              (is_limited && sim->now > ca->account_limited + SPREAD_US)))
+        sim_fail(sim, "C3: name %u is ordered before its Retry-After", name);
+    if (!ca->is_busy)
+        return true;
+    if (!ca->account_limited && !ca->names[name].issued && prng_chance(&ca->rng, 1, 3)) {
+        ca->account_limited = sim->now;
+        is_limited = true;
+    }
+    if (is_limited)
+        front_add(detail, "too many new orders (300) from this account");
+    else if (ca->names[name].limited_until == 0 && prng_chance(&ca->rng, 1, 2))
+        front_add(detail, "too many certificates (50) already issued for %u.example", name);
+    else
+        return true;
+    ca->names[name].limited_until = sim->now + limit;
+    reply->response.retry_after = slice_text("9");
+    acme_error(reply, 429, "rateLimited", detail);
+    return false;
+}
+
+/* Returns the id of a name's order that is pending or ready, or else the next free id. */
+static uint32_t acme_open_order(const struct acme_authority *ca, uint32_t name)
+{
+    uint32_t id = 0;
+
+    while (id < ca->order_count &&
+           (ca->orders[id].name != name || ca->orders[id].status > ORDER_READY))
+        id++;
+    return id;
 }
 
 static void acme_new_order(struct acme_authority *ca, const json_t *payload,
@@ -179,23 +291,28 @@ static void acme_new_order(struct acme_authority *ca, const json_t *payload,
 {
     const json_t *identifier = json_array_get(json_object_get(payload, "identifiers"), 0);
     uint32_t name = (uint32_t)front_number(json_object_get(identifier, "value"));
+    const char *replaces = json_string_value(json_object_get(payload, "replaces"));
+    uint32_t id = acme_open_order(ca, name);
     struct sim *sim = ca->sim;
+    uint64_t issued_ms;
 
     ensure(name < ACME_NAMES && ca->order_count < ACME_ORDERS_MAX);
-    if (sim->plan.is_calm && sim->now < ca->names[name].limited_until)
-        sim_fail(sim, "C3: name %u is ordered before its Retry-After", name);
-    if (ca->is_busy && ca->names[name].limited_until == 0 && prng_chance(&ca->rng, 1, 2)) {
-        ca->names[name].limited_until = sim->now + INSTANT_S(LIMIT_S - 2); /* clocks differ */
-        reply->response.retry_after = slice_text("9");
-        acme_error(reply, 429, "rateLimited");
+    if (replaces ? !ca->has_renewal_info || acme_identify(replaces, &issued_ms) != name
+                 : sim->plan.is_calm && acme_is_revoked(ca, name))
+        sim_fail(sim, "C7: the order for name %u does not name what it replaces", name);
+    if (replaces && id < ca->order_count && ca->orders[id].replaces) {
+        acme_error(reply, 409, "alreadyReplaced", "the certificate has a replacement order");
         return;
     }
+    if (!acme_allows(ca, name, reply))
+        return;
     if (sim->plan.is_calm && ca->names[name].is_ordered)
         sim_fail(sim, "C2: name %u is ordered twice", name);
     ca->names[name].is_ordered = true;
-    ca->orders[ca->order_count].name = name;
-    (void)snprintf(reply->location, sizeof reply->location, BASE "order/%u", ca->order_count);
-    acme_show(ca, ca->order_count++, reply);
+    if (id == ca->order_count)
+        ca->orders[ca->order_count++] = (struct acme_order){.name = name, .replaces = replaces};
+    (void)snprintf(reply->location, sizeof reply->location, BASE "order/%u", id);
+    acme_show(ca, id, reply);
 }
 
 /* Connects to a random peer. */
@@ -207,11 +324,14 @@ static void acme_validate(struct acme_authority *ca, uint32_t id, bool is_alpn)
     char proof[FRONT_TEXT_SIZE] = "";
     uint8_t digest[CERT_DIGEST_SIZE];
 
-    if (order->validated)
+    if (order->status != ORDER_PENDING) {
+        sim_fail(ca->sim, "C6: a challenge of name %u is answered twice", order->name);
         return;
+    }
     front_add(proof, "t%u.%s", id, ca->thumbprint);
     (void)crypto_hash_sha256(digest, (const uint8_t *)proof, strlen(proof));
-    order->validated = ca->sim->now;
+    order->shown = ca->sim->now + prng_between(&ca->rng, 1, WORK_US);
+    order->is_alpn = is_alpn;
     order->status = answers && (is_alpn ? !memcmp(answers->digests[order->name], digest, 32)
                                         : !strcmp(answers->thumbprint, ca->thumbprint))
                         ? ORDER_READY
@@ -224,20 +344,23 @@ static void acme_finalize(struct acme_authority *ca, uint32_t id, const json_t *
                           struct acme_reply *reply)
 {
     struct acme_order *order = &ca->orders[id];
-    instant *issued = &ca->names[order->name].issued;
+    instant *issued = &ca->names[order->name].issued, now = ca->sim->now;
     char request[FRONT_TEXT_SIZE];
 
-    if (order->status != ORDER_READY) {
-        acme_error(reply, 403, "orderNotReady");
+    if (strcmp(acme_status(ca, order), "ready") != 0) {
+        acme_error(reply, 403, "orderNotReady", "the order is not ready");
         return;
     }
-    if (*issued && ca->sim->now < *issued + INSTANT_MS(ACME_LIFETIME_MS / 2))
+    if (*issued && now < *issued + INSTANT_MS(ACME_LIFETIME_MS / 2) &&
+        !acme_is_revoked(ca, order->name))
         sim_fail(ca->sim, "C2: name %u gets a second certificate", order->name);
     (void)acme_decode(front_text(json_object_get(payload, "csr")), request);
     (void)snprintf(order->chain, sizeof order->chain, "%.60s%" PRIu64, request,
-                   sim_true_ms(ca->sim, ca->sim->now));
+                   sim_true_ms(ca->sim, now));
     order->status = ORDER_VALID;
-    *issued = ca->sim->now;
+    order->shown = now + prng_between(&ca->rng, 0, WORK_US);
+    ca->names[order->name].revoked = ca->has_renewal_info && !*issued ? now + INSTANT_S(5) : 0;
+    *issued = now;
     ca->names[order->name].is_ordered = false;
     acme_show(ca, id, reply);
 }
@@ -273,8 +396,12 @@ void acme_serve(struct acme_authority *ca, const struct acme_action *request,
 
     *reply = (struct acme_reply){.response.status = 200};
     if (strcmp(request->url, BASE "directory") == 0)
-        front_add(reply->body, "{\"newNonce\":\"" BASE "nonce\",\"newAccount\":\"" BASE
-                               "account\",\"newOrder\":\"" BASE "new\"}");
+        front_add(reply->body,
+                  "{\"newNonce\":\"" BASE "nonce\",\"newAccount\":\"" BASE
+                  "account\",\"newOrder\":\"" BASE "new\"%s}",
+                  ca->has_renewal_info ? ",\"renewalInfo\":\"" BASE "renewal\"" : "");
+    else if (!jws && strncmp(request->url, BASE "renewal/", strlen(BASE "renewal/")) == 0)
+        acme_show_renewal(ca, request->url + strlen(BASE "renewal/"), reply);
     else if (jws && acme_admits(ca, request->url, jws, reply))
         acme_route(ca, request->url + strlen(BASE), payload, reply);
     json_decref(payload);

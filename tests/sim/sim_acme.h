@@ -5,9 +5,12 @@
  *       an older one, and serves the same after a restart
  *   C2  no name gets another certificate before its renewal is due; without faults, each
  *       certificate takes one order and one validation, and none expires
- *   C3  without faults, the authority's Retry-After is respected
+ *   C3  without faults, the Retry-After of a rate limit is respected; for a limit on the account,
+ *       by all names at all peers
  *   C4  no disk holds a private key in plain text
- *   C5  after the faults, every peer serves a valid certificate for every name */
+ *   C5  after the faults, every peer serves a valid certificate for every name
+ *   C6  no challenge is answered twice
+ *   C7  without faults, a revoked certificate is replaced early, by an order that names it */
 #ifndef GOSSAMER_SIM_ACME_H
 #define GOSSAMER_SIM_ACME_H
 
@@ -29,19 +32,24 @@ struct acme_authority {
     struct sim *sim;
     struct prng rng;
     const struct acme_answers *answers[FRONT_PEERS_MAX];
-    bool is_busy; /* it rejects nonces, limits orders and loses responses */
+    bool is_busy;            /* it rejects nonces, limits orders and loses responses */
+    bool has_renewal_info;   /* it implements RFC 9773, and revokes a certificate of each name */
+    instant account_limited; /* when the account reached its limit; 0: never */
     char jwk[200], thumbprint[64], x[64];
     bool is_nonce_fresh[UINT16_MAX + 1];
     uint16_t nonce;
     struct acme_order {
         uint32_t name;
         enum { ORDER_PENDING, ORDER_READY, ORDER_VALID, ORDER_INVALID } status;
-        instant validated; /* when the order has left ORDER_PENDING; clients see that later */
+        instant shown; /* until then, clients see the previous status */
+        bool is_alpn;  /* the type of the challenge that was answered */
+        bool replaces; /* the order names the certificate that it replaces */
         char chain[100];
     } orders[ACME_ORDERS_MAX];
     uint32_t order_count;
     struct {
         instant issued, limited_until;
+        instant revoked; /* when its latest certificate is revoked; 0: never */
         bool is_ordered; /* since it was last issued */
     } names[ACME_NAMES];
 };
@@ -55,6 +63,8 @@ struct acme_reply {
 /* Keys are random texts, and a chain is "NAME PUBLIC-KEY NOT-BEFORE". acme_seed starts a run. */
 extern const struct certs_crypto ACME_CRYPTO;
 void acme_seed(uint64_t seed);
+/* Checks C7. */
+void acme_check_revoked(const struct acme_authority *authority);
 void acme_serve(struct acme_authority *authority, const struct acme_action *request,
                 struct acme_reply *reply);
 

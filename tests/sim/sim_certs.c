@@ -78,9 +78,12 @@ static void certs_on_account(void *context, struct slice thumbprint)
 
 static bool certs_on_save(void *context, const char *name, struct slice bytes)
 {
-    struct certs_file *file = &((struct certs_peer *)context)
-                                   ->files[name[0] == 'k' ? ACME_NAMES : (unsigned)(name[0] - '0')];
+    unsigned index = name[0] == 'k' ? ACME_NAMES : (unsigned)(name[0] - '0');
+    struct certs_file *file;
 
+    if (index >= FILES_MAX)
+        return true; /* certs_ask_own */
+    file = &((struct certs_peer *)context)->files[index];
     file->bytes[0] = 0;
     front_add(file->bytes, "%.*s", (int)bytes.size, bytes.data);
     return true;
@@ -306,8 +309,11 @@ static bool certs_lack(const struct sim *sim, bool only_expired)
 
 static void certs_sample(struct sim *sim)
 {
-    if (sim->state && sim->plan.is_calm && certs_lack(sim, true))
+    if (!sim->state || !sim->plan.is_calm)
+        return;
+    if (certs_lack(sim, true))
         sim_fail(sim, "C2: a certificate has expired");
+    acme_check_revoked(&certs_world(sim)->authority);
 }
 
 static bool certs_visit(void *sim, const struct store_row *row)
@@ -385,6 +391,7 @@ static void certs_start(struct sim *sim)
     authority = &certs_world(sim)->authority;
     authority->sim = sim;
     authority->is_busy = sim->seed % 2 == 0;
+    authority->has_renewal_info = sim->seed % 5 < 3;
     prng_init(&authority->rng, sim->seed ^ 0xac3full);
     for (uint32_t i = 0; i < FRONT_PEERS_MAX; i++)
         front_schedule(front, prng_between(&authority->rng, 1, INSTANT_S(1)),

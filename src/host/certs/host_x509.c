@@ -197,7 +197,24 @@ static bool x509_copy_name(const ASN1_IA5STRING *text, char name[CERT_NAME_MAX +
     return size > 0 && size <= CERT_NAME_MAX && data[0] != '.' && data[size - 1] != '.';
 }
 
-static const char *x509_describe(const X509 *leaf, struct cert_facts *facts)
+/* Copies the two fields that identify a certificate in RFC 9773. */
+static void x509_identify(X509 *leaf, struct cert_facts *facts)
+{
+    const ASN1_OCTET_STRING *key = X509_get0_authority_key_id(leaf);
+    size_t key_size = key ? (size_t)ASN1_STRING_length(key) : 0;
+    uint8_t *der = NULL;
+    int size = i2d_ASN1_INTEGER(X509_get0_serialNumber(leaf), &der) - 2; /* a tag and a length */
+
+    facts->issuer_key_size = key_size <= sizeof facts->issuer_key ? key_size : 0;
+    if (facts->issuer_key_size > 0)
+        memcpy(facts->issuer_key, ASN1_STRING_get0_data(key), key_size);
+    facts->serial_size = size > 0 && size <= (int)sizeof facts->serial ? (size_t)size : 0;
+    if (facts->serial_size > 0)
+        memcpy(facts->serial, der + 2, facts->serial_size);
+    OPENSSL_free(der);
+}
+
+static const char *x509_describe(X509 *leaf, struct cert_facts *facts)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(leaf, NID_subject_alt_name, NULL, NULL);
     const X509_NAME *issuer = X509_get_issuer_name(leaf);
@@ -207,6 +224,7 @@ static const char *x509_describe(const X509 *leaf, struct cert_facts *facts)
     facts->not_after_ms = x509_time_ms(X509_get0_notAfter(leaf));
     if (X509_NAME_get_text_by_NID(issuer, NID_commonName, facts->issuer, sizeof facts->issuer) < 0)
         facts->issuer[0] = 0;
+    x509_identify(leaf, facts);
     facts->name_count = 0;
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && !error; i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
