@@ -1,5 +1,6 @@
 /* cli_http.c: one request to one peer. */
 #include "bounds.h"
+#include "ca_bundle.h"
 #include "cli_room.h"
 
 #include <errno.h>
@@ -231,7 +232,8 @@ void cli_trust(const struct cli *cli, CURL *curl)
 
     ca = ca ? ca : getenv("GOSSAMER_CA");
     cert = cert ? cert : getenv("GOSSAMER_CERT");
-    if (ca && ca[0])
+    ca = ca && ca[0] ? ca : ca_bundle_find(getenv, access);
+    if (ca)
         curl_easy_setopt(curl, CURLOPT_CAINFO, ca);
     if (cert && cert[0])
         curl_easy_setopt(curl, CURLOPT_SSLCERT, cert);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "ca_bundle.h"
 #include "field.h"
 
 #define SCHEME "s3://"
@@ -238,7 +239,7 @@ static void s3_set_url(struct cli_s3 *s3, const struct cli_s3_request *request)
 
 static void s3_set_options(struct cli_s3 *s3, const struct cli_s3_request *request)
 {
-    const char *ca = s3_variable("AWS_CA_BUNDLE", NULL);
+    const char *ca = s3_variable("AWS_CA_BUNDLE", ca_bundle_find(getenv, access));
     bool is_post = strcmp(request->method, "POST") == 0;
     CURL *curl = s3->curl;
     char provider[100];

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "net/host_tls_client.h"
 #include "proxy.h"
 
 #define CONNECT_MS 3000 /* to each address */
@@ -161,7 +162,7 @@ static void https_exchange(struct host_https *request)
     int fd = -1;
 
     if (!context || !(request->ca_file[0] ? SSL_CTX_load_verify_file(context, request->ca_file)
-                                          : SSL_CTX_set_default_verify_paths(context))) {
+                                          : host_tls_trust_system(context))) {
         (void)https_fail(request, "cannot read the certificates of acme.ca_file", request->ca_file);
     } else if ((fd = https_connect(request)) >= 0) {
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);

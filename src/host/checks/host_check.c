@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "ca_bundle.h"
 #include "core/host_room.h"
 #include "ensure.h"
 #include "host_grpc.h"
@@ -61,11 +62,12 @@ struct check_library {
 struct host_checks {
     struct host_check_config config;
     struct check_library curl;
-    CURLM *multi;     /* NULL: no check was made yet */
-    struct list open; /* under way */
-    struct list lost; /* never begun; told of in the next turn */
-    ev_timer timer;   /* what the library waits for */
-    ev_timer at_once; /* some are lost */
+    const char *ca_bundle; /* NULL: the default of libcurl */
+    CURLM *multi;          /* NULL: no check was made yet */
+    struct list open;      /* under way */
+    struct list lost;      /* never begun; told of in the next turn */
+    ev_timer timer;        /* what the library waits for */
+    ev_timer at_once;      /* some are lost */
 };
 
 struct host_check {
@@ -361,6 +363,8 @@ static void check_set(struct host_check *check, const struct effect *effect, str
     if (check_is_insecure(effect->check.headers)) {
         SET(SSL_VERIFYPEER, 0L);
         SET(SSL_VERIFYHOST, 0L);
+    } else if (check->checks->ca_bundle) {
+        SET(CAINFO, check->checks->ca_bundle);
     }
     SET(PROXY, "");
     SET(NOSIGNAL, 1L);
@@ -495,6 +499,7 @@ static bool checks_load(struct host_checks *checks, const char **why)
 #undef CALL
     if (curl->global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
         return false;
+    checks->ca_bundle = ca_bundle_find(getenv, access);
     checks->multi = curl->multi_init();
     if (!checks->multi)
         return false;

@@ -9,9 +9,11 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "blob.h"
 #include "bytes.h"
+#include "ca_bundle.h"
 #include "host_tls.h"
 
 #define BUNDLES_MAX 64u     /* parsed CA bundles that are cached; others are parsed again */
@@ -49,12 +51,21 @@ static SSL_CTX *client_context_new(void)
     return NULL;
 }
 
+bool host_tls_trust_system(SSL_CTX *context)
+{
+    const char *bundle = ca_bundle_find(getenv, access);
+
+    if (bundle && SSL_CTX_load_verify_file(context, bundle) != 1)
+        ERR_clear_error(); /* the folder of certificates may still have the root */
+    return SSL_CTX_set_default_verify_dir(context) == 1;
+}
+
 static SSL_CTX *client_system_context(struct host_tls_client *client)
 {
     if (client->system)
         return client->system;
     client->system = client_context_new();
-    if (client->system && SSL_CTX_set_default_verify_paths(client->system) != 1) {
+    if (client->system && !host_tls_trust_system(client->system)) {
         SSL_CTX_free(client->system);
         client->system = NULL;
     }

@@ -23,6 +23,10 @@ struct host_tls_peer {
 struct host_tls_client *host_tls_client_new(void);
 void host_tls_client_delete(struct host_tls_client *client);
 
+struct ssl_ctx_st;
+/* host_tls_trust_system makes a context trust the system's CA certificates. False: no memory. */
+bool host_tls_trust_system(struct ssl_ctx_st *context);
+
 /* host_tls_client_begin returns a connection that has no socket yet. The caller frees it with
  * host_tls_socket_delete. NULL: `cause` (HOST_TLS_CAUSE_SIZE bytes) describes the failure. */
 struct ssl_st *host_tls_client_begin(struct host_tls_client *client,
