@@ -49,9 +49,6 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: gossamer}
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7480"
     spec:
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
