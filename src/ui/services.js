@@ -60,12 +60,14 @@ export function poll(update) {
 }
 
 /* The button that drains an instance or resumes it. Browsers cannot address a path segment of dots. */
-function drainButton({ service, id, peer, draining }, update) {
+function drainButton({ service, id, peer, draining }, isLast, update) {
   const path = (fields) =>
     `/v1/services/${encodeURIComponent(service)}/${encodeURIComponent(id)}/drain?${query({ ...(peer && { peer }), ...fields })}`;
   const drain = {
     title: `Drain ${id}?`,
-    text: "The instance gets no new requests until you resume it. Requests in progress can finish.",
+    text: isLast
+      ? `This is the last healthy instance of ${service}. New requests to the service fail until you resume it.`
+      : "The instance gets no new requests until you resume it. Requests in progress can finish.",
     button: "Drain",
     isDangerous: true,
     async act() {
@@ -98,8 +100,9 @@ function drainButton({ service, id, peer, draining }, update) {
   );
 }
 
-function row(instance, update) {
+function row(instance, healthy, update) {
   const { address, port } = instance,
+    isLast = healthy === 1 && ["passing", "warning"].includes(stateOf(instance)),
     host = address?.includes(":") ? `[${address}]` : address,
     figure = (value, format) => el("td", { class: "number" }, optional(value, format));
   return el(
@@ -122,7 +125,7 @@ function row(instance, update) {
       { class: "said" },
       outputOf(instance).map((text) => el("span", { title: text }, text)),
     ),
-    el("td", { class: "actions" }, drainButton(instance, update)),
+    el("td", { class: "actions" }, drainButton(instance, isLast, update)),
   );
 }
 
@@ -188,7 +191,7 @@ function sections(services, update) {
             el(
               "tbody",
               {},
-              shown.map((instance) => row(instance, update)),
+              shown.map((instance) => row(instance, healthy, update)),
             ),
           ),
         )

@@ -295,7 +295,10 @@ def test_services(browser: Browser, cluster: Cluster) -> None:
     def is_draining() -> bool:
         return bool(cluster.peers[0].get("/v1/services")["services"][0]["instances"][0]["draining"])
 
+    ask(f"{service}/health?state=passing", "PUT")
+    browser.see("passing")
     browser.click("Drain …")
+    browser.see("This is the last healthy instance")
     entries.submit(browser, "The instance is drained")
     assert is_draining()
     browser.click("Close")

@@ -1,6 +1,7 @@
 /* cli_service.c: the services people run: what there is, and what one does with an instance. Which
  * service an id belongs to the tool finds out, for people know the id. */
 #include "cli_room.h"
+#include "cli_service_outage.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -245,9 +246,22 @@ int cli_service_change(struct cli *cli, const char *method, const char *what, co
     return code == CLI_DONE ? cli_change(cli, &request, done) : code;
 }
 
+/* Takes an instance out of service, and warns if no other can take its requests. */
+static int service_withdraw(struct cli *cli, const char *method, const char *what, const char *done)
+{
+    char path[CLI_URL_MAX];
+    struct cli_request request = {.method = method, .path = path};
+    int code = service_find(cli, what, path);
+
+    code = code == CLI_DONE ? cli_change(cli, &request, done) : code;
+    if (code == CLI_DONE)
+        cli_service_warn_outage(cli, path, strcmp(method, "DELETE") == 0);
+    return code;
+}
+
 int cli_service_remove(struct cli *cli)
 {
-    return cli_service_change(cli, "DELETE", "", "removed");
+    return service_withdraw(cli, "DELETE", "", "removed");
 }
 
 /* Tells of peers that do not answer: those of them that run may go on sending. */
@@ -298,6 +312,8 @@ int cli_service_drain(struct cli *cli)
         code = cli_ask_json(cli, &request, &json, &reply);
         json_decref(json);
         cli_reply_close(&reply);
+        if (code == CLI_DONE && !is_told)
+            cli_service_warn_outage(cli, path, false);
         if (code == CLI_DONE && reply.status == 202 && !is_told)
             fprintf(stderr,
                     "the instance receives no new requests; waiting for active ones to finish\n");
@@ -315,14 +331,29 @@ int cli_service_drain(struct cli *cli)
 
 int cli_service_resume(struct cli *cli)
 {
+    char path[CLI_URL_MAX], why[128], health[32];
+    struct cli_request request = {.method = "DELETE", .path = path};
+    struct cli_reply reply = {0};
+    json_t *instance = NULL;
+    bool is_critical;
     int code =
         cli_service_change(cli, "DELETE", "/maintenance",
                            "maintenance is off: health checks determine the instance's state");
 
-    return code == CLI_DONE
-               ? cli_service_change(cli, "DELETE", "/drain",
-                                    "draining is off: the instance can receive requests")
-               : code;
+    code = code == CLI_DONE ? service_find(cli, "/drain", path) : code;
+    code = code == CLI_DONE ? cli_ask_json(cli, &request, &instance, &reply) : code;
+    is_critical = strcmp(cli_text(instance, "health", health), "critical") == 0;
+    if (code == CLI_DONE)
+        code = cli_put_done(cli, &reply,
+                            is_critical ? "draining is off"
+                                        : "draining is off: the instance can receive requests");
+    if (code == CLI_DONE && is_critical)
+        fprintf(stderr,
+                "warning: the instance is critical, and gets no requests until it is healthy%s%s\n",
+                service_why(instance, why)[0] ? ": " : "", why);
+    json_decref(instance);
+    cli_reply_close(&reply);
+    return code;
 }
 
 /* `what` with the text of --reason as a parameter. */
@@ -346,7 +377,7 @@ int cli_service_hold(struct cli *cli)
 {
     char what[1024];
 
-    return cli_service_change(
+    return service_withdraw(
         cli, "POST", service_reason(cli, "/maintenance", "reason", what),
         "in maintenance: the instance is critical until you run `gossamer service resume`");
 }

@@ -6,36 +6,48 @@
 #include <stdio.h>
 #include <string.h>
 
+static const char *const services_good[] = {
+    ("PUT /v1/services/web/web-80 {\"port\":80,\"tags\":[\"a\",\"b\"],\"checks\":[{\"http\":"
+     "\"/health\",\"interval\":\"5s\"},{\"tcp\":true,\"interval\":\"5s\"},{\"ttl\":\"9s\"}]}"),
+    "PUT /v1/services/slow/slow-80 {\"port\":80,\"tags\":[],\"checks\":[{\"tcp\":true}]}",
+    "PUT /v1/services/web/one {\"port\":80,\"tags\":[],\"checks\":[]}",
+    "POST /v1/services/web/web-80/drain?wait=5000ms ",
+    "POST /v1/services/web/web-80/drain ",
+    "DELETE /v1/services/web/web-80/drain ",
+    "POST /v1/services/web/web-80/maintenance?reason=new%20disk&peer=peer-2 ",
+    "DELETE /v1/services/web/web-80/maintenance ",
+    "PUT /v1/services/web/web-80/health?state=warning&output=slow ",
+    "PUT /v1/services/web/web-80/load?load=75 ",
+    "DELETE /v1/services/web/web-80 ",
+    "POST /v1/services/db/main/drain?wait=5000ms ",
+    "POST /v1/services/db/main/maintenance ",
+    "DELETE /v1/services/db/main/maintenance ",
+    "DELETE /v1/services/db/main ",
+    "POST /v1/services/shop/master/maintenance ",
+    "DELETE /v1/services/web/d?peer=peer-1 ",
+    "DELETE /v1/services/api/d?peer=peer-2 ",
+    "PUT /v1/routes/shop.example-api {\"host\":\"shop.example\",\"service\":\"shop\","
+    "\"sticky\":true,\"path\":\"/api/\",\"policy\":\"latency\"}",
+    "PUT /v1/routes/any {\"host\":\"*\",\"service\":\"shop\",\"sticky\":false}",
+    "PUT /v1/routes/tcp-5432 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5432}",
+    "PUT /v1/routes/tcp-5431 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5431}",
+    "PUT /v1/routes/a-b {\"host\":\"A\",\"service\":\"a\",\"sticky\":false,\"path\":\"/b\"}",
+    "PUT /v1/routes/a-b-2 {\"host\":\"a-b\",\"service\":\"b\",\"sticky\":false}",
+    "PUT /v1/routes/b-%2A "
+    "{\"host\":\"b\",\"service\":\"b\",\"sticky\":false,\"path\":\"/*\",\"key\":\"X\"}",
+    "DELETE /v1/routes/any "};
+
 static inline const char *services_answer(const char *method, const char *path, const char *body)
 {
-    static const char *const good[] = {
-        ("PUT /v1/services/web/web-80 {\"port\":80,\"tags\":[\"a\",\"b\"],\"checks\":[{\"http\":"
-         "\"/health\",\"interval\":\"5s\"},{\"tcp\":true,\"interval\":\"5s\"},{\"ttl\":\"9s\"}]}"),
-        "PUT /v1/services/slow/slow-80 {\"port\":80,\"tags\":[],\"checks\":[{\"tcp\":true}]}",
-        "PUT /v1/services/web/one {\"port\":80,\"tags\":[],\"checks\":[]}",
-        "POST /v1/services/web/web-80/drain?wait=5000ms ",
-        "POST /v1/services/web/web-80/drain ",
-        "DELETE /v1/services/web/web-80/drain ",
-        "POST /v1/services/web/web-80/maintenance?reason=new%20disk&peer=peer-2 ",
-        "DELETE /v1/services/web/web-80/maintenance ",
-        "PUT /v1/services/web/web-80/health?state=warning&output=slow ",
-        "PUT /v1/services/web/web-80/load?load=75 ",
-        "DELETE /v1/services/web/web-80 ",
-        "DELETE /v1/services/web/d?peer=peer-1 ",
-        "DELETE /v1/services/api/d?peer=peer-2 ",
-        "PUT /v1/routes/shop.example-api {\"host\":\"shop.example\",\"service\":\"shop\","
-        "\"sticky\":true,\"path\":\"/api/\",\"policy\":\"latency\"}",
-        "PUT /v1/routes/any {\"host\":\"*\",\"service\":\"shop\",\"sticky\":false}",
-        "PUT /v1/routes/tcp-5432 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5432}",
-        "PUT /v1/routes/tcp-5431 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5431}",
-        "PUT /v1/routes/a-b {\"host\":\"A\",\"service\":\"a\",\"sticky\":false,\"path\":\"/b\"}",
-        "PUT /v1/routes/a-b-2 {\"host\":\"a-b\",\"service\":\"b\",\"sticky\":false}",
-        "PUT /v1/routes/b-%2A "
-        "{\"host\":\"b\",\"service\":\"b\",\"sticky\":false,\"path\":\"/*\",\"key\":\"X\"}",
-        "DELETE /v1/routes/any "};
     static const char *const shown[][2] = {
         {"/v1/routes", "{\"routes\":[{\"id\":\"s\",\"host\":\"shop.example\",\"rate\":\"100/s\"},"
-                       "{\"id\":\"a-b\",\"host\":\"a\",\"path\":\"/b\",\"key\":\"K\"}]}"},
+                       "{\"id\":\"a-b\",\"host\":\"a\",\"path\":\"/b\",\"key\":\"K\","
+                       "\"service\":\"shop\",\"writes\":\"master\"}]}"},
+        {"/v1/services/db",
+         "{\"name\":\"db\",\"instances\":[{\"draining\":true},{\"health\":\"critical\"}]}"},
+        {"/v1/services/db/main/drain",
+         "{\"health\":\"critical\",\"checks\":[{\"id\":\"tcp\",\"output\":\"refused\"}]}"},
+        {"/v1/services/shop", "{\"name\":\"shop\",\"instances\":[{\"tags\":[\"copy\"]}]}"},
         {"/v1/services/web/web-80/drain?wait=2000ms", "{\"open_requests\":1}"},
         {"/v1/services/web/web-80/drain?wait=1500ms", "{}"},
         {"/v1/services/postgres", "{\"instances\":[]}"},
@@ -59,14 +71,16 @@ static inline const char *services_answer(const char *method, const char *path, 
          "\"web-80\",\"peer\":\"peer-1\",\"address\":\"10.0.0.1\",\"port\":80,\"health\":"
          "\"critical\",\"tags\":[\"a\",\"b\"],\"checks\":[{\"id\":\"http\",\"health\":"
          "\"critical\",\"output\":\"HTTP/1.1 500 Oh\"}]},{\"id\":\"d\",\"peer\":\"peer-1\"}]},"
+         "{\"name\":\"db\",\"instances\":[{\"id\":\"main\"}]},"
+         "{\"name\":\"shop\",\"instances\":[{\"id\":\"master\"}]},"
          "{\"name\":\"api\",\"instances\":[{\"id\":\"d\",\"peer\":\"peer-2\"}]},"
          "{\"name\":\"app\",\"instances\":[{\"id\":\"e\",\"peer\":\"peer-2\"},{\"id\":\"e\","
          "\"peer\":\"peer-3\"}]}],\"changed\":7}"}};
     char asked[8192];
 
     snprintf(asked, sizeof(asked), "%s %s %s", method, path, body);
-    for (unsigned i = 0; i < sizeof(good) / sizeof(good[0]); i++)
-        if (strcmp(asked, good[i]) == 0)
+    for (unsigned i = 0; i < sizeof(services_good) / sizeof(services_good[0]); i++)
+        if (strcmp(asked, services_good[i]) == 0)
             return strstr(body, "\"checks\":[{")
                        ? "{\"id\":\"web-80\",\"peer\":\"peer-1\",\"checks\":[{}]}"
                        : "{}";

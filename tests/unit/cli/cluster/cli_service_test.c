@@ -55,6 +55,26 @@ TEST(test_an_instance_is_registered_with_its_checks)
     assert_int_equal(told.code, CLI_USAGE);
 }
 
+TEST(test_an_outage_gets_a_warning)
+{
+    struct told told;
+
+    tool(&told, "service", "drain", "main", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_DONE);
+    assert_has(told.err, "warning: no healthy instance of db is left");
+    tool(&told, "service", "maintenance", "main", "--addr", stub.addr, NULL);
+    assert_has(told.err, "warning: no healthy instance of db is left");
+    tool(&told, "service", "remove", "main", "--addr", stub.addr, NULL); /* it has no route */
+    assert_string_equal(told.err, "removed\n");
+    tool(&told, "service", "maintenance", "master", "--addr", stub.addr, NULL);
+    assert_has(told.err, "with the tag master is left, so writes to the route a-b fail");
+    assert_null(strstr(told.err, "left to receive requests"));
+    tool(&told, "service", "resume", "main", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_DONE);
+    assert_has(told.err, "gets no requests until it is healthy: tcp: refused");
+    assert_null(strstr(told.err, "can receive"));
+}
+
 TEST(test_an_id_is_enough_to_change_an_instance)
 {
     struct told told;
