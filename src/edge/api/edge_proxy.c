@@ -10,12 +10,14 @@
 #define SITE_CACHE (64u << 20) /* bytes, unless the route of a site sets cache_bytes */
 #define RATE_MAX 1000000
 
-/* --- requests */
+/* --- requests. slot->has_values means that the response may show the secrets of a route. A client
+ * that can change routes could send the requests to itself anyway. */
 
 enum edge_verdict edge_proxy_list(struct edge_call *call)
 {
     edge_kv_kind(call, OP_SERVICE);
     call->slot->key = edge_call_copy(call, call->parts[0]);
+    call->slot->has_values = edge_auth_may_write(call);
     call->op->service.step = SERVICE_WAIT; /* fails while the catalog may be incomplete */
     return VERDICT_OP;
 }
@@ -33,6 +35,7 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
     call->slot->key = call->op->service.id = edge_call_copy(call, id);
     call->op->service.step = SERVICE_ROUTE;
     call->op->service.is_enabled = is_on;
+    call->slot->has_values = true;
     return VERDICT_OP;
 }
 
@@ -304,7 +307,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
 
 /* --- answers */
 
-static json_t *proxy_json(const struct catalog_instance *instance)
+static json_t *proxy_json(const struct edge_answer *answer, const struct catalog_instance *instance)
 {
     struct route route = route_read(&instance->service);
     json_t *object = json_object();
@@ -343,7 +346,7 @@ static json_t *proxy_json(const struct catalog_instance *instance)
     if (route.is_hedged)
         edge_json_put(object, "hedge", json_true());
     edge_json_put(object, "sticky", json_boolean(route.is_sticky));
-    edge_proxy_options_put(&route, object);
+    edge_proxy_options_put(&route, answer->slot->has_values, object);
     return object;
 }
 
@@ -354,7 +357,7 @@ static void proxy_dry_run_reply(struct edge_answer *answer)
     struct catalog_instance instance = {.id = answer->slot->key};
     bool is_valid = service_read(slice_of(record->data, record->size), &instance.service);
 
-    edge_json_reply(answer, 200, NULL, is_valid ? proxy_json(&instance) : NULL);
+    edge_json_reply(answer, 200, NULL, is_valid ? proxy_json(answer, &instance) : NULL);
 }
 
 void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
@@ -375,7 +378,8 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
                            "the cluster has 1024 routes, which is the limit", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (instance) {
-        edge_json_reply(answer, result->is_created ? 201 : 200, result, proxy_json(instance));
+        edge_json_reply(answer, result->is_created ? 201 : 200, result,
+                        proxy_json(answer, instance));
     } else if (result->status == STATUS_MISSING || answer->slot->route->methods & EDGE_SAFE) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route with this id", NULL);
         edge_fault_hint(&fault, "`GET /v1/routes` lists all routes", NULL);
@@ -397,7 +401,7 @@ void edge_proxy_list_reply(struct edge_answer *answer, const struct result *resu
     body = json_object();
     routes = json_array();
     for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
-        (void)json_array_append_new(routes, proxy_json(catalog_route(catalog, i)));
+        (void)json_array_append_new(routes, proxy_json(answer, catalog_route(catalog, i)));
     edge_json_put(body, "routes", routes);
     edge_json_reply(answer, 200, result, body);
 }

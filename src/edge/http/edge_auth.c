@@ -173,6 +173,11 @@ bool edge_auth_is_admin(struct edge_call *call)
     return (edge_auth_scopes(call) & TOKEN_ADMIN) != 0;
 }
 
+bool edge_auth_may_write(struct edge_call *call)
+{
+    return (edge_auth_scopes(call) & TOKEN_WRITE) != 0;
+}
+
 /* Whether the caller may use the route; the row that runs says what it takes. */
 static bool edge_auth_scope(struct edge_call *call)
 {

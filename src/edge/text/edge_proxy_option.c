@@ -163,6 +163,8 @@ static const char *option_read_headers(const json_t *object, bool is_request, st
     {
         const char *reason =
             !json_is_string(value) ? "its value must be a string; \"\" removes the header"
+            : is_request && strcmp(json_string_value(value), EDGE_PROXY_HIDDEN) == 0
+                ? "its value was hidden, because the route was read with a read-only token"
             : option_has_header(slice_of(out->data, out->size), slice_text(name))
                 ? "it appears twice"
                 : route_header_check(slice_text(name), option_string(value), is_request);
@@ -303,14 +305,16 @@ const char *edge_proxy_options_finish(const json_t *json, struct route *route)
 
 /* --- writing */
 
-static json_t *option_pairs_json(struct slice lines)
+static json_t *option_pairs_json(struct slice lines, bool shows_values)
 {
     json_t *object = lines.size > 0 ? json_object() : NULL;
     struct slice name, value;
 
     while (object && route_pair_next(&lines, &name, &value))
         (void)json_object_setn_new(object, (const char *)name.data, name.size,
-                                   value.size > 0 ? edge_json_text(value) : json_string(""));
+                                   value.size == 0 ? json_string("")
+                                   : shows_values  ? edge_json_text(value)
+                                                   : json_string(EDGE_PROXY_HIDDEN));
     return object;
 }
 
@@ -325,7 +329,7 @@ static json_t *option_lines_json(struct slice lines)
 }
 
 /* Returns NULL if the option is not set. */
-static json_t *option_json(const struct option_row *row, const void *member)
+static json_t *option_json(const struct option_row *row, const void *member, bool shows_secrets)
 {
     const struct slice *text = NULL;
     uint64_t number = 0;
@@ -350,18 +354,19 @@ static json_t *option_json(const struct option_row *row, const void *member)
     case KIND_REQUEST_HEADERS:
     case KIND_RESPONSE_HEADERS:
     case KIND_USERS:
-        return option_pairs_json(*(const struct slice *)member);
+        return option_pairs_json(*(const struct slice *)member,
+                                 shows_secrets || row->kind == KIND_RESPONSE_HEADERS);
     case KIND_NETWORKS:
         return option_lines_json(*(const struct slice *)member);
     }
     return number > 0 ? json_integer((json_int_t)number) : NULL;
 }
 
-void edge_proxy_options_put(const struct route *route, json_t *object)
+void edge_proxy_options_put(const struct route *route, bool shows_secrets, json_t *object)
 {
     for (size_t i = 0; i < OPTION_ROWS; i++) {
         const struct option_row *row = &option_rows[i];
-        json_t *value = option_json(row, (const uint8_t *)route + row->offset);
+        json_t *value = option_json(row, (const uint8_t *)route + row->offset, shows_secrets);
 
         if (value)
             edge_json_put(object, row->name, value);

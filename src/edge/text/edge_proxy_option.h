@@ -9,6 +9,8 @@
 
 struct route;
 
+#define EDGE_PROXY_HIDDEN "(hidden)" /* in place of a secret */
+
 /* Storage for reading options. It must start as zeros, and outlive the route. */
 struct edge_proxy_lists {
     uint8_t bytes[SERVICE_RECORD_MAX]; /* the headers, users and networks */
@@ -25,7 +27,8 @@ const char *edge_proxy_option_read(const char *name, const json_t *value, struct
 /* edge_proxy_options_finish sets the defaults for the fields that `json` omits. It returns NULL, or
  * why the options do not fit together. */
 const char *edge_proxy_options_finish(const json_t *json, struct route *route);
-/* edge_proxy_options_put adds the options to an object, in the form in which they are read. */
-void edge_proxy_options_put(const struct route *route, json_t *object);
+/* edge_proxy_options_put adds the options to an object, in the form in which they are read. Without
+ * `shows_secrets`, it hides the values of request headers and the password hashes. */
+void edge_proxy_options_put(const struct route *route, bool shows_secrets, json_t *object);
 
 #endif

@@ -2,8 +2,10 @@
 #include "edge_client.h"
 
 #include "catalog.h"
+#include "token.h"
 
 static struct catalog *catalog;
+static struct tokens *tokens;
 
 static void open_client(struct client *client)
 {
@@ -12,6 +14,7 @@ static void open_client(struct client *client)
 
     json_object_seed(1);
     *client = (struct client){.edge = NULL};
+    config.tokens = tokens;
     config.metrics[0] = &client->metrics;
     client->edge = edge_new(&config);
     edge_set_wall(client->edge, CLIENT_WALL_MS);
@@ -21,12 +24,14 @@ static void open_client(struct client *client)
 FIXTURE(setup)
 {
     catalog = catalog_new();
+    tokens = tokens_new();
     return 0;
 }
 
 FIXTURE(teardown)
 {
     catalog_delete(catalog);
+    tokens_delete(tokens);
     return 0;
 }
 
@@ -104,6 +109,34 @@ TEST_ANEW(test_options_are_shown_as_they_were_set)
     answer(&client, 1);
     assert_has(client_take(&client),
                "\"service\":\"a\",\"policy\":\"least_conn\",\"sticky\":false," OPTIONS);
+    client_close(&client);
+}
+
+TEST_ANEW(test_secrets_are_shown_only_to_a_token_that_may_write)
+{
+    struct client client;
+
+    open_client(&client);
+    assert_true(put(&client, "{\"host\":\"a.test\",\"path\":\"/a\",\"service\":\"a\"," OPTIONS));
+    answer(&client, 1);
+    (void)client_take(&client);
+    assert_false(put(&client, "{\"service\":\"a\",\"request_headers\":{\"A\":\"(hidden)\"}}"));
+    assert_has(client_take(&client), "read-only token");
+    for (unsigned i = 0; i < 4; i++) {
+        struct token token = {.scopes = i < 2 ? TOKEN_READ : TOKEN_READ | TOKEN_WRITE};
+        char secret[80], field[120];
+
+        (void)snprintf(secret, sizeof secret, "gos_%064u", i);
+        (void)snprintf(field, sizeof field, "Authorization: Bearer %s\r\n", secret);
+        token_hash(slice_text(secret), token.hash);
+        assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+        assert_true(client_ask(&client, i % 2 ? "GET /v1/routes" : "GET /v1/routes/shop", field));
+        client_reply(&client, &(struct result){.kind = OP_SERVICE});
+        assert_has(client_take(&client),
+                   i >= 2 ? OPTIONS
+                          : "{\"A\":\"(hidden)\",\"B\":\"\"},\"response_headers\":{\"C\":\"d\"},"
+                            "\"basic_auth\":{\"ann\":\"(hidden)\"}");
+    }
     client_close(&client);
 }
 
