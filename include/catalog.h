@@ -252,6 +252,7 @@ struct catalog_peer {
     struct address address; /* others reach it there */
     uint64_t incarnation;   /* of its membership record */
     bool is_alive;
+    bool is_failed;  /* it was declared dead, and did not announce that it stops */
     bool is_removed; /* it is down, and has left the cluster or been forgotten */
     bool is_scaler;  /* it calls somebody when a service needs more instances, or fewer */
 };

@@ -164,6 +164,7 @@ struct proxy_target {
     uint32_t connections;   /* same: all there are */
     instant shaken;         /* same: when a TLS handshake last succeeded */
     /* the rest is the table's: */
+    uint64_t home; /* the id8 of the peer at which it is registered */
     uint16_t weight;
     bool is_known, is_live;   /* a route leads to it; it may get requests */
     uint8_t fails, ejections; /* in a row */
@@ -251,6 +252,9 @@ const struct proxy_tally *proxy_tally(const struct proxy *proxy, unsigned index)
 struct proxy_tally *proxy_tally_of(struct proxy *proxy, struct slice service);
 /* proxy_target_at returns an instance by its catalog_name; NULL: no route leads there. */
 struct proxy_target *proxy_target_at(const struct proxy *proxy, uint64_t name);
+/* proxy_is_lost returns whether the machine of an instance is dead: its peer has failed, and the
+ * instance is critical or has been removed. An instance whose checks pass has outlived its peer. */
+bool proxy_is_lost(struct proxy *proxy, const struct proxy_target *target, instant now);
 /* proxy_pace tells how many requests a second have ended there lately. */
 uint32_t proxy_pace(const struct proxy_target *target, instant now);
 
@@ -493,6 +497,7 @@ struct proxy_try {
     bool is_idempotent;
     bool is_whole;    /* every byte that left is still here */
     bool is_answered; /* the instance has begun to respond */
+    bool is_lost;     /* its machine is dead, so a retry adds no load and needs no budget */
 };
 
 /* Repeats are a fifth of all requests, or a service in trouble gets more of them than it had. */

@@ -121,6 +121,7 @@ bool catalog_meet(struct catalog *catalog, const struct catalog_peer *peer)
     }
     catalog->peers[at].incarnation = peer->incarnation;
     if (catalog->peers[at].is_alive == peer->is_alive &&
+        catalog->peers[at].is_failed == peer->is_failed &&
         catalog->peers[at].is_removed == peer->is_removed &&
         catalog->peers[at].is_scaler == peer->is_scaler &&
         label_equal(&catalog->peers[at].name, &peer->name) &&

@@ -103,11 +103,22 @@ static enum proxy_decision admit_rate(struct proxy *proxy, const struct proxy_as
     return PROXY_RESPOND;
 }
 
+/* Returns whether the rules of any route might apply to a request. A path that matches its route
+ * only after normalization may also belong to a route of another service. */
+static bool admit_is_restricted(const struct proxy *proxy, const struct proxy_route *route,
+                                const struct proxy_head *head)
+{
+    return proxy->services[route->service].is_restricted ||
+           !proxy_path_is_below(blob_slice(route->path), head->target) ||
+           memmem(head->target.data, head->target.size, "..", 2) ||
+           memchr(head->target.data, '%', head->target.size);
+}
+
 /* The rate limit comes before authentication, so that it also limits password guessing. */
 static enum proxy_decision admit_options(struct proxy *proxy, const struct proxy_route *route,
                                          bool is_counted, struct admit_check *check)
 {
-    bool is_restricted = proxy->services[route->service].is_restricted;
+    bool is_restricted = admit_is_restricted(proxy, route, check->ask->head);
     struct proxy_admission *admission = check->admission;
     struct proxy_options *options = check->options;
     struct proxy_head *head = check->ask->head;
@@ -130,10 +141,12 @@ static enum proxy_decision admit_options(struct proxy *proxy, const struct proxy
     }
     if (options->max_body > 0 && head->length > options->max_body)
         return proxy_respond(admission, 413, "the request body is too large");
-    if (route->route.strips_prefix &&
-        !proxy_prefix_find(route, head->target, &options->prefix_size))
+    if (!route->route.strips_prefix)
+        return PROXY_FORWARD;
+    if (!proxy_prefix_find(route, head->target, &options->prefix_size))
         return proxy_respond(admission, 400, "the request path is not in normal form");
-    return PROXY_FORWARD;
+    return proxy_slash_respond(route, head, options->prefix_size, admission) ? PROXY_RESPOND
+                                                                             : PROXY_FORWARD;
 }
 
 enum proxy_decision proxy_request_admit(struct proxy *proxy, const struct proxy_ask *ask,
@@ -150,7 +163,7 @@ enum proxy_decision proxy_request_admit(struct proxy *proxy, const struct proxy_
             return PROXY_RESPOND;
         route = proxy_route_of(proxy, ask->head);
     }
-    if (!route || (!route->has_options && !proxy->services[route->service].is_restricted))
+    if (!route || (!route->has_options && !admit_is_restricted(proxy, route, ask->head)))
         return is_counted ? PROXY_FORWARD : admit_rate(proxy, ask, admission);
     proxy_options_open(options, route, ask->head);
     return admit_options(proxy, route, is_counted,

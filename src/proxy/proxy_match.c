@@ -25,7 +25,7 @@ static bool host_matches(struct slice pattern, struct slice host)
 }
 
 /* "/api" is a prefix of "/api" and "/api/x", not of "/apis". */
-static bool path_matches(struct slice prefix, struct slice path)
+bool proxy_path_matches(struct slice prefix, struct slice path)
 {
     return prefix.size <= 1 || (slice_has_prefix(path, prefix) &&
                                 (path.size == prefix.size || prefix.data[prefix.size - 1] == '/' ||
@@ -40,15 +40,39 @@ static const struct proxy_route *route_named(const struct proxy *proxy, uint64_t
     return NULL;
 }
 
-/* Returns the most specific route for a normalized path, or NULL. */
+/* A redirect does not apply to its own destination, which would loop. */
+static bool route_matches(const struct proxy_route *route, struct slice path)
+{
+    return proxy_path_matches(blob_slice(route->path), path) &&
+           !(route->destination && proxy_path_matches(blob_slice(route->destination), path));
+}
+
+static bool route_lacks_slash(const struct proxy_route *route, struct slice path)
+{
+    struct slice own = blob_slice(route->path);
+
+    return route->route.strips_prefix && own.size == path.size + 1 && own.data[path.size] == '/' &&
+           slice_has_prefix(own, path);
+}
+
+/* Returns the most specific route for a normalized path, or NULL. A route that strips "/app/" also
+ * takes "/app", unless that path has a route of its own. */
 static const struct proxy_route *route_find(const struct proxy *proxy, struct slice host,
                                             struct slice path)
 {
-    for (uint32_t i = 0; i < proxy->route_count; i++)
-        if (host_matches(proxy->routes[i].route.host, host) &&
-            path_matches(blob_slice(proxy->routes[i].path), path))
-            return &proxy->routes[i];
-    return NULL;
+    const struct proxy_route *folder = NULL;
+
+    for (uint32_t i = 0; i < proxy->route_count; i++) {
+        const struct proxy_route *route = &proxy->routes[i];
+
+        if (!host_matches(route->route.host, host))
+            continue;
+        if (route_matches(route, path))
+            return folder && blob_slice(route->path).size < path.size ? folder : route;
+        if (!folder && route_lacks_slash(route, path))
+            folder = route;
+    }
+    return folder;
 }
 
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head)
@@ -111,28 +135,57 @@ bool proxy_has_parent_segment(struct slice target)
 
 /* A request target, as an instance might read it. */
 struct alias_path {
-    struct slice path;
-    bool is_ambiguous;
-    const struct proxy_route *route; /* the one that matches it exactly, or NULL */
+    struct slice normal, lenient;    /* the latter may be empty */
+    bool is_ambiguous;               /* any of their segments might be dropped */
+    const struct proxy_route *route; /* the one that the strictest reading selects, or NULL */
 };
 
-/* `buffer` has PROXY_HEAD_MAX bytes. */
-static struct alias_path alias_path_of(const struct alias_search *search, struct slice target,
-                                       uint8_t *buffer)
+/* Returns the most specific route that a target matches byte for byte, or NULL. */
+static const struct proxy_route *route_find_strictly(const struct proxy *proxy, struct slice host,
+                                                     struct slice target, struct slice normal)
 {
-    struct writer path = writer_over(buffer, PROXY_HEAD_MAX);
-    bool is_ambiguous = route_path_normalize(target, false, &path) ||
-                        (search->is_for_restrictions && proxy_has_parent_segment(target));
+    const struct proxy_route *usual = route_find(proxy, host, normal);
 
-    if (is_ambiguous) {
-        path = writer_over(buffer, PROXY_HEAD_MAX);
-        (void)route_path_normalize(target, true, &path);
+    if (usual && route_lacks_slash(usual, normal) && proxy_path_is_below(normal, target))
+        return usual;
+    for (uint32_t i = 0; i < proxy->route_count; i++) {
+        const struct proxy_route *route = &proxy->routes[i];
+
+        if (host_matches(route->route.host, host) &&
+            proxy_path_is_below(blob_slice(route->path), target) &&
+            (!route->destination || route_matches(route, normal)))
+            return route;
     }
-    return (struct alias_path){writer_done(&path), is_ambiguous, NULL};
+    return NULL;
 }
 
-/* Express and ASP.NET ignore case, so a more specific route may apply. In an ambiguous path any
- * segment may be the one that ".." removes, so every route that could be left over may apply. */
+static struct alias_path alias_path_of(const struct proxy *proxy, const struct alias_search *search,
+                                       struct slice host, struct slice target,
+                                       uint8_t buffers[2][PROXY_HEAD_MAX])
+{
+    struct writer path = writer_over(buffers[0], PROXY_HEAD_MAX);
+    struct alias_path alias = {.is_ambiguous = route_path_normalize(target, false, &path)};
+    bool is_lenient_ambiguous;
+
+    alias.route = route_find_strictly(proxy, host, target, writer_done(&path));
+    alias.lenient = proxy_path_lenient(target, buffers[1], &is_lenient_ambiguous);
+    if (search->is_for_restrictions) {
+        alias.is_ambiguous |= is_lenient_ambiguous;
+    } else if (is_lenient_ambiguous) { /* a rate limit trusts the normal form of "/a/../b" */
+        alias.lenient = SLICE_NONE;
+        alias.route = route_find(proxy, host, writer_done(&path));
+    }
+    if (alias.is_ambiguous) {
+        path = writer_over(buffers[0], PROXY_HEAD_MAX);
+        (void)route_path_normalize(target, true, &path);
+    }
+    alias.normal = writer_done(&path);
+    return alias;
+}
+
+/* Only the route of the strictest reading hides less specific ones. A more specific route may apply
+ * in another reading, or because Express and ASP.NET ignore case. In an ambiguous path any segment
+ * may be the one that ".." removes, so every route that could be left over may apply. */
 static bool alias_matches(const struct alias_search *search, const struct alias_path *alias,
                           const struct proxy_route *other)
 {
@@ -140,9 +193,20 @@ static bool alias_matches(const struct alias_search *search, const struct alias_
 
     if (search->is_for_restrictions && prefix.size > 1 && prefix.data[prefix.size - 1] == '/')
         prefix.size--; /* many frameworks serve "/admin" and "/admin/" alike */
-    return (alias->is_ambiguous || !alias->route || other == alias->route ||
-            proxy_route_rank(other, alias->route) < 0) &&
-           segments_match(prefix, alias->path, alias->is_ambiguous);
+    return other == alias->route ||
+           ((alias->is_ambiguous || !alias->route || proxy_route_rank(other, alias->route) < 0) &&
+            (segments_match(prefix, alias->normal, alias->is_ambiguous) ||
+             segments_match(prefix, alias->lenient, alias->is_ambiguous)));
+}
+
+/* Some PHP frameworks and IIS modules take the path from one of these headers. */
+static bool head_overrides_path(const struct proxy_head *head)
+{
+    for (unsigned i = 0; i < head->count; i++)
+        if (proxy_is_same_name(head->fields[i].name, slice_text("x-original-url")) ||
+            proxy_is_same_name(head->fields[i].name, slice_text("x-rewrite-url")))
+            return true;
+    return false;
 }
 
 /* If the request's route strips its prefix, the instance receives a path that another route may
@@ -152,28 +216,26 @@ static bool aliases_visit(const struct proxy *proxy, struct proxy_head *head,
 {
     const struct proxy_route *own = proxy_route_of(proxy, head);
     struct slice host = proxy_host_trim(head->host), target = head->target;
-    SCRATCH uint8_t buffers[2][PROXY_HEAD_MAX];
+    bool is_any = search->is_for_restrictions && head_overrides_path(head);
+    SCRATCH uint8_t buffers[2][2][PROXY_HEAD_MAX];
     struct alias_path sent, stripped = {0};
     uint16_t size;
 
     if (!own)
         return true;
-    sent = alias_path_of(search, target, buffers[0]);
-    sent.route = own;
-    if (own->route.strips_prefix && proxy_prefix_find(own, target, &size) && size < target.size) {
-        stripped =
-            alias_path_of(search, slice_of(target.data + size, target.size - size), buffers[1]);
-        stripped.route = route_find(proxy, host, stripped.path);
-    }
+    sent = alias_path_of(proxy, search, host, target, buffers[0]);
+    if (own->route.strips_prefix && proxy_prefix_find(own, target, &size) && size < target.size)
+        stripped = alias_path_of(proxy, search, host,
+                                 slice_of(target.data + size, target.size - size), buffers[1]);
     for (uint32_t i = 0; i < proxy->route_count; i++) {
         const struct proxy_route *other = &proxy->routes[i];
 
-        if (other == own || other->service != own->service ||
+        if (other == own || (other->service != own->service && other != sent.route) ||
             !(search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) ||
             !host_matches(other->route.host, host))
             continue;
-        if ((alias_matches(search, &sent, other) ||
-             (stripped.path.size > 0 && blob_slice(other->path).size > 1 &&
+        if ((is_any || alias_matches(search, &sent, other) ||
+             (stripped.normal.size > 0 && blob_slice(other->path).size > 1 &&
               !other->route.strips_prefix && alias_matches(search, &stripped, other))) &&
             !search->visit(other, search->context))
             return false;

@@ -82,13 +82,14 @@ bool proxy_route_prepare(struct proxy_route *route)
         stored->strips_prefix || stored->compresses || stored->timeout_ms > 0 ||
         stored->connect_timeout_ms > 0 ||
         stored->redirect.size + stored->request_headers.size + stored->response_headers.size > 0;
-    return networks_prepare(route) && headers_prepare(route);
+    return networks_prepare(route) && headers_prepare(route) && proxy_redirect_prepare(route);
 }
 
 void proxy_route_release(struct proxy_route *route)
 {
     blob_drop(&route->request_headers);
     blob_drop(&route->response_headers);
+    blob_drop(&route->destination);
     free(route->networks);
 }
 

@@ -19,6 +19,7 @@ struct proxy_service {
 struct proxy_route {
     struct route route;
     struct blob *path;         /* owned: route.path, normalized */
+    struct blob *destination;  /* owned: the part of `path` to which it redirects; or NULL */
     uint64_t name;             /* catalog_name */
     uint32_t service;          /* index */
     struct proxy_cache *cache; /* NULL: none */
@@ -251,8 +252,20 @@ int proxy_route_rank(const struct proxy_route *a, const struct proxy_route *b);
 /* Reads the catalog again if it has changed. False: no memory, and the table is empty. */
 bool proxy_refresh(struct proxy *proxy, instant now);
 
+/* --- proxy_path.c */
+
+/* Whether a request target begins with the normalized path of a route without needing to be
+ * normalized itself, so that every server agrees about the prefix. */
+bool proxy_path_is_below(struct slice prefix, struct slice target);
+/* Returns the path of a target with everything decoded and trimmed that some server decodes or
+ * trims. `is_ambiguous` means that a server might also drop some of its segments. */
+struct slice proxy_path_lenient(struct slice target, uint8_t buffer[PROXY_HEAD_MAX],
+                                bool *is_ambiguous);
+
 /* --- proxy_match.c */
 
+/* Whether a normalized path is the path of a route, or lies below it. */
+bool proxy_path_matches(struct slice prefix, struct slice path);
 /* The route of a request, which the head remembers; NULL: there is none. */
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head);
 /* Calls `visit` for the route of a request, and for every other rate-limited route to the same
@@ -298,6 +311,11 @@ bool proxy_acme_respond(const struct proxy *proxy, const struct proxy_head *head
                         struct proxy_admission *admission);
 bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
                          const struct proxy_ask *ask, struct proxy_admission *admission);
+/* Redirects "/app" to "/app/" on a route that strips the `prefix_size` bytes of that prefix. */
+bool proxy_slash_respond(const struct proxy_route *route, const struct proxy_head *head,
+                         size_t prefix_size, struct proxy_admission *admission);
+/* Sets route->destination. Returns false without memory. */
+bool proxy_redirect_prepare(struct proxy_route *route);
 /* Fills in the response of a route with `redirect`. */
 void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_head *head,
                             struct proxy_admission *admission);

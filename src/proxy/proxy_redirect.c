@@ -118,6 +118,66 @@ bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
     return true;
 }
 
+/* Without the slash, a browser would resolve the relative links of the page outside the prefix.
+ * Other requests are forwarded, because API and WebSocket clients rarely follow redirects. */
+bool proxy_slash_respond(const struct proxy_route *route, const struct proxy_head *head,
+                         size_t prefix_size, struct proxy_admission *admission)
+{
+    struct slice rest = slice_of(head->target.data + prefix_size, head->target.size - prefix_size);
+    struct slice path = route->route.path;
+    struct writer out;
+
+    if (prefix_size == 0 || (rest.size > 0 && rest.data[0] == '/') || head->is_upgrade ||
+        (!proxy_is_method(head, "GET") && !proxy_is_method(head, "HEAD")))
+        return false;
+    /* The route's own path is used, because browsers would read "//app/" as a host. */
+    while (path.size > 0 && (path.data[0] == '/' || path.data[0] == '\\'))
+        path = slice_of(path.data + 1, path.size - 1);
+    out = location_begin(admission);
+    write_u8(&out, '/');
+    write_slice(&out, path);
+    if (path.size > 0 && path.data[path.size - 1] != '/')
+        write_u8(&out, '/');
+    write_slice(&out, rest);
+    location_end(admission, 308, &out);
+    return true;
+}
+
+/* Returns the path of a route's redirect URL, or an empty slice if that is at another host. */
+static struct slice redirect_local_path(const struct route *route)
+{
+    struct slice url = route->redirect;
+    const uint8_t *host = memmem(url.data, url.size, "//", 2), *end = url.data + url.size, *path;
+    const uint8_t *fragment = memchr(url.data, '#', url.size);
+
+    end = fragment ? fragment : end - (end[-1] == '*');
+    if (url.data[0] == '/')
+        return slice_of(url.data, (size_t)(end - url.data));
+    path = host && host + 2 < end ? memchr(host + 2, '/', (size_t)(end - host - 2)) : NULL;
+    return path && service_name_compare(slice_of(host + 2, (size_t)(path - host - 2)),
+                                        route->host) == 0
+               ? slice_of(path, (size_t)(end - path))
+               : SLICE_NONE;
+}
+
+bool proxy_redirect_prepare(struct proxy_route *route)
+{
+    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
+    struct writer out = writer_over(buffer, sizeof(buffer));
+    struct slice own = blob_slice(route->path), path;
+
+    if (route->route.redirect.size == 0)
+        return true;
+    (void)route_path_normalize(redirect_local_path(&route->route), false, &out);
+    path = writer_done(&out);
+    /* An absolute URL with the route's own path can still change the scheme. */
+    if (path.size == 0 || !proxy_path_matches(own, path) ||
+        (path.size == own.size && route->route.redirect.data[0] != '/'))
+        return true;
+    route->destination = blob_copy(path);
+    return route->destination != NULL;
+}
+
 /* Whether a URL is only a scheme and an authority, such as "https://example.org". */
 static bool redirect_is_origin(struct slice url)
 {

@@ -17,6 +17,8 @@ bool proxy_may_retry(const struct proxy_try *made, struct proxy_budget *budget)
         return false;
     if (!made->is_sent)
         return true; /* nobody has done any work for it */
+    if (made->is_idempotent && made->is_lost)
+        return true;
     if (!made->is_idempotent || budget->spent + COST > SPENT_MAX)
         return false;
     budget->spent += COST;

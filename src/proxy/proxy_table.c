@@ -51,6 +51,7 @@ static struct proxy_target *target_take(struct proxy *proxy,
         target = target_new(proxy, name, instance->id);
     if (!target)
         return NULL;
+    target->home = instance->home;
     target->address = catalog_address(proxy->catalog, instance);
     target->host = catalog_host(proxy->catalog, instance);
     target->weight = service_weight(&instance->service, health);
@@ -315,4 +316,36 @@ const struct proxy_tally *proxy_tally(const struct proxy *proxy, unsigned index)
 struct proxy_target *proxy_target_at(const struct proxy *proxy, uint64_t name)
 {
     return map_get(&proxy->targets, target_key(&name));
+}
+
+/* Returns whether the peers at an IP address have failed. An instance may be registered at a peer
+ * on another machine. */
+static bool address_has_failed(const struct catalog *catalog, const struct address *address)
+{
+    bool has_failed = false;
+
+    for (uint32_t i = 0; address->family != 0 && i < catalog_peer_count(catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
+
+        if (memcmp(peer->address.ip, address->ip, sizeof(address->ip)) != 0)
+            continue;
+        if (peer->is_alive)
+            return false;
+        has_failed |= peer->is_failed && !peer->is_removed;
+    }
+    return has_failed;
+}
+
+bool proxy_is_lost(struct proxy *proxy, const struct proxy_target *target, instant now)
+{
+    const struct catalog_instance *instance;
+    const struct catalog_peer *home;
+
+    if (!proxy_refresh(proxy, now) || target->is_live)
+        return false;
+    instance = catalog_named(proxy->catalog, target->name);
+    if (instance && catalog_health(proxy->catalog, instance) != HEALTH_CRITICAL)
+        return false;
+    home = catalog_peer(proxy->catalog, target->home);
+    return (home && home->is_failed) || address_has_failed(proxy->catalog, &target->address);
 }

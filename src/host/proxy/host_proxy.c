@@ -130,6 +130,18 @@ static void proxy_doubt(struct host_proxy *proxy, enum host_proxy_wait wait)
     }
 }
 
+/* A dead machine closes no connections, so its exchanges would wait for their timeout. */
+static void proxy_check_machines(struct host_proxy *proxy, enum host_proxy_wait wait)
+{
+    list_for_each_safe (&proxy->waits[wait], link) {
+        struct host_proxy_client *client =
+            list_entry(link, struct host_proxy_client, timed.in_waits);
+
+        if (client->server)
+            host_proxy_server_check(client->server);
+    }
+}
+
 /* A burst of requests queues up TLS handshakes at an instance. So the default timeout restarts
  * whenever the instance completes one, until `proxy.timeout` has passed. */
 static uint64_t proxy_connect_timeout(const struct host_proxy *proxy,
@@ -183,6 +195,9 @@ static void proxy_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)events;
     for (unsigned i = 0; i < PROXY_WAITS; i++)
         proxy_expire(proxy, (enum host_proxy_wait)i);
+    proxy_check_machines(proxy, PROXY_WAIT_MOVE);
+    proxy_check_machines(proxy, PROXY_WAIT_ROUTE);
+    proxy_check_machines(proxy, PROXY_WAIT_TUNNEL);
     proxy_doubt(proxy, PROXY_WAIT_MOVE);
     proxy_doubt(proxy, PROXY_WAIT_ROUTE);
     host_proxy_log_flush(proxy);

@@ -172,6 +172,8 @@ struct host_proxy_server {
     struct host_proxy_client *owner;  /* the only client that may use it; NULL: any may */
     struct list in_idle;              /* or in the list of those that wait for a name */
     instant asked;
+    instant heard;               /* when it was last known to be sending; 0: never */
+    bool is_lost;                /* its machine is dead */
     int error;                   /* of connecting */
     bool is_connecting, is_used; /* used: it has answered before */
     bool is_sent;                /* a byte of the request has left */
@@ -269,6 +271,8 @@ void host_proxy_client_late(struct host_proxy_client *client);
 /* host_proxy_client_tell responds in place of an instance. The text of a 502 describes an instance,
  * so it goes to the log, and the client gets a general message. */
 void host_proxy_client_tell(struct host_proxy_client *client, unsigned status, const char *text);
+/* host_proxy_failure_log logs why a request has failed, at most HOST_LOG_RATE times per second. */
+void host_proxy_failure_log(struct host_proxy *proxy, const char *text);
 /* host_proxy_client_respond sends the response that proxy_request_admit has chosen. */
 void host_proxy_client_respond(struct host_proxy_client *client,
                                const struct proxy_admission *response);
@@ -376,6 +380,9 @@ void host_proxy_server_begins(struct host_proxy_server *server);
 /* host_proxy_server_doubt does so if the instance has answered nobody since the request came, and
  * there is another one. */
 void host_proxy_server_doubt(struct host_proxy_server *server);
+/* host_proxy_server_check ends the exchange if the machine of the instance is dead, and retries the
+ * request if that is safe. The client may be gone afterwards. */
+void host_proxy_server_check(struct host_proxy_server *server);
 /* host_proxy_server_watch has the loop tell what the connection waits for. */
 void host_proxy_server_watch(struct host_proxy_server *server);
 

@@ -73,8 +73,7 @@ static void respond_send(struct host_proxy_client *client, unsigned status, stru
     out->ready = out->size = (uint32_t)writer.size;
 }
 
-/* Logs why a request has failed, at most HOST_LOG_RATE times per second. */
-static void respond_log(struct host_proxy *proxy, const char *text)
+void host_proxy_failure_log(struct host_proxy *proxy, const char *text)
 {
     uint64_t second = proxy->host->now / INSTANT_S(1);
 
@@ -87,7 +86,7 @@ static void respond_log(struct host_proxy *proxy, const char *text)
 void host_proxy_client_tell(struct host_proxy_client *client, unsigned status, const char *text)
 {
     if (status == 502) {
-        respond_log(client->proxy, text);
+        host_proxy_failure_log(client->proxy, text);
         text = "the service did not return a valid response";
     }
     if (client->port > 0) { /* a TCP client would not understand a response */

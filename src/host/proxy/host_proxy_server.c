@@ -15,6 +15,10 @@
 #include "net/host_tls.h"
 #include "os/host_sys.h"
 
+/* An instance on a dead machine must also have been silent for this long, because its peer can fail
+ * alone. */
+#define LOST_SILENCE_US INSTANT_S(1)
+
 /* --- life */
 
 static void server_on_event(struct ev_loop *loop, ev_io *watcher, int events);
@@ -210,36 +214,35 @@ static void server_keep(struct host_proxy_server *server)
 
 /* --- requests */
 
+/* Responds when no instance can get the request. Visitors learn nothing about the service. */
 static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verdict,
                        const struct proxy_head *head, const struct proxy_way *way)
 {
     const struct node *node = client->proxy->host->node;
-    bool is_new = verdict == PROXY_NO_ROUTE && !(node_is_ready(node) && node_knows_services(node));
     char text[768];
 
-    if (is_new) /* browsers keep a 404, and crawlers count it */
-        snprintf(text, sizeof text, "this peer has just started and may not know all routes yet");
-    else if (verdict == PROXY_NO_ROUTE)
-        snprintf(text, sizeof text,
-                 "no route matches %.*s; add one with `gossamer route add HOST SERVICE`",
+    if (verdict == PROXY_NO_ROUTE && !(node_is_ready(node) && node_knows_services(node))) {
+        /* Browsers keep a 404, and crawlers count it. */
+        host_proxy_client_tell(client, 503, "the server has just started; try again shortly");
+    } else if (verdict == PROXY_NO_ROUTE) {
+        snprintf(text, sizeof text, "no route matches %.*s",
                  (int)(head->host.size < 256 ? head->host.size : 256),
                  (const char *)head->host.data);
-    else if (client->tries > 0)
+        host_proxy_client_tell(client, 404, text);
+    } else if (client->tries > 0) {
         snprintf(text, sizeof text, "%.*s: an instance %s", (int)way->service.size,
                  (const char *)way->service.data, client->why);
-    else if (!node_knows_services(node))
-        snprintf(text, sizeof text, "this peer has just started and may not know all instances");
-    else
+        host_proxy_client_tell(client, 502, text);
+    } else if (!node_knows_services(node)) {
+        host_proxy_client_tell(client, 503, "the server has just started; try again shortly");
+    } else {
         snprintf(text, sizeof text,
                  "%.*s has no healthy instance that matches the route and is not draining; see "
                  "`gossamer services`",
                  (int)way->service.size, (const char *)way->service.data);
-    host_proxy_client_tell(client,
-                           is_new                      ? 503
-                           : verdict == PROXY_NO_ROUTE ? 404
-                           : client->tries > 0         ? 502
-                                                       : 503,
-                           text);
+        host_proxy_failure_log(client->proxy, text);
+        host_proxy_client_tell(client, 503, "the service is temporarily unavailable");
+    }
 }
 
 static void ask_remember(struct host_proxy_client *client, const struct proxy_target *target,
@@ -320,6 +323,7 @@ static struct proxy_try server_try(const struct host_proxy_server *server)
                               .is_sent = server->is_sent && !is_refused,
                               .is_idempotent = client->is_idempotent,
                               .is_whole = client->up.is_kept,
+                              .is_lost = server->is_lost,
                               .is_answered =
                                   client->is_answered || host_proxy_unread(&client->down).size > 0};
 }
@@ -337,7 +341,7 @@ void host_proxy_server_lost(struct host_proxy_server *server, const char *why)
     struct host_proxy_client *client = server->client;
     struct proxy_target *target = server->target;
     /* It was closed while it waited: that says nothing of the instance. */
-    bool is_stale = server->is_used;
+    bool is_stale = server->is_used && !server->is_lost;
     struct proxy_try made = server_try(server);
     SCRATCH struct proxy_head head;
     struct list *link;
@@ -384,6 +388,31 @@ void host_proxy_server_doubt(struct host_proxy_server *server)
     ask_remember(client, target, "did not respond (proxy.doubt_after)");
     ask_again(client, &head);
     host_proxy_client_turn(client);
+}
+
+void host_proxy_server_check(struct host_proxy_server *server)
+{
+    struct host_proxy_client *client = server->client;
+    struct host_proxy *proxy = server->proxy;
+    char text[512];
+
+    if (host_proxy_left(&client->down) > 0) /* a slow client keeps the proxy from reading */
+        server->heard = proxy->host->now;
+    if (!instant_is_due(instant_add(server->heard, LOST_SILENCE_US), proxy->host->now) ||
+        !proxy_is_lost(proxy->table, server->target, proxy->host->now))
+        return;
+    server->is_lost = true;
+    if (!client->is_answered) {
+        host_proxy_server_lost(server, "is on a machine that is down");
+        host_proxy_client_turn(client);
+        return;
+    }
+    snprintf(text, sizeof text, "the instance %.*s is on a machine that is down",
+             (int)server->target->id.size, (const char *)server->target->id.data);
+    host_proxy_failure_log(proxy, text);
+    host_proxy_reset(client->io.fd); /* the client must not take the response for complete */
+    host_proxy_server_free(server, PROXY_FAILED);
+    host_proxy_client_free(client);
 }
 
 void host_proxy_server_done(struct host_proxy_server *server)
@@ -526,6 +555,7 @@ static void server_read(struct host_proxy_server *server)
 
     if (size < 0 && errno == EAGAIN)
         return;
+    server->heard = server->proxy->host->now;
     if (size < 0 && errno == EPROTO && server->end.ssl)
         server_log_tls(server);
     if (size <= 0 && !server_end(server, size == 0))

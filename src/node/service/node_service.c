@@ -333,6 +333,7 @@ void node_services_member(struct node *node, uint64_t id8)
         peer.incarnation = view->incarnation;
         peer.is_alive = view->rank == RANK_ALIVE ||
                         (view->rank == RANK_SUSPECT && !services_is_removed(node, id8));
+        peer.is_failed = view->rank == RANK_DEAD && id8 != node->self;
         peer.is_scaler = view->record->features & FEATURE_SCALES;
     }
     if (peer.is_alive && id8 != node->self && view->record->features & FEATURE_SERVICES)

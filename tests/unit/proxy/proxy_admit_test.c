@@ -189,6 +189,91 @@ TEST_ANEW(test_another_spelling_of_a_path_is_restricted_too)
     assert_starts(admit("a", "/admin/x/../open", ""), "401");
 }
 
+TEST_ANEW(test_every_reading_of_a_path_that_reaches_a_restricted_route_counts)
+{
+    static const char *const paths[] = {
+        "/admin%3Bx",          "/admin%20",        "/admin./x",     "/admin%00.png",
+        "/%2561dmin",          "/%u0061dmin",      "/ad%09min",     "/admin%3Fx",
+        "/admin%23",           "//host/admin",     "/;x%5Cadmin",   "/x/..%3B/admin",
+        "/x/%252e%252e/admin", "/x;%2F..%2Fadmin", "/%25%36%31dmin"};
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/")});
+    lead("b", (struct route){.path = slice_text("/admin"), .users = slice_text("ann:" HASH "\n")});
+    for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        assert_starts(admit("a", paths[i], ""), "401");
+    assert_starts(admit("a", "/x", "X_Original_URL: /admin\r\n"), "401");
+    assert_starts(admit("a", "/x/admin;a", ""), "GET");
+    assert_starts(admit("a", "/x%2Fadmin?/../admin", ""), "GET");
+}
+
+TEST_ANEW(test_only_the_plain_spelling_of_an_open_path_needs_no_login)
+{
+    static const char *const prefixes[] = {"/;x/public", "//public",    "/./public",
+                                           "/%70ublic",  "/public;x/",  "/public%2Fx",
+                                           "/public\\x", "/x/../public"};
+    static const char *const escapes[] = {"/public/;%2F..%2Fx", "/public/..%3B/x",
+                                          "/public/..%20/x", "/public/%252e%252e/x",
+                                          "/public/.%09./x"};
+    static const char *const open[] = {"/public", "/public?/..", "/public//a;b/..c",
+                                       "/caf%c3%a9/x"};
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"), .users = slice_text("ann:" HASH "\n")});
+    lead("b", (struct route){.path = slice_text("/public")});
+    lead("c", (struct route){.path = slice_text("/caf%C3%A9")});
+    for (unsigned i = 0; i < sizeof escapes / sizeof escapes[0]; i++)
+        assert_starts(admit("a", escapes[i], ""), "401");
+    for (unsigned service = 0; service < 2; service++) {
+        for (unsigned i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
+            assert_starts(admit("a", prefixes[i], ""), "401");
+            assert_starts(admit("a", prefixes[i], ANN), "GET");
+        }
+        assert_starts(admit("a", "/public/a%20b", ""), "GET");
+        assert_starts(admit("a", open[service], ""), "GET");
+        assert_starts(admit("a", open[service + 2], ""), "GET");
+        lead("b", (struct route){.path = slice_text("/public"), .service = slice_text("other")});
+    }
+}
+
+TEST_ANEW(test_a_stripped_prefix_is_redirected_to_its_folder)
+{
+    static const char *const paths[] = {"/app", "/app/"};
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"), .max_body = 5});
+    for (unsigned i = 0; i < 2; i++) {
+        lead("b", (struct route){.path = slice_text(paths[i]), .strips_prefix = true});
+        assert_string_equal(admit("a", "/app?x", "Content-Length: 6\r\n"),
+                            "308 Location: /app/?x\r\n");
+        assert_string_equal(admit("a", "//app", ""), "308 Location: /app/\r\n");
+        assert_starts(admit("a", "/app/?x", ""), "GET /?x ");
+        assert_starts(admit("a", "/app", "Connection: upgrade\r\nUpgrade: websocket\r\n"),
+                      "GET / ");
+    }
+    lead("c", (struct route){.path = slice_text("/app")});
+    assert_starts(admit("a", "/app", ""), "GET /app ");
+}
+
+TEST_ANEW(test_a_redirect_does_not_apply_to_its_own_destination)
+{
+    static const char *const urls[] = {"/app/", "/app/*", "https://a/app/", "/app/#top"};
+
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/")});
+    for (unsigned i = 0; i < sizeof urls / sizeof urls[0]; i++) {
+        lead("b", (struct route){.host = slice_text("a"),
+                                 .path = slice_text("/app"),
+                                 .redirect = slice_text(urls[i])});
+        assert_starts(admit("a", "/app", ""), "308");
+        assert_starts(admit("a", "/app/", ""), "GET /app/ ");
+    }
+    lead("b", (struct route){.host = slice_text("a"),
+                             .path = slice_text("/app"),
+                             .redirect = slice_text("https://b/app/")});
+    assert_starts(admit("a", "/app/", ""), "308");
+}
+
 TEST_ANEW(test_address_lists_apply_to_the_real_client)
 {
     static const char *const cases[][2] = {
@@ -225,8 +310,7 @@ TEST_ANEW(test_a_prefix_is_stripped_and_headers_are_replaced)
                         "GET /a%2Fb?c HTTP/1.1\r\nHost: a\r\nX-Forwarded-Proto: https\r\n"
                         "X-Forwarded-Prefix: /api\r\nX-Forwarded-For: 10.0.0.9\r\n"
                         "X-Forwarded-Host: a\r\nVia: 1.1 gossamer\r\n\r\n");
-    assert_starts(admit("a", "/api", ""), "GET / ");
-    assert_starts(admit("a", "/api?x", ""), "GET /?x ");
+    assert_starts(admit("a", "/api/", ""), "GET / ");
     assert_starts(admit("a", "//%61pi/x", ""), "GET /x ");
     assert_starts(admit("a", "/api/../api/x", ""), "400");
     assert_starts(admit("a", "/api%2Fx", ""), "400");
@@ -245,7 +329,7 @@ TEST_ANEW(test_a_stripped_path_has_the_restrictions_of_its_route)
     assert_starts(admit("a", "/api/%41dmin/x?y", "Content-Length: 6\r\n"), "413");
     assert_starts(admit("a", "/api/admin/open", "Content-Length: 6\r\n"), "GET /admin/open ");
     assert_starts(admit("a", "/api/users", "Content-Length: 6\r\n"), "GET /users ");
-    assert_starts(admit("a", "/api?/admin", "Content-Length: 6\r\n"), "GET /?/admin ");
+    assert_starts(admit("a", "/api/?/admin", "Content-Length: 6\r\n"), "GET /?/admin ");
 }
 
 TEST_ANEW(test_a_body_is_limited)

@@ -56,6 +56,7 @@ TEST_ANEW(test_a_more_specific_route_replaces_the_rate)
     lead("static", (struct route){.path = slice_text("/static")});
     assert_true(is_admitted("/"));
     assert_false(is_admitted("/static/../"));
+    assert_false(is_admitted("/;x/static"));
     assert_true(is_admitted("/static/a"));
 }
 

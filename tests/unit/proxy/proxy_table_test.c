@@ -101,3 +101,59 @@ TEST_ANEW(test_a_head_knows_its_route_until_the_table_changes)
     lead("api", (struct route){.path = slice_text("/api"), .service = slice_text("none")});
     assert_null(target_again());
 }
+
+static void meet(bool is_alive, bool is_failed)
+{
+    assert_true(catalog_meet(catalog, &(struct catalog_peer){.id8 = 1,
+                                                             .address = {4, {10, 0, 0, 1}, 7440},
+                                                             .is_alive = is_alive,
+                                                             .is_failed = is_failed}));
+}
+
+/* Registers an instance at 10.0.0.1 whose check has a state, and returns its target. */
+static struct proxy_target *checked(uint64_t home, const char *id, enum health health)
+{
+    uint8_t record[256], checks[128];
+    struct writer out = writer_over(record, sizeof record),
+                  list = writer_over(checks, sizeof checks);
+
+    service_check_write(&(struct service_check){CHECK_TCP, slice_text("tcp"),
+                                                .target = slice_text("10.0.0.1:80"),
+                                                .interval_ms = 1000, .timeout_ms = 1000,
+                                                .passes = 1, .fails = 1, .first = health},
+                        &list);
+    service_write(&(struct service){.name = slice_text("shop"),
+                                    .address = slice_text("10.0.0.1"),
+                                    .port = 80,
+                                    .weight = 1,
+                                    .checks = writer_done(&list)},
+                  &out);
+    assert_int_equal(catalog_take(catalog, &(struct message_service){.home = home,
+                                                                     .id = slice_text(id),
+                                                                     .stamp = 1,
+                                                                     .record = writer_done(&out)}),
+                     STATUS_OK);
+    (void)ask("a", "/", "");
+    return proxy_target_at(proxy, catalog_name(home, slice_text(id)));
+}
+
+TEST_ANEW(test_a_machine_is_dead_if_its_peer_has_failed_and_no_check_passes)
+{
+    struct proxy_target *passing, *critical, *foreign;
+
+    lead("all", (struct route){.path = slice_text("/")});
+    assert_true(catalog_meet(
+        catalog,
+        &(struct catalog_peer){.id8 = 2, .address = {4, {10, 0, 0, 2}, 7440}, .is_alive = true}));
+    passing = checked(1, "passing", HEALTH_PASSING);
+    critical = checked(1, "critical", HEALTH_CRITICAL);
+    foreign = checked(2, "foreign", HEALTH_CRITICAL);
+    assert_false(proxy_is_lost(proxy, critical, now));
+    assert_false(proxy_is_lost(proxy, foreign, now));
+    meet(false, false); /* it has stopped for an upgrade */
+    assert_false(proxy_is_lost(proxy, critical, now));
+    meet(false, true);
+    assert_true(proxy_is_lost(proxy, critical, now));
+    assert_true(proxy_is_lost(proxy, foreign, now));
+    assert_false(proxy_is_lost(proxy, passing, now));
+}

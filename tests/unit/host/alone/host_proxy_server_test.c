@@ -1,6 +1,8 @@
 /* host_proxy_server_test.c: instances that fail, and connections that are used again. */
 #include "host_proxy_world.h"
 
+#include <netinet/in.h>
+
 /* Expects a 502 whose cause is in the log, but not in the response. */
 static void expect_bad_gateway(int client, const char *cause)
 {
@@ -136,6 +138,7 @@ TEST(test_the_cause_is_named)
 {
     int client = world_connect(&proxy_at, SOCK_STREAM);
     const struct address far = {.port = 1};
+    const char *page;
 
     proxy_register("one", &far, SERVICE_DRAINING);
     proxy_register("two", &proxy_at, 0);
@@ -143,7 +146,9 @@ TEST(test_the_cause_is_named)
     expect_bad_gateway(client, "itself");
     proxy_register("two", &far, SERVICE_DRAINING);
     proxy_send(client, GET);
-    assert_non_null(strstr(proxy_read(client, "no healthy instance"), "HTTP/1.1 503 "));
+    page = proxy_read(client, "unavailable\n");
+    assert_non_null(strstr(page, "HTTP/1.1 503 "));
+    assert_true(!strstr(page, "web") && !strstr(page, "gossamer"));
     close(client);
 }
 
@@ -209,6 +214,69 @@ TEST(test_an_authenticated_connection_serves_only_its_client)
     close(bob);
 }
 
+/* Sends a request, and returns the connection on which it has reached the first instance. */
+static int hang(int *client, const char *request)
+{
+    int server;
+
+    *client = world_connect(&proxy_at, SOCK_STREAM);
+    proxy_send(*client, request);
+    server = proxy_accept(instances[0]);
+    (void)proxy_read(server, "\r\n\r\n");
+    return server;
+}
+
+/* There are more reads than the retry budget allows. */
+TEST(test_every_exchange_with_a_dead_machine_ends_and_reads_are_retried)
+{
+    enum { WRITE, DOWNLOAD, TUNNEL, READS, ALL = READS + 25 };
+    int clients[ALL], servers[ALL];
+    uint8_t record[128];
+    struct writer out = writer_over(record, sizeof record);
+    struct sockaddr_in name = {0};
+    socklen_t size = sizeof name;
+
+    proxy_register("two", &(struct address){.port = 1}, SERVICE_DRAINING);
+    for (unsigned i = 0; i < ALL; i++)
+        servers[i] = hang(
+            &clients[i],
+            i == WRITE    ? POST
+            : i == TUNNEL ? "GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n"
+                          : GET);
+    proxy_send(servers[DOWNLOAD], "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf");
+    proxy_send(servers[TUNNEL], "HTTP/1.1 101 Switching\r\nUpgrade: x\r\n\r\n");
+    (void)proxy_read(clients[DOWNLOAD], "half");
+    (void)proxy_read(clients[TUNNEL], "\r\n\r\n");
+    assert_int_equal(getsockname(instances[1], (struct sockaddr *)&name, &size), 0);
+    service_write(&(struct service){.name = slice_text("web"),
+                                    .address = slice_text("127.0.0.1"),
+                                    .port = ntohs(name.sin_port),
+                                    .weight = 1},
+                  &out);
+    proxy_tell(2, "three", &out, 0);
+    assert_true(catalog_meet(world_catalog, &(struct catalog_peer){.id8 = 2, .is_alive = true}));
+    assert_true(catalog_meet(world_catalog, &(struct catalog_peer){.id8 = 1, .is_failed = true}));
+    world.now += INSTANT_S(1);
+    ev_invoke(world.loop, &world.proxy->look, 0);
+    assert_int_equal(world.metrics.values[METRIC_PROXY_RETRIES], ALL - READS);
+    assert_non_null(strstr(proxy_read(clients[WRITE], "response\n"), " 502 "));
+    assert_string_equal(proxy_read(clients[DOWNLOAD], "never"), "");
+    assert_string_equal(proxy_read(clients[TUNNEL], "never"), "");
+    for (unsigned i = READS; i < ALL; i++) {
+        close(servers[i]);
+        servers[i] = proxy_accept(instances[1]);
+        (void)proxy_read(servers[i], "\r\n\r\n");
+        proxy_send(servers[i], OK);
+    }
+    for (unsigned i = 0; i < ALL; i++) {
+        if (i >= READS)
+            assert_non_null(strstr(proxy_read(clients[i], "ok"), "X-Served-By: three"));
+        close(clients[i]);
+    }
+    for (unsigned i = 0; i < ALL; i++)
+        close(servers[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -222,6 +290,7 @@ int main(void)
         proxy_test(test_only_what_may_be_repeated_is),
         proxy_test(test_all_connections_to_who_died_are_dead),
         proxy_test(test_a_post_takes_no_connection_that_was_closed),
+        proxy_test(test_every_exchange_with_a_dead_machine_ends_and_reads_are_retried),
         proxy_test(test_the_cause_is_named)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

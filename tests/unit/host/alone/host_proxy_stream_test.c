@@ -48,6 +48,27 @@ TEST(test_both_sides_end_by_themselves)
     assert_int_equal(world.metrics.values[METRIC_PROXY_INSTANCES], 0);
 }
 
+TEST(test_a_connection_to_a_dead_machine_is_reset_once_it_is_silent)
+{
+    int client, server;
+    char byte;
+
+    stream_lead(0);
+    client = world_connect(&stream_at, SOCK_STREAM);
+    server = proxy_accept(instances[0]);
+    proxy_send(server, "welcome");
+    (void)proxy_read(client, "welcome");
+    assert_true(catalog_meet(world_catalog, &(struct catalog_peer){.id8 = 1, .is_failed = true}));
+    ev_invoke(world.loop, &world.proxy->look, 0);
+    assert_int_equal(world.metrics.values[METRIC_PROXY_CLIENTS], 1);
+    world.now += INSTANT_S(1);
+    ev_invoke(world.loop, &world.proxy->look, 0);
+    assert_int_equal(world.metrics.values[METRIC_PROXY_CLIENTS], 0);
+    assert_true(recv(client, &byte, 1, 0) < 0 && errno == ECONNRESET);
+    close(client);
+    close(server);
+}
+
 TEST(test_what_was_said_early_reaches_another)
 {
     int client, server;
@@ -117,10 +138,11 @@ TEST(test_without_an_instance_it_is_closed)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {proxy_test(test_both_sides_end_by_themselves),
-                                       proxy_test(test_what_was_said_early_reaches_another),
-                                       proxy_test(test_nothing_is_translated),
-                                       proxy_test(test_without_an_instance_it_is_closed)};
+    const struct CMUnitTest tests[] = {
+        proxy_test(test_both_sides_end_by_themselves),
+        proxy_test(test_a_connection_to_a_dead_machine_is_reset_once_it_is_silent),
+        proxy_test(test_what_was_said_early_reaches_another),
+        proxy_test(test_nothing_is_translated), proxy_test(test_without_an_instance_it_is_closed)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
