@@ -395,11 +395,10 @@ static int backup_report(const struct backup *backup)
                         "cluster or were replaced too often",
                         backup->incomplete, backup->incomplete == 1 ? "file is" : "files are");
     if (code == CLI_DONE && backup->snapshot.has_clock_error)
-        code =
-            cli_fail(CLI_PARTIAL,
-                     "correct the peers' clocks, and back up again when the latest time that they "
-                     "have shown has passed",
-                     "the backup was written, but its strong namespaces are not from one moment");
+        code = cli_fail(
+            CLI_PARTIAL,
+            "make sure that most peers' clocks are right, and back up again a minute later",
+            "the backup was written, but its strong namespaces are not from one moment");
     return code;
 }
 

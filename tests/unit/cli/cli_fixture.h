@@ -82,7 +82,12 @@ static inline void stub_kv(int fd, const char *method, const char *path, const c
                    "Gossamer-Expires: 2030-01-01T00:00:00.000Z\r\nGossamer-Clock: unconfirmed\r\n",
                    NULL, 0);
     } else if (strstr(path, "untimed") && strcmp(method, "GET") == 0) {
-        stub_reply(fd, "200 OK", "ETag: \"abcdefghijk\"\r\n", "old", 3);
+        static unsigned reads;
+
+        stub_reply(fd, "200 OK",
+                   reads++ ? "ETag: \"abcdefghijk\"\r\n"
+                           : "ETag: \"abcdefghijk\"\r\nGossamer-Clock: unconfirmed\r\n",
+                   "old", 3);
     } else if (strcmp(method, "HEAD") == 0) {
         char name[200];
 
@@ -343,6 +348,10 @@ static inline bool stub_locks(int fd, const char *method, const char *path)
 {
     const char *status, *answer = locked_answer(method, path, &status);
 
+    if (strstr(path, "untimed.lock")) {
+        status = "200 OK";
+        answer = "{}";
+    }
     if (answer)
         stub_json(fd, status, answer);
     return answer != NULL;
