@@ -61,6 +61,9 @@ static void dialog_expand(const struct front_client *client, const char *from, b
             front_add(text, "v%0699u", 0);
         else if (*at == 't')
             front_add(text, "%s", dialog->time);
+        else if (*at == 'g')
+            front_add(text, "%.0u",
+                      (unsigned)(client->front->sim->plan.wall_start_ms / 1000000000000u));
         else if (is_reply || *at == 'b')
             front_add(text, "$%c", *at);
         else

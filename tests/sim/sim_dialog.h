@@ -14,6 +14,7 @@
  *   $k     a name that is new in each run of a dialog; $x is such a number, as 16 hex digits
  *   $v     a text of 700 bytes
  *   $t     the time in the middle of the latest DIALOG_PAUSE
+ *   $g     the billions of the seconds since 1970; nothing if there are none
  *   $b     as a whole body: that of the latest reply with rows of a backup
  *   $1-$3  in a reply: any text, which later requests repeat under that name
  *   *      in a reply: any text */

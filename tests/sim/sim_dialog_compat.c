@@ -96,7 +96,7 @@ const struct dialog_step DIALOGS_ETCD[] = {
 
 /* Allows keys that begin with "d", files of 1 to 9 bytes, and any redirect. */
 #define POLICY                                                                                     \
-    "eyJleHBpcmF0aW9uIjoiMjA5OS0wMS0wMVQwMDowMDowMFoiLCJjb25kaXRpb25zIjpbeyJidWNrZXQiOiJ0YWxr"     \
+    "eyJleHBpcmF0aW9uIjoiMjk5OS0wMS0wMVQwMDowMDowMFoiLCJjb25kaXRpb25zIjpbeyJidWNrZXQiOiJ0YWxr"     \
     "In0sWyJzdGFydHMtd2l0aCIsIiRrZXkiLCJkIl0sWyJjb250ZW50LWxlbmd0aC1yYW5nZSIsMSw5XSxbInN0YXJ0"     \
     "cy13aXRoIiwiJHgtYW16LWFsZ29yaXRobSIsIiJdLFsic3RhcnRzLXdpdGgiLCIkeC1hbXotY3JlZGVudGlhbCIs"     \
     "IiJdLFsic3RhcnRzLXdpdGgiLCIkeC1hbXotZGF0ZSIsIiJdLFsic3RhcnRzLXdpdGgiLCIkc3VjY2Vzc19hY3Rp"     \
@@ -109,7 +109,7 @@ const struct dialog_step DIALOGS_ETCD[] = {
             FIELD("x-amz-credential", "KEY/20260101/any/s3/aws4_request")                          \
                 FIELD("x-amz-date", "20260101T000000Z")                                            \
                     FIELD("x-amz-signature",                                                       \
-                          "e9be17ac8b2039b47f1312626e8394eb406cd77c94d47057b2c6ba7dfdd853f6")      \
+                          "e7bc572b8c730a7ed552e07f9172ba457d544f37b80a0f06666b3758be540023")      \
                         fields FIELD("file", content) "--b--\r\n"
 #define CRC_OF_SHORT "jyiQog=="
 

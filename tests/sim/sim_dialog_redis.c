@@ -88,7 +88,7 @@ const struct dialog_step DIALOGS_REDIS[] = {
     MARK(LOCAL), /* the connection and the server */
     ASK("PING", "'PONG'"),
     ASK("ECHO $k", "'$k'"),
-    ASK("TIME", "['1*','*']"),
+    ASK("TIME", "['$g*','*']"),
     ASK("CLIENT SETNAME $k", OK),
     ASK("CLIENT INFO", "'id=$1 *name=$k *"),
     ASK("CLIENT LIST ID $1", "'id=$1 *name=$k *"),
