@@ -57,6 +57,7 @@
 
 /* --- services: every peer has all of them, in memory and in each comparison */
 #define CATALOG_INSTANCES_MAX 4096u /* 20 MB at the worst, 4 MB as people register them */
+#define CATALOG_REMOTE_MAX 65536u   /* cached instances of other cells, and as many peers */
 #define CATALOG_ROUTES_MAX 1024u    /* of the proxy; each request looks at them */
 #define CATALOG_GONE_MAX 8192u      /* taken out, and remembered so that no late copy comes back */
 #define SERVICE_NAME_MAX 128        /* bytes; a DNS label has 63 */

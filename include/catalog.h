@@ -254,6 +254,7 @@ struct catalog_peer {
     bool is_alive;
     bool is_failed;  /* it was declared dead, and did not announce that it stops */
     bool is_removed; /* it is down, and has left the cluster or been forgotten */
+    bool is_remote;  /* it is in another cell */
     bool is_scaler;  /* it calls somebody when a service needs more instances, or fewer */
 };
 
@@ -275,6 +276,7 @@ struct catalog_instance {
     struct slice reason; /* for people */
     struct slice record; /* the registration as it came */
     struct service service;
+    bool is_remote; /* a read-only copy from another cell */
 };
 
 /* catalog_new makes an empty one, of at most CATALOG_INSTANCES_MAX instances. NULL without memory.
@@ -285,7 +287,7 @@ void catalog_delete(struct catalog *catalog);
 void catalog_number(struct catalog *catalog, uint64_t first);
 
 /* catalog_take takes in what is told of an instance. OK: it is news; STALE; BAD: no registration;
- * FULL; MEMORY. */
+ * FULL; MEMORY; UNSUPPORTED: it belongs to another cell. */
 enum status catalog_take(struct catalog *catalog, const struct message_service *service) MUST_USE;
 /* catalog_restore does the same with a registration from the disk. Its TTL checks may have failed
  * since, so they are critical until their state is reported. */
@@ -342,7 +344,7 @@ struct slice catalog_host(const struct catalog *catalog, const struct catalog_in
 const struct catalog_instance *catalog_find(const struct catalog *catalog, uint64_t home,
                                             struct slice id);
 /* catalog_all and catalog_any walk everything that is remembered, in no order that means anything:
- * what is compared with other peers. */
+ * what is compared with other peers. Copies from other cells are not among them. */
 uint32_t catalog_all(const struct catalog *catalog);
 const struct catalog_instance *catalog_any(const struct catalog *catalog, uint32_t index);
 
@@ -408,6 +410,52 @@ uint64_t catalog_print(const struct catalog_instance *instance);
  * not gone, NULL: there is none. */
 uint64_t catalog_name(uint64_t home, struct slice id);
 const struct catalog_instance *catalog_named(const struct catalog *catalog, uint64_t name);
+
+/* --- cells (docs/internals/services.md#cells). An instance belongs to the cell of its home. Routes
+ * and external nodes are shared by all cells. The instances and peers of other cells are cached as
+ * read-only copies, which lookups see but which are not stored, checked or part of the digest. */
+
+/* The peers whose ids share their first `bits` bits with `id8`: a cell, or a subtree of cells. */
+struct catalog_span {
+    uint64_t id8;
+    unsigned bits;
+};
+
+/* catalog_set_cell names this peer's cell. What is now outside it becomes a copy, or is deleted if
+ * it is a tombstone. `drop` sees both kinds, so that they can be deleted from the disk. */
+void catalog_set_cell(struct catalog *catalog, struct catalog_span cell, catalog_drop *drop,
+                      void *context);
+struct catalog_span catalog_cell(const struct catalog *catalog);
+/* catalog_is_shared returns whether the entries of a home are replicated to all cells. */
+bool catalog_is_shared(const struct catalog *catalog, uint64_t home);
+/* catalog_is_local returns whether they are replicated to this cell. */
+bool catalog_is_local(const struct catalog *catalog, uint64_t home);
+/* catalog_shared_digest is the part of catalog_digest that all cells have in common. */
+uint64_t catalog_shared_digest(struct catalog *catalog);
+
+/* Another cell receives instances and peers as rows, each identified by a hash of its content. The
+ * rows are divided into ranges by home, and `ranges` has a bit for each. */
+#define CATALOG_RANGES 64u
+/* catalog_sums adds up the hashes of each range of a span, and returns their total. */
+uint64_t catalog_sums(struct catalog *catalog, struct catalog_span span,
+                      uint64_t sums[CATALOG_RANGES]);
+/* catalog_hashes writes the hashes of some ranges, 8 bytes each. */
+void catalog_hashes(struct catalog *catalog, struct catalog_span span, uint64_t ranges,
+                    struct writer *out);
+/* The output of catalog_export. */
+struct catalog_diff {
+    struct writer rows;     /* those whose hashes the receiver lacks */
+    struct writer obsolete; /* its hashes that no row has; this needs the size of `known` */
+};
+/* catalog_export compares some ranges with the hashes that the receiver has. INCOMPLETE: `rows` is
+ * full, and `obsolete` is empty. OK; MEMORY. */
+enum status catalog_export(struct catalog *catalog, struct catalog_span span, uint64_t ranges,
+                           struct slice known, struct catalog_diff *diff) MUST_USE;
+/* catalog_import applies such an export to the copies of a span. OK; BAD; FULL; MEMORY. */
+enum status catalog_import(struct catalog *catalog, struct catalog_span span, struct slice rows,
+                           struct slice obsolete) MUST_USE;
+/* catalog_drop_copies deletes all copies of a span. */
+void catalog_drop_copies(struct catalog *catalog, struct catalog_span span);
 
 /* --- who needs more instances, or fewer (catalog_scale.c) */
 

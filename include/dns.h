@@ -47,6 +47,7 @@ struct dns {
     const struct catalog *catalog;
     struct slice datacenter; /* may stand before the domain, as Consul has it */
     bool is_blind;           /* the catalog has not been read yet, so what it lacks may exist */
+    bool is_partial;         /* another cell has not answered, so an unknown name may exist there */
     struct dns_domain domain;
     uint64_t self; /* id8 of this peer: it names itself as the server */
     /* How far a peer is, in microseconds there and back; UINT32_MAX: unknown. */

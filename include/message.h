@@ -104,6 +104,7 @@ struct self_record {
 #define FEATURE_LARGE_TXN 65536u /* recovers transactions of more than TXN_PARTS_MAX keys */
 #define FEATURE_RETRY_TEXT FEATURE_LARGE_TXN /* knows struct row_retry; same release */
 #define FEATURE_CHECKSUMS FEATURE_LARGE_TXN  /* restores a DUMP with a checksum; same release */
+#define FEATURE_CELL_QUERIES 131072u         /* answers DRAIN about instances of other cells */
 #define FEATURE_REWIND 524288u               /* drops a history floor that is far in the future */
 #define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                         /* its disk takes no new values */

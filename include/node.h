@@ -15,10 +15,11 @@ struct node_config {
     const struct seal_identity *identity; /* borrowed */
     const struct seal_keyring *keyring;   /* copied */
     struct label name, host, zone;
-    struct slice tags; /* as in a self_record; borrowed for life */
-    uint32_t features; /* those of FEATURE_... that its operator chooses */
-    uint32_t withheld; /* features that it does not announce, to simulate an older version */
-    uint16_t weight;   /* 1/256 */
+    struct slice tags;  /* as in a self_record; borrowed for life */
+    uint32_t features;  /* those of FEATURE_... that its operator chooses */
+    bool reads_catalog; /* DNS, the proxy or the autoscaler reads the catalog without a request */
+    uint32_t withheld;  /* features that it does not announce, to simulate an older version */
+    uint16_t weight;    /* 1/256 */
     uint8_t address_count;
     struct address addresses[SELF_ADDRESSES_MAX]; /* advertised mesh addresses */
     uint16_t http_port;
@@ -177,6 +178,8 @@ bool node_is_ready(const struct node *node);
 /* node_knows_services returns false while a peer that has just started may lack registrations or
  * the results of health checks. */
 bool node_knows_services(const struct node *node);
+/* node_knows_other_cells returns whether the catalog has recent copies from all other cells. */
+bool node_knows_other_cells(const struct node *node);
 /* node_is_recovering tells whether the node's copies, or some of them, do not count in reads yet.
  * The driver remembers it across a restart (EVENT_OPENED, is_recovering). */
 bool node_is_recovering(const struct node *node);

@@ -461,6 +461,9 @@ struct op_service {
     uint32_t load_percent;
     uint8_t health;  /* enum health (catalog.h) */
     bool is_enabled; /* false ends a drain or a hold, and removes a route */
+    /* WAIT: the catalog must include other cells. If one has not answered, the result has
+     * `lacks_cell`, and its status is UNREACHABLE if no instance of `name` is known. */
+    bool is_global;
 };
 
 struct op_space {
@@ -853,6 +856,8 @@ struct result {
     bool is_repeat;    /* after a failover: those two may reflect the write's own first attempt */
     bool is_final;     /* the outcome is unknown, and no retry can learn it */
     bool is_nslock;    /* a namespace lock was lost (UNREACHABLE), or delayed it (OVERLOAD) */
+    bool is_one_cell;  /* the cluster has cells, and the result describes only this peer's */
+    bool lacks_cell;   /* another cell has not answered */
     bool lacks_time;   /* UNREACHABLE: too few peers have confirmed this peer's clock */
     uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */
     uint8_t route_count, absent_count;

@@ -43,7 +43,9 @@ struct catalog *catalog_new(void)
 
     if (!catalog)
         return NULL;
-    map_init(&catalog->by_key, CATALOG_INSTANCES_MAX + CATALOG_ROUTES_MAX + 2 * CATALOG_GONE_MAX,
+    map_init(&catalog->by_key,
+             CATALOG_INSTANCES_MAX + CATALOG_ROUTES_MAX + 2 * CATALOG_GONE_MAX +
+                 2 * CATALOG_REMOTE_MAX,
              seed);
     catalog->first = catalog->changed = 1; /* 0 is a number nobody was given */
     catalog->load_until = INSTANT_NEVER;
@@ -70,7 +72,10 @@ void catalog_delete(struct catalog *catalog)
         return;
     for (uint32_t i = 0; i < catalog->all.count; i++)
         entry_delete(catalog->all.at[i]);
+    for (uint32_t i = 0; i < catalog->copies.count; i++)
+        entry_delete(catalog->copies.at[i]);
     map_close(&catalog->by_key);
+    free(catalog->copies.at);
     free(catalog->all.at);
     free(catalog->live.at);
     free(catalog->routes.at);
@@ -95,13 +100,23 @@ static struct catalog_rows *entry_rows(struct catalog *catalog, const struct cat
                                                                        : &catalog->live;
 }
 
+static struct catalog_rows *entry_owner(struct catalog *catalog, const struct catalog_entry *entry)
+{
+    return entry->shown.is_remote ? &catalog->copies : &catalog->all;
+}
+
+static uint64_t entry_digest(const struct catalog_entry *entry)
+{
+    return entry->shown.is_remote ? 0 : catalog_print(&entry->shown);
+}
+
 /* Takes an entry out of all lists, and what it adds to the digest. */
 static void entry_unlink(struct catalog *catalog, struct catalog_entry *entry)
 {
     uint8_t room[KEY_SIZE];
 
-    catalog->digest -= catalog_print(&entry->shown);
-    catalog_rows_remove(&catalog->all, entry);
+    catalog->digest -= entry_digest(entry);
+    catalog_rows_remove(entry_owner(catalog, entry), entry);
     if (!(entry->shown.flags & SERVICE_GONE))
         catalog_rows_remove(entry_rows(catalog, entry), entry);
     (void)map_remove(&catalog->by_key, catalog_key(entry->shown.home, entry->shown.id, room));
@@ -115,7 +130,7 @@ static bool entry_link(struct catalog *catalog, struct catalog_entry *entry)
     if (map_put(&catalog->by_key, catalog_key(entry->shown.home, entry->shown.id, room), entry) !=
         STATUS_OK)
         return false;
-    if (!catalog_rows_add(&catalog->all, entry)) {
+    if (!catalog_rows_add(entry_owner(catalog, entry), entry)) {
         (void)map_remove(&catalog->by_key, catalog_key(entry->shown.home, entry->shown.id, room));
         return false;
     }
@@ -124,7 +139,7 @@ static bool entry_link(struct catalog *catalog, struct catalog_entry *entry)
         entry_unlink(catalog, entry);
         return false;
     }
-    catalog->digest += catalog_print(&entry->shown);
+    catalog->digest += entry_digest(entry);
     return true;
 }
 
@@ -138,8 +153,34 @@ void catalog_touch(struct catalog *catalog, struct catalog_entry *entry)
             catalog->live.at[i]->shown.changed = catalog->changed;
 }
 
-/* A copy of what is told, as an entry of its own. */
-static struct catalog_entry *entry_make(const struct message_service *told)
+/* Names that differ only in case have the same slot. */
+static unsigned dropped_slot(struct slice name)
+{
+    unsigned slot = 0;
+
+    for (size_t i = 0; i < name.size; i++)
+        slot = slot * 31 + (name.data[i] | 0x20u);
+    return slot % DROPPED_SLOTS;
+}
+
+void catalog_entry_remove(struct catalog *catalog, struct catalog_entry *entry)
+{
+    catalog_touch(catalog, entry);
+    catalog->dropped[dropped_slot(entry->shown.service.name)] = catalog->changed;
+    entry_unlink(catalog, entry);
+    entry_delete(entry);
+}
+
+void catalog_entry_demote(struct catalog *catalog, struct catalog_entry *entry)
+{
+    catalog_touch(catalog, entry);
+    entry_unlink(catalog, entry);
+    entry->shown.is_remote = true;
+    if (!entry_link(catalog, entry))
+        entry_delete(entry);
+}
+
+struct catalog_entry *catalog_entry_make(const struct message_service *told)
 {
     struct catalog_entry *entry = calloc(1, sizeof(*entry));
     struct blob *bytes = blob_new(told->id.size + told->reason.size + told->record.size);
@@ -192,19 +233,21 @@ static struct message_service told_merge(const struct catalog_instance *known,
     return merged;
 }
 
-/* Puts an entry in the place of the one that is known. */
-static enum status entry_replace(struct catalog *catalog, struct catalog_entry *known,
-                                 struct catalog_entry *entry)
+enum status catalog_entry_replace(struct catalog *catalog, struct catalog_entry *known,
+                                  struct catalog_entry *entry)
 {
-    if (known) { /* who registers again keeps the state of his checks */
+    if (known)
         entry_unlink(catalog, known);
+    if (known && !known->shown.is_remote) { /* a new registration keeps the state of its checks */
         memcpy(entry->said, known->said, sizeof(entry->said));
         entry->said_count = known->said_count;
         entry->is_restored = known->is_restored && entry->shown.stamp == known->shown.stamp;
         entry->shown.load = known->shown.load;
         entry->shown.load_until = known->shown.load_until;
-        entry->shown.created = known->shown.flags & SERVICE_GONE ? 0 : known->shown.created;
         known->said_count = 0;
+    }
+    if (known) {
+        entry->shown.created = known->shown.flags & SERVICE_GONE ? 0 : known->shown.created;
         if (service_name_compare(known->shown.service.name, entry->shown.service.name) != 0)
             catalog->first = ++catalog->changed; /* its old name has lost it */
         entry_delete(known);
@@ -221,12 +264,18 @@ static enum status entry_replace(struct catalog *catalog, struct catalog_entry *
     return STATUS_OK;
 }
 
+/* Counts the instances and node records of this cell. */
+static uint32_t catalog_own_count(const struct catalog *catalog)
+{
+    return catalog->live.count + catalog->nodes.count - catalog->copies.count;
+}
+
 enum status catalog_take(struct catalog *catalog, const struct message_service *told)
 {
-    struct catalog_entry *known = entry_find(catalog, told->home, told->id), *entry;
-    bool is_full = told->home == ROUTE_HOME
-                       ? catalog->routes.count >= CATALOG_ROUTES_MAX
-                       : catalog->live.count + catalog->nodes.count >= CATALOG_INSTANCES_MAX;
+    struct catalog_entry *found = entry_find(catalog, told->home, told->id), *entry;
+    struct catalog_entry *known = found && !found->shown.is_remote ? found : NULL;
+    bool is_full = told->home == ROUTE_HOME ? catalog->routes.count >= CATALOG_ROUTES_MAX
+                                            : catalog_own_count(catalog) >= CATALOG_INSTANCES_MAX;
     struct message_service merged = known ? told_merge(&known->shown, told) : *told;
     bool is_gone = merged.flags & SERVICE_GONE;
     struct service service;
@@ -234,13 +283,16 @@ enum status catalog_take(struct catalog *catalog, const struct message_service *
     if (told->id.size < 1 || told->id.size > SERVICE_ID_MAX ||
         !service_read(told->record, &service))
         return STATUS_BAD;
+    if (!catalog_is_local(catalog, told->home) &&
+        !(slice_equal(told->id, slice_text(CATALOG_NODE_ID)) && service.address.size > 0))
+        return STATUS_UNSUPPORTED;
     if (known ? told->stamp <= known->shown.stamp && told->marked <= known->shown.marked
               : is_gone && told->stamp <= catalog->forgotten)
         return STATUS_STALE;
     if (!is_gone && (!known || known->shown.flags & SERVICE_GONE) && is_full)
         return STATUS_FULL;
-    entry = entry_make(&merged);
-    return entry ? entry_replace(catalog, known, entry) : STATUS_MEMORY;
+    entry = catalog_entry_make(&merged);
+    return entry ? catalog_entry_replace(catalog, found, entry) : STATUS_MEMORY;
 }
 
 enum status catalog_restore(struct catalog *catalog, const struct message_service *stored)
@@ -258,7 +310,7 @@ bool catalog_load(struct catalog *catalog, const struct message_load *load, inst
 {
     struct catalog_entry *entry = entry_find(catalog, load->home, load->id);
 
-    if (!entry || entry->shown.flags & SERVICE_GONE)
+    if (!entry || entry->shown.flags & SERVICE_GONE || entry->shown.is_remote)
         return false;
     entry->shown.load = load->percent;
     entry->shown.load_until = until;
@@ -310,8 +362,7 @@ static int stamp_compare(const void *a, const void *b)
 
 uint64_t catalog_crowd(const struct catalog *catalog, uint64_t old)
 {
-    uint32_t gone =
-        catalog->all.count - catalog->live.count - catalog->routes.count - catalog->nodes.count;
+    uint32_t gone = catalog->all.count - catalog->routes.count - catalog_own_count(catalog);
     uint32_t count = 0;
     uint32_t due = gone > CATALOG_GONE_MAX ? gone - CATALOG_GONE_MAX / 8 * 7 : 0;
     uint64_t *stamps = due > 0 || old > 0 ? calloc(gone + 1, sizeof(*stamps)) : NULL, mark;
@@ -415,14 +466,11 @@ const struct catalog_instance *catalog_any(const struct catalog *catalog, uint32
     return &catalog->all.at[index]->shown;
 }
 
-uint64_t catalog_changed(const struct catalog *catalog, struct slice name)
+/* Returns the number of the last change to the entries of a name, or `changed` if that is later. */
+static uint64_t rows_changed(const struct catalog_rows *rows, struct slice name, uint64_t changed)
 {
-    uint64_t changed = catalog->first;
-
-    if (name.size == 0)
-        return catalog->changed;
-    for (uint32_t i = catalog_rows_named(&catalog->all, name); i < catalog->all.count; i++) {
-        const struct catalog_instance *instance = &catalog->all.at[i]->shown;
+    for (uint32_t i = catalog_rows_named(rows, name); i < rows->count; i++) {
+        const struct catalog_instance *instance = &rows->at[i]->shown;
 
         if (service_name_compare(instance->service.name, name) != 0)
             break;
@@ -430,6 +478,17 @@ uint64_t catalog_changed(const struct catalog *catalog, struct slice name)
             changed = instance->changed;
     }
     return changed;
+}
+
+uint64_t catalog_changed(const struct catalog *catalog, struct slice name)
+{
+    uint64_t changed;
+
+    if (name.size == 0)
+        return catalog->changed;
+    changed = catalog->dropped[dropped_slot(name)];
+    changed = changed > catalog->first ? changed : catalog->first;
+    return rows_changed(&catalog->copies, name, rows_changed(&catalog->all, name, changed));
 }
 
 uint64_t catalog_digest(const struct catalog *catalog)

@@ -123,16 +123,20 @@ bool catalog_meet(struct catalog *catalog, const struct catalog_peer *peer)
     if (catalog->peers[at].is_alive == peer->is_alive &&
         catalog->peers[at].is_failed == peer->is_failed &&
         catalog->peers[at].is_removed == peer->is_removed &&
+        catalog->peers[at].is_remote == peer->is_remote &&
         catalog->peers[at].is_scaler == peer->is_scaler &&
         label_equal(&catalog->peers[at].name, &peer->name) &&
         address_equal(&catalog->peers[at].address, &peer->address))
         return true;
     catalog->peers[at] = *peer;
     catalog->changed++;
+    for (uint32_t i = 0; i < catalog->nodes.count; i++) /* their exported rows depend on peers */
+        catalog->nodes.at[i]->hashed_at = 0;
     for (uint32_t i = 0; i < catalog->live.count; i++) { /* others check those of the dead now */
         struct catalog_entry *entry = catalog->live.at[i];
 
-        if (entry->shown.home == peer->id8 || !home_lives(catalog, entry->shown.home))
+        if (entry->shown.home == peer->id8 || (!peer->is_remote && !entry->shown.is_remote &&
+                                               !home_lives(catalog, entry->shown.home)))
             catalog_touch(catalog, entry);
     }
     return true;
@@ -144,6 +148,8 @@ unsigned catalog_checkers(const struct catalog *catalog, const struct catalog_in
     uint64_t scores[CATALOG_CHECKERS], name = catalog_name(instance->home, instance->id);
     unsigned count = 0;
 
+    if (instance->is_remote)
+        return 0;
     if (home_lives(catalog, instance->home)) {
         checkers[0] = instance->home;
         return 1;
@@ -154,7 +160,7 @@ unsigned catalog_checkers(const struct catalog *catalog, const struct catalog_in
         uint64_t id8 = catalog->peers[i].id8, score = hash_xxh64(name, &id8, sizeof(id8));
         unsigned at = count;
 
-        if (!catalog->peers[i].is_alive)
+        if (!catalog->peers[i].is_alive || catalog->peers[i].is_remote)
             continue;
         for (; at > 0 && scores[at - 1] < score; at--) {
             if (at == CATALOG_CHECKERS)
@@ -231,7 +237,7 @@ enum status catalog_hear(struct catalog *catalog, const struct message_health *t
         continue;
     if (in.is_bad || told->states.size > SERVICE_STATES_MAX)
         return STATUS_BAD;
-    if (!entry)
+    if (!entry || entry->shown.is_remote)
         return STATUS_MISSING;
     word = word_find(entry, told->checker);
     if (word && word->stamp >= told->stamp)
@@ -351,8 +357,8 @@ enum health catalog_check_health(const struct catalog *catalog,
         home.health = HEALTH_CRITICAL;
     (void)word_of(word_find(entry, instance->home), check->id, &home);
     *output = home.output;
-    if (home_lives(catalog, instance->home))
-        return home.health;
+    if (instance->is_remote || home_lives(catalog, instance->home))
+        return home.health;         /* a copy has the states that its own cell has computed */
     if (check->kind == CHECK_TTL) { /* its heartbeats went there */
         *output = slice_text("the peer that receives its heartbeats is dead");
         return HEALTH_CRITICAL;

@@ -8,6 +8,8 @@
 
 #define SAID_MAX (1 + CATALOG_CHECKERS) /* home, and those that stood in for it last */
 
+#define DROPPED_SLOTS 64u
+
 /* What a peer found when it checked an instance. */
 struct catalog_word {
     uint64_t checker, stamp;
@@ -19,6 +21,7 @@ struct catalog_entry {
     struct blob *bytes; /* owned: id, reason and record */
     struct catalog_word said[SAID_MAX];
     unsigned said_count;
+    uint64_t row_hash, hashed_at; /* of its exported row without the load; `changed` at that time */
     bool is_restored; /* it was read from the disk, which does not keep the states of checks */
 };
 
@@ -33,6 +36,10 @@ struct catalog {
     struct catalog_rows all;          /* what is gone is only in here */
     struct catalog_rows live, routes; /* those of ROUTE_HOME are routes */
     struct catalog_rows nodes;        /* node records */
+    struct catalog_rows copies;       /* from other cells; in `live` or `nodes`, but not in `all` */
+    struct catalog_span cell;
+    uint64_t shared_digest, shared_of; /* cached, and the digest at that time */
+    uint64_t dropped[DROPPED_SLOTS];   /* by name: the last change that deleted a copy */
     uint64_t first, changed;
     uint64_t forgotten;         /* the mark: what went until then is not remembered */
     uint64_t digest;            /* sum over all entries */
@@ -54,5 +61,14 @@ void catalog_rows_remove(struct catalog_rows *rows, const struct catalog_entry *
 
 /* Numbers a change that can be seen of an entry. */
 void catalog_touch(struct catalog *catalog, struct catalog_entry *entry);
+/* Creates an entry from a valid registration. NULL: no memory. */
+struct catalog_entry *catalog_entry_make(const struct message_service *told);
+/* Adds an entry in place of `known`, which may be NULL. OK; MEMORY: the entry is freed. */
+enum status catalog_entry_replace(struct catalog *catalog, struct catalog_entry *known,
+                                  struct catalog_entry *entry);
+/* Removes and frees an entry. */
+void catalog_entry_remove(struct catalog *catalog, struct catalog_entry *entry);
+/* Turns an entry that is not a tombstone into a copy, or removes it if memory runs out. */
+void catalog_entry_demote(struct catalog *catalog, struct catalog_entry *entry);
 
 #endif

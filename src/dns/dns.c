@@ -232,9 +232,11 @@ static enum dns_code reply_fill(struct dns_reply *reply, const struct dns_query 
     reply->owner = HEAD_SIZE;
     reply->domain = (uint16_t)(HEAD_SIZE + query->labels[before]);
     code = fill_chain(reply, *query, ask);
+    if (reply->dns->is_partial && code == DNS_UNKNOWN)
+        code = DNS_FAILURE; /* resolvers would cache that the name does not exist */
     if (code == DNS_FAILURE) {
         reply->out->size = size;
-        reply->counts[0] = 0;
+        reply->counts[0] = reply->counts[1] = 0;
     }
     return code;
 }

@@ -441,6 +441,8 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
         .tags = host_setup_tags(host, sockets),
         .features =
             host_config_is_set(host->config, SETTING_SERVICES_SCALE_URL) ? FEATURE_SCALES : 0,
+        .reads_catalog = sockets->dns_count > 0 || sockets->proxy_count > 0 ||
+                         host_config_is_set(host->config, SETTING_SERVICES_SCALE_URL),
         .weight = (uint16_t)host_number(host, SETTING_NODE_WEIGHT),
         .address_count = (uint8_t)sockets->advertised_count,
         .http_port = host_http_port(sockets),

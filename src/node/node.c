@@ -40,6 +40,8 @@ static void node_second(struct node *node)
     node_new_owner_tick(node);
     node_owed_tick(node);
     node_cell_tick(node);
+    node_remote_poll(node);
+    node_spent_tick(node);
     node_place_label(node);
     node_jobs_watch(node);
     node_pace_tick(node);

@@ -4,6 +4,17 @@
 #include "quota/node_quota.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
+#include "history/node_history.h"
+#include "service/node_service.h"
+#include "sql/node_sql.h"
+
+/* Exchanges the lists that all cells share and that pings compare only within a cell. */
+static void compare_other_cell(struct node *node, uint64_t peer, const struct message_table *table)
+{
+    node_services_compare_shared(node, peer, table);
+    node_sql_linked(node, peer);
+    node_policies_linked(node, peer);
+}
 
 void node_table_received(struct node *node, const struct swim_from *sender,
                          const struct message *message)
@@ -22,6 +33,8 @@ void node_table_received(struct node *node, const struct swim_from *sender,
     node_tokens_tell(node, peer, table->tokens);
     node_space_tell(node, peer, table->spaces);
     node_keys_tell(node, peer, table->keyring, table->keyring_by);
+    if (node->phase == NODE_OPEN && node->place && !place_is_listed(node->place, peer))
+        compare_other_cell(node, peer, table);
     if (is_near && table->is_brief && ours && !swim_find(node->swim, peer)) {
         node_table_send(node, peer, false, TABLE_RANGES_ALL); /* our lists are one from now on */
         return;

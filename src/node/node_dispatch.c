@@ -109,7 +109,7 @@ static void op_expired(struct node *node, struct node_task *task)
     else if (task->op.kind == OP_PUBLISH)
         node_publish_end(node, task);
     else if (node_mesh_asks_all(node, &task->op))
-        node_mesh_finish(node, task);
+        node_mesh_expired(node, task);
     else if (task->op.kind == OP_KEYS)
         node_keys_look(node, task, true);
     else if (task->op.kind == OP_TOKENS || task->op.kind == OP_SERVICE)

@@ -140,7 +140,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_spent_message(node, peer, &message->spent);
     else if (message->kind == MESSAGE_SERVICE || message->kind == MESSAGE_HEALTH ||
              message->kind == MESSAGE_SERVICES || message->kind == MESSAGE_DRAIN ||
-             message->kind == MESSAGE_BEAT || message->kind == MESSAGE_LOAD)
+             message->kind == MESSAGE_BEAT || message->kind == MESSAGE_LOAD ||
+             message->kind == MESSAGE_CATALOG)
         node_services_message(node, peer, message);
     else if (message->kind == MESSAGE_RELAY)
         node_relay_message(node, peer, message);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "node_room.h"
+#include "quota/node_quota.h"
 #include "watch/node_watch.h"
 #include "channel/node_channel.h"
 #include "hint/node_hint.h"
@@ -49,7 +50,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
     record->features |= FEATURE_SQL | FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK |
                         FEATURE_REPLICAS | FEATURE_HISTORY | FEATURE_LARGE_TXN |
                         node->config.features;
-    record->features |= FEATURE_REWIND;
+    record->features |= FEATURE_REWIND | FEATURE_CELL_QUERIES;
     record->features &= ~node->config.withheld;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
@@ -396,7 +397,7 @@ void node_delete(struct node *node)
     free(node->pulled);
     free(node->given);
     free(node->owed->owners);
-    free(node->spent);
+    node_spent_close(node);
     blob_drop(&node->handoffs->drop_after);
     blob_drop(&node->handoffs->later);
     blob_drop(&node->misplaced->after);

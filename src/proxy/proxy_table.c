@@ -284,7 +284,7 @@ struct proxy *proxy_new(const struct catalog *catalog, const uint8_t seed[HASH_S
     proxy->catalog = catalog;
     proxy->panic = PANIC;
     proxy->https_port = 443;
-    map_init(&proxy->targets, 2 * CATALOG_INSTANCES_MAX, seed);
+    map_init(&proxy->targets, 2 * (CATALOG_INSTANCES_MAX + CATALOG_REMOTE_MAX), seed);
     memcpy(proxy->seed, seed, sizeof(proxy->seed));
     memcpy(&proxy->draws, seed, sizeof(proxy->draws)); /* peers must not draw the same */
     list_init(&proxy->caches);

@@ -156,6 +156,8 @@ int cli_jobs(struct cli *cli)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
         code = jobs_table(json_object_get(json, "jobs"));
+    if (json_is_true(json_object_get(json, "one_cell")))
+        fprintf(stderr, "the cluster has several cells; these are the jobs of this peer's cell\n");
     if (json_integer_value(json_object_get(json, "peers_silent")) > 0)
         fprintf(stderr, "%lld peers did not respond\n",
                 (long long)json_integer_value(json_object_get(json, "peers_silent")));

@@ -94,7 +94,8 @@ static void status_cells(const json_t *json)
         alive += json_integer_value(json_object_get(cell, "alive"));
         silent += !json_is_true(json_object_get(cell, "answered"));
     }
-    cli_print("cells       %zu with %lld peers alive, %lld did not respond; the lines below "
+    cli_print("cells       %zu with %lld peers alive, %lld did not respond; except for keys, the "
+              "lines below "
               "describe this cell, %s\n",
               json_array_size(cells), (long long)alive, (long long)silent,
               json_string_value(json_object_get(json_array_get(cells, 0), "bits")));

@@ -187,7 +187,9 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
         struct edge_fault fault;
 
         json_decref(jobs);
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no such job is running", NULL);
+        edge_fault_set(
+            &fault, PROBLEM_NOT_FOUND, "no such job is running",
+            result->is_one_cell ? " in this peer's cell; ask the peer that started it" : "", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }
@@ -197,6 +199,8 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
     } else {
         edge_json_put(body, "jobs", jobs);
         edge_json_put(body, "peers_silent", json_integer(result->silent_count));
+        if (result->is_one_cell)
+            edge_json_put(body, "one_cell", json_true());
     }
     edge_json_reply(answer, 200, result, body);
 }

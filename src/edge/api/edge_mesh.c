@@ -224,6 +224,8 @@ void edge_mesh_reply(struct edge_answer *answer, const struct result *result)
     peers = json_array();
     conflicts = json_object();
     edge_json_put(body, "at", edge_json_time(mesh->wall_ms));
+    if (result->is_one_cell)
+        edge_json_put(body, "one_cell", json_true());
     edge_json_put(body, "sample", edge_json_number(mesh->wall_ms / MESH_SAMPLE_MS));
     edge_json_put(body, "sample_s", json_integer(MESH_SAMPLE_MS / 1000));
     for (uint32_t i = 0; i < mesh->peer_count; i++)

@@ -140,6 +140,7 @@ enum edge_verdict edge_service_list(struct edge_call *call)
                                "`since` must be the \"changed\" number from an earlier response");
     call->op->service.step = SERVICE_WAIT; /* fails while the catalog may be incomplete */
     call->op->service.name = call->slot->filter;
+    call->op->service.is_global = true;
     call->op->service.known_change = (uint64_t)known;
     call->slot->is_stream = call->op->wait_ms > 0; /* no later request is read meanwhile */
     return VERDICT_OP;
@@ -214,7 +215,12 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
     instance = service_find(call->edge, call->slot, peer, preferred, &count);
     if (!instance) {
         (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such instance");
-        edge_fault_hint(call->fault, "`GET /v1/services` lists all instances", NULL);
+        edge_fault_hint(call->fault, "`GET /v1/services` lists all instances",
+                        call->edge->config.catalog &&
+                                catalog_cell(call->edge->config.catalog).bits > 0
+                            ? "; for one in another cell, send the request to its own peer"
+                            : "",
+                        NULL);
         return VERDICT_FAULT;
     }
     if (count > 1 && peer.size > 0) {
@@ -453,6 +459,8 @@ void edge_service_list_reply(struct edge_answer *answer, const struct result *re
         edge_json_put(body, "services", services);
     }
     edge_json_put(body, "changed", edge_json_number(catalog ? catalog_changed(catalog, name) : 0));
+    if (result->lacks_cell)
+        edge_json_put(body, "partial", json_true());
     edge_json_reply(answer, 200, result, body);
 }
 
@@ -472,6 +480,11 @@ static void service_refuse(struct edge_answer *answer, const struct result *resu
                 &fault, "that peer is ",
                 edge_text_copy(name, sizeof name, slice_of(home->name.text, home->name.size)),
                 "; register the instance at another peer", NULL);
+    } else if (result->status == STATUS_UNSUPPORTED && home) {
+        edge_fault_hint(
+            &fault, "send the request to the peer ",
+            edge_text_copy(name, sizeof name, slice_of(home->name.text, home->name.size)),
+            ", or to another peer of its cell", NULL);
     } else if (result->status == STATUS_MISSING) {
         edge_fault_set(
             &fault, PROBLEM_NOT_FOUND,
@@ -589,7 +602,11 @@ static json_t *load_json(const struct edge *edge, struct slice name, const char 
 
 void edge_load_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (result->status != STATUS_OK)
+    struct edge_fault fault;
+
+    if (edge_fault_of_cell(&fault, result)) /* an autoscaler must not act on a part of a service */
+        edge_answer_fault(answer, &fault, result);
+    else if (result->status != STATUS_OK)
         edge_answer_refuse(answer, result);
     else
         edge_json_reply(answer, 200, result, load_json(answer->edge, answer->slot->filter, NULL));

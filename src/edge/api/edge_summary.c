@@ -16,7 +16,24 @@ static bool edge_summary_is_parted(const struct result_cluster *cluster)
     return cluster->active > 0 && 2 * cluster->alive <= edge_summary_placed(cluster);
 }
 
-static const char *edge_summary_health(const struct result_cluster *cluster)
+/* The problems that the status shows of other cells. */
+struct other_cells {
+    bool is_silent, has_dead;
+};
+
+static struct other_cells edge_summary_other_cells(const struct result *result)
+{
+    struct other_cells others = {0};
+
+    for (uint32_t i = 1; i < result->view.cell_count; i++) {
+        others.is_silent |= result->view.cells[i].is_silent;
+        others.has_dead |= result->view.cells[i].dead > 0;
+    }
+    return others;
+}
+
+static const char *edge_summary_health(const struct result_cluster *cluster,
+                                       struct other_cells others)
 {
     if (!cluster->is_founded)
         return "the peer has not reached any other member of its cluster yet";
@@ -42,6 +59,10 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "this peer takes no writes";
     if (cluster->lacks_time)
         return "the clocks disagree, so requests that need the time fail";
+    if (others.is_silent)
+        return "another cell does not answer, so its keys may be unavailable";
+    if (others.has_dead)
+        return "some peers of another cell are dead, so its keys may be unavailable";
     if (cluster->suspect || cluster->dead)
         return "every key is served; some peers are missing";
     if (cluster->full_count)
@@ -255,13 +276,18 @@ static void edge_warn_recovering(json_t *warnings, const struct result_cluster *
               "this peer is recovering its data from other replicas", next);
 }
 
-static json_t *edge_summary_warnings(const struct edge *edge, const struct result_cluster *c)
+static json_t *edge_summary_warnings(const struct edge *edge, const struct result_cluster *c,
+                                     struct other_cells others)
 {
     bool is_parted = edge_summary_is_parted(c);
     json_t *warnings = json_array();
 
     if (is_parted)
         edge_warn_parted(warnings, c);
+    edge_warn(warnings, others.is_silent || others.has_dead, "cell-degraded",
+              others.is_silent ? "another cell does not answer" : "peers of another cell are dead",
+              "find that cell under `cells` in `GET /v1/cluster`, and run `gossamer status` at one "
+              "of its peers");
     edge_warn(warnings, c->returned > 0, "returned-peers",
               "peers that were removed as dead have returned and are handing over their data; keys "
               "that only they hold are missing until they finish",
@@ -491,7 +517,8 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     }
     body = json_object();
     partitions = json_object();
-    edge_json_put(body, "health", json_string(edge_summary_health(c)));
+    edge_json_put(body, "health",
+                  json_string(edge_summary_health(c, edge_summary_other_cells(result))));
     edge_json_put(body, "ready", json_boolean(c->is_ready));
     edge_json_put(body, "size", json_integer(c->alive + c->suspect));
     edge_json_put(body, "members", edge_summary_counts(c));
@@ -525,7 +552,8 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "forgetting", edge_summary_forget(c));
     edge_json_put(body, "away", edge_summary_away(c));
     edge_json_put(body, "scrub", edge_summary_scrub(c));
-    edge_json_put(body, "warnings", edge_summary_warnings(answer->edge, c));
+    edge_json_put(body, "warnings",
+                  edge_summary_warnings(answer->edge, c, edge_summary_other_cells(result)));
     edge_json_reply(answer, 200, result, body);
 }
 

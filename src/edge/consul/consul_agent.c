@@ -17,7 +17,16 @@ enum edge_verdict consul_local(struct edge_call *call)
                     "Node:s Notes:s Output:s ServiceID:s ServiceName:s ServiceTags:l Status:s");
 
     call->op->wait_ms = 0;
+    call->op->service.is_global = false;
     call->slot->is_stream = false;
+    return verdict;
+}
+
+enum edge_verdict consul_members(struct edge_call *call)
+{
+    enum edge_verdict verdict = consul_local(call);
+
+    call->op->service.is_global = true;
     return verdict;
 }
 

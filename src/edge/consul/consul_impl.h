@@ -20,6 +20,7 @@ struct consul_ask {
     unsigned tag_count, node_meta_count;
     bool is_passing, is_enabled, is_recursive, is_raw, is_keys, is_stale, replaces_checks;
     bool is_consistent;
+    bool is_of_one; /* `name` is the service that is looked up */
     bool has_enable, has_cas, has_acquire, has_release; /* given at all */
     uint64_t index, cas;
     uint32_t wait_ms;
@@ -119,6 +120,7 @@ void consul_checks_reply(struct edge_answer *answer, const struct result *result
 void consul_state_reply(struct edge_answer *answer, const struct result *result);
 void consul_node_checks_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict consul_local(struct edge_call *call);
+enum edge_verdict consul_members(struct edge_call *call);
 void consul_self_reply(struct edge_answer *answer, const struct result *result);
 void consul_members_reply(struct edge_answer *answer, const struct result *result);
 void consul_leader_reply(struct edge_answer *answer, const struct result *result);

@@ -201,8 +201,10 @@ enum edge_verdict consul_wait(struct edge_call *call, bool is_of_one, const char
     *call->op = (struct op){.kind = OP_SERVICE,
                             .service.step = SERVICE_WAIT,
                             .service.name = is_of_one ? ask->name : SLICE_NONE,
-                            .service.known_change = ask->index};
+                            .service.known_change = ask->index,
+                            .service.is_global = true};
     call->slot->kind = OP_SERVICE;
+    ask->is_of_one = is_of_one;
     if (ask->index == 0)
         return VERDICT_OP;
     /* Those who wait for the same do not all come again at once. */

@@ -76,7 +76,9 @@ static enum record_health record_check(const struct catalog *catalog, uint64_t i
     const struct catalog_peer *peer = catalog_peer(catalog, id8);
 
     if (slice_equal(id, slice_text(NODE_CHECK)))
-        return !peer ? RECORD_MISSING : peer->is_alive ? RECORD_PASSING : RECORD_CRITICAL;
+        return !peer || peer->is_remote ? RECORD_MISSING
+               : peer->is_alive         ? RECORD_PASSING
+                                        : RECORD_CRITICAL;
     for (uint32_t i = 0; i < catalog_all(catalog); i++) {
         const struct catalog_instance *instance = catalog_any(catalog, i);
         enum record_health health =
@@ -119,10 +121,11 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
 }
 
 /* Returns whether an entry that existed at `stamp` and is not in the catalog was removed so long
- * ago that its tombstone is gone. */
-static bool record_is_collected(const struct edge *edge, uint64_t stamp)
+ * ago that its tombstone is gone. Only the cell of its node can know that. */
+static bool record_is_collected(const struct edge *edge, uint64_t id8, uint64_t stamp)
 {
-    return catalog_marked(edge->config.catalog) > stamp && edge->uptime_ms > STARTED_MS;
+    return catalog_is_local(edge->config.catalog, id8) &&
+           catalog_marked(edge->config.catalog) > stamp && edge->uptime_ms > STARTED_MS;
 }
 
 static bool record_is_deregistered(const struct edge *edge, uint64_t id8, uint64_t registered)
@@ -131,7 +134,7 @@ static bool record_is_deregistered(const struct edge *edge, uint64_t id8, uint64
         catalog_find(edge->config.catalog, id8, slice_text(CATALOG_NODE_ID));
 
     return node ? node->flags & SERVICE_GONE && node->stamp > registered
-                : record_is_collected(edge, registered);
+                : record_is_collected(edge, id8, registered);
 }
 
 /* Returns whether the catalog shows that an element of "checks" has failed or was removed after its
@@ -155,7 +158,7 @@ static bool record_has_newer_failure(const struct edge *edge, uint64_t id8, cons
         return health == RECORD_CRITICAL && catalog_reported(catalog, instance) > stamp &&
                (peer ? peer->is_alive : catalog_external(catalog, id8) != NULL);
     }
-    return record_is_collected(edge, stamp);
+    return record_is_collected(edge, id8, stamp);
 }
 
 enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *record)

@@ -34,12 +34,21 @@ void consul_reply_text(struct edge_answer *answer, uint64_t index, struct slice 
     edge_answer_document(answer, body);
 }
 
+/* Without a cell, the known instances of one service are still useful. Clients take any other
+ * listing for complete, so it needs `stale`, as it does in Consul when there is no leader. */
+static bool reply_needs_all_cells(const struct edge_answer *answer, const struct result *result)
+{
+    const struct consul_ask *ask = consul_ask_of(answer->slot);
+
+    return result->lacks_cell && (ask->is_consistent || !(ask->is_of_one || ask->is_stale));
+}
+
 bool consul_has_failed(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
     char most[EDGE_NUMBER_TEXT];
 
-    if (result->status != STATUS_OK)
+    if (result->status != STATUS_OK || reply_needs_all_cells(answer, result))
         edge_fault_of_result(&fault, result);
     else if (result->kind == OP_SERVICE && consul_ask_of(answer->slot)->is_consistent &&
              reply_is_isolated(answer->edge))

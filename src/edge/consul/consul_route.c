@@ -21,7 +21,7 @@
 
 static const struct edge_route routes[] = {
     ASK("/v1/agent/self", consul_local, consul_self_reply),
-    ASK("/v1/agent/members", consul_local, consul_members_reply),
+    ASK("/v1/agent/members", consul_members, consul_members_reply),
     ASK("/v1/agent/services", consul_local, consul_own_reply),
     ASK("/v1/agent/checks", consul_local, consul_own_checks_reply),
     ASK("/v1/agent/health/service/name/{name}", consul_local, consul_worst_reply),
@@ -46,7 +46,7 @@ static const struct edge_route routes[] = {
     ASK("/v1/health/state/{state}", consul_checks_all, consul_state_reply),
     ASK("/v1/health/node/{name}", consul_checks_all, consul_node_checks_reply),
     ASK("/v1/status/leader", consul_local, consul_leader_reply),
-    ASK("/v1/status/peers", consul_local, consul_peers_reply),
+    ASK("/v1/status/peers", consul_members, consul_peers_reply),
     ROUTE("/v1/kv/{key...}", READ, SCOPE_READ, 0, consul_kv_get, NULL, consul_kv_read),
     ROUTE("/v1/kv/{key...}", WRITE, SCOPE_WRITE, 0, consul_kv_put, consul_kv_body,
           consul_kv_written),

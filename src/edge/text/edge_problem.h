@@ -45,6 +45,8 @@ char *edge_text_copy(char *into, size_t size, struct slice text);
 #define EDGE_NUMBER_TEXT 24
 /* edge_text_number writes a number in decimal, zero-terminated, and returns where it starts. */
 char *edge_text_number(char into[EDGE_NUMBER_TEXT], uint64_t number);
+/* edge_fault_of_cell describes a result that lacks another cell. False: it lacks none. */
+bool edge_fault_of_cell(struct edge_fault *fault, const struct result *result);
 /* edge_fault_of_result tells the words for a result that is no success. */
 void edge_fault_of_result(struct edge_fault *fault, const struct result *result);
 

@@ -40,6 +40,7 @@ bool host_dns_ask(struct host_dns *dns, struct slice query, bool is_stream, stru
     enum dns_code code;
 
     dns->dns.is_blind = !node_knows_services(dns->host->node);
+    dns->dns.is_partial = !node_knows_other_cells(dns->host->node);
     code = dns_answer(&dns->dns, &ask, out);
     metric_add(&dns->host->metrics, metric_of(code), 1);
     return code != DNS_SILENCE;

@@ -61,15 +61,15 @@ void node_watchers_query(struct node *node, const struct op *op, ticket asker,
 
 /* --- node_mesh.c */
 
-/* Returns whether a query needs a report from every peer of the cell. */
+/* Returns whether a query needs a report from every peer. */
 bool node_mesh_asks_all(const struct node *node, const struct op *op);
 /* Sends such a query to all other peers. */
 void node_mesh_begin(struct node *node, struct node_task *task);
 /* Handles such a query, or the reply to ours. */
 void node_mesh_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message_mesh *mesh);
-/* Replies with what the peers have reported so far, and ends the task. */
-void node_mesh_finish(struct node *node, struct node_task *task);
+/* Asks silent cells again. At the deadline, it replies with what the peers have reported. */
+void node_mesh_expired(struct node *node, struct node_task *task);
 
 /* --- node_query.c */
 

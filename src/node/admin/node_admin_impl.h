@@ -18,7 +18,7 @@ bool node_census_goes_on(struct node *node, struct node_task *task);
 void node_census_tell(struct node *node, struct node_task *task, uint32_t missing);
 
 /* node_cluster.c */
-/* Adds the state of the cluster to a result. */
+/* Adds the state of this cell to a result. */
 void node_query_cluster(struct node *node, struct result *result);
 /* How far apart copies were when they were last compared, over the live peers: partitions that
  * differed, and seconds since the comparison that is longest ago. */
@@ -27,7 +27,8 @@ void node_query_member(struct node *node, const struct swim_view *view,
                        struct result_member *member);
 
 /* node_copies.c */
-/* Adds how many keys have all their copies, as the others told last, and asks them again. */
+/* Adds how many keys of this cell have all their copies, as the others told last, and asks them
+ * again. */
 void node_copies_show(struct node *node, struct result_copies *shown);
 /* node_copies_follow brings up to date how many copies are there; node_copies_message: a peer asks
  * what we speak for, or tells what it does. */
@@ -43,8 +44,13 @@ void node_events_show(struct node *node, struct result *result);
 struct slice node_listeners_ask(struct node *node, const struct op *op);
 struct slice node_listeners_tell(struct node *node, struct slice question);
 void node_listeners_show(struct node *node, const struct node_task *task, struct result *result);
+/* node_listeners_op decodes a question. False: it is malformed. */
+bool node_listeners_op(struct slice question, struct op *op);
+/* node_listeners_total merges all reports into one, for a peer of another cell. */
+struct slice node_listeners_total(struct node *node, const struct node_task *task);
 
 /* node_mesh.c */
+#define MESH_FACTS_MAX 262144u /* bytes of a report */
 /* Returns all reports; node_mesh_next reads that of one peer, or returns false at the end. */
 struct reader node_mesh_facts(struct node *node, const struct node_task *task);
 bool node_mesh_next(struct reader *all, uint64_t *peer, struct reader *facts);
@@ -72,6 +78,8 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
 /* node_spaces_tell says what this peer holds, node_spaces_show what all do. */
 struct slice node_spaces_tell(struct node *node, bool with_ttls);
 void node_spaces_show(struct node *node, const struct node_task *task, struct result *result);
+/* node_spaces_total merges all reports into one, for a peer of another cell. */
+struct slice node_spaces_total(struct node *node, const struct node_task *task);
 /* node_spaces_once gives for what all copies that are there sum up to what one copy of each does.
  */
 uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replicas);

@@ -1,7 +1,7 @@
-/* node_census.c: what all cells say of themselves: how many peers each has, and whether those have
- * acknowledged the keys of the cluster. Nobody has a list of cells. So whoever is asked tells of
- * its own and asks one peer in each subtree beside it, who does the same for its part, like a
- * listing (node_span.c).
+/* node_census.c: what all cells say of themselves: how many peers and keys each has, and whether
+ * the peers have acknowledged the keys of the cluster. Nobody has a list of cells. So whoever is
+ * asked tells of its own and asks one peer in each subtree beside it, who does the same for its
+ * part, like a listing (node_span.c).
  *
  * The answers gather in the task's object, a row for each cell. A subtree from which none has come
  * yet stands in there as one silent cell, and stays if none comes. */
@@ -102,7 +102,7 @@ bool node_census_is_open(struct node *node, const struct node_task *task)
 }
 
 /* Asks one peer of each subtree that has not answered, and comes back for those who stay silent. */
-static void census_try(struct node *node, struct node_task *task)
+static void census_try(struct node *node, struct node_task *task, bool is_retry)
 {
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
     struct message ring = {.kind = MESSAGE_KEYRING};
@@ -116,9 +116,13 @@ static void census_try(struct node *node, struct node_task *task)
     if (ask.census.keys) /* nobody can acknowledge what has not come */
         ring = node_keys_message(node);
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t peer =
-            census_waits(node, &cells[i]) ? node_overlay_outside(node, cells[i].bits - 1u) : 0;
+        uint64_t peer;
 
+        if (!census_waits(node, &cells[i]))
+            continue;
+        if (is_retry)
+            node_cell_contact_failed(node, cells[i].bits - 1u);
+        peer = node_cell_contact(node, cells[i].bits - 1u); /* it has recent key counts */
         ask.census.span = (uint8_t)(cells[i].bits + 1);
         if (peer && ask.census.keys)
             (void)node_send_plain(node, peer, &ring);
@@ -147,7 +151,7 @@ void node_census_ask(struct node *node, struct node_task *task)
 
         census_write(node, &silent, &out);
     }
-    census_try(node, task);
+    census_try(node, task, false);
 }
 
 /* Time has passed. True: there is more of it; whoever is silent may not be the only one there. */
@@ -155,14 +159,71 @@ bool node_census_goes_on(struct node *node, struct node_task *task)
 {
     if (node->now >= task->deadline)
         return false;
-    census_try(node, task);
+    census_try(node, task, true);
     return true;
+}
+
+/* --- key counts */
+
+static void keys_add(struct result_copies *sum, const struct result_copies *more, uint64_t times)
+{
+    sum->full += times * more->full;
+    sum->fewer += times * more->fewer;
+    sum->single += times * more->single;
+    sum->none += times * more->none;
+    sum->is_about |= more->is_about;
+}
+
+static void keys_read(struct node_task *task, unsigned bucket, struct slice bytes)
+{
+    struct reader in = reader_over(bytes);
+    struct result_copies keys = {.full = read_u64(&in)};
+
+    keys.fewer = read_u64(&in);
+    keys.single = read_u64(&in);
+    keys.none = read_u64(&in);
+    keys.is_about = read_u8(&in) != 0;
+    if (in.is_bad)
+        return;
+    keys_add(&task->census.keys, &keys, 1);
+    task->census.counted |= 1u << bucket;
+}
+
+/* Adds the keys of the other cells to those of this one. A subtree that has not reported them is
+ * estimated from this cell, because keys are spread evenly by their hashes. */
+static void keys_total(const struct node *node, const struct node_task *task,
+                       struct result_copies *keys)
+{
+    unsigned depth = node_cell_depth(node), from = task->kind == TASK_SPAN ? task->span : 0;
+    struct result_copies own = *keys;
+
+    own.is_about = true;
+    for (unsigned bucket = from; bucket < depth; bucket++)
+        if (!(task->census.counted >> bucket & 1))
+            keys_add(keys, &own, UINT64_C(1) << (depth - bucket - 1));
+    keys_add(keys, &task->census.keys, 1);
+}
+
+static struct slice keys_write(struct node *node, const struct node_task *task)
+{
+    struct writer out = effects_writer(node->fx, 4 * 8 + 1);
+    struct result_copies keys = {0};
+
+    node_copies_show(node, &keys);
+    keys_total(node, task, &keys);
+    write_u64(&out, keys.full);
+    write_u64(&out, keys.fewer);
+    write_u64(&out, keys.single);
+    write_u64(&out, keys.none);
+    write_u8(&out, keys.is_about);
+    return writer_done(&out);
 }
 
 /* A subtree has answered: its cells take the place of the row that stood for it. */
 static void census_take(struct node *node, struct node_task *task, unsigned bucket,
-                        struct slice cells)
+                        const struct message_census *reply)
 {
+    struct slice cells = reply->cells;
     struct blob *grown = blob_new(blob_slice(task->object).size + cells.size);
     struct reader in = reader_over(blob_slice(task->object));
     bool is_asked = false;
@@ -189,6 +250,8 @@ static void census_take(struct node *node, struct node_task *task, unsigned buck
     }
     blob_drop(&task->object);
     task->object = grown;
+    if (task->op.kind == OP_CLUSTER)
+        keys_read(task, bucket, reply->keys_held);
 }
 
 /* --- who asks */
@@ -207,6 +270,7 @@ void node_census_begin(struct node *node, struct node_task *task)
 void node_census_end(struct node *node, struct node_task *task)
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
+    struct result_cluster *cluster;
     struct result_cell *cells;
     struct result *result;
     uint32_t count;
@@ -220,6 +284,10 @@ void node_census_end(struct node *node, struct node_task *task)
     }
     result = node_reply_client(node, &task->op, task->ticket, &outcome);
     node_query_cluster(node, result);
+    cluster = effects_alloc(node->fx, sizeof(*cluster));
+    *cluster = *result->view.cluster;
+    keys_total(node, task, &cluster->copies);
+    result->view.cluster = cluster;
     const struct result_cell *others = node_census_cells(node, task, &count);
 
     cells = effects_alloc(node->fx, (count + 1) * sizeof(*cells));
@@ -245,6 +313,8 @@ void node_census_tell(struct node *node, struct node_task *task, uint32_t missin
     census_write(node, &own, &out);
     write_slice(&out, others);
     reply.census.cells = writer_done(&out);
+    if (task->op.kind == OP_CLUSTER)
+        reply.census.keys_held = keys_write(node, task);
     node_send_reply(node, task->origin, task->request, &reply);
     node_task_end(node, task);
 }
@@ -282,7 +352,7 @@ void node_census_message(struct node *node, uint64_t peer, const struct frame *f
     }
     if (!task || (task->op.kind != OP_CLUSTER && task->op.kind != OP_KEYS) || peer == node->self)
         return;
-    census_take(node, task, id8_prefix(peer, node->self), census->cells);
+    census_take(node, task, id8_prefix(peer, node->self), census);
     if (task->op.kind == OP_KEYS)
         node_keys_look(node, task, false);
     else if (!node_census_is_open(node, task))

@@ -187,7 +187,7 @@ static struct copies_ratio copies_ratio(struct node *node)
 static void copies_skip_audit(struct node *node, struct node_copies_told *sum)
 {
     uint32_t replicas = node_spaces_replicas(node, slice_text(AUDIT_NAMESPACE));
-    uint64_t entries = node_spaces_once(node, sum->audit, replicas) >> node_cell_view(node);
+    uint64_t entries = node_spaces_once(node, sum->audit, replicas);
     uint64_t *most = sum->keys;
 
     for (unsigned i = 0; i < COPIES_LEVELS; i++)
@@ -244,14 +244,13 @@ void node_copies_show(struct node *node, struct result_copies *shown)
     uint64_t counted = 0, live, rest;
     struct node_copies_told sum;
     struct copies_ratio ratio;
-    unsigned most = 0, cells;
+    unsigned most = 0;
 
     if (node->phase != NODE_OPEN || !node->place)
         return;
     node_copies_follow(node);
     copies_ask(node);
     sum = copies_sum(node);
-    cells = node_cell_view(node);
     for (unsigned i = 0; i < COPIES_LEVELS; i++) {
         counted += sum.keys[i];
         most = sum.keys[i] > sum.keys[most] ? i : most;
@@ -263,11 +262,11 @@ void node_copies_show(struct node *node, struct result_copies *shown)
     for (unsigned i = 0; i < COPIES_LEVELS; i++) {
         uint64_t keys = copies_scale(sum.keys[i], counted, live);
 
-        *levels[i] = keys << cells;
+        *levels[i] = keys;
         rest -= keys;
     }
-    *(copies->lost > 0 ? &shown->none : levels[most]) += rest << cells;
-    shown->is_about = sum.partitions != copies->live || copies->lost > 0 || cells > 0;
+    *(copies->lost > 0 ? &shown->none : levels[most]) += rest;
+    shown->is_about = sum.partitions != copies->live || copies->lost > 0;
 }
 
 void node_copies_message(struct node *node, uint64_t peer, const struct message_mesh *mesh)

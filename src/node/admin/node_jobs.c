@@ -394,6 +394,7 @@ void node_jobs_finish(struct node *node, struct node_task *task)
         if (jobs[i].kind == JOB_REPLICAS)
             jobs_total(&jobs[i], jobs, result->jobs.count);
     result->jobs.items = jobs;
+    result->is_one_cell = node_cell_view(node) > 0;
     result->silent_count = task->jobs.open + task->jobs.silent;
     node_task_end(node, task);
 }

@@ -1,4 +1,4 @@
-/* node_listeners.c: who listens to what, at all peers of the cell (node_mesh.c asks them).
+/* node_listeners.c: who listens to what, at all peers (node_mesh.c asks them).
  *
  *   question   kind u8 | are some counted? u8 | a pattern, or those names: (size u32 | name) each
  *   facts      how many listen to each of them: u32 each; or of all that fit (u32 | size u16 |
@@ -9,8 +9,6 @@
 #include "channel/node_channel.h"
 #include "glob.h"
 #include "node_admin_impl.h"
-
-#define FACTS_MAX 262144u /* bytes a MESH carries: 10,000 names of 20 */
 
 struct slice node_listeners_ask(struct node *node, const struct op *op)
 {
@@ -23,11 +21,26 @@ struct slice node_listeners_ask(struct node *node, const struct op *op)
     return writer_done(&out);
 }
 
-static void listeners_count(struct node *node, enum listen_kind kind, struct reader *names,
+bool node_listeners_op(struct slice question, struct op *op)
+{
+    struct reader in = reader_over(question);
+    uint8_t kind = read_u8(&in);
+
+    *op =
+        (struct op){.kind = OP_CHANNELS, .is_brief = true, .channels.is_count = read_u8(&in) != 0};
+    if (in.is_bad || kind >= LISTEN_KINDS)
+        return false;
+    op->channels.listen = (enum listen_kind)kind;
+    *(op->channels.is_count ? &op->channels.names : &op->channels.pattern) =
+        read_slice(&in, reader_left(&in));
+    return true;
+}
+
+static void listeners_count(struct node *node, enum listen_kind kind, struct slice names,
                             struct writer *out)
 {
-    while (reader_left(names) > 0)
-        write_u32(out, node_listen_count(node, kind, read_slice(names, read_u32(names))));
+    for (struct reader in = reader_over(names); reader_left(&in) > 0;)
+        write_u32(out, node_listen_count(node, kind, read_slice(&in, read_u32(&in))));
 }
 
 static void listeners_list(struct node *node, enum listen_kind kind, struct slice pattern,
@@ -49,17 +62,15 @@ static void listeners_list(struct node *node, enum listen_kind kind, struct slic
 
 struct slice node_listeners_tell(struct node *node, struct slice question)
 {
-    struct writer out = effects_writer(node->fx, FACTS_MAX);
-    struct reader in = reader_over(question);
-    uint8_t kind = read_u8(&in);
-    bool is_counted = read_u8(&in) != 0;
+    struct writer out = effects_writer(node->fx, MESH_FACTS_MAX);
+    struct op op;
 
-    if (in.is_bad || kind >= LISTEN_KINDS)
+    if (!node_listeners_op(question, &op))
         return SLICE_NONE;
-    if (is_counted)
-        listeners_count(node, (enum listen_kind)kind, &in, &out);
+    if (op.channels.is_count)
+        listeners_count(node, op.channels.listen, op.channels.names, &out);
     else
-        listeners_list(node, (enum listen_kind)kind, read_slice(&in, reader_left(&in)), &out);
+        listeners_list(node, op.channels.listen, op.channels.pattern, &out);
     return writer_done(&out);
 }
 
@@ -128,27 +139,52 @@ static bool listeners_are_truncated(struct node *node, const struct node_task *t
     uint64_t peer;
 
     while (node_mesh_next(&all, &peer, &in))
-        if (reader_left(&in) + 6 + CHANNEL_SIZE_MAX > FACTS_MAX)
+        if (reader_left(&in) + 6 + CHANNEL_SIZE_MAX > MESH_FACTS_MAX)
             return true;
     return false;
 }
 
-void node_listeners_show(struct node *node, const struct node_task *task, struct result *result)
+/* Merges all reports into rows, and returns their number. */
+static uint32_t listeners_collect(struct node *node, const struct node_task *task,
+                                  struct result_channel **rows)
 {
     bool is_counted = task->op.channels.is_count;
     size_t count = is_counted ? task->op.channels.names.size / 4 : listeners_read(node, task, NULL);
-    struct result_channel *rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
 
-    result->channels.items = rows;
-    if (is_counted) {
-        result->channels.count = listeners_sum(node, task, rows);
-        return;
+    *rows = effects_alloc(node->fx, (count + 1) * sizeof(**rows));
+    if (is_counted)
+        return listeners_sum(node, task, *rows);
+    (void)listeners_read(node, task, *rows);
+    qsort(*rows, count, sizeof(**rows), listeners_order);
+    return listeners_merge(*rows, (uint32_t)count);
+}
+
+struct slice node_listeners_total(struct node *node, const struct node_task *task)
+{
+    struct writer out = effects_writer(node->fx, MESH_FACTS_MAX);
+    struct result_channel *rows;
+    uint32_t count = listeners_collect(node, task, &rows);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!task->op.channels.is_count && out.size + 6 + rows[i].name.size > out.capacity)
+            break; /* listeners_are_truncated detects this */
+        write_u32(&out, rows[i].count);
+        if (task->op.channels.is_count)
+            continue;
+        write_u16(&out, (uint16_t)rows[i].name.size);
+        write_slice(&out, rows[i].name);
     }
-    if (listeners_are_truncated(node, task)) {
+    return writer_done(&out);
+}
+
+void node_listeners_show(struct node *node, const struct node_task *task, struct result *result)
+{
+    struct result_channel *rows;
+
+    if (!task->op.channels.is_count && listeners_are_truncated(node, task)) {
         result->status = STATUS_TOO_LARGE;
         return;
     }
-    (void)listeners_read(node, task, rows);
-    qsort(rows, count, sizeof(*rows), listeners_order);
-    result->channels.count = listeners_merge(rows, (uint32_t)count);
+    result->channels.count = listeners_collect(node, task, &rows);
+    result->channels.items = rows;
 }

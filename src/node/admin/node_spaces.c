@@ -1,6 +1,7 @@
 /* node_spaces.c: all namespaces, with the keys and bytes in them. Each peer tells what it holds
  * (repair/node_sizes.c). A key lies at all its owners, so what all hold together is that many times
- * more: as often as there are replicas, less those whose peers are away. */
+ * more: as often as there are replicas, less those whose peers are away. Other cells
+ * report totals in which each key is already counted once. */
 #include <stdlib.h>
 
 #include "node_admin_impl.h"
@@ -43,6 +44,8 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
 #define SPACES_ESTIMATE 1u
 #define SPACES_TTLS 2u    /* each row ends with the two numbers of node_sizes_ttls */
 #define SPACES_PARTIAL 4u /* the peer holds keys of namespaces that it does not count */
+#define SPACES_TOTAL 8u   /* it is the total of a subtree of cells */
+#define SPACES_ROW 33u    /* bytes of a row with TTLs, without its name */
 
 struct slice node_spaces_tell(struct node *node, bool with_ttls)
 {
@@ -81,8 +84,9 @@ static int spaces_order(const void *a, const void *b)
                          ((const struct result_space *)b)->name);
 }
 
-/* Appends what the peers hold to the rows, as many as there are: NULL counts them. */
-static uint32_t spaces_read(struct node *node, const struct node_task *task,
+/* Reads the rows that other cells have reported, or else those of this cell's peers, and returns
+ * their number. `rows` may be NULL. */
+static uint32_t spaces_read(struct node *node, const struct node_task *task, bool of_other_cells,
                             struct result_space *rows, struct result *result)
 {
     struct reader all = node_mesh_facts(node, task), in;
@@ -93,6 +97,8 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task,
         struct result_space row = {0};
         unsigned flags = read_u8(&in);
 
+        if (of_other_cells != ((flags & SPACES_TOTAL) != 0))
+            continue;
         result->spaces.is_counting |= (flags & SPACES_ESTIMATE) != 0;
         result->spaces.is_partial |= (flags & SPACES_PARTIAL) != 0;
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
@@ -142,41 +148,99 @@ uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replic
     if (sum == 0 || times == 0)
         return 0;
     sum = sum / times * wanted + (sum % times * wanted + times / 2) / times;
-    return (sum ? sum : 1) << node_cell_view(node);
+    return sum ? sum : 1;
 }
 
 uint32_t node_spaces_replicas(struct node *node, struct slice ns)
 {
+    unsigned class = node_class(node, ns);
+    uint32_t partition = place_class_first(node->place, class);
     struct place_owners owners;
 
-    place_owners(node->place, place_class_first(node->place, node_class(node, ns)), &owners);
+    /* The partitions of other cells have no owners here. */
+    while (!place_is_ours(node->place, partition) &&
+           partition + 1 < place_partition_count(node->place) &&
+           place_partition_class(node->place, partition + 1) == class)
+        partition++;
+    place_owners(node->place, partition, &owners);
     return (uint32_t)owners.base_count + owners.gone_count;
 }
 
-void node_spaces_show(struct node *node, const struct node_task *task, struct result *result)
+/* Returns by how much this cell's keys must be multiplied to make up for the subtrees of cells
+ * that have not answered. Keys are spread evenly by their hashes. */
+static uint64_t spaces_extrapolate(const struct node_task *task)
 {
-    struct result_space *rows;
-    uint32_t count;
+    uint64_t factor = 1;
 
-    node_space_query(node, &task->op, result); /* those with settings */
-    count = result->spaces.count + spaces_read(node, task, NULL, result);
-    rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
+    for (unsigned bucket = 0; bucket < task->mesh.bits; bucket++)
+        factor += (uint64_t)(task->mesh.missing >> bucket & 1) << (task->mesh.bits - bucket - 1);
+    return factor;
+}
+
+/* Merges all reports with the rows that the result already has. */
+static struct result_space *spaces_collect(struct node *node, const struct node_task *task,
+                                           struct result *result)
+{
+    uint32_t count = result->spaces.count + spaces_read(node, task, false, NULL, result);
+    uint32_t others = spaces_read(node, task, true, NULL, result);
+    struct result_space *rows = effects_alloc(node->fx, (count + others + 1) * sizeof(*rows));
+    uint64_t factor = spaces_extrapolate(task);
+
     if (result->spaces.count > 0)
         memcpy(rows, result->spaces.items, result->spaces.count * sizeof(*rows));
-    (void)spaces_read(node, task, rows + result->spaces.count, result);
+    (void)spaces_read(node, task, false, rows + result->spaces.count, result);
     qsort(rows, count, sizeof(*rows), spaces_order);
     count = spaces_merge(rows, count);
     node_copies_follow(node);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t replicas = node_spaces_replicas(node, rows[i].name);
 
-        if (!rows[i].full.set)
-            node_space_settings(node, rows[i].name, &rows[i].full);
-        rows[i].keys = node_spaces_once(node, rows[i].keys, replicas);
-        rows[i].bytes = node_spaces_once(node, rows[i].bytes, replicas);
-        rows[i].expiring = node_spaces_once(node, rows[i].expiring, replicas);
-        rows[i].ttl_total_s = node_spaces_once(node, rows[i].ttl_total_s, replicas);
+        rows[i].keys = factor * node_spaces_once(node, rows[i].keys, replicas);
+        rows[i].bytes = factor * node_spaces_once(node, rows[i].bytes, replicas);
+        rows[i].expiring = factor * node_spaces_once(node, rows[i].expiring, replicas);
+        rows[i].ttl_total_s = factor * node_spaces_once(node, rows[i].ttl_total_s, replicas);
     }
+    if (others > 0) {
+        count += spaces_read(node, task, true, rows + count, result);
+        qsort(rows, count, sizeof(*rows), spaces_order);
+        count = spaces_merge(rows, count);
+    }
+    result->spaces.is_counting |= factor > 1;
     result->spaces.items = rows;
     result->spaces.count = count;
+    return rows;
+}
+
+struct slice node_spaces_total(struct node *node, const struct node_task *task)
+{
+    struct writer out = effects_writer(node->fx, MESH_FACTS_MAX);
+    struct result total = {.kind = OP_SPACE_LIST};
+    const struct result_space *rows = spaces_collect(node, task, &total);
+
+    write_u8(&out, SPACES_TOTAL | SPACES_TTLS | (total.spaces.is_counting ? SPACES_ESTIMATE : 0) |
+                       (total.spaces.is_partial ? SPACES_PARTIAL : 0));
+    for (uint32_t i = 0; i < total.spaces.count; i++) {
+        if (out.size + SPACES_ROW + rows[i].name.size > out.capacity) {
+            out.data[0] |= SPACES_PARTIAL;
+            break;
+        }
+        write_u8(&out, (uint8_t)rows[i].name.size);
+        write_slice(&out, rows[i].name);
+        write_u64(&out, rows[i].keys);
+        write_u64(&out, rows[i].bytes);
+        write_u64(&out, rows[i].expiring);
+        write_u64(&out, rows[i].ttl_total_s);
+    }
+    return writer_done(&out);
+}
+
+void node_spaces_show(struct node *node, const struct node_task *task, struct result *result)
+{
+    struct result_space *rows;
+
+    node_space_query(node, &task->op, result); /* those with settings */
+    rows = spaces_collect(node, task, result);
+    for (uint32_t i = 0; i < result->spaces.count; i++)
+        if (!rows[i].full.set)
+            node_space_settings(node, rows[i].name, &rows[i].full);
 }

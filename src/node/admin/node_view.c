@@ -117,8 +117,9 @@ static void view_services(struct node *node)
     for (unsigned i = 0; i <= HEALTH_PASSING; i++)
         metric_set(&node->metrics, states[i], 0);
     for (uint32_t i = 0; i < catalog_count(node->catalog); i++)
-        metric_add(&node->metrics,
-                   states[catalog_health(node->catalog, catalog_at(node->catalog, i))], 1);
+        if (!catalog_at(node->catalog, i)->is_remote)
+            metric_add(&node->metrics,
+                       states[catalog_health(node->catalog, catalog_at(node->catalog, i))], 1);
 }
 
 const struct metrics *node_metrics(struct node *node)

@@ -3,6 +3,7 @@
 #ifndef GOSSAMER_NODE_CELL_H
 #define GOSSAMER_NODE_CELL_H
 
+#include "bounds.h"
 #include "types.h"
 
 struct node_cells {
@@ -12,7 +13,9 @@ struct node_cells {
     uint64_t beside; /* the cell beside ours, packed: the latest step that was heard of */
     uint32_t beside_peers;        /* on its list */
     instant beside_at, called_at; /* when it was last heard; and that it wants to merge with us */
-    bool is_leave_due;            /* we were told to leave in the middle of a step that is ours */
+    uint64_t contacts[CELL_DEPTH_MAX];   /* see node_cell_contact; 0: none yet */
+    bool is_contact_new[CELL_DEPTH_MAX]; /* it has not been used, so it needs no link yet */
+    bool is_leave_due; /* we were told to leave in the middle of a step that is ours */
 };
 
 #endif

@@ -48,3 +48,28 @@ uint64_t node_overlay_outside(struct node *node, unsigned bucket)
     contact = kad_bucket_at(node->kad, bucket, (unsigned)prng_below(&node->prng, count));
     return node_overlay_remember(node, contact) ? id_prefix(&contact->id) : 0;
 }
+
+void node_cell_contact_failed(struct node *node, unsigned bucket)
+{
+    unsigned count = kad_bucket_count(node->kad, bucket);
+    unsigned at = count > 0 ? (unsigned)prng_below(&node->prng, count) : 0;
+    uint64_t *id8 = &node->cells.contacts[bucket];
+
+    for (unsigned i = 0; i < count; i++) /* take turns, so that each is tried in the end */
+        if (id_prefix(&kad_bucket_at(node->kad, bucket, i)->id) == *id8)
+            at = (i + 1) % count;
+    *id8 = 0;
+    if (count > 0 && node_overlay_remember(node, kad_bucket_at(node->kad, bucket, at)))
+        *id8 = id_prefix(&kad_bucket_at(node->kad, bucket, at)->id);
+    node->cells.is_contact_new[bucket] = *id8 != 0;
+}
+
+uint64_t node_cell_contact(struct node *node, unsigned bucket)
+{
+    const struct node_peer *peer = node_peer(node, node->cells.contacts[bucket]);
+
+    if (!node->cells.is_contact_new[bucket] && !(peer && peer->link))
+        node_cell_contact_failed(node, bucket);
+    node->cells.is_contact_new[bucket] = false;
+    return node->cells.contacts[bucket];
+}

@@ -119,6 +119,12 @@ void node_overlay_seek(struct node *node, struct slice packed);
 bool node_overlay_remember(struct node *node, const struct contact *contact);
 /* Some contact that shares so many bits with us; 0: none. */
 uint64_t node_overlay_outside(struct node *node, unsigned bucket);
+/* Returns a contact in the subtree of cells whose ids first differ from this peer's at bit
+ * `bucket`, or 0 if none is known. It is the same one while its link lasts, so messages keep their
+ * order. */
+uint64_t node_cell_contact(struct node *node, unsigned bucket);
+/* Replaces that contact, because it has not answered. */
+void node_cell_contact_failed(struct node *node, unsigned bucket);
 
 /* --- node_damage.c */
 

@@ -65,6 +65,13 @@ enum mesh_about {
     MESH_DEATH = 12,   /* whether another peer is dead: node_death.c */
 };
 
+/* Why the answer for a subtree of cells is incomplete. */
+enum mesh_gap {
+    GAP_NONE,
+    GAP_OLDER,  /* the contacts in a cell run a version that answers only for itself */
+    GAP_SILENT, /* a cell has not answered, or lacks the majority that a quorum read needs */
+};
+
 /* Where the node is between two openings of its store. Client work waits for NODE_OPEN. */
 enum node_phase { NODE_CLOSED, NODE_READING, NODE_SCANNING, NODE_OPEN, NODE_ENDING, NODE_STOPPED };
 

@@ -25,15 +25,17 @@ static bool table_is_in(uint64_t ranges, uint64_t id8)
 /* Everything but rows, which is short. */
 static struct message table_head(struct node *node, bool is_reply)
 {
-    return (struct message){.kind = MESSAGE_TABLE,
-                            .table = {.is_reply = is_reply,
-                                      .spaces = node_space_brief(node),
-                                      .tokens = node_tokens_brief(node),
-                                      .founding = node_founding_hash(node),
-                                      .cell = node->cells.own,
-                                      .peers = node->place ? place_count(node->place) : 0,
-                                      .keyring = node->keyring.stamp,
-                                      .keyring_by = node->keyring.by}};
+    return (struct message){
+        .kind = MESSAGE_TABLE,
+        .table = {.is_reply = is_reply,
+                  .spaces = node_space_brief(node),
+                  .tokens = node_tokens_brief(node),
+                  .founding = node_founding_hash(node),
+                  .cell = node->cells.own,
+                  .shared = node_cell_view(node) > 0 ? catalog_shared_digest(node->catalog) | 1 : 0,
+                  .peers = node->place ? place_count(node->place) : 0,
+                  .keyring = node->keyring.stamp,
+                  .keyring_by = node->keyring.by}};
 }
 
 void node_table_brief(struct node *node, uint64_t peer, bool is_reply)

@@ -293,9 +293,18 @@ struct node_task {
                     uint32_t open, silent; /* peers that may answer, and that cannot be asked */
                 } jobs;                    /* OP_JOBS */
                 struct {
+                    struct result_copies keys; /* of the other cells that have answered */
+                    uint32_t counted;          /* a bit for each subtree of cells in `keys` */
+                } census;                      /* OP_CLUSTER */
+                struct {
                     uint32_t open, silent; /* as above */
                     size_t used;           /* bytes of `object` */
-                } mesh;                    /* what node_mesh_asks_all */
+                    /* A bit for each subtree of cells that may still answer, and that has not. */
+                    uint32_t pending, missing;
+                    uint8_t bits;    /* the peers that share so many bits are asked directly */
+                    uint8_t gap;     /* enum mesh_gap */
+                    uint8_t retries; /* after the replies of older contacts */
+                } mesh;              /* what node_mesh_asks_all */
                 struct {
                     uint32_t open, heard, size; /* as above; listeners; bytes of what was said */
                     uint32_t acks, required;    /* witnesses that have the message; a majority */

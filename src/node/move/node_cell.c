@@ -3,8 +3,8 @@
  * Cells split and merge (place_cell.c, node_step.c). The placement list knows to which of them this
  * peer belongs; members, overlay and disk follow it here. Beyond the list no table and no ping is
  * shared. What remains are contacts of the overlay; through them the lists that belong to the whole
- * cluster (settings, API tokens, keys) are compared, one now and then, a few at once after a
- * change. So is the size of the cell beside ours, with which we may have to merge. */
+ * cluster (settings, API tokens, keys, routes) are compared, one now and then, a few at once after
+ * a change. So is the size of the cell beside ours, with which we may have to merge. */
 #include "node_move_impl.h"
 
 #define CELL_TALK_US INSTANT_S(20)
@@ -60,7 +60,7 @@ static void cell_talk(struct node *node)
         cell_ask(node, view);
     if (view == 0)
         return;
-    lists = node_lists_common(node);
+    lists = node_lists_common(node) + catalog_shared_digest(node->catalog);
     talks = lists != node->cells.told ? CELL_TALKS : 1;
     if (node->now < node->cells.talk_at && talks == 1)
         return;

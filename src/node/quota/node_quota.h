@@ -128,5 +128,9 @@ void node_spent_message(struct node *node, uint64_t peer, const struct message_s
 /* Empties the proxy's cache if a member has died, left or restarted, because its undelivered
  * invalidations are lost. `old_rank` is -1 for a new member. */
 void node_spent_member(struct node *node, uint64_t id8, int old_rank);
+/* Called once a second. With cells, it resends invalidations, because a peer without a proxy passes
+ * them on too. */
+void node_spent_tick(struct node *node);
+void node_spent_close(struct node *node);
 
 #endif

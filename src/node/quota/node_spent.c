@@ -11,21 +11,34 @@
  * has the version at which it last changed, so the backlog has a fixed size. A peer is sent all
  * slots newer than the version it acknowledged, followed by a marker row with the current version.
  * Links deliver in order, so the echo of the marker acknowledges them. Older peers echo it as they
- * do any row with a rate. */
+ * do any row with a rate.
+ *
+ * With cells, each other subtree of cells has a backlog too. It goes to one contact, which passes
+ * the slots on as its own. A client's bucket is in the cell with the prefix of its name; a contact
+ * forwards the requests, and replies with the last level that it knows. */
 #include <stdlib.h>
 
 #include "bucket.h"
 #include "node_quota_impl.h"
 
-#define ROW_SIZE 24u           /* bytes: name u64 | level u64 | requests u32 | rate u32 */
-#define ROWS_MAX 512u          /* of a message */
-#define MARKER_RATE UINT32_MAX /* above the rate of any route */
+#define ROW_SIZE 24u                  /* bytes: name u64 | level u64 | requests u32 | rate u32 */
+#define ROWS_MAX 512u                 /* of a message */
+#define MARKER_RATE UINT32_MAX        /* above the rate of any route */
+#define SLOTS (ROUTE_CACHE_SLOTS + 1) /* the last one stands for ROUTE_CACHE_ALL */
 #define RESEND_US INSTANT_S(1)
 
+/* The cache invalidations for a subtree of cells. The versions are those of node_spent. */
+struct spent_subtree {
+    uint64_t version, sent, acked;
+    instant resend_at;
+    uint64_t changed[SLOTS];
+};
+
 struct node_spent {
+    struct spent_subtree *subtrees[CELL_DEPTH_MAX]; /* owned; allocated on first use */
     struct bucket buckets[BUCKETS];
-    uint64_t version;                    /* counts this peer's cache invalidations */
-    uint64_t changed[ROUTE_CACHE_SLOTS]; /* the version of the last one of each slot */
+    uint64_t version;        /* counts this peer's cache invalidations */
+    uint64_t changed[SLOTS]; /* the version of the last one of each slot */
 };
 
 /* Allocates the state on first use. False: no memory. */
@@ -34,6 +47,13 @@ static bool spent_open(struct node *node)
     if (!node->spent)
         node->spent = calloc(1, sizeof(*node->spent));
     return node->spent != NULL;
+}
+
+void node_spent_close(struct node *node)
+{
+    for (unsigned bucket = 0; node->spent && bucket < CELL_DEPTH_MAX; bucket++)
+        free(node->spent->subtrees[bucket]);
+    free(node->spent);
 }
 
 static void spent_write(const struct spent *row, struct writer *out)
@@ -72,24 +92,41 @@ static void spent_show(struct node *node, const struct spent *row)
 
 /* --- cache invalidations */
 
-static void spent_change(struct node *node, const struct spent *rows, uint32_t count)
+static bool spent_is_other_cell(const struct node *node, uint64_t id8)
 {
-    for (uint32_t i = 0; i < count; i++)
-        if (rows[i].rate == 0 && spent_open(node))
-            node->spent->changed[rows[i].name % ROUTE_CACHE_SLOTS] = ++node->spent->version;
+    return id8_prefix(id8, node->self) < node_cell_view(node);
+}
+
+/* Queues a slot for this cell, and for the subtrees of cells from bit `from` on. */
+static void spent_change(struct node *node, uint64_t slot, unsigned from)
+{
+    if (!spent_open(node))
+        return;
+    slot = slot == ROUTE_CACHE_ALL ? ROUTE_CACHE_SLOTS : slot % ROUTE_CACHE_SLOTS;
+    node->spent->changed[slot] = ++node->spent->version;
+    for (unsigned bucket = from; bucket < node_cell_view(node); bucket++) {
+        struct spent_subtree **subtree = &node->spent->subtrees[bucket];
+
+        if (*subtree || (*subtree = calloc(1, sizeof(**subtree))))
+            (*subtree)->changed[slot] = (*subtree)->version = node->spent->version;
+    }
 }
 
 /* Sends the slots that a peer has not acknowledged, and the marker only if all of them left. */
-static void spent_send_backlog(struct node *node, uint64_t to, uint64_t acked)
+static void spent_send_backlog(struct node *node, uint64_t to, const uint64_t changed[SLOTS],
+                               uint64_t acked)
 {
     SCRATCH uint8_t buffer[ROWS_MAX * ROW_SIZE];
     struct writer out = writer_over(buffer, sizeof(buffer));
-    struct message message = {.kind = MESSAGE_SPENT, .spent = {.is_reply = 1}};
+    struct message message = {
+        .kind = MESSAGE_SPENT,
+        .spent = {.is_reply = 1, .is_for_subtree = spent_is_other_cell(node, to)}};
 
-    for (uint32_t slot = 0; slot < ROUTE_CACHE_SLOTS; slot++) {
-        if (node->spent->changed[slot] > acked)
-            spent_write(&(struct spent){.name = slot}, &out);
-        if (out.size == 0 || (out.size < sizeof(buffer) && slot + 1 < ROUTE_CACHE_SLOTS))
+    for (uint32_t slot = 0; slot < SLOTS; slot++) {
+        if (changed[slot] > acked)
+            spent_write(&(struct spent){.name = slot < ROUTE_CACHE_SLOTS ? slot : ROUTE_CACHE_ALL},
+                        &out);
+        if (out.size == 0 || (out.size < sizeof(buffer) && slot + 1 < SLOTS))
             continue;
         message.spent.rows = writer_done(&out);
         if (!node_send_plain(node, to, &message))
@@ -97,8 +134,28 @@ static void spent_send_backlog(struct node *node, uint64_t to, uint64_t acked)
         out = writer_over(buffer, sizeof(buffer));
     }
     spent_write(&(struct spent){.name = node->spent->version, .rate = MARKER_RATE}, &out);
-    message.spent = (struct message_spent){.rows = writer_done(&out)};
+    message.spent.is_reply = 0;
+    message.spent.rows = writer_done(&out);
     (void)node_send_plain(node, to, &message);
+}
+
+static void spent_send_cells(struct node *node)
+{
+    for (unsigned bucket = 0; node->spent && bucket < node_cell_view(node); bucket++) {
+        struct spent_subtree *subtree = node->spent->subtrees[bucket];
+        uint64_t contact;
+
+        if (!subtree || subtree->acked >= subtree->version ||
+            (subtree->sent >= subtree->version && node->now < subtree->resend_at))
+            continue;
+        if (subtree->acked < subtree->sent && node->now >= subtree->resend_at)
+            node_cell_contact_failed(node, bucket);
+        if (subtree->acked >= subtree->sent || node->now >= subtree->resend_at)
+            subtree->resend_at = node->now + RESEND_US;
+        subtree->sent = node->spent->version;
+        if ((contact = node_cell_contact(node, bucket)))
+            spent_send_backlog(node, contact, subtree->changed, subtree->acked);
+    }
 }
 
 static void spent_send_changes(struct node *node)
@@ -115,8 +172,9 @@ static void spent_send_changes(struct node *node)
             continue;
         peer->cache_sent = version;
         peer->cache_resend_at = node->now + RESEND_US;
-        spent_send_backlog(node, peer->id8, peer->cache_acked);
+        spent_send_backlog(node, peer->id8, node->spent->changed, peer->cache_acked);
     }
+    spent_send_cells(node);
 }
 
 static void spent_acked(struct node *node, uint64_t from, uint64_t version)
@@ -127,7 +185,100 @@ static void spent_acked(struct node *node, uint64_t from, uint64_t version)
         peer->cache_acked = version;
 }
 
+static void spent_subtree_acked(struct node *node, uint64_t from, uint64_t version,
+                                bool is_passed_on)
+{
+    unsigned bucket = id8_prefix(from, node->self);
+    struct spent_subtree *subtree = node->spent ? node->spent->subtrees[bucket] : NULL;
+
+    if (subtree && version > subtree->acked && version <= subtree->sent) {
+        subtree->acked = version;
+        subtree->resend_at = node->now + RESEND_US;
+    }
+    if (!is_passed_on) /* it is an older peer */
+        node_cell_contact_failed(node, bucket);
+}
+
+/* --- rate limits */
+
+/* Returns the peer that has a client's bucket, or the next one on the way there; 0: none. */
+static uint64_t spent_home(struct node *node, uint64_t name)
+{
+    return spent_is_other_cell(node, name) ? node_cell_contact(node, id8_prefix(name, node->self))
+                                           : node_quota_home(node, name);
+}
+
+/* Sends rows to their homes, in one message for each. It skips the homes 0 and this peer. */
+static void spent_send_rows(struct node *node, const struct spent *rows, uint64_t *homes,
+                            uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        SCRATCH uint8_t buffer[ROWS_MAX * ROW_SIZE];
+        struct writer out = writer_over(buffer, sizeof(buffer));
+        struct message message = {.kind = MESSAGE_SPENT};
+        uint64_t home = homes[i];
+
+        if (home == node->self || home == 0)
+            continue;
+        for (uint32_t k = i; k < count; k++)
+            if (homes[k] == home) {
+                spent_write(&rows[k], &out);
+                homes[k] = 0;
+            }
+        message.spent.rows = writer_done(&out);
+        message.spent.is_for_subtree = spent_is_other_cell(node, home);
+        (void)node_send_plain(node, home, &message);
+    }
+}
+
+/* Passes on the rows that a peer of another cell has sent for this peer's subtree. */
+static void spent_forward(struct node *node, uint64_t peer, const struct message_spent *spent)
+{
+    struct reader in = reader_over(spent->rows);
+    SCRATCH struct spent rows[ROWS_MAX];
+    SCRATCH uint64_t homes[ROWS_MAX];
+    unsigned from = id8_prefix(peer, node->self) + 1;
+    uint32_t count = 0;
+
+    while (count < ROWS_MAX && reader_left(&in) >= ROW_SIZE) {
+        struct spent row = spent_read(&in);
+
+        if (spent->is_reply && row.rate == 0) {
+            spent_change(node, row.name, from);
+        } else if (!spent->is_reply && row.rate == MARKER_RATE) {
+            spent_send_changes(node);
+        } else if (!spent->is_reply && row.rate != 0 && id8_prefix(row.name, node->self) >= from) {
+            homes[count] = spent_home(node, row.name);
+            rows[count++] = row;
+        }
+    }
+    spent_send_rows(node, rows, homes, count);
+}
+
+/* Keeps the level that a bucket's home has reported, for the peers whose requests pass here. */
+static void spent_remember(struct node *node, const struct spent *row)
+{
+    if (row->rate != 0 && node_cell_view(node) > 0 && spent_open(node))
+        bucket_set(bucket_of(node->spent->buckets, row->name, row->rate, node->now), row->level,
+                   node->now);
+}
+
 /* --- events and messages */
+
+/* Other cells do not notice that a peer has stopped with invalidations that it had not sent yet.
+ * Returns whether this peer is the one that notifies them, which is needed only if a route caches.
+ */
+static bool spent_reports_stop(struct node *node, uint64_t stopped)
+{
+    uint64_t home = stopped;
+
+    for (uint32_t i = 0; home == stopped && i < place_count(node->place); i++)
+        home = node_quota_home(node, i);
+    for (uint32_t i = 0; home == node->self && i < catalog_routes(node->catalog); i++)
+        if (route_read(&catalog_route(node->catalog, i)->service).cache > 0)
+            return true;
+    return false;
+}
 
 void node_spent_member(struct node *node, uint64_t id8, int old_rank)
 {
@@ -141,42 +292,38 @@ void node_spent_member(struct node *node, uint64_t id8, int old_rank)
                   peer->boot_counter != view->record->boot_counter;
     if (peer)
         peer->boot_counter = view->record->boot_counter;
-    if (has_stopped && old_rank >= 0)
-        spent_show(node, &(struct spent){.name = ROUTE_CACHE_ALL});
+    if (!has_stopped || old_rank < 0)
+        return;
+    spent_show(node, &(struct spent){.name = ROUTE_CACHE_ALL});
+    if (node_cell_view(node) > 0 && spent_reports_stop(node, id8))
+        spent_change(node, ROUTE_CACHE_ALL, 0);
 }
 
 void node_spent_tell(struct node *node, const struct event *event)
 {
     uint32_t count = event->spent.count < ROWS_MAX ? event->spent.count : ROWS_MAX;
-    uint64_t homes[ROWS_MAX], home;
+    uint64_t homes[ROWS_MAX];
 
-    for (uint32_t i = 0; i < count; i++)
-        homes[i] =
-            event->spent.rows[i].rate == 0 ? 0 : node_quota_home(node, event->spent.rows[i].name);
-    spent_change(node, event->spent.rows, count);
-    if (count < ROWS_MAX) /* after a full event the driver has more */
-        spent_send_changes(node);
     for (uint32_t i = 0; i < count; i++) {
         struct spent row = event->spent.rows[i];
-        SCRATCH uint8_t room[ROWS_MAX * ROW_SIZE];
-        struct writer out = writer_over(room, sizeof(room));
-        struct message told = {.kind = MESSAGE_SPENT};
 
-        home = homes[i];
-        if (home == node->self) {
+        homes[i] = row.rate == 0 ? 0 : spent_home(node, row.name);
+        if (row.rate == 0)
+            spent_change(node, row.name, 0);
+        if (homes[i] == node->self) {
             spent_pour(node, &row);
             spent_show(node, &row);
         }
-        if (home == node->self || home == 0)
-            continue;
-        for (uint32_t k = i; k < count; k++) /* all that this peer has the buckets of */
-            if (homes[k] == home) {
-                spent_write(&event->spent.rows[k], &out);
-                homes[k] = 0;
-            }
-        told.spent.rows = writer_done(&out);
-        (void)node_send_plain(node, home, &told);
     }
+    if (count < ROWS_MAX) /* after a full event the driver has more */
+        spent_send_changes(node);
+    spent_send_rows(node, event->spent.rows, homes, count);
+}
+
+void node_spent_tick(struct node *node)
+{
+    if (node_cell_view(node) > 0)
+        spent_send_changes(node);
 }
 
 void node_spent_message(struct node *node, uint64_t peer, const struct message_spent *spent)
@@ -184,15 +331,22 @@ void node_spent_message(struct node *node, uint64_t peer, const struct message_s
     struct reader in = reader_over(spent->rows);
     SCRATCH uint8_t room[ROWS_MAX * ROW_SIZE];
     struct writer out = writer_over(room, sizeof(room));
-    struct message answer = {.kind = MESSAGE_SPENT, .spent = {.is_reply = 1}};
+    struct message answer = {.kind = MESSAGE_SPENT,
+                             .spent = {.is_reply = 1, .is_for_subtree = spent->is_for_subtree}};
 
+    if (spent->is_for_subtree && node->place && node->phase == NODE_OPEN)
+        spent_forward(node, peer, spent);
     while (reader_left(&in) >= ROW_SIZE) {
         struct spent row = spent_read(&in);
 
-        if (spent->is_reply && row.rate == MARKER_RATE)
-            spent_acked(node, peer, row.name);
-        else if (spent->is_reply)
+        if (spent->is_reply && row.rate != MARKER_RATE) {
             spent_show(node, &row);
+            spent_remember(node, &row);
+        } else if (spent->is_reply && spent_is_other_cell(node, peer)) {
+            spent_subtree_acked(node, peer, row.name, spent->is_for_subtree);
+        } else if (spent->is_reply) {
+            spent_acked(node, peer, row.name);
+        }
         if (spent->is_reply || row.rate == 0)
             continue;
         if (row.rate != MARKER_RATE)

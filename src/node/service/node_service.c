@@ -15,6 +15,8 @@
 
 #include <stdlib.h>
 
+#include "field.h"
+
 #define AGAIN_US INSTANT_MS(100)     /* between two comparisons with one peer */
 #define KEPT_MS (UINT64_C(86400000)) /* who sleeps longer may bring back what was taken out */
 #define FORGET_US INSTANT_S(600)
@@ -91,7 +93,7 @@ static bool service_write_row(struct node *node, const struct message_service *t
     return write != NULL;
 }
 
-static void service_dropped(void *context, const struct catalog_instance *instance)
+void node_service_dropped(void *context, const struct catalog_instance *instance)
 {
     struct node *node = context;
     struct store_row *row = effects_alloc(node->fx, sizeof(*row));
@@ -114,6 +116,26 @@ void node_services_row(struct node *node, struct slice body)
 
 /* --- what is told */
 
+/* Sends a change to the members of this cell. A shared entry also goes to one contact in each
+ * subtree of cells from bit `from` on, which passes it on in the same way. */
+static void service_spread(struct node *node, const struct message *message, unsigned from)
+{
+    node_send_all(node, message);
+    for (unsigned bucket = from;
+         bucket < node_cell_view(node) && catalog_is_shared(node->catalog, message->service.home);
+         bucket++) {
+        uint64_t contact = node_cell_contact(node, bucket);
+
+        if (contact)
+            (void)node_send_plain(node, contact, message);
+    }
+}
+
+static bool services_is_other_cell(const struct node *node, uint64_t peer)
+{
+    return id8_prefix(peer, node->self) < node_cell_view(node);
+}
+
 enum status node_services_change(struct node *node, struct message_service *told, uint64_t task)
 {
     const struct catalog_instance *known = catalog_find(node->catalog, told->home, told->id);
@@ -134,7 +156,7 @@ enum status node_services_change(struct node *node, struct message_service *told
         return status;
     node_services_wake(node);
     message.service = node_service_message(catalog_find(node->catalog, told->home, id));
-    node_send_all(node, &message);
+    service_spread(node, &message, 0);
     return service_write_row(node, &message.service, task) ? STATUS_OK : STATUS_OVERLOAD;
 }
 
@@ -148,7 +170,7 @@ static bool service_is_ghost(const struct node *node, const struct message_servi
            !catalog_find(node->catalog, told->home, told->id);
 }
 
-static void service_received(struct node *node, const struct message_service *told)
+static void service_received(struct node *node, uint64_t peer, const struct message_service *told)
 {
     struct message_service news = *told;
 
@@ -167,8 +189,11 @@ static void service_received(struct node *node, const struct message_service *to
     node_services_wake(node);
     news = node_service_message(catalog_find(node->catalog, told->home, told->id));
     (void)service_write_row(node, &news, 0);
+    if (services_is_other_cell(node, peer))
+        service_spread(node, &(struct message){.kind = MESSAGE_SERVICE, .service = news},
+                       id8_prefix(peer, node->self) + 1);
     if (news.flags & SERVICE_GONE && news.stamp <= catalog_marked(node->catalog))
-        catalog_forget(node->catalog, service_dropped, node);
+        catalog_forget(node->catalog, node_service_dropped, node);
 }
 
 /* Has everybody forget what was taken out until then. */
@@ -180,9 +205,9 @@ static void services_forget(struct node *node, uint64_t stamp)
     if (stamp <= catalog_marked(node->catalog) ||
         catalog_take(node->catalog, &message.service) != STATUS_OK)
         return;
-    node_send_all(node, &message);
+    service_spread(node, &message, 0);
     (void)service_write_row(node, &message.service, 0);
-    catalog_forget(node->catalog, service_dropped, node);
+    catalog_forget(node->catalog, node_service_dropped, node);
 }
 
 static void service_send(struct node *node, uint64_t peer, const struct catalog_instance *instance)
@@ -195,6 +220,13 @@ static void service_send(struct node *node, uint64_t peer, const struct catalog_
         (void)node_send_plain(node, peer, &message);
 }
 
+/* Returns whether an entry is compared with a peer. Other cells have only the shared ones. */
+static bool service_is_compared(const struct node *node, uint64_t peer,
+                                const struct catalog_instance *instance)
+{
+    return !services_is_other_cell(node, peer) || catalog_is_shared(node->catalog, instance->home);
+}
+
 static void services_brief(struct node *node, uint64_t peer, bool is_reply)
 {
     uint32_t count = catalog_all(node->catalog);
@@ -204,6 +236,8 @@ static void services_brief(struct node *node, uint64_t peer, bool is_reply)
     for (uint32_t i = 0; i < count; i++) {
         const struct catalog_instance *instance = catalog_any(node->catalog, i);
 
+        if (!service_is_compared(node, peer, instance))
+            continue;
         write_u64(&out, catalog_name(instance->home, instance->id));
         write_u64(&out, catalog_print(instance));
     }
@@ -232,19 +266,34 @@ static void services_compare(struct node *node, uint64_t peer, const struct mess
     if (theirs > 0)
         memcpy(pairs, told->known.data, 16u * theirs);
     qsort(pairs, theirs, 16, pair_compare);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct catalog_instance *instance = catalog_any(node->catalog, i);
+    /* With cells, a first pass sends the node records: a peer accepts the instances of an external
+     * node only if it knows that node. */
+    for (uint32_t i = node_cell_view(node) > 0 ? 0 : count; i < 2 * count; i++) {
+        const struct catalog_instance *instance = catalog_any(node->catalog, i % count);
+        bool is_first =
+            node_cell_view(node) > 0 && slice_equal(instance->id, slice_text(CATALOG_NODE_ID));
         uint8_t pair[16];
 
+        if (is_first != (i < count) || !service_is_compared(node, peer, instance))
+            continue;
         bytes_store_u64(pair, catalog_name(instance->home, instance->id));
         bytes_store_u64(pair + 8, catalog_print(instance));
         if (!bsearch(pair, pairs, theirs, 16, pair_compare))
             service_send(node, peer, instance);
     }
-    if (told->is_reply)
-        services_set_compared(node);
-    else
+    if (!told->is_reply)
         services_brief(node, peer, true);
+    else if (!services_is_other_cell(node, peer))
+        services_set_compared(node);
+}
+
+void node_services_compare_shared(struct node *node, uint64_t peer,
+                                  const struct message_table *table)
+{
+    /* Both peers see the difference. The receiver of the request acts, unless it is older. */
+    if (table->shared != (catalog_shared_digest(node->catalog) | 1) &&
+        (!table->is_reply || table->shared == 0))
+        services_brief(node, peer, false);
 }
 
 void node_services_placed(struct node *node)
@@ -328,6 +377,8 @@ void node_services_member(struct node *node, uint64_t id8)
     const struct swim_view *view = swim_find(node->swim, id8);
     struct catalog_peer peer = {.id8 = id8, .name = node_peer_name(node, id8)};
 
+    if (services_is_other_cell(node, id8))
+        return;
     if (view) {
         peer.address = view->address;
         peer.incarnation = view->incarnation;
@@ -353,17 +404,35 @@ void node_services_place_changed(struct node *node, uint64_t id8)
 {
     const struct catalog_peer *peer = catalog_peer(node->catalog, id8);
 
-    if (peer && !peer->is_alive)
+    if (peer && !peer->is_alive && !peer->is_remote)
         node_services_member(node, id8);
 }
 
 /* --- what a client asks */
 
+/* Finds a member by its name or id, or a peer of another cell by the 16 hex digits of its id. */
+static uint64_t service_home_named(struct node *node, struct slice text)
+{
+    uint64_t home = node_peer_named(node, text);
+
+    for (uint32_t i = 0; home == 0 && i < catalog_peer_count(node->catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(node->catalog, i);
+        uint8_t id[8];
+        char digits[2 * sizeof(id)];
+
+        bytes_store_u64(id, peer->id8);
+        field_put_hex(id, sizeof(id), digits);
+        if (peer->is_remote && slice_equal(text, slice_of(digits, sizeof(digits))))
+            home = peer->id8;
+    }
+    return home;
+}
+
 /* The instance an operation names. OK; MISSING; CONFLICT: several peers have one of this id. */
 static enum status service_named(struct node *node, const struct op *op,
                                  const struct catalog_instance **found)
 {
-    uint64_t home = op->service.peer.size ? node_peer_named(node, op->service.peer) : 0;
+    uint64_t home = op->service.peer.size ? service_home_named(node, op->service.peer) : 0;
 
     if (op->service.home) {
         *found = catalog_find(node->catalog, op->service.home, op->service.id);
@@ -480,8 +549,11 @@ static enum status service_load(struct node *node, const struct op *op,
 
 void node_services_message(struct node *node, uint64_t peer, const struct message *message)
 {
+    (void)node_remote_follow(node);
     if (message->kind == MESSAGE_SERVICE)
-        service_received(node, &message->service);
+        service_received(node, peer, &message->service);
+    else if (message->kind == MESSAGE_CATALOG)
+        node_remote_message(node, peer, &message->catalog);
     else if (message->kind == MESSAGE_HEALTH)
         health_received(node, &message->health);
     else if (message->kind == MESSAGE_BEAT)
@@ -505,12 +577,15 @@ void node_services_begin(struct node *node, struct node_task *task)
     enum status status = STATUS_OK;
     uint8_t flag = op->service.step == SERVICE_DRAIN ? SERVICE_DRAINING : SERVICE_HELD;
 
+    (void)node_remote_follow(node);
     if (op->service.step == SERVICE_PUT) {
         status = service_put(node, op, &told, &task->coord.is_created);
     } else if (op->service.step == SERVICE_ROUTE) {
         status = service_route(node, op, &told, &task->coord.is_created);
     } else {
         status = service_named(node, op, &known);
+        if (status == STATUS_OK && known->is_remote)
+            status = STATUS_UNSUPPORTED;
         if (status == STATUS_OK)
             told = node_service_message(known);
     }
@@ -587,6 +662,7 @@ void node_services_tick(struct node *node)
     next = node_checks_run(node); /* they may change something */
     next = instant_min(next, node_service_waits_run(node));
     next = instant_min(next, node_drains_run(node));
+    next = instant_min(next, node_remote_run(node));
     next = instant_min(next, catalog_load_end(node->catalog, node->now));
     if (services->forget_at <= node->now) {
         old = node->clocks.is_known ? crdt_stamp_of(node_wall_ago(node, KEPT_MS)) : 0;
@@ -605,6 +681,7 @@ bool node_services_new(struct node *node)
 
     node->catalog = catalog_new();
     services->timer.kind = TIMER_SERVICE;
+    list_init(&services->remote.waits);
     map_init(&services->checks, CATALOG_INSTANCES_MAX * SERVICE_CHECKS_MAX, seed);
     map_init(&services->asked, CATALOG_INSTANCES_MAX * SERVICE_CHECKS_MAX, seed);
     return node->catalog && node_service_waits_new(node) &&
@@ -616,6 +693,7 @@ void node_services_delete(struct node *node)
     node_checks_close(node);
     node_service_waits_close(node);
     node_drains_close(node);
+    node_remote_close(node);
     catalog_delete(node->catalog);
 }
 

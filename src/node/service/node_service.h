@@ -16,7 +16,23 @@ struct death_inquiry {
     instant started, ask_at; /* `started` identifies the inquiry; 0: there is none */
 };
 
+/* The state of the copies from one subtree of other cells (node_remote.c). */
+struct remote_source {
+    instant wanted, current; /* the copies must be as recent as the first, and are as the second */
+    instant behind_since;    /* when the attempts to catch up began; 0: none is in progress */
+    instant retry_at;        /* when the request in flight times out; 0: there is none */
+};
+
+struct node_remote {
+    struct remote_source sources[CELL_DEPTH_MAX]; /* by the bit at which the subtree branches off */
+    struct list waits;                            /* requests that wait for recent copies */
+    uint32_t follower_count;                      /* blocking queries that include other cells */
+    instant idle_at; /* when the copies are dropped unless they are used again; 0: there are none */
+    instant merged_at; /* when copies from a cell that has merged with ours are dropped, or 0 */
+};
+
 struct node_services {
+    struct node_remote remote;
     struct death_inquiry inquiry;
     struct node_timer timer;  /* the next check, or what changed is looked at */
     struct heap due;          /* of checks */
@@ -52,10 +68,13 @@ void node_services_placed(struct node *node);
 void node_services_save(struct node *node);
 /* A registration was read at a start. */
 void node_services_row(struct node *node, struct slice body);
-/* SERVICE, HEALTH, SERVICES, DRAIN, BEAT. */
+/* SERVICE, HEALTH, SERVICES, DRAIN, BEAT, LOAD, CATALOG. */
 void node_services_message(struct node *node, uint64_t peer, const struct message *message);
 /* A PING told the digest of another peer. */
 void node_services_heard(struct node *node, uint64_t peer, uint64_t digest);
+/* Starts a comparison of routes and external nodes if a peer of another cell has different ones. */
+void node_services_compare_shared(struct node *node, uint64_t peer,
+                                  const struct message_table *table);
 /* Something of a member changed: its rank, its address, or its name. */
 void node_services_member(struct node *node, uint64_t id8);
 /* Called when a peer's placement record has changed, which may remove it from the catalog. */
@@ -72,6 +91,11 @@ void node_services_tick(struct node *node);
 void node_service_wait(struct node *node, const struct op *op, ticket asker);
 /* The client is gone. */
 void node_service_cancel(struct node *node, ticket asker);
+
+/* --- node_remote.c */
+
+/* Called once a second. Refreshes the copies from other cells while they are in use. */
+void node_remote_poll(struct node *node);
 
 /* --- node_death.c */
 

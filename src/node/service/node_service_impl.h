@@ -19,6 +19,25 @@ enum status node_services_remove(struct node *node, const struct catalog_instanc
 /* An instance as it travels. */
 struct message_service node_service_message(const struct catalog_instance *instance);
 
+/* Deletes the row of an entry from the disk; a catalog_drop whose context is the node. */
+void node_service_dropped(void *context, const struct catalog_instance *instance);
+
+/* --- node_remote.c */
+
+/* Adapts the catalog after this peer's cell has split or merged. Returns the cell's prefix length.
+ */
+unsigned node_remote_follow(struct node *node);
+/* Answers a lookup once the copies are recent. With `is_strict`, it queries the other cells in any
+ * case unless this cell has a usable instance of `name`. */
+void node_remote_lookup(struct node *node, struct slice name, ticket asker, bool is_strict);
+/* Queries the other cells, without waiting for them. */
+void node_remote_refresh(struct node *node);
+void node_remote_message(struct node *node, uint64_t peer, const struct message_catalog *message);
+void node_remote_cancel(struct node *node, ticket asker);
+/* Sends requests and answers waiters. Returns when it must run again. */
+instant node_remote_run(struct node *node);
+void node_remote_close(struct node *node);
+
 /* --- node_service_wait.c */
 
 /* Answers those whose change came, or whose time is up. Returns when the next one's is. */

@@ -14,6 +14,7 @@ struct service_wait {
     ticket asker;
     uint64_t known;    /* the change it knows of */
     struct blob *name; /* owned; empty: any service */
+    bool is_global;    /* as in op_service */
 };
 
 static void wait_end(struct node *node, struct service_wait *wait, bool is_told)
@@ -29,7 +30,10 @@ static void wait_end(struct node *node, struct service_wait *wait, bool is_told)
         free(map_remove(&services->awaited, blob_slice(wait->name)));
     (void)map_remove(&services->waiters, slice_of(&wait->asker, sizeof(wait->asker)));
     node->wait_count--;
-    if (is_told)
+    services->remote.follower_count -= wait->is_global;
+    if (is_told && wait->is_global)
+        node_remote_lookup(node, blob_slice(wait->name), wait->asker, false);
+    else if (is_told)
         (void)node_reply_client(node, &op, wait->asker, &outcome);
     blob_drop(&wait->name);
     free(wait);
@@ -62,6 +66,8 @@ static bool wait_add(struct node *node, const struct op *op, ticket asker)
         return false;
     node->wait_count++;
     wait->asker = asker;
+    wait->is_global = op->service.is_global;
+    node->services->remote.follower_count += wait->is_global;
     wait->known = op->service.known_change;
     wait->name = blob_keep(op->service.name);
     list_init(&wait->in_list);
@@ -77,19 +83,19 @@ static bool wait_add(struct node *node, const struct op *op, ticket asker)
 void node_service_wait(struct node *node, const struct op *op, ticket asker)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
-    bool is_blind = !node_knows_services(node);
 
-    if (is_blind)
+    if (!node_knows_services(node)) {
         outcome.status = STATUS_NOT_READY; /* what it does not know may exist */
-    if (is_blind || catalog_changed(node->catalog, op->service.name) != op->service.known_change ||
-        op->wait_ms == 0) {
-        (void)node_reply_client(node, op, asker, &outcome);
+    } else if (op->wait_ms > 0 &&
+               catalog_changed(node->catalog, op->service.name) == op->service.known_change) {
+        if (wait_add(node, op, asker))
+            return;
+        outcome.status = STATUS_OVERLOAD;
+    } else if (op->service.is_global) {
+        node_remote_lookup(node, op->service.name, asker, true);
         return;
     }
-    if (!wait_add(node, op, asker)) {
-        outcome.status = STATUS_OVERLOAD;
-        (void)node_reply_client(node, op, asker, &outcome);
-    }
+    (void)node_reply_client(node, op, asker, &outcome);
 }
 
 void node_service_cancel(struct node *node, ticket asker)
@@ -97,6 +103,7 @@ void node_service_cancel(struct node *node, ticket asker)
     struct service_wait *wait = map_get(&node->services->waiters, slice_of(&asker, sizeof(asker)));
 
     node_drain_cancel(node, asker);
+    node_remote_cancel(node, asker);
     if (wait)
         wait_end(node, wait, false);
 }

@@ -7,7 +7,7 @@
 /* A machine that is only down and happens to have the same name is not a predecessor. */
 static bool successor_follows(const struct catalog_peer *self, const struct catalog_peer *peer)
 {
-    return !peer->is_alive && label_equal(&peer->name, &self->name) &&
+    return !peer->is_alive && !peer->is_remote && label_equal(&peer->name, &self->name) &&
            (peer->is_removed || address_equal(&peer->address, &self->address));
 }
 

@@ -50,6 +50,18 @@ TEST(test_a_denial_brings_the_record_that_lets_others_remember_it)
     world_delete(world);
 }
 
+TEST(test_no_name_is_denied_while_another_cell_is_silent)
+{
+    struct world *world = world_new();
+
+    world_add(world, 2, "web-1", "web", "");
+    world->dns.is_partial = true;
+    assert_int_equal(world_ask(world, "web.service.consul", A), DNS_OK);
+    assert_int_equal(world_ask(world, "db.service.consul", A), DNS_FAILURE);
+    assert_int_equal(world_count(world, 1), 0);
+    world_delete(world);
+}
+
 TEST(test_only_who_sends_opt_gets_one)
 {
     struct world *world = world_new();

@@ -357,6 +357,7 @@ static void net_replied(struct net *net, const struct effect *effect)
                                 .is_created = result->is_created,
                                 .is_repeat = result->is_repeat,
                                 .is_nslock = result->is_nslock,
+                                .lacks_cell = result->lacks_cell,
                                 .is_truncated = result->has_more_elements,
                                 .is_true = result->is_true,
                                 .types = result->types,

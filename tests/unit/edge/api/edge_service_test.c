@@ -304,3 +304,23 @@ TEST_ANEW(test_an_instance_says_how_busy_it_is)
     assert_has(client_take(&client), "\"healthy\":1,\"load\":30,");
     client_close(&client);
 }
+
+TEST_ANEW(test_limits_across_cells_are_named)
+{
+    const struct result partial = {.kind = OP_SERVICE, .lacks_cell = true};
+    struct client client;
+
+    tell(2, "shop-1", 0, 5);
+    open_client(&client);
+    assert_true(client_ask(&client, "GET /v1/services", ""));
+    assert_true(client.op.service.is_global);
+    client_reply(&client, &partial);
+    assert_has(client_take(&client), "\"partial\":true");
+    assert_true(client_ask(&client, "GET /v1/services/shop/load", ""));
+    client_reply(&client, &partial);
+    assert_has(client_take(&client), "another cell of the cluster did not answer");
+    assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1", ""));
+    answer(&client, STATUS_UNSUPPORTED);
+    assert_has(client_take(&client), "send the request to the peer peer-2");
+    client_close(&client);
+}

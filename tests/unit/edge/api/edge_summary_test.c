@@ -229,3 +229,20 @@ TEST(test_a_recovery_that_needs_a_dead_peer_names_the_way_out)
     assert_null(strstr(reply, "wait; reads use"));
     client_close(&client);
 }
+
+TEST(test_a_cluster_is_not_healthy_if_another_cell_is_not)
+{
+    struct result_cluster cluster = {
+        .alive = 5, .active = 5, .replicas = 3, .is_founded = true, .is_ready = true};
+    struct result_cell cells[2] = {{.bits = 1, .alive = 5}, {.bits = 1, .alive = 5}};
+    struct result result = {.kind = OP_CLUSTER,
+                            .view = {.cluster = &cluster, .cells = cells, .cell_count = 2}};
+
+    client_open(&client, NULL);
+    assert_has(ask("GET /v1/cluster", &result), "\"health\":\"healthy\"");
+    cells[1].dead = 1;
+    assert_has(ask("GET /v1/cluster", &result), "\"health\":\"some peers of another cell are dead");
+    cells[1] = (struct result_cell){.bits = 1, .is_silent = true};
+    assert_has(ask("GET /v1/cluster", &result), "\"code\":\"cell-degraded\"");
+    client_close(&client);
+}

@@ -56,6 +56,25 @@ TEST(test_a_peer_without_a_majority_does_not_claim_to_be_current)
     consul.client.edge->config.isolated = NULL;
 }
 
+static const char *without_a_cell(const char *line)
+{
+    assert_true(client_ask(&consul.client, line, ""));
+    assert_true(consul.client.op.service.is_global);
+    client_reply(&consul.client, &(struct result){.kind = OP_SERVICE, .lacks_cell = true});
+    return client_take(&consul.client);
+}
+
+TEST(test_a_listing_that_lacks_a_cell_needs_stale)
+{
+    assert_has(without_a_cell("GET /v1/health/service/web"), " 200 ");
+    assert_has(without_a_cell("GET /v1/health/service/web?consistent"), " 503 ");
+    assert_has(without_a_cell("GET /v1/catalog/services"), "another cell");
+    assert_has(without_a_cell("GET /v1/catalog/services?stale"), " 200 ");
+    assert_true(client_ask(&consul.client, "GET /v1/agent/services", ""));
+    assert_false(consul.client.op.service.is_global);
+    (void)consul_done(&consul, STATUS_OK);
+}
+
 TEST(test_a_removed_peer_is_not_a_failed_node)
 {
     struct catalog_peer peer = {.id8 = 77, .name = {.text = "gone", .size = 4}};

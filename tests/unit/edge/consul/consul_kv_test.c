@@ -380,6 +380,29 @@ TEST_ANEW(test_CL4_an_outdated_catalog_ends_no_session)
     json_decref(record);
 }
 
+static void keep_on_disk(void *context, const struct catalog_instance *instance)
+{
+    (void)context;
+    (void)instance;
+}
+
+TEST_ANEW(test_CL4_a_check_of_another_cell_is_not_taken_for_removed)
+{
+    struct edge *edge = consul.client.edge;
+    json_t *record = json_pack("{s:{s:[s]},s:I,s:[{s:s,s:I,s:i}]}", "session", "NodeChecks", "up",
+                               "peer", (json_int_t)OTHER, "checks", "id", "up", "instance",
+                               (json_int_t)catalog_name(OTHER, slice_text("s")), "stamp", 50);
+    uint8_t buffer[CATALOG_MARK_SIZE];
+    struct message_service mark = catalog_mark(60, buffer);
+
+    edge->uptime_ms = 60000;
+    assert_int_equal(catalog_take(consul.catalog, &mark), STATUS_OK);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_FAILED);
+    catalog_set_cell(consul.catalog, (struct catalog_span){HOME, 2}, keep_on_disk, NULL);
+    assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
+    json_decref(record);
+}
+
 TEST_ANEW(test_a_write_that_an_older_peer_rejects_names_the_lock)
 {
     struct result_value value = held_value();
