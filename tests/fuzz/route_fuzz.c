@@ -45,9 +45,9 @@ static bool route_add(struct catalog *catalog, json_t *json)
     if (out.is_full)
         return false;
     ensure(service_read(writer_done(&out), &service));
-    edge_proxy_options_put(&route, before = json_object());
+    edge_proxy_options_put(&route, true, before = json_object());
     route = route_read(&service);
-    edge_proxy_options_put(&route, after = json_object());
+    edge_proxy_options_put(&route, true, after = json_object());
     ensure(json_equal(before, after));
     json_decref(before);
     json_decref(after);
