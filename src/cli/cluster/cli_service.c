@@ -135,6 +135,9 @@ int cli_services(struct cli *cli)
                 printf("\033[H\033[J");
             code = cli->is_json ? cli_put_body(&reply) : service_table(json);
             (void)fflush(stdout);
+            if (json_is_true(json_object_get(json, "partial")))
+                fprintf(stderr, "warning: another cell did not answer, so its instances may be "
+                                "missing or outdated\n");
         }
         json_decref(json);
         cli_reply_close(&reply);

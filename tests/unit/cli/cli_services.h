@@ -64,6 +64,7 @@ static inline const char *services_answer(const char *method, const char *path, 
         {"/v1/services/again?wait=1s&since=7", "{\"changed\":8,\"instances\":[{\"id\":\"web-80\","
                                                "\"peer\":\"peer-1\",\"health\":\"passing\","
                                                "\"checks\":[{\"output\":\"200\"}]}]}"},
+        {"/v1/services/remote", "{\"instances\":[],\"partial\":true}"},
         {"/v1/services/slow", "{\"changed\":7}"},
         {"/v1/services/slow?wait=1s&since=7", "{\"changed\":7}"},
         {"/v1/services",

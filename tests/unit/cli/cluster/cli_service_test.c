@@ -26,6 +26,8 @@ TEST(test_the_table_says_what_is_wrong)
     assert_has(told.out, "http: HTTP/1.1 500 Oh");
     tool(&told, "services", "-o", "json", "--addr", stub.addr, NULL);
     assert_has(told.out, "\"changed\":7");
+    tool(&told, "services", "remote", "--addr", stub.addr, NULL);
+    assert_has(told.err, "another cell did not answer");
 }
 
 TEST(test_an_instance_is_registered_with_its_checks)
