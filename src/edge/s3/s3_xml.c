@@ -57,6 +57,18 @@ static void parse_other(void *context, const XML_Char *text, int size)
         (void)XML_StopParser(((struct parse *)context)->parser, XML_FALSE);
 }
 
+/* Without a salt, Expat would read random bytes from the system. */
+static void set_salt(XML_Parser parser, uint64_t salt)
+{
+#if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 208
+    const uint64_t words[2] = {salt, ~salt};
+
+    (void)XML_SetHashSalt16Bytes(parser, (const uint8_t *)words);
+#else
+    (void)XML_SetHashSalt(parser, (unsigned long)salt | 1);
+#endif
+}
+
 json_t *s3_xml_parse(struct slice document, const char *root, uint64_t salt)
 {
     struct parse parse = {.parser = XML_ParserCreate(NULL), .stack = {json_object()}};
@@ -64,7 +76,7 @@ json_t *s3_xml_parse(struct slice document, const char *root, uint64_t salt)
 
     buffer_init(&parse.text, SIZE_MAX);
     if (parse.parser && document.size > 0) {
-        (void)XML_SetHashSalt(parse.parser, (unsigned long)salt | 1);
+        set_salt(parse.parser, salt);
         XML_SetUserData(parse.parser, &parse);
         XML_SetElementHandler(parse.parser, parse_start, parse_end);
         XML_SetCharacterDataHandler(parse.parser, parse_text);

@@ -273,7 +273,8 @@ TEST(test_buffer_reserved_room_is_filled_by_the_caller)
     buffer.size += 3000;
     assert_true(buffer.capacity <= 5000);
     assert_null(buffer_reserve(&buffer, 2001));
-    assert_ptr_equal(buffer_reserve(&buffer, 2000), buffer.data + 3000);
+    room = buffer_reserve(&buffer, 2000);
+    assert_ptr_equal(room, buffer.data + 3000);
     buffer_close(&buffer);
 }
 

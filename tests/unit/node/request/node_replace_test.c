@@ -148,7 +148,7 @@ TEST_ANEW(test_S8_a_merge_with_history_adds_no_tombstone)
 TEST_ANEW(test_S8_a_restored_counter_is_not_added_to_its_original)
 {
     static const struct restore_plan plans[] = {
-        {0}, {.has_history = true}, {.epoch = 1, .kept_ms = 1}};
+        {.epoch = 0}, {.has_history = true}, {.epoch = 1, .kept_ms = 1}};
     static struct crdt_object original;
     const struct crdt_value one = {
         .kind = CRDT_COUNTER, .body = slice_of("\1\0", 2), .body_size = 2};
@@ -236,7 +236,7 @@ TEST_ANEW(test_S8_a_counter_that_was_replaced_is_not_added_to_its_original)
             set_total(&node->object_b, 7, 100, 10);
             restore((struct restore_plan){.replace = 1, .has_history = i & 4});
         }
-        set_total(&returned, 7, 100 + 2 * more, 10 + more);
+        set_total(&returned, 7, 100u + 2u * more, 10u + more);
         assert_int_equal(crdt_object_merge(&node->object_a, &returned), STATUS_OK);
         assert_int_equal(crdt_counter_value(&node->object_a, &value), STATUS_OK);
         assert_int_equal(value, 10 + more);

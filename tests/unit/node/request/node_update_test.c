@@ -14,7 +14,7 @@ static struct op update_op(const char *key, enum value_type type, const char *ar
 
 static const struct net_reply *add(struct net *net, unsigned index, const char *key, int64_t delta)
 {
-    uint8_t arg[8];
+    uint8_t arg[8] = {0};
     struct op op = update_op(key, TYPE_COUNTER, (const char *)arg, sizeof(arg));
 
     bytes_store_u64(arg, (uint64_t)delta);
