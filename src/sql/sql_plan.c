@@ -271,6 +271,30 @@ static bool plan_has_input(const struct sql_plan *plan, const char *name)
     return false;
 }
 
+/* Returns whether an error may arise because SQLite has taken an undeclared field for something
+ * else of that name: an alias, or the columns of other tables. */
+static bool error_may_be_of_binding(const char *message)
+{
+    static const char *const PARTS[] = {"ambiguous",     "aggregate", "misuse of",
+                                        "ORDER BY term", "ON clause", "row value"};
+
+    for (size_t i = 0; i < SQL_COUNT(PARTS); i++)
+        if (strstr(message, PARTS[i]))
+            return true;
+    return false;
+}
+
+/* Returns an input without a sample, or else one that may have unknown fields, or else NULL. */
+static struct sql_input *plan_least_known(struct sql_plan *plan)
+{
+    struct sql_input *found = NULL;
+
+    for (struct sql_input *input = plan->inputs; input < plan->inputs + plan->input_count; input++)
+        if (!input->is_complete && (!found || !input->is_sampled))
+            found = input;
+    return found;
+}
+
 /* Prepares the statement as it was given. Returns NULL if it fails or `wanted` is set. */
 static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engine,
                                   struct sql_input **wanted)
@@ -298,11 +322,10 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
         /* Any error may come from the columns that SELECT * lacks so far. */
         for (uint32_t i = 0; plan->has_star && i < plan->input_count; i++)
             *wanted = plan->inputs[i].is_sampled ? *wanted : &plan->inputs[i];
-        /* SQLite takes an undeclared field for the alias of an aggregate with the same name. */
-        for (uint32_t i = 0; !*wanted && strstr(message, "aggregate") && i < plan->input_count; i++)
-            *wanted = plan->inputs[i].is_complete ? NULL : &plan->inputs[i];
+        if (!*wanted && error_may_be_of_binding(message))
+            *wanted = plan_least_known(plan);
         ambiguous = sql_ambiguous_column(&plan->given, message);
-        if (ambiguous && sql_absent_withdraw(plan, ambiguous->name))
+        if (ambiguous && !*wanted && sql_absent_withdraw(plan, ambiguous->name))
             continue;
         unknown = *wanted ? NULL : sql_unknown_column(&plan->given, message);
         if (unknown && !plan_check_alias(plan, unknown->name, engine->error))

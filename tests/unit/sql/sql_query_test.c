@@ -901,6 +901,16 @@ TEST(test_every_keyword_that_can_be_a_name_is_the_field_of_the_inner_table)
     assert_true(names > 80);
 }
 
+TEST(test_a_field_of_the_inner_table_is_not_ambiguous)
+{
+    open_users();
+    sql_fixture_put(&fixture, "t", "a", "{\"age\":1}");
+    expect("SELECT max(a.age < 35), (SELECT age FROM t) FROM users a, users b", "[[1,1]]");
+    expect_error("SELECT (SELECT age FROM orders) FROM users a, users b", STATUS_BAD, "ambiguous",
+                 "");
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_a_field_named_true_does_not_replace_the_literal)
 {
     open_users();
