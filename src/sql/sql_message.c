@@ -209,7 +209,16 @@ static bool warn_of_absence(struct buffer *out, const struct sql_plan *plan,
     return true;
 }
 
-static bool table_compares_digits(const struct sql_table *table, const struct sql_column *other)
+static bool columns_may_meet(const struct sql_plan *plan, const struct sql_column *a,
+                             const struct sql_column *b)
+{
+    return ((a->uses | b->uses) & USE_INDIRECT) ||
+           sql_usage_compares(&plan->bound, a->name, b->name) ||
+           sql_usage_compares(&plan->bound_reduce, a->name, b->name);
+}
+
+static bool table_compares_digits(const struct sql_plan *plan, const struct sql_table *table,
+                                  const struct sql_column *other)
 {
     /* A value that the analysis has lost can only meet a column with an unknown operand. */
     unsigned uses = USE_EXPRESSION | (other->uses & USE_EXPRESSION ? 0 : USE_UNKNOWN);
@@ -217,7 +226,8 @@ static bool table_compares_digits(const struct sql_table *table, const struct sq
     for (const struct sql_column *column = table->columns; column < table->columns + table->count;
          column++)
         if (column != other && (column->uses & uses) == uses &&
-            ((column->seen & SEEN_DIGITS) || (column->uses & USE_DEFINES_DIGITS)))
+            ((column->seen & SEEN_DIGITS) || (column->uses & USE_DEFINES_DIGITS)) &&
+            columns_may_meet(plan, column, other))
             return true;
     return false;
 }
@@ -227,8 +237,8 @@ static bool column_meets_digits(const struct sql_plan *plan, const struct sql_co
 {
     for (uint32_t i = 0; (column->uses & (USE_EXPRESSION | USE_UNKNOWN)) && i < plan->input_count;
          i++)
-        if (table_compares_digits(&plan->inputs[i].table, column) ||
-            (plan->is_map_reduce && table_compares_digits(&plan->inputs[i].output, column)))
+        if (table_compares_digits(plan, &plan->inputs[i].table, column) ||
+            (plan->is_map_reduce && table_compares_digits(plan, &plan->inputs[i].output, column)))
             return true;
     return false;
 }

@@ -67,6 +67,7 @@ enum {
     USE_WORDS = 8,         /* with other text, or NULL */
     USE_EXPRESSION = 16,   /* with anything else */
     USE_ORDER = 32,        /* may depend on the order of its values in another way */
+    USE_INDIRECT = 64,     /* has USE_EXPRESSION or USE_UNKNOWN, and not only as in `a = b` */
     USE_NEAR_TEXT = 128,   /* may compare it indirectly with a number in quotes */
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
     USE_ARITHMETIC = 512,  /* calculates with it */
@@ -445,6 +446,9 @@ bool sql_dialect_uses_zone(const struct sql_text *text);
  * uses that a reduce makes of it. Returns false if memory runs out. */
 bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
                     const struct sql_table *result) MUST_USE;
+
+/* Returns whether a statement compares two names with each other, as in `a = b`. */
+bool sql_usage_compares(const struct sql_text *text, const char *a, const char *b);
 
 /* --- sql_alias.c */
 

@@ -455,9 +455,32 @@ static bool usage_defines_digits(const struct sql_token *name, bool has_compound
     return !result || usage_may_be_digits(result);
 }
 
+/* Returns the name with which a name is compared if nothing else is involved, or NULL. */
+static const struct sql_token *usage_partner(const struct sql_token *name)
+{
+    const struct sql_token *other = name + 1;
+
+    while (sql_token_is(other, "= < > !"))
+        other++;
+    if (other == name + 1 || other->kind == TOKEN_END)
+        return NULL;
+    other += 2 * sql_token_is(other + 1, ".");
+    return usage_is_name(name) && usage_is_name(other) ? other : NULL;
+}
+
+bool sql_usage_compares(const struct sql_text *text, const char *a, const char *b)
+{
+    for (const struct sql_token *token = text->first, *other; token < text->end; token++)
+        if ((sql_name_equal(token->name, a) || sql_name_equal(token->name, b)) &&
+            (other = usage_partner(token)) &&
+            sql_name_equal(other->name, sql_name_equal(token->name, a) ? b : a))
+            return true;
+    return false;
+}
+
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
-    const struct sql_token *clauses[DEPTHS] = {text->first};
+    const struct sql_token *clauses[DEPTHS] = {text->first}, *partner = NULL;
     unsigned indirect = usage_indirect(text);
     /* The maps do not report the types in the columns of these tables. */
     bool has_function_table = sql_tokens_find(text->first, text->end, "json_each json_tree split");
@@ -468,12 +491,16 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             &clauses[token->depth < DEPTHS ? token->depth : DEPTHS - 1];
         struct sql_column *column;
         struct mention mention;
+        bool is_direct;
 
         if (sql_token_is(token, "select from where group having order partition") &&
             !sql_token_is(token - 1, "distinct"))
             *clause = token;
         if (sql_token_is(token, "(") && token->depth + 1 < DEPTHS)
             clause[1] = *clause;
+        is_direct = token == partner;
+        if (sql_token_is_name(token) && !sql_token_is(token + 1, "."))
+            partner = usage_partner(token);
         if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
             continue;
         column->uses |= usage_defines_digits(token, has_compound) ? USE_DEFINES_DIGITS : 0;
@@ -488,6 +515,8 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             mention.uses |= indirect;
         else if (column->is_key) /* a name that is compared with it has USE_EQUALS_TEXT */
             mention.uses &= ~(unsigned)USE_EXPRESSION;
+        if (!is_direct && !partner && (mention.uses & (USE_EXPRESSION | USE_UNKNOWN)))
+            mention.uses |= USE_INDIRECT;
         usage_add(column, mention.uses);
     }
 }
@@ -507,6 +536,7 @@ static void usage_pass(struct sql_column *column, unsigned uses)
     unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
                     USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED;
 
+    column->uses |= uses & (USE_EXPRESSION | USE_UNKNOWN) ? USE_INDIRECT : 0;
     usage_add(column,
               (uses & kept) | (uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT) ? USE_NEAR_TEXT : 0));
 }
@@ -649,7 +679,8 @@ bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
     bool is_ok = sql_text_expand(&expanded, text->first, text->end);
 
     for (uint32_t i = 0; i < table->count; i++)
-        table->columns[i].uses = is_natural ? USE_EXPRESSION | USE_CHARACTERS | USE_UNKNOWN : 0;
+        table->columns[i].uses =
+            is_natural ? USE_INDIRECT | USE_EXPRESSION | USE_CHARACTERS | USE_UNKNOWN : 0;
     if (is_ok) {
         usage_of_names(&expanded, table);
         usage_of_results(&expanded, table, result);

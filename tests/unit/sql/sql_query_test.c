@@ -966,6 +966,17 @@ TEST(test_a_namespace_without_keys_is_an_empty_table)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_separate_comparisons_of_numbers_and_of_digits_cause_no_warning)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"id\":1,\"zip\":\"10115\"}");
+    expect_warning("SELECT 1 FROM t a JOIN t b ON a.zip = b.zip AND a.id <> b.id", NULL);
+    expect_warning("SELECT 1 FROM t a JOIN t b ON a.zip = b.zip AND a.zip <> b.id",
+                   "t.id has numbers");
+    expect_warning("SELECT 1 FROM t JOIN (SELECT zip AS z FROM t) ON z = id", "t.id has numbers");
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_warnings_follow_the_columns_of_a_with_clause_and_ignore_types)
 {
     open_users();
