@@ -4,6 +4,7 @@
 #include "node_sql_impl.h"
 
 #define DIGEST_MEMOS_MAX 32u
+#define COLUMN_MEMOS_MAX 256u /* each map searches their list on the event loop */
 #define IDLE_US INSTANT_S(300)
 #define ALLOCATION_OVERHEAD 32u
 
@@ -76,7 +77,7 @@ struct sql_memo *node_memo(struct node *node, const struct sql_space *space, str
     for (struct list *link = memos->prev; link != memos && !memo; link = link->prev, count++)
         if (list_entry(link, struct sql_memo, in_memos)->name == name)
             memo = list_entry(link, struct sql_memo, in_memos);
-    if (!memo && source.size == 0 && count == DIGEST_MEMOS_MAX)
+    if (!memo && count == (source.size > 0 ? COLUMN_MEMOS_MAX : DIGEST_MEMOS_MAX))
         memo_delete(node->sql, memo_oldest(memos));
     if (!memo && !(memo = memo_new(node, space, source.size > 0)))
         return NULL;

@@ -222,6 +222,22 @@ TEST(test_an_idle_peer_frees_its_cache)
     net_delete(net);
 }
 
+TEST(test_the_number_of_cached_shapes_is_bounded)
+{
+    struct net *net = net_formed(1, 1);
+    char statement[64];
+    size_t cached[3];
+
+    net_fill(net, 1, 1);
+    for (unsigned i = 0; i < 300; i++) {
+        (void)snprintf(statement, sizeof(statement), "SELECT 1 a%03u FROM n", i);
+        assert_string_equal(rows(net, 0, statement), "[1]\n");
+        cached[i < 100 ? 0 : i < 280 ? 1 : 2] = net->peers[0].node->sql->cached;
+    }
+    assert_true(cached[0] < cached[1] && cached[1] == cached[2]);
+    net_delete(net);
+}
+
 /* --- indexes */
 
 #define LOOKUP "SELECT count(*) FROM n WHERE a = 1"
