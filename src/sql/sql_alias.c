@@ -21,6 +21,41 @@ enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *n
     return use;
 }
 
+static bool subquery_mentions(const struct sql_token *select, const char *table, const char *name)
+{
+    bool is_mentioned = false, has_table = false;
+
+    for (const struct sql_token *token = select + 1;
+         token->kind != TOKEN_END && token->depth >= select->depth; token++) {
+        bool is_top = token->depth == select->depth;
+
+        if (is_top && sql_token_is(token, "select"))
+            break;
+        if (sql_token_is(token, "select")) {
+            for (uint32_t depth = token->depth;
+                 token[1].kind != TOKEN_END && token[1].depth >= depth;)
+                token++;
+        } else if (is_top && token->is_in_from && sql_token_is(token, ", join")) {
+            return false;
+        } else if (sql_token_is_from(token - 1)) {
+            has_table = sql_name_equal(token->name, table);
+        } else if (sql_name_equal(token->name, name) && !sql_token_is(token - 1, ".")) {
+            if (sql_token_defines_name(token))
+                return false;
+            is_mentioned |= sql_token_may_be_column(token);
+        }
+    }
+    return is_mentioned && has_table;
+}
+
+bool sql_subquery_mentions(const struct sql_text *text, const char *table, const char *name)
+{
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (token->open && sql_token_is(token, "select") && subquery_mentions(token, table, name))
+            return true;
+    return false;
+}
+
 /* Examines one SELECT without its subqueries. */
 static bool usage_select_misses_alias(const struct sql_token *select,
                                       const struct sql_column *column)

@@ -64,6 +64,20 @@ static bool plan_fail_names(struct sql_error *error)
                     SQL_COLUMNS_MAX - SQL_BUILT_IN);
 }
 
+/* Fails if the statement needs a built-in column that an alias has hidden, and a clause could mean
+ * either of them. */
+static bool plan_check_alias(const struct sql_plan *plan, struct slice name,
+                             struct sql_error *error)
+{
+    for (unsigned i = SQL_VALUE; i < SQL_FIELDS; i++)
+        if (sql_name_equal(name, BUILT_IN[i]) &&
+            sql_usage_of_alias(&plan->given, BUILT_IN[i]) == ALIAS_IN_CLAUSE)
+            return sql_fail(error, STATUS_BAD,
+                            "%s is both a built-in column and an alias: choose another alias",
+                            BUILT_IN[i]);
+    return true;
+}
+
 static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_error *error)
 {
     struct sql_input *input = &plan->inputs[plan->input_count];
@@ -88,6 +102,12 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
         bool is_alias = i != SQL_KEY && !(i == SQL_VALUE && plan->has_star) &&
                         sql_usage_of_alias(&plan->given, BUILT_IN[i]) != ALIAS_UNUSED;
 
+        /* The subquery would otherwise take the alias from its enclosing query. */
+        if (is_alias && sql_subquery_mentions(&plan->given, name, BUILT_IN[i])) {
+            if (!plan_check_alias(plan, slice_text(BUILT_IN[i]), error))
+                return false;
+            is_alias = false;
+        }
         is_ok = sql_column_add(&input->table, slice_text(BUILT_IN[i]),
                                is_alias ? COLUMN_WATCHED : COLUMN_KNOWN);
         if (is_ok) {
@@ -236,20 +256,6 @@ static void plan_assume_operands(const struct sql_text *text, struct sql_table *
              !sql_token_is(token - 1, "select distinct where and or by , ( = < > + - /")))
             column->state = COLUMN_WATCHED;
     }
-}
-
-/* Fails if the statement needs a built-in column that an alias has hidden, and a clause could mean
- * either of them. */
-static bool plan_check_alias(const struct sql_plan *plan, struct slice name,
-                             struct sql_error *error)
-{
-    for (unsigned i = SQL_VALUE; i < SQL_FIELDS; i++)
-        if (sql_name_equal(name, BUILT_IN[i]) &&
-            sql_usage_of_alias(&plan->given, BUILT_IN[i]) == ALIAS_IN_CLAUSE)
-            return sql_fail(error, STATUS_BAD,
-                            "%s is both a built-in column and an alias: choose another alias",
-                            BUILT_IN[i]);
-    return true;
 }
 
 /* --- preparing */

@@ -455,6 +455,8 @@ bool sql_usage_compares(const struct sql_text *text, const char *a, const char *
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
+/* Returns whether a subquery on only this table mentions a name, and has no such alias itself. */
+bool sql_subquery_mentions(const struct sql_text *text, const char *table, const char *name);
 /* Returns whether GROUP BY names `key` in a SELECT that has another result with that alias. */
 bool sql_usage_misses_key_alias(const struct sql_text *text);
 /* Returns whether a name is the alias of an aggregate, and appears in HAVING, ORDER BY or a window

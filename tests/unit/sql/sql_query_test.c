@@ -213,6 +213,9 @@ TEST(test_an_alias_hides_a_hidden_column)
     expect("SELECT (age > 0) value, count(*) FROM users GROUP BY value", "[[null,1],[1,3]]");
     expect("SELECT age * 2 AS size FROM users WHERE size = 60", "[[60]]");
     expect("SELECT max(size) AS size FROM users WHERE key = 'a' ORDER BY size", "[[38]]");
+    expect("SELECT age AS value FROM users WHERE age IN (SELECT value FROM orders)", "[]");
+    expect("SELECT 20 AS size FROM users WHERE key = 'a' AND 22 IN (SELECT size FROM orders)",
+           "[[20]]");
     expect_error("SELECT max(size) AS size FROM users HAVING size", STATUS_BAD, "another alias",
                  "");
     expect_error("SELECT count(*) AS size, rank() OVER (ORDER BY size) FROM users GROUP BY city",
