@@ -270,6 +270,9 @@ def judge(world, statement, expected, status, answer):
         if status == 200 and any("no such column" in text for text in answer["warnings"]):
             return "invalid, answered with a warning about an absent field"
         return "invalid, refused" if status == 400 else "DIFFERENT"
+    if status == 400 and answer["detail"] == "ON clause references tables to its right":
+        # SQLite overlooks this error if it can turn the outer join into an inner one.
+        return "refused, because an outer join names a later table"
     if status != 200:
         return "REFUSED"
     rows, rng = canonical(answer["rows"]), random.Random(0)
