@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import traceback
 from datetime import datetime
 from pathlib import Path
@@ -23,6 +24,7 @@ from typing import Any
 
 from daemons import BUILD, daemon, free_port, wait_until
 from damage import lose_chunk
+from strict_s3 import Refusal, strict_s3
 
 TOOL = Path(os.environ.get("TOOL", BUILD / "gossamer")).resolve()
 KEYS = int(os.environ.get("KEYS", "2000"))
@@ -194,8 +196,8 @@ def test_a_snapshot_has_the_collections_and_files_of_its_moment(a, b):
             a.api("PUT", "/v1/kv/eventual/late", b"v")
             wait_until("the old chunks are deleted", lambda: not old & chunks())
     with relay(a.http, change) as port:
-        time = a.tool("backup", archive, port=port)["snapshot"]
-    assert time and a.tool("backup", archive, "--verify")["snapshot"] == time
+        moment = a.tool("backup", archive, port=port)["snapshot"]
+    assert moment and a.tool("backup", archive, "--verify")["snapshot"] == moment
     for name in ("redis", "moment", "eventual"):
         b.tool("restore", archive, "--ns", name)
     assert [b.redis("HLEN", name) for name in ("changed", "deleted", "late")] == [
@@ -484,6 +486,65 @@ def test_a_multipart_upload_is_retried_or_aborted(a, b):
     assert not errors
     b.tool("restore", done["file"], AWS_ENDPOINT_URL=f"http://127.0.0.1:{a.s3}")
     assert b.api("GET", "/v1/files/large/f") == content
+
+
+def test_s3_accepts_any_prefix_and_a_wrong_clock(a, _):
+    a.api("PUT", "/v1/kv/strict/k", b"v")
+    with strict_s3(SECRET) as s3:
+        for prefix in "", "a+b c/", "x/../y/./", "größe/日本//", "%2B%41&=?#*~/":
+            url = f"s3://bucket/{prefix}"
+            for _ in range(3):
+                done = a.tool("backup", url, "--ns", "strict", "--keep", "2", **s3.variables)
+            assert a.tool("backup", url, "--verify", **s3.variables)["file"] == done["file"]
+            assert [key[:len(prefix) + 6] for key in s3.objects] == [
+                f"{prefix}000002", f"{prefix}000003"]
+            s3.objects.clear()
+        a.tool("backup", "s3://bucket", "--ns", "strict", clock="+2h", **s3.variables)
+
+
+def refuse_with(*errors, when=lambda *_: True):
+    """Returns a hook for strict_s3 that answers matching requests with each error in turn."""
+    def hook(method, query):
+        if hook.left and when(method, query):
+            raise Refusal(*hook.left.pop(0))
+    hook.left = [*errors]
+    return hook
+
+
+def test_s3_errors_are_retried_as_long_as_they_may_pass(a, _):
+    a.api("PUT", "/v1/kv/retried/k", b"v")
+    listing = ("backup", "s3://bucket", "--list")
+    with strict_s3(SECRET) as s3:
+        s3.before = refuse_with(*[(503, "SlowDown"), (200, "SlowDown"), (400, "RequestTimeout"),
+                                  (502, "")] * 3)
+        a.tool(*listing, clock="+0 x200", **s3.variables)
+        assert not s3.before.left and "trying again in" in a.messages
+        for error, attempts in ((503, "SlowDown"), "2"), ((403, "AccessDenied"), ""):
+            s3.before = refuse_with(*[error] * 3)
+            assert error[1] in a.tool(*listing, code=1, AWS_MAX_ATTEMPTS=attempts, **s3.variables)
+            assert len(s3.before.left) == 3 - int(attempts or 1)
+
+        s3.before, start = refuse_with((429, "", {"Retry-After": "1"})), time.monotonic()
+        a.tool(*listing, **s3.variables)
+        assert time.monotonic() - start >= 1
+
+        s3.before = refuse_with((200, "InternalError"), when=lambda method, _: method == "PUT")
+        a.tool("backup", "s3://bucket", "--ns", "retried", **s3.variables)
+        s3.before = refuse_with((200, "InternalError"), when=lambda _, query: not query)
+        a.tool("backup", "s3://bucket", "--verify", **s3.variables)
+        assert not s3.before.left
+
+
+def test_s3_parts_are_equal_and_a_lost_completion_is_no_failure(a, _):
+    a.api("PUT", "/v1/files/equal/f", RANDOM.randbytes(33 * MIB))
+    parts = []
+    with strict_s3(SECRET) as s3:
+        s3.before = lambda _, query: parts.append(query.get("partNumber"))
+        s3.after = refuse_with((200, "SlowDown"), when=lambda _, query: [*query] == ["uploadId"])
+        a.tool("backup", "s3://bucket", "--ns", "equal", **s3.variables)
+        assert not s3.after.left and [*filter(None, parts)] == ["1", "2", "3"]
+        a.tool("backup", "s3://bucket", "--verify", **s3.variables)
+    a.api("DELETE", "/v1/files/equal/f")
 
 
 def test_mistakes_in_options_and_key_files_write_nothing(a, _):

@@ -17,7 +17,8 @@
 #define PAGE_TIMEOUT_MS 30000
 /* A peer that has just started or rejoined may not know the snapshot yet. */
 #define LOST_RETRIES 4
-#define FULL_EVERY 7 /* the default of --full-every */
+#define ROW_OVERHEAD 100 /* bytes of a row beside its value, roughly */
+#define FULL_EVERY 7     /* the default of --full-every */
 
 /* One run of `gossamer backup`. */
 struct backup {
@@ -143,6 +144,26 @@ static json_t *backup_header(const struct cli *cli, int *code)
     return header;
 }
 
+/* Returns about how many bytes the rows have before compression, or UINT64_MAX if the peers' counts
+ * are missing or incomplete. */
+static uint64_t backup_estimate(const struct cli *cli)
+{
+    json_t *counts = cli_census_counted(cli), *list = json_object_get(counts, "namespaces"), *space;
+    bool is_complete = list && !json_is_true(json_object_get(counts, "truncated")) &&
+                       !json_is_true(json_object_get(counts, "counting")) &&
+                       json_integer_value(json_object_get(counts, "peers_silent")) == 0;
+    uint64_t bytes = 0;
+    size_t at;
+
+    json_array_foreach(list, at, space)
+    {
+        bytes += (uint64_t)json_integer_value(json_object_get(space, "bytes")) +
+                 (uint64_t)json_integer_value(json_object_get(space, "keys")) * ROW_OVERHEAD;
+    }
+    json_decref(counts);
+    return is_complete ? bytes : UINT64_MAX;
+}
+
 static int backup_create(struct backup *backup, const json_t *header)
 {
     struct destination_plan *plan = &backup->plan;
@@ -213,6 +234,8 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 
     if (code == CLI_DONE)
         code = backup_create(backup, header);
+    if (code == CLI_DONE && archive->s3)
+        archive->s3->part_size = cli_s3_part_size(backup_estimate(backup->cli));
     if (code == CLI_DONE)
         code = backup_await_layout(backup);
     if (code == CLI_DONE)

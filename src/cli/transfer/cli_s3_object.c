@@ -6,9 +6,9 @@
 
 #define RANGE_SIZE (4u << 20)
 #define PARTS_MAX 10000u /* S3's limit */
-/* The size of an object is not known in advance, so its parts grow. They add up to 1 TB. */
-#define FIRST_PART_SIZE ((size_t)16 << 20)
-#define PARTS_PER_SIZE 2000u
+#define PART_MIB_MIN 16u
+#define PART_MIB_UNKNOWN 100u /* the parts then add up to 1 TB */
+#define PART_MIB_MAX 5120u    /* S3's limit */
 
 /* --- reading */
 
@@ -48,6 +48,18 @@ bool cli_s3_read(struct cli_s3 *s3, uint8_t *into, size_t size, size_t *got)
 
 /* --- writing */
 
+/* The size is chosen in advance, because Cloudflare R2 requires parts of equal size. It leaves a
+ * margin for twice the expected bytes. */
+size_t cli_s3_part_size(uint64_t expected)
+{
+    uint64_t mib = expected == UINT64_MAX ? PART_MIB_UNKNOWN : (expected / PARTS_MAX >> 19) + 1;
+
+    return (size_t)(mib < PART_MIB_MIN   ? PART_MIB_MIN
+                    : mib > PART_MIB_MAX ? PART_MIB_MAX
+                                         : mib)
+           << 20;
+}
+
 static bool s3_add_xml(struct cli_s3 *s3, const char *xml)
 {
     return buffer_append(&s3->parts, xml, strlen(xml)) || cli_s3_fail(s3, "out of memory");
@@ -72,7 +84,8 @@ static bool s3_send_part(struct cli_s3 *s3, size_t size)
     struct curl_header *etag;
 
     if (s3->part_count == PARTS_MAX)
-        return cli_s3_fail(s3, "an archive on S3 cannot be larger than 1 TB");
+        return cli_s3_fail(s3, "the archive exceeds %u parts of %zu MiB, which is S3's limit",
+                           PARTS_MAX, s3->part_size >> 20);
     if (s3->part_count == 0 && !s3_begin_upload(s3))
         return false;
     snprintf(text, sizeof(text), "partNumber=%u&%s", ++s3->part_count, s3->upload);
@@ -89,15 +102,27 @@ static bool s3_send_part(struct cli_s3 *s3, size_t size)
 
 bool cli_s3_write(struct cli_s3 *s3, struct slice bytes)
 {
-    size_t size;
-
     if (!buffer_append(&s3->part, bytes.data, bytes.size))
         return cli_s3_fail(s3, "out of memory");
     /* At least one byte remains for the last part. */
-    while (s3->part.size > (size = FIRST_PART_SIZE << s3->part_count / PARTS_PER_SIZE))
-        if (!s3_send_part(s3, size))
+    while (s3->part.size > s3->part_size)
+        if (!s3_send_part(s3, s3->part_size))
             return false;
     return true;
+}
+
+/* If the response to the completion was lost, its retry may find that the upload no longer exists.
+ * The object then does, because every archive has a new name. */
+static bool s3_complete(struct cli_s3 *s3)
+{
+    if (cli_s3_send(s3, &(struct cli_s3_request){.method = "POST",
+                                                 .query = s3->upload,
+                                                 .root = "CompleteMultipartUploadResult",
+                                                 .body = {s3->parts.data, s3->parts.size}}))
+        return true;
+    return strcmp(cli_s3_text(s3, "Code"), "NoSuchUpload") == 0 &&
+           (cli_s3_send(s3, &(struct cli_s3_request){.method = "GET", .range = "0-0"}) ||
+            cli_s3_fail(s3, "POST failed with NoSuchUpload: the upload was aborted"));
 }
 
 bool cli_s3_commit(struct cli_s3 *s3)
@@ -106,16 +131,26 @@ bool cli_s3_commit(struct cli_s3 *s3)
         return cli_s3_send(
             s3, &(struct cli_s3_request){.method = "PUT", .body = {s3->part.data, s3->part.size}});
     if (!s3_send_part(s3, s3->part.size) || !s3_add_xml(s3, "</CompleteMultipartUpload>") ||
-        !cli_s3_send(s3, &(struct cli_s3_request){.method = "POST",
-                                                  .query = s3->upload,
-                                                  .root = "CompleteMultipartUploadResult",
-                                                  .body = {s3->parts.data, s3->parts.size}}))
+        !s3_complete(s3))
         return false;
     s3->upload[0] = 0;
     return true;
 }
 
 /* --- listing */
+
+/* Returns a decoded copy of a key in a listing. Some servers ignore encoding-type. */
+static char *s3_listed_key(const struct cli_s3 *s3, const char *text)
+{
+    char *decoded, *key;
+
+    if (!cli_s3_text(s3, "EncodingType")[0] && strncmp(text, s3->key, strlen(s3->key)) == 0)
+        return strdup(text);
+    decoded = curl_easy_unescape(s3->curl, text, 0, NULL);
+    key = decoded ? strdup(decoded) : NULL;
+    curl_free(decoded);
+    return key;
+}
 
 static bool s3_visit_page(struct cli_s3 *s3, cli_s3_visit *visit, void *context)
 {
@@ -124,12 +159,11 @@ static bool s3_visit_page(struct cli_s3 *s3, cli_s3_visit *visit, void *context)
 
     json_array_foreach(json_object_get(s3->xml, "Contents"), at, object)
     {
-        char *key =
-            curl_easy_unescape(s3->curl, json_string_value(json_array_get(object, 0)), 0, NULL);
+        char *key = s3_listed_key(s3, json_string_value(json_array_get(object, 0)));
         uint64_t size = strtoull(json_string_value(json_array_get(object, 1)), NULL, 10);
         bool is_visited = key && (strlen(key) <= prefix || visit(context, key + prefix, size));
 
-        curl_free(key);
+        free(key);
         if (!is_visited)
             return cli_s3_fail(s3, "out of memory");
     }

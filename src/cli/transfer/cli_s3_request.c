@@ -12,11 +12,20 @@
 #include "field.h"
 
 #define SCHEME "s3://"
-#define ATTEMPTS 6u
-#define FIRST_PAUSE_US 250000u /* it doubles with each attempt */
-#define IDLE_S 60L             /* without progress, after which a request fails */
-#define IDLE_POST_S 600L       /* a server may need minutes to complete a multipart upload */
+#define ATTEMPTS 15u        /* the default of AWS_MAX_ATTEMPTS; the pauses take 86 to 172 s */
+#define BRIEF_ATTEMPTS 6u   /* after a failure that is probably permanent; 4 to 8 s */
+#define FIRST_PAUSE_MS 250u /* it doubles with each attempt */
+#define PAUSE_MAX_MS 20000u
+#define RETRY_AFTER_MAX_S 60
+#define IDLE_S 60L       /* without progress, after which a request fails */
+#define IDLE_POST_S 600L /* a server may need minutes to complete a multipart upload */
 #define BUCKET_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+/* What all requests of this process have learned about the server. */
+static struct {
+    bool has_responded;
+    time_t clock_offset; /* seconds by which its clock is ahead */
+} s3_server;
 
 bool cli_s3_is_url(const char *path)
 {
@@ -50,7 +59,12 @@ static bool s3_check_variables(struct cli_s3 *s3)
     static const char *const names[] = {
         "AWS_ACCESS_KEY_ID",  "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN",  "AWS_REGION",
         "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL",      "AWS_ENDPOINT_URL_S3"};
+    const char *text = s3_variable("AWS_MAX_ATTEMPTS", NULL);
+    unsigned long attempts = ATTEMPTS;
 
+    if (text && (!cli_number(text, 1000000, &attempts) || attempts == 0))
+        return cli_s3_fail(s3, "AWS_MAX_ATTEMPTS must be a number from 1 to 1000000");
+    s3->attempts = (unsigned)attempts;
     if (!s3_variable(names[0], NULL) || !s3_variable(names[1], NULL))
         return cli_s3_fail(s3, "set %s and %s", names[0], names[1]);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -60,6 +74,23 @@ static bool s3_check_variables(struct cli_s3 *s3)
             return cli_s3_fail(s3, "%s contains a character that is not printable ASCII", names[i]);
     }
     return true;
+}
+
+/* Returns the part of a URL after its scheme. */
+static const char *s3_authority(const char *url)
+{
+    return strstr(url, "://") + 3;
+}
+
+/* Leaves out a default port, which a proxy in front of the server might remove after signing. */
+static void s3_set_host(struct cli_s3 *s3)
+{
+    const char *host = s3_authority(s3->bucket), *port = s3->bucket[4] == 's' ? ":443" : ":80";
+    size_t size = strcspn(host, "/");
+
+    if (size > strlen(port) && memcmp(host + size - strlen(port), port, strlen(port)) == 0)
+        size -= strlen(port);
+    snprintf(s3->host, sizeof(s3->host), "%.*s", (int)size, host);
 }
 
 static bool s3_locate(struct cli_s3 *s3)
@@ -81,6 +112,7 @@ static bool s3_locate(struct cli_s3 *s3)
     snprintf(s3->bucket, sizeof(s3->bucket), "%.*s/%.*s", (int)size, endpoint, (int)bucket_size,
              bucket);
     s3->key = bucket + bucket_size + 1;
+    s3_set_host(s3);
     return strlen(s3->key) <= 1024 || cli_s3_fail(s3, "the key is too long");
 }
 
@@ -88,12 +120,13 @@ struct cli_s3 *cli_s3_connect(const char *url, char trouble[ARCHIVE_TROUBLE_MAX]
 {
     struct cli_s3 *s3 = calloc(1, sizeof(*s3));
 
-    if (!s3 || !(s3->curl = curl_easy_init())) {
+    if (!s3 || sodium_init() < 0 || !(s3->curl = curl_easy_init())) {
         snprintf(trouble, ARCHIVE_TROUBLE_MAX, "out of memory");
         free(s3);
         return NULL;
     }
     s3->trouble = trouble;
+    s3->part_size = cli_s3_part_size(UINT64_MAX);
     snprintf(s3->url, sizeof(s3->url), "%s", url);
     buffer_init(&s3->body, CLI_BODY_MAX);
     buffer_init(&s3->part, SIZE_MAX);
@@ -111,6 +144,7 @@ void cli_s3_close(struct cli_s3 *s3)
     if (!s3)
         return;
     s3->trouble = ignored;
+    s3->attempts = s3->attempts < BRIEF_ATTEMPTS ? s3->attempts : BRIEF_ATTEMPTS;
     if (s3->upload[0])
         (void)cli_s3_send(s3, &(struct cli_s3_request){.method = "DELETE", .query = s3->upload});
     curl_easy_cleanup(s3->curl);
@@ -203,38 +237,38 @@ static size_t s3_receive(char *data, size_t one, size_t size, void *body)
     return buffer_append(body, data, size) ? size : 0;
 }
 
-/* libcurl 7.88 does not send the hash of the body by itself. The server verifies the hash. */
-static struct curl_slist *s3_headers(const struct cli_s3_request *request)
-{
-    const char *token = s3_variable("AWS_SESSION_TOKEN", NULL);
-    uint8_t hash[crypto_hash_sha256_BYTES];
-    char hex[2 * sizeof(hash) + 1], line[16384];
-    struct curl_slist *list = curl_slist_append(NULL, "Content-Type: application/octet-stream");
-
-    crypto_hash_sha256(hash, request->body.data, request->body.size);
-    snprintf(line, sizeof(line), "x-amz-content-sha256: %s",
-             sodium_bin2hex(hex, sizeof(hex), hash, sizeof(hash)));
-    list = curl_slist_append(list, line);
-    snprintf(line, sizeof(line), "x-amz-security-token: %s", token ? token : "");
-    return token ? curl_slist_append(list, line) : list;
-}
-
-static void s3_set_url(struct cli_s3 *s3, const struct cli_s3_request *request)
+/* Sets the URL, and returns the signed headers or NULL. */
+static struct curl_slist *s3_set_target(struct cli_s3 *s3, const struct cli_s3_request *request)
 {
     char url[2 * CLI_URL_MAX];
     struct writer out = writer_over(url, sizeof(url) - 1);
+    struct curl_slist *headers;
 
     write_slice(&out, slice_text(s3->bucket));
     if (!request->is_for_bucket) {
         write_u8(&out, '/');
         cli_escape(&out, slice_text(s3->key), true);
     }
+    url[out.size] = 0;
+    headers = cli_s3_sign(&(struct cli_s3_signing){
+        .method = request->method,
+        .host = s3->host,
+        .path = strchr(s3_authority(url), '/'),
+        .query = request->query ? request->query : "",
+        .body = request->body,
+        .region = s3_variable("AWS_REGION", s3_variable("AWS_DEFAULT_REGION", "us-east-1")),
+        .key_id = s3_variable("AWS_ACCESS_KEY_ID", ""),
+        .secret = s3_variable("AWS_SECRET_ACCESS_KEY", ""),
+        .token = s3_variable("AWS_SESSION_TOKEN", NULL),
+        .time = time(NULL) + s3_server.clock_offset});
     if (request->query) {
         write_u8(&out, '?');
         write_slice(&out, slice_text(request->query));
     }
     url[out.size] = 0;
     curl_easy_setopt(s3->curl, CURLOPT_URL, url);
+    curl_easy_setopt(s3->curl, CURLOPT_HTTPHEADER, headers);
+    return headers;
 }
 
 static void s3_set_options(struct cli_s3 *s3, const struct cli_s3_request *request)
@@ -242,15 +276,8 @@ static void s3_set_options(struct cli_s3 *s3, const struct cli_s3_request *reque
     const char *ca = s3_variable("AWS_CA_BUNDLE", ca_bundle_find(getenv, access));
     bool is_post = strcmp(request->method, "POST") == 0;
     CURL *curl = s3->curl;
-    char provider[100];
 
     curl_easy_reset(curl); /* the connection stays open */
-    s3_set_url(s3, request);
-    snprintf(provider, sizeof(provider), "aws:amz:%.64s:s3",
-             s3_variable("AWS_REGION", s3_variable("AWS_DEFAULT_REGION", "us-east-1")));
-    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, provider);
-    curl_easy_setopt(curl, CURLOPT_USERNAME, getenv("AWS_ACCESS_KEY_ID"));
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, getenv("AWS_SECRET_ACCESS_KEY"));
     if (ca)
         curl_easy_setopt(curl, CURLOPT_CAINFO, ca);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
@@ -270,49 +297,116 @@ static void s3_set_options(struct cli_s3 *s3, const struct cli_s3_request *reque
     }
 }
 
-/* Sends the request once. If it fails, `is_temporary` is set to whether a retry may help. */
-static bool s3_attempt(struct cli_s3 *s3, const struct cli_s3_request *request, bool *is_temporary)
+/* Returns the value of a header of the last response, or "". */
+static const char *s3_header(const struct cli_s3 *s3, const char *name)
 {
+    struct curl_header *header;
+
+    return curl_easy_header(s3->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+               ? header->value
+               : "";
+}
+
+/* Makes later signatures use the server's time. Returns false if the response does not have it. */
+static bool s3_adopt_clock(const struct cli_s3 *s3)
+{
+    time_t theirs = curl_getdate(s3_header(s3, "Date"), NULL);
+
+    if (theirs != -1)
+        s3_server.clock_offset = theirs - time(NULL);
+    return theirs != -1;
+}
+
+/* Returns how many attempts a request deserves whose last response was an error. */
+static unsigned s3_attempts_after_error(const struct cli_s3 *s3)
+{
+    static const char *const temporary[] = {"InternalError",
+                                            "OperationAborted",
+                                            "PriorRequestNotComplete",
+                                            "RequestLimitExceeded",
+                                            "RequestTimeout",
+                                            "ServiceUnavailable",
+                                            "SlowDown",
+                                            "Throttling",
+                                            "ThrottlingException"};
+    const char *code = cli_s3_text(s3, "Code");
+
+    for (size_t i = 0; i < sizeof(temporary) / sizeof(*temporary); i++)
+        if (strcmp(code, temporary[i]) == 0)
+            return s3->attempts;
+    if (s3->status == 408 || s3->status == 429 || (s3->status >= 500 && s3->status != 501))
+        return s3->attempts;
+    if (s3->status / 100 == 2 || strcmp(code, "BadDigest") == 0 ||
+        strcmp(code, "XAmzContentSHA256Mismatch") == 0)
+        return BRIEF_ATTEMPTS;
+    return strcmp(code, "RequestTimeTooSkewed") == 0 && s3_adopt_clock(s3) ? BRIEF_ATTEMPTS : 1;
+}
+
+/* Any response but a range of an object may be an error, even with the status 200. */
+static bool s3_check_response(struct cli_s3 *s3, const struct cli_s3_request *request)
+{
+    s3->xml = s3->status == 206 ? NULL : s3_xml_parse(&s3->body);
+    if (json_object_get(s3->xml, "Error"))
+        return cli_s3_fail(s3, "%s failed with %s: %s", request->method, cli_s3_text(s3, "Code"),
+                           cli_s3_text(s3, "Message"));
+    if (s3->status / 100 == 2 && (!request->root || json_object_get(s3->xml, request->root)))
+        return true;
+    return cli_s3_fail(s3, "%s got a response with status %ld that is not from an S3 server",
+                       request->method, s3->status);
+}
+
+/* Signs and sends the request once. If it fails, `limit` is set to the attempts that it deserves.
+ */
+static bool s3_attempt(struct cli_s3 *s3, const struct cli_s3_request *request, unsigned *limit)
+{
+    struct curl_slist *headers = s3_set_target(s3, request);
     CURLcode outcome;
 
     s3->body.size = 0;
     s3->status = 0;
-    outcome = curl_easy_perform(s3->curl);
+    json_decref(s3->xml);
+    s3->xml = NULL;
+    outcome = headers ? curl_easy_perform(s3->curl) : CURLE_OUT_OF_MEMORY;
+    curl_easy_setopt(s3->curl, CURLOPT_HTTPHEADER, NULL);
+    curl_slist_free_all(headers);
     if (outcome != CURLE_OK) {
-        *is_temporary = !cli_trust_hint(outcome) && outcome != CURLE_URL_MALFORMAT;
+        *limit = cli_trust_hint(outcome) || outcome == CURLE_URL_MALFORMAT ? 1
+                 : s3_server.has_responded                                 ? s3->attempts
+                                           : BRIEF_ATTEMPTS; /* the endpoint may be misspelt */
         return cli_s3_fail(s3, "the request to %s failed: %s", s3->bucket,
                            curl_easy_strerror(outcome));
     }
+    s3_server.has_responded = true;
     curl_easy_getinfo(s3->curl, CURLINFO_RESPONSE_CODE, &s3->status);
-    if (s3->status / 100 == 2 && !request->root)
+    if (s3_check_response(s3, request))
         return true;
-    json_decref(s3->xml);
-    s3->xml = s3_xml_parse(&s3->body);
-    if (s3->status / 100 == 2 && json_object_get(s3->xml, request->root))
-        return true;
-    /* CompleteMultipartUpload may report an error with the status 200. */
-    *is_temporary = s3->status >= 500 || s3->status == 429 ||
-                    strcmp(cli_s3_text(s3, "Code"), "RequestTimeout") == 0 ||
-                    strcmp(cli_s3_text(s3, "Code"), "InternalError") == 0;
-    if (!json_object_get(s3->xml, "Error"))
-        return cli_s3_fail(s3, "%s got a response with status %ld that is not from an S3 server",
-                           request->method, s3->status);
-    return cli_s3_fail(s3, "%s failed with %s: %s", request->method, cli_s3_text(s3, "Code"),
-                       cli_s3_text(s3, "Message"));
+    *limit = s3_attempts_after_error(s3);
+    return false;
+}
+
+/* Waits after `count` attempts: capped exponential backoff with jitter, and at least Retry-After.
+ */
+static void s3_pause(const struct cli_s3 *s3, unsigned count)
+{
+    uint32_t ms = count < 8 ? FIRST_PAUSE_MS << (count - 1) : PAUSE_MAX_MS;
+    curl_off_t after_s = 0;
+
+    ms = ms / 2 + randombytes_uniform(ms / 2);
+    curl_easy_getinfo(s3->curl, CURLINFO_RETRY_AFTER, &after_s);
+    if (after_s > ms / 1000)
+        ms = 1000 * (uint32_t)(after_s < RETRY_AFTER_MAX_S ? after_s : RETRY_AFTER_MAX_S);
+    if (ms >= 4000)
+        fprintf(stderr, "note: %s; trying again in %u s\n", s3->trouble, ms / 1000);
+    (void)nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000L}, NULL);
 }
 
 bool cli_s3_send(struct cli_s3 *s3, const struct cli_s3_request *request)
 {
-    struct curl_slist *headers = s3_headers(request);
-    bool is_done = false, is_temporary = true;
-
     s3_set_options(s3, request);
-    curl_easy_setopt(s3->curl, CURLOPT_HTTPHEADER, headers);
-    for (unsigned i = 0; i < ATTEMPTS && !is_done && is_temporary; i++) {
-        if (i > 0)
-            usleep(FIRST_PAUSE_US << (i - 1));
-        is_done = s3_attempt(s3, request, &is_temporary);
+    for (unsigned count = 1, limit; !s3_attempt(s3, request, &limit); count++) {
+        if (count >= limit || count >= s3->attempts)
+            return false;
+        s3_pause(s3, count);
     }
-    curl_slist_free_all(headers);
-    return is_done;
+    return true;
 }
