@@ -167,6 +167,7 @@ struct result_cluster {
     uint32_t full_count; /* peers whose disks take no new values, and the first of them */
     struct label full[CLUSTER_AWAY_MAX];
     struct label lost_rows; /* a peer with SELF_LOST_ROWS, or empty */
+    uint64_t last_loss_ms;  /* when acknowledged writes may last have been lost; 0: never */
     uint8_t cell_bits; /* first bits that the ids of all these peers share; 0: there is one cell */
     uint32_t partitions, partitions_moving, partitions_unavailable, partitions_under;
     struct result_outage outage;    /* why partitions are unavailable, and in which namespaces */

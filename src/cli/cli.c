@@ -188,6 +188,8 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                             "store only the changes since the previous backup"},
     [OPTION_FULL_EVERY] = {"full-every", 0, "N",
                            "with --incremental, make every Nth backup a full one (default 7)"},
+    [OPTION_NO_ENCRYPTION] = {"no-encryption", 0, NULL,
+                              "add an unencrypted backup even if earlier ones may be encrypted"},
     [OPTION_KEY_FILE] = {"key-file", 0, "FILE",
                          "encrypt or decrypt the backup with the key in this file"},
 };
@@ -259,6 +261,8 @@ static const struct {
     {OPTION_YES, "file rm", NULL, "do not prompt; required in scripts with --recursive"},
     {OPTION_YES, "file sync", NULL,
      "do not prompt; required in scripts for --delete with an empty DIR"},
+    {OPTION_FORCE, "backup", NULL, "let --keep delete the backups from before a loss of data"},
+    {OPTION_KEY, "kv import", "COLUMN,...", "columns that hold the key, which are joined with /"},
     {OPTION_YES, "apply", NULL, "do not prompt; required in scripts"},
     {OPTION_YES, "site rm", NULL, "do not prompt; required in scripts"},
     {OPTION_YES, "forget", NULL, "do not prompt; required in scripts with --force"},
@@ -395,7 +399,7 @@ static const struct cli_command commands[] = {
     {"backup", "FILE|DIR|S3-URL", "back up the cluster; --verify checks a backup offline",
      "gossamer backup /backup/monday.gossamer",
      OPTION(NS) | OPTION(VERIFY) | OPTION(YES) | OPTION(LIST) | OPTION(KEEP) | OPTION(INCREMENTAL) |
-         OPTION(FULL_EVERY) | OPTION(KEY_FILE),
+         OPTION(FULL_EVERY) | OPTION(KEY_FILE) | OPTION(NO_ENCRYPTION) | OPTION(FORCE),
      1, 1, cli_backup},
     {"restore", "FILE|DIR|S3-URL [--prefix NS/PREFIX]",
      "restore keys that are in a backup but missing from the cluster",

@@ -547,6 +547,41 @@ def test_s3_parts_are_equal_and_a_lost_completion_is_no_failure(a, _):
     a.api("DELETE", "/v1/files/equal/f")
 
 
+def test_a_series_that_cannot_be_read_is_not_continued_without_a_key(a, _):
+    key, folder = a.folder / "cold.key", a.directory("cold")
+    key.write_text(SECRET * 4)
+    a.api("PUT", "/v1/kv/cold/k", b"v")
+    options = ("--ns", "cold", "--keep", "1")
+    with strict_s3(SECRET) as s3:
+        a.tool("backup", "s3://bucket", *options, "--key-file", key, **s3.variables)
+        s3.before = refuse_with((403, "InvalidObjectState"), when=lambda _, query: not query)
+        assert "cannot tell whether" in a.tool("backup", "s3://bucket", *options, code=1,
+                                               **s3.variables)
+        assert [name[:6] for name in s3.objects] == ["000001"]
+    Path(a.tool("backup", folder, *options, "--key-file", key)["file"]).write_bytes(b"")
+    assert "--no-encryption" in a.tool("backup", folder, *options, code=1)
+    a.tool("backup", folder, *options, "--no-encryption")
+    assert a.kinds(folder) == "2f"
+
+
+def test_backups_from_before_a_loss_are_kept(a, _):
+    folder, summary = a.directory("spared"), {"warnings": [], "last_loss": "2002-06-01T00:00:00Z"}
+    a.api("PUT", "/v1/kv/spared/k", b"v")
+    backup = ("backup", folder, "--ns", "spared")
+    for year in 2999, 2002, 2003:  # the first has a wrong date
+        path = Path(a.tool(*backup)["file"])
+        path.rename(folder / f"{path.name[:7]}{year}0101{path.name[15:]}")
+    with relay(a.http, lambda _, path: path == "/v1/cluster" and (
+            200, json.dumps(summary).encode())) as port:
+        assert "2 older ones were not" in a.tool(*backup, "--keep", "1", port=port, code=8)
+        assert a.kinds(folder) == "1f 2f 4f"
+        a.tool(*backup, "--keep", "1", "--force", port=port)
+        a.tool(*backup, "--keep", "1", port=port)
+        summary.clear()
+        a.tool(*backup, "--keep", "1", port=port, code=1)
+    assert a.kinds(folder) == "6f 7f"
+
+
 def test_mistakes_in_options_and_key_files_write_nothing(a, _):
     folder, key = a.directory("mistakes"), a.folder / "mistakes.key"
     for words in (["--keep", "0"], ["--full-every", "2"], ["--incremental", "--full-every", "33"],

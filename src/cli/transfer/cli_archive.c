@@ -251,17 +251,22 @@ bool archive_finish(struct archive *archive)
 
 /* --- reading */
 
-bool archive_is_other_file(const char *path)
+enum status archive_identify(const char *path)
 {
-    FILE *file = fopen(path, "rb");
+    int fd = open(path, O_RDONLY | O_CLOEXEC), error;
     uint8_t start[sizeof(MAGIC)];
-    size_t got;
+    ssize_t got;
 
-    if (!file)
-        return false;
-    got = fread(start, 1, sizeof(start), file);
-    fclose(file);
-    return got > 0 && (got < sizeof(MAGIC) || memcmp(start, MAGIC, sizeof(MAGIC)) != 0);
+    if (fd < 0)
+        return STATUS_IO;
+    got = read(fd, start, sizeof(start));
+    error = errno;
+    close(fd);
+    errno = error;
+    if (got < 0)
+        return STATUS_IO;
+    return got == sizeof(MAGIC) && memcmp(start, MAGIC, sizeof(MAGIC)) == 0 ? STATUS_OK
+                                                                            : STATUS_BAD;
 }
 
 /* `got` is less than `size` only at the end of the archive. */

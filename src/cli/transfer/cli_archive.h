@@ -66,8 +66,9 @@ bool archive_put(struct archive *archive, enum archive_kind kind, struct slice b
 /* archive_finish writes the END block, makes the file durable and gives it its name. */
 bool archive_finish(struct archive *archive);
 
-/* archive_is_other_file returns whether a readable file has contents that are not an archive. */
-bool archive_is_other_file(const char *path);
+/* archive_identify returns OK if a file begins like an archive, BAD if it does not, and IO with
+ * errno set if it cannot be read. */
+enum status archive_identify(const char *path) MUST_USE;
 /* archive_open opens a file to be read. `key` must be NULL exactly if it is not encrypted. */
 bool archive_open(struct archive *archive, const char *path, const uint8_t *key);
 /* archive_next reads the next block into `bytes`, which live until the next call. OK; END: that was

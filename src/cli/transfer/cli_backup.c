@@ -3,6 +3,7 @@
  * address if there are several; if it stays so the backup fails and leaves no file behind. */
 #include "cli_backup.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -10,6 +11,7 @@
 
 #include "cli_destination.h"
 #include "cli_s3.h"
+#include "date.h"
 
 #define TRIES 10     /* of one page */
 #define PAUSE_MS 250 /* before the second; it grows up to PAUSE_MAX_MS */
@@ -178,7 +180,7 @@ static int backup_create(struct backup *backup, const json_t *header)
     if (!plan->cluster) /* an older peer */
         plan->cluster = cli_text(header, "cluster_id", text);
     plan->ns = backup->cli->options[OPTION_NS];
-    plan->is_encrypted = backup->key.bytes != NULL;
+    plan->needs_plain = !backup->key.bytes && !backup->cli->options[OPTION_NO_ENCRYPTION];
     if (backup->has_destination)
         code = destination_plan(&backup->destination, plan);
     else
@@ -321,15 +323,26 @@ static int backup_nothing(const struct cli *cli)
  */
 static int backup_consent(const struct cli *cli)
 {
+    const char *path = cli->arguments[0],
+               *hint = "choose another file name, or remove the file first";
     struct stat before;
+    enum status status;
 
-    if (stat(cli->arguments[0], &before) != 0 || !S_ISREG(before.st_mode) || before.st_size == 0)
+    if (stat(path, &before) != 0)
+        return errno == ENOENT
+                   ? CLI_DONE
+                   : cli_fail(CLI_FAILURE, NULL, "cannot write %s: %s", path, strerror(errno));
+    if (!S_ISREG(before.st_mode) || before.st_size == 0)
         return CLI_DONE;
-    if (archive_is_other_file(cli->arguments[0]))
-        return cli_fail(CLI_FAILURE, "choose another file name, or remove the file first",
-                        "%s exists and is not a Gossamer backup; it was not overwritten",
-                        cli->arguments[0]);
-    return cli_consent(cli, "This will overwrite %s (%lld bytes).", cli->arguments[0],
+    status = archive_identify(path);
+    if (status == STATUS_BAD)
+        return cli_fail(CLI_FAILURE, hint,
+                        "%s exists and is not a Gossamer backup; it was not overwritten", path);
+    if (status != STATUS_OK)
+        return cli_fail(CLI_FAILURE, hint,
+                        "%s exists and cannot be read (%s); it was not overwritten", path,
+                        strerror(errno));
+    return cli_consent(cli, "This will overwrite %s (%lld bytes).", path,
                        (long long)before.st_size);
 }
 
@@ -354,6 +367,10 @@ static int backup_options(struct backup *backup)
                 ? "name a prefix without the ending .gossamer; the command names the archives"
                 : "name a directory that exists, or s3://BUCKET/PREFIX",
             "%s is not a destination for backups", path);
+    if (options[OPTION_NO_ENCRYPTION] && options[OPTION_KEY_FILE])
+        return cli_fail(CLI_USAGE, NULL, "give either --key-file or --no-encryption");
+    if (options[OPTION_FORCE] && !keep)
+        return cli_fail(CLI_USAGE, NULL, "--force needs --keep");
     if (keep && (!cli_number(keep, 1000000, &backup->keep) || backup->keep == 0))
         return cli_fail(CLI_USAGE, NULL, "--keep takes a number of backups from 1 to 1000000");
     if (every && (!options[OPTION_INCREMENTAL] || !cli_number(every, CHAIN_LENGTH_MAX, length) ||
@@ -425,15 +442,22 @@ static int backup_report(const struct backup *backup)
     return code;
 }
 
-/* Fails if the cluster has lost rows, which only the older backups may have. */
-static int backup_check_loss(const struct cli *cli)
+/* Fails while the cluster warns that it has lost rows, which only the older backups may have.
+ * Otherwise sets `loss_ms` to when it last lost any, or to 0. */
+static int backup_check_loss(const struct cli *cli, uint64_t *loss_ms)
 {
     struct cli_reply reply;
     json_t *cluster = NULL, *warning;
     int code = cli_get_json(cli, "/v1/cluster", &cluster, &reply);
+    const char *loss = json_string_value(json_object_get(cluster, "last_loss"));
     size_t at;
 
     cli_reply_close(&reply);
+    *loss_ms = 0;
+    if (code == CLI_DONE && (!json_is_array(json_object_get(cluster, "warnings")) ||
+                             (loss && !date_read_rfc3339(slice_text(loss), loss_ms))))
+        code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
+                        "the response does not describe a cluster, so no backup was deleted");
     json_array_foreach(json_object_get(cluster, "warnings"), at, warning)
     {
         const char *kind = json_string_value(json_object_get(warning, "code"));
@@ -447,6 +471,26 @@ static int backup_check_loss(const struct cli *cli)
     }
     json_decref(cluster);
     return code;
+}
+
+static int backup_prune(struct backup *backup)
+{
+    unsigned long spared = 0;
+    uint64_t loss_ms;
+    char date[24];
+    int code = backup_check_loss(backup->cli, &loss_ms);
+
+    if (code == CLI_DONE)
+        code = destination_prune(&backup->destination, backup->keep,
+                                 backup->cli->options[OPTION_FORCE] ? 0 : loss_ms, &spared);
+    if (code != CLI_DONE || spared == 0)
+        return code;
+    date_rfc3339(loss_ms, date);
+    return cli_fail(CLI_PARTIAL,
+                    "restore what is missing from them, then add --force once to delete them",
+                    "the backup was written, but %lu older %s not deleted, because the cluster may "
+                    "have lost rows at %.24s",
+                    spared, spared == 1 ? "one was" : "ones were", date);
 }
 
 /* A partial backup deletes no older ones, because those may be better. */
@@ -463,9 +507,7 @@ static int backup_run(struct backup *backup)
     if (code == CLI_DONE)
         code = backup_report(backup);
     if (code == CLI_DONE && backup->keep > 0)
-        code = backup_check_loss(backup->cli);
-    if (code == CLI_DONE && backup->keep > 0)
-        code = destination_prune(&backup->destination, backup->keep);
+        code = backup_prune(backup);
     chain_writer_close(&backup->writer);
     return code;
 }

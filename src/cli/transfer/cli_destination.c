@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "cli_s3.h"
+#include "date.h"
 
 #define SUFFIX ".gossamer"
 #define NO_PARENT "full"
@@ -293,24 +294,45 @@ static void destination_sweep(const struct destination *destination)
         closedir(directory);
 }
 
-static bool entry_is_encrypted(const struct destination *destination,
-                               const struct destination_entry *entry)
+/* Fails unless an archive is known not to be encrypted. */
+static int entry_check_plain(const struct destination *destination,
+                             const struct destination_entry *entry)
 {
     char path[ARCHIVE_PATH_MAX];
     struct archive archive;
-    bool is_encrypted =
-        !archive_open(&archive, entry_path(destination, entry, path), NULL) && archive.is_encrypted;
+    int code = CLI_DONE;
 
+    if (!archive_open(&archive, entry_path(destination, entry, path), NULL))
+        code = archive.is_encrypted
+                   ? cli_fail(CLI_USAGE, "pass --key-file, or choose another destination",
+                              "the backups in %s are encrypted", destination->path)
+                   : cli_fail(CLI_FAILURE,
+                              "pass --key-file, or --no-encryption to continue without a key",
+                              "cannot tell whether the backups are encrypted: %s", archive.trouble);
     archive_close(&archive);
-    return is_encrypted;
+    return code;
+}
+
+/* Checks all archives with the highest number, because backups may have started together. */
+static int series_check_plain(const struct destination *destination,
+                              const struct destination_entry *newest)
+{
+    int code = CLI_DONE;
+
+    for (size_t i = 0; i < destination->count && code == CLI_DONE; i++)
+        if (entry_is_in_series(&destination->entries[i], newest) &&
+            destination->entries[i].number == newest->number)
+            code = entry_check_plain(destination, &destination->entries[i]);
+    return code;
 }
 
 int destination_plan(struct destination *destination, struct destination_plan *plan)
 {
     struct destination_entry *added = &destination->added, parsed;
     const struct destination_entry *newest;
-    time_t now = time(NULL);
+    time_t now = (time_t)(cli_cluster_ms() / 1000);
     struct tm utc;
+    int code;
 
     snprintf(added->cluster, sizeof(added->cluster), "%s", plan->cluster);
     snprintf(added->ns, sizeof(added->ns), "%s", plan->ns ? plan->ns : "");
@@ -318,9 +340,8 @@ int destination_plan(struct destination *destination, struct destination_plan *p
     strftime(added->date, sizeof(added->date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
     newest = series_newest(destination, added);
     added->number = newest ? newest->number + 1 : 1;
-    if (newest && !plan->is_encrypted && entry_is_encrypted(destination, newest))
-        return cli_fail(CLI_USAGE, "pass --key-file, or choose another destination",
-                        "the backups in %s are encrypted", destination->path);
+    if (newest && plan->needs_plain && (code = series_check_plain(destination, newest)) != CLI_DONE)
+        return code;
     snprintf(added->parent_id, sizeof(added->parent_id), NO_PARENT);
     if (newest && plan->length_max > 1 && newest->length < plan->length_max) {
         memcpy(added->parent_id, newest->id, sizeof(newest->id));
@@ -370,12 +391,23 @@ int destination_confirm(struct destination *destination)
                                        destination->added.name, destination->path);
 }
 
-/* Children come before their parents in `entries`, so an interruption breaks no chain. */
-int destination_prune(struct destination *destination, unsigned long keep)
+/* A name has whole seconds, so a backup in the second of the loss counts as earlier. */
+static bool entry_is_before(const struct destination_entry *entry, uint64_t loss_ms)
 {
+    uint64_t ms;
+
+    return loss_ms > 0 && (!date_read_utc(slice_text(entry->date), &ms) || ms <= loss_ms);
+}
+
+/* Children come before their parents in `entries`, so an interruption breaks no chain. */
+int destination_prune(struct destination *destination, unsigned long keep, uint64_t loss_ms,
+                      unsigned long *spared)
+{
+    bool is_before_loss = false; /* then so are all lower numbers, whatever their dates are */
     unsigned long kept = 0;
     int code = CLI_DONE;
 
+    *spared = 0;
     for (size_t i = 0; i < destination->count && code == CLI_DONE; i++) {
         struct destination_entry *entry = &destination->entries[i];
 
@@ -387,7 +419,10 @@ int destination_prune(struct destination *destination, unsigned long keep)
         }
         if (entry->is_kept && entry->parent)
             entry->parent->is_kept = true;
-        if (!entry->is_kept && (code = destination_delete(destination, entry)) == CLI_DONE)
+        is_before_loss |= entry_is_before(entry, loss_ms);
+        if (!entry->is_kept && is_before_loss)
+            ++*spared;
+        else if (!entry->is_kept && (code = destination_delete(destination, entry)) == CLI_DONE)
             fprintf(stderr, "deleted %s\n", entry->name);
     }
     return code;

@@ -45,7 +45,7 @@ int destination_newest(const struct destination *destination, const struct cli *
 /* Where the next backup goes. */
 struct destination_plan {
     const char *cluster, *ns; /* ns is NULL for all namespaces */
-    bool is_encrypted;
+    bool needs_plain;         /* refuse unless the series is known not to be encrypted */
     unsigned long length_max; /* of its chain; 1 asks for a full backup */
     char path[ARCHIVE_PATH_MAX], parent[ARCHIVE_PATH_MAX]; /* the results; parent may be "" */
 };
@@ -55,7 +55,9 @@ int destination_plan(struct destination *destination, struct destination_plan *p
  * retention has deleted one of its ancestors meanwhile, it deletes the backup and fails. */
 int destination_confirm(struct destination *destination);
 /* destination_prune then deletes the older backups of the series, except the newest `keep` and
- * their ancestors. */
-int destination_prune(struct destination *destination, unsigned long keep);
+ * their ancestors. Unless `loss_ms` is 0, it also leaves those that began before that time, and
+ * counts them in `spared`. */
+int destination_prune(struct destination *destination, unsigned long keep, uint64_t loss_ms,
+                      unsigned long *spared);
 
 #endif

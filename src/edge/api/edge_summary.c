@@ -551,6 +551,8 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "key", edge_summary_key(c));
     edge_json_put(body, "forgetting", edge_summary_forget(c));
     edge_json_put(body, "away", edge_summary_away(c));
+    edge_json_put(body, "last_loss",
+                  c->last_loss_ms ? edge_json_time(c->last_loss_ms) : json_null());
     edge_json_put(body, "scrub", edge_summary_scrub(c));
     edge_json_put(body, "warnings",
                   edge_summary_warnings(answer->edge, c, edge_summary_other_cells(result)));

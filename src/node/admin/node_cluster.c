@@ -84,6 +84,13 @@ static uint32_t cluster_count_weightless(const struct node *node)
     return count;
 }
 
+static uint64_t cluster_last_loss_ms(const struct node *node)
+{
+    const struct history_policy *record = node_policy(node, slice_text(HISTORY_LOSS_RECORD));
+
+    return record ? crdt_stamp_ms(record->lost) : 0;
+}
+
 void node_query_cluster(struct node *node, struct result *result)
 {
     struct result_cluster *cluster = effects_alloc(node->fx, sizeof(*cluster));
@@ -106,6 +113,7 @@ void node_query_cluster(struct node *node, struct result *result)
         .forgotten = states[PLACE_GONE],
         .weightless = cluster_count_weightless(node),
         .forget_wait = node->forget->wait,
+        .last_loss_ms = cluster_last_loss_ms(node),
         .is_draining = node->is_draining,
         .cell_bits = (uint8_t)node_cell_depth(node),
         .layout = node_layout(node),

@@ -19,6 +19,9 @@
 #include "types.h"
 
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
+/* A policy that is never on, and has the name of no namespace. Its `lost` is when the cluster last
+ * lost acknowledged writes. Older peers store it and pass it on like any other. */
+#define HISTORY_LOSS_RECORD "*"
 #define HISTORY_MARKS_MAX 128u
 #define HISTORY_AHEAD_MS 1000u  /* peers correct their wall clocks if they differ by more */
 #define HISTORY_HOLD_MS 300000u /* a rollback suspends `bytes_max`, so that it can be repeated */

@@ -575,8 +575,37 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     }
 }
 
+/* Records the latest loss in a replica class that a namespace was using. */
+static void policy_record_loss(struct node *node)
+{
+    struct history_policy *record;
+    uint64_t lost = node->history.lost[0];
+
+    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *space = place_spaces_at(node->spaces, i);
+        uint64_t own =
+            node->history.lost[node_class(node, slice_of(space->name, space->name_size))];
+
+        if (own > space->replicas_stamp)
+            (void)policy_raise(&lost, own);
+    }
+    if (lost == 0)
+        return;
+    record = node_policy(node, slice_text(HISTORY_LOSS_RECORD));
+    if ((record || (record = policy_add(node, slice_text(HISTORY_LOSS_RECORD)))) &&
+        lost > record->lost)
+        policy_publish(node, record, &(struct history_policy){.stamp = lost, .lost = lost});
+}
+
 void node_policies_share_loss(struct node *node)
 {
+    uint64_t any = 0;
+
+    for (unsigned i = 0; i < PREFIX_CLASSES; i++)
+        any |= node->history.lost[i];
+    if (any == 0)
+        return;
+    policy_record_loss(node);
     for (uint32_t i = 0; i < node->history.count; i++) {
         struct history_policy *policy = node->history.policies[i];
         uint64_t lost = node->history.lost[node_class(node, policy_name(policy))];

@@ -43,6 +43,20 @@ TEST(test_pages_become_a_file)
     unlink(name);
 }
 
+TEST(test_a_file_that_cannot_be_examined_is_not_replaced)
+{
+    struct told told;
+    struct stat link;
+
+    name_make();
+    assert_int_equal(symlink(name, name), 0);
+    tool(&told, "backup", name, "--addr", "unix:/nowhere/api.sock", NULL);
+    assert_int_equal(told.code, CLI_FAILURE);
+    assert_has(told.err, "symbolic links");
+    assert_true(lstat(name, &link) == 0 && S_ISLNK(link.st_mode));
+    unlink(name);
+}
+
 TEST(test_a_refused_page_leaves_no_file)
 {
     struct stub stub;

@@ -65,6 +65,42 @@ TEST(test_K12_the_dead_are_forgotten_and_replaced)
     net_delete(net);
 }
 
+static uint64_t last_loss_ms(struct net *net, unsigned viewer)
+{
+    const struct history_policy *record =
+        node_policy(net->peers[viewer].node, slice_text(HISTORY_LOSS_RECORD));
+
+    return record ? crdt_stamp_ms(record->lost) : 0;
+}
+
+/* `backup --keep` relies on the record, through any peer and at any later time. */
+TEST(test_a_loss_of_keys_is_remembered_by_all_peers)
+{
+    for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {
+        struct net *net = forgetful(4, replicas);
+        struct op op = {.kind = OP_FORGET,
+                        .forget.id = slice_of(net->peers[3].identity.id.bytes, NODE_ID_SIZE)};
+        uint64_t lost_ms;
+
+        net_kill(net, 3);
+        net_run(net, 10000);
+        net_kill(net, 2); /* it misses the announcement */
+        assert_int_equal(last_loss_ms(net, 0), 0);
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        lost_ms = last_loss_ms(net, 0);
+        assert_int_equal(lost_ms > 0, replicas == 1);
+        net_run(net, 1000);
+        net_kill(net, 0);
+        net_kill(net, 1);
+        for (unsigned i = 0; i < 3; i++)
+            net_boot(net, i);
+        net_run(net, 15000);
+        for (unsigned i = 0; i < 3; i++)
+            assert_int_equal(last_loss_ms(net, i), lost_ms);
+        net_delete(net);
+    }
+}
+
 TEST(test_forget_replies_when_its_record_is_stored)
 {
     struct net *net = net_formed(2, 3);
