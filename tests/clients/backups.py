@@ -41,7 +41,7 @@ def fetch(port, method, path, body=None, headers=None):
 
 
 class Peer:
-    def __init__(self, stack, folder):
+    def __init__(self, stack, folder, *settings):
         folder.mkdir()
         for key in list(folder.parent.glob("*/cluster.key"))[:1]:  # separate clusters with one key
             shutil.copy(key, folder)
@@ -49,7 +49,7 @@ class Peer:
         self.daemon = stack.enter_context(daemon(
             folder, "peer", f"s3.listen=127.0.0.1:{self.s3}", f"resp.listen=127.0.0.1:{self.resp}",
             "resp.namespace=redis", "cluster.partitions=1024", "storage.engine=memory",
-            "files.grace=1s"))
+            "files.grace=1s", *settings))
         self.http = self.daemon.http
         wait_until("the peer is ready", lambda: fetch(self.http, "GET", "/readyz")[0] == 200)
 
@@ -580,6 +580,46 @@ def test_backups_from_before_a_loss_are_kept(a, _):
         summary.clear()
         a.tool(*backup, "--keep", "1", port=port, code=1)
     assert a.kinds(folder) == "6f 7f"
+
+
+def test_restored_keys_are_where_their_listener_looks(a, _):
+    def start(name, *settings):
+        port = free_port()
+        peer = Peer(stack, a.folder.parent / name, f"consul.listen=127.0.0.1:{port}", *settings)
+        return peer, lambda key: fetch(port, "GET", f"/v1/kv/{key}?raw")[::2], port
+
+    old, archive = Path(__file__).parents[1] / "promises/27d4c119/archive.gossamer", a.folder / "kv"
+    with contextlib.ExitStack() as stack:
+        new, read, port = start("consul")
+        new.api("PUT", "/v1/kv/default/unrelated", b"v")
+        new.tool("restore", old, "--ns", "default")
+        keys = [item["key"] for item in json.loads(new.api("GET", "/v1/kv/consul-kv"))["items"]]
+        assert keys and "unrelated" not in keys
+        assert all(read(key) == (200, new.api("GET", f"/v1/kv/default/{key}")) for key in keys)
+        first = read(keys[0])
+        fetch(port, "PUT", f"/v1/kv/{keys[0]}?flags=7", b"newer")
+        new.tool("restore", old, "--ns", "default")
+        assert read(keys[0]) == (200, b"newer") and "left 1 of Consul's keys" in new.messages
+        new.tool("backup", archive, "--ns", "consul-kv")
+        new.tool("restore", old, "--key", f"default/{keys[0]}", "--replace")
+        assert read(keys[0]) == first
+
+        other, read, port = start("renamed", "consul.namespace=own", "resp.namespace=cache")
+        other.tool("restore", archive)
+        assert json.loads(fetch(port, "GET", f"/v1/kv/{keys[0]}")[2])[0]["Flags"] == 7
+
+        a.api("PUT", "/v1/kv/own/eventual", b"v")  # as in 0.1.0 with that consul.namespace
+        older = json.loads(a.api("GET", "/v1/self"))
+        del older["listeners"]
+        with relay(a.http, lambda _, path: path == "/v1/self" and (
+                200, json.dumps(older).encode())) as port:
+            a.tool("backup", archive, "--ns", "own", port=port)
+        assert other.tool("restore", archive)["written"] > 0 and read("eventual") == (200, b"v")
+
+        a.redis("SET", "key", "v")
+        a.tool("backup", archive, "--ns", "redis")
+        other.tool("restore", archive)
+        assert "set `resp.namespace: redis`" in other.messages
 
 
 def test_mistakes_in_options_and_key_files_write_nothing(a, _):

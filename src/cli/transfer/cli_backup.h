@@ -130,13 +130,40 @@ struct slice cli_strong_object(struct buffer *buffer, struct crdt_value value);
 
 /* Values that `namespaces convert` copies with a backup and a restore (cli_convert_rows.c). */
 struct cli_converted {
-    const char *from, *to; /* namespaces */
-    size_t size_min;       /* of the values to copy; 0: those with hidden metadata */
-    uint64_t ttl_ms;       /* the default of the target, for values without a TTL; 0: none */
-    unsigned long copied;
-    bool is_forbidden; /* the token lacks the scope `admin`, so nothing was copied */
+    const char *from, *to;      /* namespaces */
+    size_t size_min;            /* of the values to copy; 0: those with hidden metadata */
+    uint64_t ttl_ms;            /* the default of the target, for values without a TTL; 0: none */
+    bool takes_all;             /* every plain value is copied, whatever `size_min` is */
+    uint64_t replace;           /* the number of a restore that overwrites existing keys, or 0 */
+    unsigned long copied, kept; /* keys that were written, and that have another value */
+    unsigned long conflicts;    /* keys of whose siblings only the newest was taken */
+    bool is_forbidden;          /* the token lacks the scope `admin`, so nothing was copied */
 };
 int cli_convert_rows(const struct cli *cli, struct cli_converted *job);
+/* cli_convert_page copies the values among some packed rows into job->to, as strong keys. */
+int cli_convert_page(const struct cli *cli, struct cli_converted *job, struct slice page);
+
+/* Consul's keys, if this cluster keeps them elsewhere than the archive (cli_restore_listeners.c).
+ */
+struct cli_listeners {
+    const struct cli *cli;
+    char from[NS_SIZE_MAX + 1], to[NS_SIZE_MAX + 1]; /* namespaces; empty: nothing is copied */
+    bool is_in_place; /* they are the same, but it is strong only in the cluster */
+    unsigned long copied, kept, conflicts; /* as in cli_converted */
+};
+/* What is known about an archive before its rows are restored. */
+struct cli_archived {
+    const json_t *header, *settings; /* its blocks; `settings` may be NULL */
+    const json_t *namespaces;        /* the set of those with rows or settings */
+    const char *only;                /* the namespace that is restored; NULL: all */
+};
+/* cli_listeners_open decides what to copy, and warns of other listeners that will not see their
+ * keys. Call it after the settings are restored, with only listeners->cli set. */
+int cli_listeners_open(struct cli_listeners *listeners, const struct cli_archived *archived);
+/* cli_listeners_take returns whether a row must be passed to cli_listeners_copy. */
+bool cli_listeners_take(const struct cli_listeners *listeners, const struct row *row);
+int cli_listeners_copy(struct cli_listeners *listeners, struct slice rows, uint64_t replace);
+void cli_listeners_report(const struct cli_listeners *listeners);
 
 /* The records that a restore writes for the collector (cli_restore_records.c). */
 struct cli_restore_records {

@@ -22,7 +22,7 @@ static bool converted_has_hidden(struct slice meta)
 }
 
 /* Decodes the value that a GET would return. False: the row is not to be copied. */
-static bool converted_select(const struct cli_converted *job, const struct row *row,
+static bool converted_select(struct cli_converted *job, const struct row *row,
                              struct crdt_value *value)
 {
     static struct crdt_object object;
@@ -48,20 +48,31 @@ static bool converted_select(const struct cli_converted *job, const struct row *
         .body = winner->body, .meta = crdt_copy_meta(winner), .expires = winner->expires};
     if (value->expires == 0 && job->ttl_ms > 0)
         value->expires = cli_cluster_ms() + job->ttl_ms;
+    for (unsigned i = 0, live = 0; i < object.value_count; i++)
+        job->conflicts += object.values[i].kind == CRDT_VALUE && ++live == 2;
+    if (job->takes_all)
+        return true;
     return job->size_min > 0 ? value->body.size >= job->size_min
                              : converted_has_hidden(value->meta);
 }
 
 static int converted_restore(const struct cli *cli, struct cli_converted *job, struct buffer *rows)
 {
+    char path[80] = "/v1/restore?timeout=30s";
     struct cli_request request = {.method = "POST",
-                                  .path = "/v1/restore?timeout=30s",
+                                  .path = path,
                                   .type = "application/vnd.gossamer.rows",
                                   .body = slice_of(rows->data, rows->size)};
     struct cli_reply reply;
-    int code = cli_ask_patiently(cli, &request, &reply);
-    json_t *json = cli_reply_parse(&reply);
+    json_t *json;
+    int code;
 
+    if (job->replace)
+        snprintf(path, sizeof(path), "/v1/restore?timeout=30s&replace=%016llx",
+                 (unsigned long long)job->replace);
+    code = cli_ask_patiently(cli, &request, &reply);
+    json = cli_reply_parse(&reply);
+    job->kept += (unsigned long)json_integer_value(json_object_get(json, "kept"));
     /* An older peer skips some absent keys, and reports them as unchanged. */
     if (code == CLI_DONE && !json_object_get(json, "kept"))
         code = cli_fail(CLI_CONFLICT, "upgrade all peers, then run the command again",
@@ -75,7 +86,7 @@ static int converted_restore(const struct cli *cli, struct cli_converted *job, s
     return code;
 }
 
-static int converted_page(const struct cli *cli, struct cli_converted *job, struct slice page)
+int cli_convert_page(const struct cli *cli, struct cli_converted *job, struct slice page)
 {
     struct buffer rows = {.max = SIZE_MAX}, object = {.max = SIZE_MAX};
     struct reader in = reader_over(page);
@@ -118,7 +129,7 @@ int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
         code = cli_ask_patiently(cli, &request, &reply);
         job->is_forbidden = reply.status == 403;
         if (code == CLI_DONE && !job->is_forbidden)
-            code = converted_page(cli, job, slice_of(reply.body.data, reply.body.size));
+            code = cli_convert_page(cli, job, slice_of(reply.body.data, reply.body.size));
         snprintf(next, sizeof next, "%s", reply.next);
         cli_reply_close(&reply);
     } while (code == CLI_DONE && next[0]);

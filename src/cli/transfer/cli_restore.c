@@ -40,6 +40,7 @@ struct restore {
     struct cli_restored_files files;
     struct buffer markers; /* packed rows: the selected markers of sites' deployments */
     bool has_sent_markers;
+    struct cli_listeners listeners;
     /* Progress: */
     struct buffer request;
     unsigned request_rows;
@@ -409,7 +410,8 @@ static int restore_block(struct restore *restore, struct slice rows)
     struct row row;
 
     while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK) {
-        if (restore->has_sent_markers && restore_is_marker(&row))
+        if ((restore->has_sent_markers && restore_is_marker(&row)) ||
+            (restore->listeners.is_in_place && cli_listeners_take(&restore->listeners, &row)))
             continue;
         if (!restore_is_deletion(&row) ||
             (!restore->is_replacing && cli_row_key(row.name).size < row.name.size))
@@ -426,6 +428,55 @@ static int restore_block(struct restore *restore, struct slice rows)
     restore->deleted += restore->done.rows - restore->unchanged - written;
     buffer_close(&deletions);
     return code;
+}
+
+/* Copies Consul's keys among the rows of a block. restore_block skips those that stay in their
+ * namespace, so they are counted here. */
+static int restore_consul_keys(struct restore *restore, struct slice rows)
+{
+    struct cli_listeners *listeners = &restore->listeners;
+    struct buffer taken = {.max = SIZE_MAX};
+    struct reader in = reader_over(rows);
+    uint64_t count = 0, before = listeners->copied, kept = listeners->kept;
+    int code = CLI_DONE;
+
+    for (struct row row; code == CLI_DONE && row_read(&in, &row) == STATUS_OK;) {
+        if (!cli_listeners_take(listeners, &row) || !restore_selects(restore, &row))
+            continue;
+        count++;
+        if (!cli_rows_append(&taken, &row))
+            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    }
+    if (code == CLI_DONE)
+        code = cli_listeners_copy(listeners, slice_of(taken.data, taken.size),
+                                  restore->is_replacing ? restore->number : 0);
+    if (code == CLI_DONE && listeners->is_in_place) {
+        restore->done.rows += count;
+        restore->done.bytes += taken.size;
+        restore->unchanged += count - (listeners->copied - before);
+        restore->kept += listeners->kept - kept;
+    }
+    buffer_close(&taken);
+    return code;
+}
+
+/* Restores a ROWS block. `settings` is the SETTINGS block before it, or NULL. */
+static int restore_next_block(struct restore *restore, struct slice rows, const json_t *settings)
+{
+    int code = CLI_DONE;
+
+    if (!restore->has_sent_markers) {
+        code = cli_listeners_open(&restore->listeners,
+                                  &(struct cli_archived){restore->source.header, settings,
+                                                         restore->namespaces,
+                                                         restore->ns[0] ? restore->ns : NULL});
+        if (code == CLI_DONE)
+            code = restore_block(restore, slice_of(restore->markers.data, restore->markers.size));
+        restore->has_sent_markers = true;
+    }
+    if (code == CLI_DONE)
+        code = restore_block(restore, rows);
+    return code == CLI_DONE ? restore_consul_keys(restore, rows) : code;
 }
 
 /* Sends the manifests of large files. The first check keeps a file without chunks from replacing an
@@ -473,12 +524,8 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
             settings = json_loadb((const char *)rows.data, rows.size, 0, NULL);
             code = cli_settings_set(restore->cli, settings, ns, replaces_settings);
         }
-        if (status == STATUS_OK && kind == ARCHIVE_ROWS && !restore->has_sent_markers) {
-            code = restore_block(restore, slice_of(restore->markers.data, restore->markers.size));
-            restore->has_sent_markers = true;
-        }
-        if (code == CLI_DONE && status == STATUS_OK && kind == ARCHIVE_ROWS)
-            code = restore_block(restore, rows);
+        if (status == STATUS_OK && kind == ARCHIVE_ROWS)
+            code = restore_next_block(restore, rows, settings);
         if (status == STATUS_END)
             code = restore_manifests(restore);
         bar.note = cli_backup_note(&restore->done, started, note);
@@ -538,6 +585,7 @@ static int restore_report(const struct restore *restore)
         printf("deleted %llu rows that are deleted or expired in the backup\n",
                (unsigned long long)restore->deleted);
     fflush(stdout);
+    cli_listeners_report(&restore->listeners);
     if (restore->is_old_peer)
         return cli_fail(CLI_PARTIAL, "upgrade all peers, then run the restore again",
                         "the peer runs an older version, so keys that were deleted after the "
@@ -557,6 +605,7 @@ int cli_restore(struct cli *cli)
     struct chain_reader chain = {0};
     int code;
 
+    restore.listeners.cli = cli;
     restore.namespaces = json_object();
     restore.large = json_object();
     restore.hidden.types = json_object();

@@ -51,6 +51,18 @@ static const char *edge_self_state(const struct result_self *self)
     return self->is_ready ? "ready" : "joining";
 }
 
+/* A peer without a Consul listener knows from the strong CONSUL_KV_NS that another peer has one. */
+static json_t *edge_self_listeners(const struct edge *edge)
+{
+    const struct edge_config *config = &edge->config;
+    struct slice consul = edge_consul_ns(edge);
+    bool has_consul = consul.size > 0 && (config->has_consul || config->consul_ns ||
+                                          slice_equal(consul, slice_text(CONSUL_KV_NS)));
+
+    return json_pack("{s:o, s:s, s:s}", "consul", has_consul ? edge_json_text(consul) : json_null(),
+                     "redis", config->resp_ns, "etcd", config->etcd_ns);
+}
+
 void edge_self_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_self *self = result->view.self;
@@ -84,6 +96,7 @@ void edge_self_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "incarnation", edge_json_number(self->incarnation));
     edge_json_put(body, "uptime_s", edge_json_number(self->uptime_s));
     edge_json_put(body, "blocked", json_integer(self->blocked));
+    edge_json_put(body, "listeners", edge_self_listeners(answer->edge));
     edge_json_reply(answer, 200, result, body);
 }
 
