@@ -45,7 +45,7 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_FORMAT] = {"format", 0, "FORMAT",
                        "lines, csv, tsv, json, ndjson or env (default: detected)"},
     [OPTION_KEY] = {"key", 0, "COLUMN",
-                    "key column (import), header to hash (route add) or one NS/KEY (restore)"},
+                    "key columns (import), header to hash (route add) or one NS/KEY (restore)"},
     [OPTION_VALUE] = {"value", 0, "COLUMN",
                       "column that holds the values (default: the whole row as JSON)"},
     [OPTION_HEADER] = {"header", 0, "yes|no", "whether the first row contains column names"},
@@ -87,6 +87,10 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
          "keep the apostrophe in cells such as '=A1, and treat `$key` as an ordinary column"},
     [OPTION_NUMBERS] = {"numbers", 0, NULL,
                         "store cells such as 9.50 as JSON numbers, and empty cells as null"},
+    [OPTION_TYPES] = {"types", 0, "[COLUMN=]TYPE,...",
+                      "text, number, boolean or auto, as in auto,zip=text (repeatable)"},
+    [OPTION_ROW_NUMBERS] = {"row-numbers", 0, NULL,
+                            "use 1, 2, 3, ... as the keys, for a table without a unique column"},
     [OPTION_TARGET] = {"target", 0, "PERCENT", "target load per instance (default 70)"},
     [OPTION_SLOPPY] = {"sloppy", 0, NULL,
                        "let other peers store the write temporarily if replicas are down"},
@@ -341,7 +345,7 @@ static const struct cli_command commands[] = {
      "gossamer kv import prices.csv --ns shop --key sku --dry-run",
      OPTION(NS) | OPTION(VERIFY) | OPTION(CONNECTIONS) | OPTION(FORMAT) | OPTION(KEY) |
          OPTION(VALUE) | OPTION(HEADER) | OPTION(DELIMITER) | OPTION(ENCODING) | OPTION(REPLACE) |
-         OPTION(DRY_RUN) | OPTION(VERBATIM) | OPTION(NUMBERS),
+         OPTION(DRY_RUN) | OPTION(VERBATIM) | OPTION(NUMBERS) | OPTION(TYPES) | OPTION(ROW_NUMBERS),
      1, 1, cli_kv_import},
     {"export", "NS", "write all keys and values of a namespace as NDJSON or CSV",
      "gossamer export app -o csv >app.csv", 0, 1, 1, cli_export},

@@ -38,6 +38,7 @@ struct import {
     bool is_alone;  /* no peer takes a connection any more */
     uint32_t next;  /* first record no transfer has taken */
     uint32_t done, failed;
+    uint32_t existing; /* stored records whose key already had a value */
     uint64_t bytes;
     char first_failure[700];
     bool is_refused; /* that failure was 401 or 403 */
@@ -154,6 +155,7 @@ static void import_ended(struct import *import, struct import_transfer *transfer
         return;
     }
     import->is_alone |= !transfer->is_heard;
+    import->existing += is_good && status == 204; /* a new key gets 201 */
     if (!is_good)
         import_fail(import, transfer, status,
                     outcome == CURLE_OK ? "refused" : curl_easy_strerror(outcome));
@@ -236,18 +238,34 @@ static bool import_transfers(struct import *import)
     return true;
 }
 
+static void import_summarize(const struct import *import, const char *what, double took_s)
+{
+    uint32_t count = import->source.records.count;
+    uint32_t duplicates = import->is_verify ? 0 : import->source.duplicates;
+    uint32_t existing = import->is_verify ? 0 : import->existing;
+
+    if (import->cli->is_json) {
+        printf("{\"pass\":\"%s\",\"records\":%u,\"failed\":%u,\"bytes\":%llu,\"seconds\":%.3f",
+               what, count, import->failed, (unsigned long long)import->bytes, took_s);
+        if (!import->is_verify)
+            printf(",\"duplicates\":%u,\"existing\":%u", duplicates, existing);
+        puts("}");
+        return;
+    }
+    printf("%s %u of %u records in namespace %s, %.1f MB, in %.1f s (%.0f/s) through %u peer%s\n",
+           what, import->done - import->failed, count + duplicates, import->ns,
+           (double)import->bytes / 1e6, took_s, took_s > 0 ? import->done / took_s : 0,
+           import->peer_count, import->peer_count == 1 ? "" : "s");
+    if (duplicates > 0)
+        printf("%u %s replaced by a later record with the same key\n", duplicates,
+               duplicates == 1 ? "record was" : "records were");
+    if (existing > 0)
+        printf("%u key%s already had a value in the cluster\n", existing, existing == 1 ? "" : "s");
+}
+
 static int import_tell(const struct import *import, const char *what, double took_s)
 {
-    if (import->cli->is_json)
-        printf("{\"pass\":\"%s\",\"records\":%u,\"failed\":%u,\"bytes\":%llu,\"seconds\":%.3f}\n",
-               what, import->source.records.count, import->failed,
-               (unsigned long long)import->bytes, took_s);
-    else
-        printf(
-            "%s %u of %u records in namespace %s, %.1f MB, in %.1f s (%.0f/s) through %u peer%s\n",
-            what, import->done - import->failed, import->source.records.count, import->ns,
-            (double)import->bytes / 1e6, took_s, took_s > 0 ? import->done / took_s : 0,
-            import->peer_count, import->peer_count == 1 ? "" : "s");
+    import_summarize(import, what, took_s);
     if (import->is_alone)
         return cli_fail(import->done > import->failed ? CLI_PARTIAL : CLI_UNREACHABLE,
                         "run the same command again to retry; use `--addr A,B,C` to import through "

@@ -129,7 +129,8 @@ struct cli_source {
     struct slice text;     /* in UTF-8; lines and stanzas as they are */
     struct buffer decoded; /* owned: room of the text, if it had to be changed */
     struct cli_records records;
-    char format[80]; /* what it was taken for: for people */
+    uint32_t duplicates; /* records that were dropped, because a later one has the same key */
+    char format[80];     /* what it was taken for: for people */
 };
 /* cli_source_read reads all records of a file, each key once. Returns an exit code, told already.
  */

@@ -3,42 +3,21 @@
  *
  *   header   --header says so; a column that --key or --value names, or one called "key", shows it;
  *            else it is asked for: a name too many and a record too few are both wrong
- *   key      --key, else the column "key", else the first one
+ *   key      --row-numbers, else the columns in --key, else the column "key", else the first one
  *   value    --value, else the other one of two, else the whole row as a JSON object
  *
- * Without --numbers, cells stay text: 007, 1.50 and =A1 are stored unchanged. Only the apostrophe
- * that protects a formula, as in '=A1, is removed (cli_cell.c). */
-#include "cli_import.h"
+ * Without --types or --numbers, cells stay text: 007, 1.50 and =A1 are stored unchanged. Only the
+ * apostrophe that protects a formula, as in '=A1, is removed (cli_cell.c). */
+#include "cli_sheet.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <strings.h>
 
-#include "jsonscan.h"
+#include "bounds.h"
 
 #define HEADER_ROWS_MAX 10 /* rows above a named header: titles, notes */
-#define COLUMN_NONE CSV_COLUMNS_MAX
-
-struct sheet {
-    struct cli_source *source;
-    struct cli_csv csv;
-    bool has_header;
-    bool has_noted;      /* the warning about joined rows has been printed */
-    bool has_unescaped;  /* the note about apostrophes has been printed */
-    bool has_points;     /* some number has a point that can only be a decimal point */
-    bool has_commas;     /* some cell looks like an amount with a comma */
-    bool has_numbers;    /* the note about --numbers has been printed */
-    unsigned columns;    /* of the header, or the first row */
-    unsigned key, value; /* COLUMN_NONE as value: all of them */
-    struct slice names[CSV_COLUMNS_MAX];
-    struct sheet_types {
-        uint32_t numbers, texts; /* how many cells --numbers has stored as each */
-        uint32_t amounts;        /* texts that look like a number in another notation */
-        uint32_t line;           /* of the first text */
-        uint32_t grouped;        /* numbers such as 1.250, whose point may separate thousands */
-    } types[CSV_COLUMNS_MAX];
-};
-
-static struct slice sheet_trim(struct slice text)
+struct slice cli_sheet_trim(struct slice text)
 {
     while (text.size > 0 && text.data[0] == ' ')
         text = slice_of(text.data + 1, text.size - 1);
@@ -47,8 +26,24 @@ static struct slice sheet_trim(struct slice text)
     return text;
 }
 
-/* Returns the text of a cell of this row. */
-static struct slice sheet_cell(struct sheet *sheet, unsigned column)
+struct slice cli_sheet_next_item(struct slice *list)
+{
+    const uint8_t *comma = memchr(list->data, ',', list->size);
+    struct slice item = slice_of(list->data, comma ? (size_t)(comma - list->data) : list->size);
+
+    *list = comma ? slice_of(comma + 1, list->size - item.size - 1) : SLICE_NONE;
+    return cli_sheet_trim(item);
+}
+
+bool cli_sheet_is_key(const struct sheet *sheet, unsigned column)
+{
+    for (unsigned i = 0; i < sheet->key_count; i++)
+        if (sheet->keys[i] == column)
+            return true;
+    return false;
+}
+
+struct slice cli_sheet_cell(struct sheet *sheet, unsigned column)
 {
     struct slice cell = cli_csv_cell(&sheet->csv, column), text = cli_cell_text(cell, CELL_TEXT);
 
@@ -64,17 +59,17 @@ static struct slice sheet_cell(struct sheet *sheet, unsigned column)
 }
 
 /* Returns the column of this row whose cell is `name`, or else differs from it only in case. */
-static unsigned sheet_find(struct sheet *sheet, const char *name)
+static unsigned sheet_find(struct sheet *sheet, struct slice name)
 {
     unsigned found = COLUMN_NONE;
 
     for (unsigned i = 0; i < sheet->csv.count; i++) {
-        struct slice cell = sheet_trim(sheet_cell(sheet, i));
+        struct slice cell = cli_sheet_trim(cli_sheet_cell(sheet, i));
 
-        if (slice_equal(cell, slice_text(name)))
+        if (slice_equal(cell, name))
             return i;
-        if (found == COLUMN_NONE && cell.size == strlen(name) &&
-            strncasecmp((const char *)cell.data, name, cell.size) == 0)
+        if (found == COLUMN_NONE && cell.size == name.size && cell.size > 0 &&
+            strncasecmp((const char *)cell.data, (const char *)name.data, cell.size) == 0)
             found = i;
     }
     return found;
@@ -97,32 +92,35 @@ static const char *sheet_row(const struct sheet *sheet, char room[120])
 }
 
 /* A column by its number, for tables without names. */
-static bool sheet_number(const struct sheet *sheet, const char *text, unsigned *column)
+static bool sheet_number(struct slice text, unsigned max, unsigned *column)
 {
     unsigned long number;
+    char digits[12];
 
-    if (!cli_number(text, sheet->columns, &number) || number == 0)
+    snprintf(digits, sizeof(digits), "%.*s", (int)text.size, (const char *)text.data);
+    if (text.size >= sizeof(digits) || !cli_number(digits, max, &number) || number == 0)
         return false;
     *column = (unsigned)number - 1;
     return true;
 }
 
-static int sheet_column(struct sheet *sheet, const char *text, unsigned *column)
+int cli_sheet_column(struct sheet *sheet, struct slice text, unsigned *column)
 {
     char room[120];
 
     *column = sheet->has_header ? sheet_find(sheet, text) : COLUMN_NONE;
-    if (*column != COLUMN_NONE || sheet_number(sheet, text, column))
+    if (*column < sheet->columns || sheet_number(text, sheet->columns, column))
         return CLI_DONE;
     return cli_source_fail(
         sheet->source, sheet->csv.line,
         "specify a column by its name in the header or by its number, starting at 1",
-        "there is no column \"%s\" in: %s", text, sheet_row(sheet, room));
+        "there is no column \"%.*s\" in: %s", (int)text.size, (const char *)text.data,
+        sheet_row(sheet, room));
 }
 
 /* Goes on to the row that has a column of that name: tables have titles above. If there is none,
  * back to the first row. */
-static bool sheet_seek(struct sheet *sheet, const char *name)
+static bool sheet_seek(struct sheet *sheet, struct slice name)
 {
     struct cli_csv *csv = &sheet->csv;
     uint32_t line = csv->line;
@@ -149,19 +147,33 @@ static int sheet_header(struct sheet *sheet)
 {
     const char *const *options = sheet->source->cli->options;
     const char *header = options[OPTION_HEADER];
-    const char *names[] = {options[OPTION_KEY], options[OPTION_VALUE]};
+    struct slice key = options[OPTION_KEY] ? slice_text(options[OPTION_KEY]) : SLICE_NONE;
+    struct slice names[3] = {0};
     bool is_named = header != NULL;
+    enum cli_column_type type;
+    unsigned column;
     char room[120];
 
     if (header && strcmp(header, "no") == 0)
         return CLI_DONE;
     sheet->has_header = true;
-    for (unsigned i = 0; i < 2; i++) {
-        if (names[i] && sheet_seek(sheet, names[i]))
+    if (key.size > 0 && sheet_seek(sheet, key))
+        return CLI_DONE;
+    if (key.size > 0)
+        names[0] = cli_sheet_next_item(&key);
+    if (options[OPTION_VALUE])
+        names[1] = slice_text(options[OPTION_VALUE]);
+    for (struct slice list = options[OPTION_TYPES] ? slice_text(options[OPTION_TYPES]) : SLICE_NONE;
+         list.data && names[2].size == 0;)
+        names[2] = cli_sheet_next_type(&list, &type);
+    for (unsigned i = 0; i < 3; i++) {
+        bool is_name = names[i].size > 0 && !sheet_number(names[i], UINT_MAX, &column);
+
+        if ((is_name || (i == 1 && names[i].size > 0)) && sheet_seek(sheet, names[i]))
             return CLI_DONE;
-        is_named |= names[i] && names[i][strspn(names[i], "0123456789")];
+        is_named |= is_name;
     }
-    if (is_named || sheet_find(sheet, "key") != COLUMN_NONE)
+    if (is_named || sheet_find(sheet, slice_text("key")) != COLUMN_NONE)
         return CLI_DONE;
     return cli_source_fail(
         sheet->source, sheet->csv.line,
@@ -174,7 +186,7 @@ static int sheet_header(struct sheet *sheet)
 static int sheet_names(struct sheet *sheet)
 {
     for (unsigned i = 0; sheet->has_header && i < sheet->columns; i++) {
-        struct slice name = sheet_trim(sheet_cell(sheet, i));
+        struct slice name = cli_sheet_trim(cli_sheet_cell(sheet, i));
 
         sheet->names[i] = cli_records_keep(&sheet->source->records, name);
         for (unsigned j = 0; sheet->value == COLUMN_NONE && name.size > 0 && j < i; j++)
@@ -188,31 +200,61 @@ static int sheet_names(struct sheet *sheet)
     return CLI_DONE;
 }
 
+/* A column whose name is all of --key takes precedence over a list of columns. */
+static int sheet_keys(struct sheet *sheet)
+{
+    const char *const *options = sheet->source->cli->options;
+    struct slice list = slice_text(options[OPTION_KEY] ? options[OPTION_KEY] : "key");
+    unsigned named = sheet->has_header ? sheet_find(sheet, list) : COLUMN_NONE;
+    int code = CLI_DONE;
+
+    if (options[OPTION_ROW_NUMBERS])
+        return options[OPTION_KEY] ? cli_fail(CLI_USAGE, NULL, "give either --key or --row-numbers")
+                                   : CLI_DONE;
+    if (named != COLUMN_NONE || !options[OPTION_KEY]) {
+        sheet->keys[sheet->key_count++] = named == COLUMN_NONE ? 0 : named;
+        return CLI_DONE;
+    }
+    while (code == CLI_DONE && list.data) {
+        if (sheet->key_count == KEY_COLUMNS_MAX)
+            return cli_fail(CLI_USAGE, NULL, "--key takes at most %d columns", KEY_COLUMNS_MAX);
+        code =
+            cli_sheet_column(sheet, cli_sheet_next_item(&list), &sheet->keys[sheet->key_count++]);
+    }
+    return code;
+}
+
 static int sheet_columns(struct sheet *sheet)
 {
     const char *const *options = sheet->source->cli->options;
-    const char *key = options[OPTION_KEY], *value = options[OPTION_VALUE];
-    int code = CLI_DONE;
+    const char *value = options[OPTION_VALUE];
+    int code;
 
     sheet->columns = sheet->csv.count;
     while (sheet->has_header && sheet->columns > 1 &&
            cli_csv_cell(&sheet->csv, sheet->columns - 1).size == 0)
         sheet->columns--; /* spreadsheets save empty columns, too */
-    if (key)
-        code = sheet_column(sheet, key, &sheet->key);
-    else if (sheet->has_header && sheet_find(sheet, "key") != COLUMN_NONE)
-        sheet->key = sheet_find(sheet, "key");
-    if (code == CLI_DONE && value)
-        return sheet_column(sheet, value, &sheet->value);
-    sheet->value = sheet->columns == 2 ? 1 - sheet->key : COLUMN_NONE;
-    if (code == CLI_DONE && sheet->columns == 1)
+    if ((code = sheet_keys(sheet)) != CLI_DONE)
+        return code;
+    if (options[OPTION_TYPES] && (value || !sheet->has_header))
+        return cli_fail(CLI_USAGE, NULL,
+                        "--types applies to rows that are stored as JSON objects, so it needs a "
+                        "header and no --value");
+    if (value)
+        return cli_sheet_column(sheet, slice_text(value), &sheet->value);
+    sheet->value = COLUMN_NONE;
+    if (sheet->columns == 2 && sheet->key_count == 1 && !options[OPTION_TYPES])
+        sheet->value = 1 - sheet->keys[0];
+    if (sheet->columns == 1 && sheet->key_count > 0)
         return cli_source_fail(sheet->source, sheet->csv.line,
                                "specify the column delimiter with --delimiter",
                                "found only one column, so there are no values");
-    if (code == CLI_DONE && sheet->value == COLUMN_NONE && !sheet->has_header)
+    if (sheet->columns == 1 && !sheet->has_header)
+        sheet->value = 0;
+    if (sheet->value == COLUMN_NONE && !sheet->has_header)
         return cli_source_fail(sheet->source, sheet->csv.line, "specify --value N, starting at 1",
                                "cannot tell which of the %u columns is the value", sheet->columns);
-    return code;
+    return CLI_DONE;
 }
 
 /* Whether a cell is the row number that pandas writes in an unnamed first column. */
@@ -245,98 +287,10 @@ static void sheet_note_joined_rows(struct sheet *sheet)
 static void sheet_note_header(struct sheet *sheet)
 {
     for (unsigned i = 0; i < sheet->columns; i++)
-        if (!slice_equal(sheet_trim(sheet_cell(sheet, i)), sheet->names[i]))
+        if (!slice_equal(cli_sheet_trim(cli_sheet_cell(sheet, i)), sheet->names[i]))
             return;
     fprintf(stderr, "warning: line %u repeats the header, and is imported as a record\n",
             sheet->csv.line);
-}
-
-/* Returns whether text looks like 1,5 or $3 or 7%. Dates and codes such as 007 do not. */
-static bool sheet_is_amount(struct slice text)
-{
-    static const char *const MARKS[] = {",", "'", "%", "$", "€", "£", "¥", "−"};
-    bool has_digit = false, has_mark = false;
-
-    for (size_t i = 0; i < text.size; i++) {
-        if ((text.data[i] | 0x20) >= 'a' && (text.data[i] | 0x20) <= 'z')
-            return false;
-        has_digit |= text.data[i] >= '0' && text.data[i] <= '9';
-    }
-    for (size_t i = 0; has_digit && !has_mark && i < sizeof(MARKS) / sizeof(*MARKS); i++)
-        has_mark = memmem(text.data, text.size, MARKS[i], strlen(MARKS[i]));
-    return has_mark;
-}
-
-/* Appends a cell as a number if it is one, and otherwise as a string. */
-static bool sheet_put_typed(struct sheet *sheet, unsigned column, struct slice cell,
-                            struct buffer *object)
-{
-    struct sheet_types *types = &sheet->types[column];
-    struct slice trimmed = sheet_trim(cell);
-
-    if (jsonscan_is_decimal(trimmed)) {
-        const uint8_t *first = trimmed.data + (trimmed.data[0] == '-');
-        const uint8_t *point = memchr(trimmed.data, '.', trimmed.size);
-        bool is_grouped = point && *first != '0' && point - first <= 3 &&
-                          trimmed.data + trimmed.size - point == 4;
-
-        types->grouped += is_grouped;
-        sheet->has_points |= point && !is_grouped;
-        types->numbers++;
-        return buffer_append(object, trimmed.data, trimmed.size);
-    }
-    if (types->texts++ == 0)
-        types->line = sheet->csv.line;
-    if (sheet_is_amount(trimmed)) {
-        types->amounts++;
-        sheet->has_commas |= memchr(trimmed.data, ',', trimmed.size) != NULL;
-    }
-    return jsonscan_quote(object, cell);
-}
-
-/* Reports the columns that --numbers has converted only in part, or may have misread. Spreadsheets
- * delimit with semicolons where the decimal mark is a comma. */
-static void sheet_warn_of_text(const struct sheet *sheet)
-{
-    for (unsigned i = 0; i < sheet->columns; i++) {
-        const struct sheet_types *types = &sheet->types[i];
-
-        if (types->grouped > 0 && !sheet->has_points &&
-            (sheet->has_commas || sheet->csv.separator == ';'))
-            fprintf(stderr,
-                    "warning: column \"%.*s\" has cells like 1.250, which --numbers reads as 1.25; "
-                    "if the point separates thousands, save the file without it and import again\n",
-                    (int)sheet->names[i].size, (const char *)sheet->names[i].data);
-        if (types->texts > 0 && (types->numbers > 0 || types->amounts > types->texts / 2))
-            fprintf(stderr,
-                    "warning: column \"%.*s\" keeps %u of %u cells as text, first on line %u; "
-                    "--numbers converts only plain decimals such as -1234.5, and integers of up "
-                    "to 18 digits\n",
-                    (int)sheet->names[i].size, (const char *)sheet->names[i].data, types->texts,
-                    types->texts + types->numbers, types->line);
-    }
-}
-
-/* Appends one cell to a JSON object. */
-static bool sheet_put_field(struct sheet *sheet, unsigned column, struct buffer *object)
-{
-    struct slice name = sheet->names[column];
-    bool is_key = column == sheet->key && name.size == 3 &&
-                  strncasecmp((const char *)name.data, "key", 3) == 0; /* as in SQL, it is text */
-    bool is_typed = sheet->source->cli->options[OPTION_NUMBERS] && !is_key;
-    struct slice cell = sheet_cell(sheet, column);
-
-    if ((object->size > 1 && !buffer_append(object, ",", 1)) || !jsonscan_quote(object, name) ||
-        !buffer_append(object, ":", 1))
-        return false;
-    if (!is_typed && column != sheet->key && !sheet->has_numbers && jsonscan_is_decimal(cell)) {
-        sheet->has_numbers = true;
-        fputs("note: numbers are stored as text; use --numbers if SQL queries will compare them\n",
-              stderr);
-    }
-    if (is_typed && cell.size == 0)
-        return buffer_append(object, "null", 4);
-    return is_typed ? sheet_put_typed(sheet, column, cell, object) : jsonscan_quote(object, cell);
 }
 
 /* Stores the whole row as a JSON object. */
@@ -346,14 +300,12 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
     bool is_open = buffer_append(&object, "{", 1);
     int code = CLI_DONE;
 
-    for (unsigned i = 0; i < sheet->columns; i++) {
-        struct slice name = sheet->names[i], cell = sheet_cell(sheet, i);
+    for (unsigned i = 0; code == CLI_DONE && i < sheet->columns; i++) {
+        struct slice cell = cli_sheet_cell(sheet, i);
 
-        if (name.size > 0 && !sheet_put_field(sheet, i, &object))
-            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-        if (name.size > 0)
-            continue;
-        if (cell.size > 0 && i != sheet->key && !sheet_is_row_number(sheet, i))
+        if (sheet->names[i].size > 0)
+            code = cli_sheet_put_field(sheet, i, &object);
+        else if (cell.size > 0 && !cli_sheet_is_key(sheet, i) && !sheet_is_row_number(sheet, i))
             code = cli_source_fail(
                 sheet->source, sheet->csv.line,
                 "name the column in the header, or store a single column with --value",
@@ -366,6 +318,30 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
             cli_records_keep(&sheet->source->records, slice_of(object.data, object.size));
     buffer_close(&object);
     return code;
+}
+
+/* Returns the key of this row: its number, or its key cells with slashes between them. */
+static struct slice sheet_key(struct sheet *sheet)
+{
+    struct cli_records *records = &sheet->source->records;
+    char key[KEY_SIZE_MAX + 2];
+    size_t size = 0;
+
+    if (sheet->key_count == 1)
+        return cli_records_keep(records, cli_sheet_cell(sheet, sheet->keys[0]));
+    if (sheet->key_count == 0)
+        size = (size_t)snprintf(key, sizeof(key), "%u", records->count + 1);
+    for (unsigned i = 0; i < sheet->key_count && size <= KEY_SIZE_MAX; i++) {
+        struct slice cell = cli_sheet_cell(sheet, sheet->keys[i]);
+
+        if (i > 0)
+            key[size++] = '/';
+        cell.size = cell.size < sizeof(key) - size ? cell.size : sizeof(key) - size;
+        if (cell.size > 0)
+            memcpy(key + size, cell.data, cell.size);
+        size += cell.size; /* a key that is cut off is still too long, and is refused later */
+    }
+    return cli_records_keep(records, slice_of(key, size));
 }
 
 static int sheet_record(struct sheet *sheet)
@@ -386,11 +362,11 @@ static int sheet_record(struct sheet *sheet)
     sheet_note_joined_rows(sheet);
     if (sheet->has_header)
         sheet_note_header(sheet);
-    record.key = cli_records_keep(records, sheet_cell(sheet, sheet->key));
+    record.key = sheet_key(sheet);
     if (sheet->value == COLUMN_NONE)
         code = sheet_object(sheet, &record);
     else
-        record.value = cli_records_keep(records, sheet_cell(sheet, sheet->value));
+        record.value = cli_records_keep(records, cli_sheet_cell(sheet, sheet->value));
     if (code == CLI_DONE &&
         (!record.key.data || !record.value.data || !cli_records_add(records, record)))
         code = cli_fail(CLI_FAILURE, NULL, "out of memory");
@@ -405,6 +381,8 @@ static int sheet_rows(struct sheet *sheet)
         code = sheet_columns(sheet);
     if (code == CLI_DONE)
         code = sheet_names(sheet);
+    if (code == CLI_DONE && sheet->csv.count > 0)
+        code = cli_sheet_choose_types(sheet);
     if (code == CLI_DONE && sheet->csv.count > 0 && !sheet->has_header)
         code = sheet_record(sheet);
     while (code == CLI_DONE && cli_csv_next(&sheet->csv))
@@ -412,8 +390,8 @@ static int sheet_rows(struct sheet *sheet)
     if (code == CLI_DONE && sheet->csv.trouble)
         code = cli_source_fail(sheet->source, sheet->csv.line,
                                "fix the line, or specify --delimiter", "%s", sheet->csv.trouble);
-    if (code == CLI_DONE)
-        sheet_warn_of_text(sheet);
+    for (unsigned i = 0; code == CLI_DONE && i < sheet->columns; i++)
+        cli_sheet_warn_of_types(sheet, i);
     if (code == CLI_DONE && sheet->source->cli->options[OPTION_NUMBERS] &&
         sheet->value != COLUMN_NONE)
         fputs("note: --numbers has no effect, because each value is a single cell; in SQL, write "

@@ -223,18 +223,14 @@ static bool source_ends(struct cli_source *source)
 
 static int source_lines(struct cli_source *source)
 {
-    uint32_t twice = 0;
     size_t bad;
 
     if (source->text.size == 0)
         return cli_fail(CLI_FAILURE, NULL, "%s is empty", source->name);
-    if (!cli_records_split(source->text, &source->records, &twice))
+    if (!cli_records_split(source->text, &source->records, &source->duplicates))
         return cli_fail(CLI_FAILURE,
                         "expected KEY<tab>VALUE lines, or stanzas with a Package: line",
                         "%s has no records", source->name);
-    if (twice > 0)
-        fprintf(stderr, "note: skipped %u record%s whose key appears again later in the file\n",
-                twice, twice == 1 ? "" : "s");
     if (!cli_encoding_read(source->text, "UTF-8", NULL, &bad) && bad != SIZE_MAX)
         fprintf(stderr,
                 "note: line %u is not valid UTF-8 and is stored as raw bytes; see --encoding\n",
@@ -251,6 +247,7 @@ static char source_typed(const struct cli_source *source)
     const char *header = options[OPTION_HEADER];
 
     if (options[OPTION_KEY] || options[OPTION_VALUE] || options[OPTION_VERBATIM] ||
+        options[OPTION_TYPES] || options[OPTION_ROW_NUMBERS] ||
         (header && strcmp(header, "no") == 0))
         return 0;
     return cli_typed_separator(source->text);
@@ -300,7 +297,7 @@ enum source_format {
     FORMATS
 };
 #define FORMAT_COLUMNS (OPTION(KEY) | OPTION(VALUE))
-#define FORMAT_TABLE (FORMAT_COLUMNS | OPTION(HEADER))
+#define FORMAT_TABLE (FORMAT_COLUMNS | OPTION(HEADER) | OPTION(TYPES) | OPTION(ROW_NUMBERS))
 static const struct {
     const char *name;
     cli_option_set options; /* that mean something */
@@ -345,7 +342,7 @@ static int source_guess(const struct cli_source *source, const char *mark, unsig
     struct source_look look = source_look(source->text);
     bool is_markup = source_is_markup(source->text);
     bool is_table = options[OPTION_DELIMITER] || options[OPTION_HEADER] || options[OPTION_KEY] ||
-                    options[OPTION_VALUE];
+                    options[OPTION_VALUE] || options[OPTION_TYPES] || options[OPTION_ROW_NUMBERS];
 
     if (cli_typed_separator(source->text))
         *format = FORMAT_CSV;
@@ -478,7 +475,7 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
 }
 
 /* What only a table or JSON is held to: each key once. */
-static int source_check(struct cli_source *source, bool has_columns)
+static int source_check(struct cli_source *source, unsigned format)
 {
     struct cli_records *records = &source->records;
     const struct cli_record *twice;
@@ -487,7 +484,7 @@ static int source_check(struct cli_source *source, bool has_columns)
         return cli_fail(CLI_FAILURE, "see --format, --delimiter and --header", "%s has no records",
                         source->name);
     if (source->cli->options[OPTION_REPLACE]) {
-        (void)cli_records_unite(records);
+        source->duplicates = cli_records_unite(records);
         return CLI_DONE;
     }
     twice = cli_records_twice(records);
@@ -495,7 +492,10 @@ static int source_check(struct cli_source *source, bool has_columns)
         return CLI_DONE;
     return cli_source_fail(
         source, twice->line,
-        has_columns
+        format == FORMAT_CSV || format == FORMAT_TSV
+            ? "choose other key columns with --key A,B, number the rows with --row-numbers, or use "
+              "--replace to keep the last record"
+        : format != FORMAT_ENV
             ? "choose another key column with --key, or use --replace to keep the last record"
             : "remove one of them, or use --replace to keep the last",
         "duplicate key \"%.*s\", first seen on line %u",
@@ -519,6 +519,22 @@ static int source_unpacked(const struct cli_source *source)
     if (cli_csv_is_markdown(source->text))
         return cli_fail(CLI_FAILURE, "convert it to CSV", "%s is a Markdown table", source->name);
     return CLI_DONE;
+}
+
+static void source_report(const struct cli_source *source, unsigned format)
+{
+    uint32_t all = source->records.count + source->duplicates;
+
+    if (format != FORMAT_LINES || source->cli->options[OPTION_DRY_RUN])
+        fprintf(stderr, "%s contains %s, in %s: %u record%s for the namespace %s\n", source->name,
+                source->format, source->encoding, all, all == 1 ? "" : "s",
+                cli_import_space(source->cli));
+    if (source->duplicates > 0)
+        fprintf(stderr, "note: skipped %u record%s whose key appears again later in the file%s\n",
+                source->duplicates, source->duplicates == 1 ? "" : "s",
+                format == FORMAT_CSV || format == FORMAT_TSV
+                    ? "; to keep every row, use --key A,B or --row-numbers"
+                    : "");
 }
 
 int cli_source_read(struct cli_source *source, const struct cli *cli, struct slice file)
@@ -563,11 +579,9 @@ int cli_source_read(struct cli_source *source, const struct cli *cli, struct sli
     if (code == CLI_DONE)
         code = source_check_keys(source, format == FORMAT_LINES);
     if (code == CLI_DONE && format != FORMAT_LINES)
-        code = source_check(source, format != FORMAT_ENV);
-    if (code == CLI_DONE && (format != FORMAT_LINES || cli->options[OPTION_DRY_RUN]))
-        fprintf(stderr, "%s contains %s, in %s: %u record%s for the namespace %s\n", source->name,
-                source->format, source->encoding, source->records.count,
-                source->records.count == 1 ? "" : "s", cli_import_space(cli));
+        code = source_check(source, format);
+    if (code == CLI_DONE)
+        source_report(source, format);
     return code;
 }
 

@@ -54,6 +54,27 @@ TEST(test_a_table_is_no_lines)
     unlink(name);
 }
 
+TEST(test_replaced_records_are_counted)
+{
+    char name[32];
+    struct stub stub;
+    struct told told;
+
+    import_file(name, "key,n\na,1\na,2\ntwins,3\na,4\n");
+    stub_override = (struct stub_override){"PUT /v1/kv/app/twins", "204 No Content", "", NULL};
+    stub_open(&stub);
+    stub_override.request = NULL;
+    tool(&told, "kv", "import", name, "--ns", "app", "--replace", "--addr", stub.addr, NULL);
+    assert_has(told.out, "stored 2 of 4 records");
+    assert_has(told.out, "2 records were replaced by a later record with the same key\n"
+                         "1 key already had a value");
+    tool(&told, "kv", "import", name, "--ns", "app", "--replace", "-o", "json", "--addr", stub.addr,
+         NULL);
+    assert_has(told.out, "\"duplicates\":2,\"existing\":1}");
+    stub_close(&stub);
+    unlink(name);
+}
+
 TEST(test_differences_and_failures_are_told)
 {
     char name[32];

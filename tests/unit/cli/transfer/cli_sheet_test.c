@@ -67,3 +67,21 @@ TEST(test_tables_that_are_easily_misread)
     PREVIEW(&told, "key,n\n1,a\n2 ,b\n", NULL);
     assert_has(told.err, "are kept, as in \"2 \"\n");
 }
+
+#define VISITS "city,day,n\nOslo,1,5\nOslo,2,5\n"
+
+TEST(test_keys_from_several_columns_or_row_numbers)
+{
+    ASSERT_REFUSED("duplicate key \"Oslo\"", "--row-numbers", VISITS, "--key=city");
+    ASSERT_READ("{\"key\":\"Oslo/1\",\"value\":\"5\"}\n{\"key\":\"Oslo/2\",\"value\":\"5\"}\n",
+                "Visits\n" VISITS, "--key=City, 2", "--value=n");
+    ASSERT_READ("{\"key\":\"1\",\"value\":\"2\"}\n", "\"a,b\",c\n1,2\n", "--key=a,b");
+    ASSERT_REFUSED("no column \"dya\"", "header", VISITS, "--key=city,dya");
+    ASSERT_REFUSED("duplicate key \"a/b/c\"", "line 2", "x,y\na/b,c\na,b/c\n", "--key=x,y");
+    ASSERT_READ("{\"key\":\"1\",\"value\":{\"a\":\"x\",\"b\":\"y\"}}\n"
+                "{\"key\":\"2\",\"value\":{\"a\":\"x\",\"b\":\"y\"}}\n",
+                "a,b\nx,y\n\nx,y\n", "--row-numbers", "--header=yes");
+    ASSERT_READ("{\"key\":\"1\",\"value\":\"x\"}\n", "x\n", "--row-numbers", "--header=no");
+    ASSERT_REFUSED("cannot tell whether", "--header", VISITS, "--row-numbers");
+    ASSERT_REFUSED("either --key or --row-numbers", "", VISITS, "--row-numbers", "--key=city");
+}
