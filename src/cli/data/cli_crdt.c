@@ -71,14 +71,56 @@ static void crdt_show(const json_t *value)
     }
 }
 
-/* Page by page; `next` lives in the page before. */
+static bool crdt_continues(const json_t *known, const json_t *more)
+{
+    return json_is_array(known) ? json_is_array(more)
+                                : json_is_object(known) && json_is_object(more);
+}
+
+/* Adds the next page of a set or map to the earlier ones. A page can end inside a nested one. */
+static bool crdt_merge(json_t *all, json_t *page)
+{
+    bool is_good = true;
+    const char *field;
+    json_t *item;
+
+    if (json_is_array(all))
+        return json_array_extend(all, page) == 0;
+    json_object_foreach(page, field, item)
+    {
+        json_t *known = json_object_get(all, field);
+
+        if (crdt_continues(known, item))
+            is_good &= crdt_merge(known, item);
+        else
+            is_good &= json_object_set(all, field, item) == 0;
+    }
+    return is_good;
+}
+
+/* Merges a response into the first one, whose causal context stays. */
+static int crdt_gather(json_t **all, json_t *page)
+{
+    (void)json_object_del(page, "partial");
+    if (!*all) {
+        *all = json_incref(page);
+        return CLI_DONE;
+    }
+    if (!crdt_continues(json_object_get(*all, "value"), json_object_get(page, "value")))
+        return cli_fail(CLI_CONFLICT, "run the command again",
+                        "the key changed its type while it was read");
+    (void)json_object_del(page, "context");
+    return crdt_merge(*all, page) ? CLI_DONE : cli_fail(CLI_FAILURE, NULL, "out of memory");
+}
+
+/* Prints text page by page, and JSON as one document. */
 static int crdt_pages(struct cli *cli)
 {
-    char query[6000] = "", path[CLI_URL_MAX];
-    int code = CLI_DONE;
-    bool goes_on = true;
+    char query[CLI_NEXT_MAX] = "", path[CLI_URL_MAX];
+    json_t *all = NULL;
+    int code;
 
-    while (code == CLI_DONE && goes_on) {
+    do {
         struct cli_reply reply = {0};
         json_t *page = NULL;
         const char *next;
@@ -86,19 +128,18 @@ static int crdt_pages(struct cli *cli)
         code = crdt_path(cli, query[0] ? query : NULL, path);
         if (code == CLI_DONE)
             code = cli_get_json(cli, path, &page, &reply);
-        if (code == CLI_DONE && cli->is_json)
-            code = cli_put_body(&reply);
-        else if (code == CLI_DONE)
+        next = json_string_value(json_object_get(page, "next")); /* base64url */
+        snprintf(query, sizeof(query), "%s%s", next ? "?next=" : "", next ? next : "");
+        if (code == CLI_DONE && !cli->is_json)
             crdt_show(json_object_get(page, "value"));
-        next = json_string_value(json_object_get(page, "next"));
-        goes_on = next && !cli->is_json;
-        if (goes_on)
-            snprintf(query, sizeof(query), "?next=%s", next); /* base64url */
-        else if (next)
-            fputs("note: this is one page of the value; omit -o json to print all of it\n", stderr);
+        else if (code == CLI_DONE)
+            code = all || next ? crdt_gather(&all, page) : cli_put_body(&reply);
         json_decref(page);
         cli_reply_close(&reply);
-    }
+    } while (code == CLI_DONE && query[0]);
+    if (code == CLI_DONE && all)
+        code = cli_put_json(json_incref(all));
+    json_decref(all);
     return code;
 }
 

@@ -68,7 +68,27 @@ TEST(test_lists_follow_their_pages)
     tool(&told, "crdt", "get", "app/pages", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_string_equal(told.out, "a\nb\n");
+    tool(&told, "crdt", "get", "app/pages", "-o", "json", "--addr", stub.addr, NULL);
+    assert_string_equal(told.out, "{\"value\":[\"a\",\"b\"],\"next\":null}\n");
     tool(&told, "crdt", "get", "app/map", "--addr", stub.addr, NULL);
     assert_string_equal(told.out, "tags\t[\"x\"]\nvisits\t7\n");
+    stub_close(&stub);
+}
+
+TEST(test_json_joins_a_nested_set_that_spans_pages)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){
+        "GET /v1/crdt/app/nested", "200 OK",
+        "{\"value\":{\"m\":{\"s\":[\"b\"]},\"n\":1},\"context\":\"2\",\"next\":null}",
+        "{\"value\":{\"m\":{\"s\":[\"a\"]}},\"context\":\"1\",\"next\":\"n2.A\",\"partial\":true}"};
+    stub_open(&stub);
+    stub_override.request = NULL;
+    tool(&told, "crdt", "get", "app/nested", "-o", "json", "--addr", stub.addr, NULL);
+    assert_string_equal(
+        told.out,
+        "{\"value\":{\"m\":{\"s\":[\"a\",\"b\"]},\"n\":1},\"context\":\"1\",\"next\":null}\n");
     stub_close(&stub);
 }
