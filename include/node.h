@@ -210,6 +210,8 @@ struct slice node_row_key(const struct node *node, struct slice ns, struct slice
 uint64_t node_tombstones(struct node *node, uint64_t *absent);
 /* Returns the time from which the versions of a namespace are retained, or UINT64_MAX. */
 uint64_t node_history_horizon(const struct node *node, struct slice ns);
+/* Returns when the cluster may last have lost acknowledged writes, or 0. */
+uint64_t node_last_loss_ms(const struct node *node);
 /* node_hints counts what this node remembers that owners lack. */
 uint32_t node_hints(const struct node *node);
 /* node_key_ids fills the ids of the cluster keys in use (SEAL_KEYS_MAX), the primary first. */

@@ -220,6 +220,8 @@ int sim_replace_astray(struct sim *sim, const char **why)
                : node_is_recovering(peer->node)               ? "is in recovery"
                : !viewer || node_layout(peer->node) != node_layout(viewer->node)
                    ? "knows another layout"
+               : node_last_loss_ms(peer->node) != node_last_loss_ms(viewer->node)
+                   ? "disagrees about the last loss of data"
                : replace_leftovers(peer) > 0 ? "has rows that others own"
                                              : NULL;
         if (*why)

@@ -32,10 +32,11 @@ void node_query_member(struct node *node, const struct swim_view *view,
     node_lag_of(node, id8, &member->hints, &member->lag_ms);
 }
 
-/* Names the live peers that have a full disk or lost rows, and notes whether one runs an older
- * release. */
+/* Names the live peers that have a full disk or lost rows, and notes the last loss and whether a
+ * peer runs an older release. */
 static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 {
+    cluster->last_loss_ms = node_last_loss_ms(node);
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
@@ -84,7 +85,7 @@ static uint32_t cluster_count_weightless(const struct node *node)
     return count;
 }
 
-static uint64_t cluster_last_loss_ms(const struct node *node)
+uint64_t node_last_loss_ms(const struct node *node)
 {
     const struct history_policy *record = node_policy(node, slice_text(HISTORY_LOSS_RECORD));
 
@@ -113,7 +114,6 @@ void node_query_cluster(struct node *node, struct result *result)
         .forgotten = states[PLACE_GONE],
         .weightless = cluster_count_weightless(node),
         .forget_wait = node->forget->wait,
-        .last_loss_ms = cluster_last_loss_ms(node),
         .is_draining = node->is_draining,
         .cell_bits = (uint8_t)node_cell_depth(node),
         .layout = node_layout(node),

@@ -303,7 +303,7 @@ static void policy_note_ack(struct history_policy *policy, uint64_t peer)
 void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message)
 {
     struct history_policy theirs, *policy;
-    bool was_on;
+    bool was_on, is_new_loss;
 
     if (!policy_decode(message->policy, &theirs) || policy_is_forgotten(node, &theirs))
         return;
@@ -311,9 +311,11 @@ void node_policies_message(struct node *node, uint64_t peer, const struct messag
     if (!policy && !(policy = policy_add(node, policy_name(&theirs))))
         return;
     was_on = policy->keep_ms > 0;
+    is_new_loss = theirs.lost > policy->lost &&
+                  slice_equal(policy_name(policy), slice_text(HISTORY_LOSS_RECORD));
     if (policy_join(node, policy, &theirs))
         policy->saved_by = policy_write(node, policy, false);
-    if (was_on != (policy->keep_ms > 0))
+    if (was_on != (policy->keep_ms > 0) || is_new_loss)
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && policy->saved_by == 0)
         policy_send(node, peer, policy, HISTORY_STORED);
