@@ -36,6 +36,10 @@ KEYWORDS = re.findall(r"\w+", """
     replace restrict right rollback row rows savepoint temp temporary ties trigger unbounded vacuum
     view virtual window with without""")
 RESERVED = ["order", "group", "select", "from", "index", "limit", "null", "default", "two words"]
+# SQLite overlooks these errors if it optimizes the faulty part away, as it does with some outer
+# joins of ordinary tables.
+OVERLOOKED = ["ON clause references tables to its right", "misuse of aggregate"]
+OVERLOOKED_VERDICT = "refused for an error that SQLite overlooks"
 VALUES = [0, 1, 1, 2, 2, 3, 2.5, "a", "a", "b", None]
 
 
@@ -270,9 +274,8 @@ def judge(world, statement, expected, status, answer):
         if status == 200 and any("no such column" in text for text in answer["warnings"]):
             return "invalid, answered with a warning about an absent field"
         return "invalid, refused" if status == 400 else "DIFFERENT"
-    if status == 400 and answer["detail"] == "ON clause references tables to its right":
-        # SQLite overlooks this error if it can turn the outer join into an inner one.
-        return "refused, because an outer join names a later table"
+    if status == 400 and any(error in answer["detail"] for error in OVERLOOKED):
+        return OVERLOOKED_VERDICT
     if status != 200:
         return "REFUSED"
     rows, rng = canonical(answer["rows"]), random.Random(0)
@@ -328,6 +331,7 @@ def main():
     for name, count in sorted(counts.items()):
         print(f"{count:8} {name}")
     assert lookups > 0, "no statement has used an index"
+    assert counts[OVERLOOKED_VERDICT] <= STATEMENTS // 5000
     return 1 if counts["DIFFERENT"] or counts["REFUSED"] else 0
 
 
