@@ -27,10 +27,10 @@ static uint64_t renewal_min(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Returns the time at which 1/divisor of a certificate's lifetime is left. */
-static uint64_t renewal_left(const json_t *record, unsigned divisor)
+/* Returns the time at which a percentage of a certificate's lifetime is left. */
+static uint64_t renewal_left(const json_t *record, unsigned percent)
 {
-    return cert_number(record, "not_after") - cert_lifetime(record) / divisor;
+    return cert_number(record, "not_after") - cert_lifetime(record) * percent / 100;
 }
 
 bool acme_is_renewal_due(const struct certs *certs, const json_t *record)
@@ -53,7 +53,7 @@ bool acme_is_check_due(const struct certs *certs, const struct cert_entry *entry
 json_t *acme_renewal_new(const struct acme *acme)
 {
     bool is_offered = cert_text(acme->directory, "renewalInfo")[0];
-    bool is_early = acme->base.certs->wall_ms < renewal_left(acme->record, 2);
+    bool is_early = acme->base.certs->wall_ms < renewal_left(acme->record, 50);
 
     return json_pack("{s:o, s:o*}", "check", acme_time(acme, is_offered ? 0 : CHECK_MS), "earliest",
                      is_early ? acme_time(acme, EARLY_PAUSE_MS) : NULL);
@@ -78,19 +78,20 @@ struct acme_action acme_check_fail(struct acme *acme, const char *reason)
                : acme_end(acme);
 }
 
-/* Picks a random time in a new window, but none at which the certificate is about to expire. */
+/* Picks a random time in a new window, but early enough to finish before the certificate counts as
+ * `expiring`. */
 static void renewal_schedule(struct acme *acme, uint64_t start, uint64_t end)
 {
     const struct certs *certs = acme->base.certs;
     json_t *renewal = renewal_of(acme->record);
     uint64_t earliest =
-        renewal_min(cert_number(renewal, "earliest"), renewal_left(acme->record, 3));
+        renewal_min(cert_number(renewal, "earliest"), renewal_left(acme->record, 33));
     uint64_t at;
 
     certs->config.crypto.random(&at, sizeof at);
     at = start + at % (end - start);
     earliest = renewal_min(earliest, certs->wall_ms + EARLY_PAUSE_MS);
-    at = renewal_min(at > earliest ? at : earliest, renewal_left(acme->record, 4));
+    at = renewal_min(at > earliest ? at : earliest, renewal_left(acme->record, 30));
     cert_set(renewal, "start", json_integer((json_int_t)start));
     cert_set(renewal, "end", json_integer((json_int_t)end));
     cert_set(renewal, "at", json_integer((json_int_t)(at ? at : 1)));

@@ -68,6 +68,8 @@ class Cluster:
 
     def start_pebble(self, key, options):
         self.pebble, admin, dns = free_port(), free_port(), f"127.0.0.1:{free_port()}"
+        if lifetime := options.get("certificateValidityPeriod"):  # Pebble 2.7 ignores this option
+            options["profiles"] = {"default": {"validityPeriod": lifetime}}
         (config := self.folder / "pebble.json").write_text(json.dumps({"pebble": {
             "listenAddress": f"127.0.0.1:{self.pebble}", "certificate": str(self.ca),
             "managementListenAddress": f"127.0.0.1:{admin}", "privateKey": str(key),
@@ -208,7 +210,7 @@ def test_one_order_serves_all_peers_also_without_a_quorum(start):
 
 
 def test_a_renewal_under_load_fails_no_handshake(start):
-    c = start(certificateValidityPeriod=24)
+    c = start(certificateValidityPeriod=36)
     c.add("shop.example")
     c.await_certificate("shop.example")
     seen: list[list[Any]] = [[], [], []]
@@ -218,6 +220,25 @@ def test_a_renewal_under_load_fails_no_handshake(start):
             assert serials[-1], f"handshake {len(serials)} at peer {i} has failed"
         assert len(c.times("/order-plz")) <= 3
     print(f"{sum(map(len, seen))} handshakes during two renewals")
+
+
+def test_a_certificate_is_replaced_when_the_authority_asks_for_it(start):
+    c = start()
+    directory = json.load(urllib.request.urlopen(f"https://127.0.0.1:{c.pebble}/dir",
+                                                 context=c.to_pebble))
+    if "renewalInfo" not in directory:
+        print("skipped: this version of Pebble has no renewal information")
+        return
+    prefix = "/" + directory["renewalInfo"].split("/", 3)[3]
+    window = b'{"suggestedWindow":{"start":"2020-01-01T00:00:00Z","end":"2020-01-02T00:00:00Z"}}'
+    c.before = lambda path, *_: (path.startswith(prefix) and not c.times(prefix)
+                                 and (200, [], window))
+    c.add("shop.example")
+    wait_until("the second certificate is checked", lambda: len(c.times(prefix)) == 2)
+    # Pebble knows both identifiers, and has accepted the first in `replaces`.
+    for path in {path for _, path in c.requests if path.startswith(prefix)}:
+        urllib.request.urlopen(f"https://127.0.0.1:{c.pebble}{path}", context=c.to_pebble).close()
+    assert [len(c.times(path)) for path in ("/order-plz", "/certZ/")] == [2, 2]
 
 
 def kill_the_holder_after(c, step):
@@ -273,7 +294,8 @@ def test_an_authority_that_is_down_or_busy_is_left_alone(start):
         b'{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many orders"}')
     wait_until("the limit is reported", lambda: "too many" in str(c.row("shop.example")))
     c.await_certificate("shop.example")
-    attempts, orders = c.times("/dir"), c.times("/order-plz")
+    orders = c.times("/order-plz")
+    attempts = [when for when in c.times("/dir") if when < orders[1]]
     assert len(attempts) == 4 and attempts[2] - attempts[1] > 5.9 and orders[1] - orders[0] > 24.9
     assert (c.row("shop.example")["failures"], c.row("shop.example")["error"]) == (0, None)
 

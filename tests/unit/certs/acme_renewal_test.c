@@ -41,13 +41,13 @@ TEST_ANEW(test_a_revoked_certificate_is_replaced_but_not_without_end)
     assert_true(starts_after(1));
 }
 
-TEST_ANEW(test_a_late_window_is_followed_until_a_quarter_of_the_lifetime_is_left)
+TEST_ANEW(test_a_late_window_is_followed_until_30_percent_of_the_lifetime_is_left)
 {
     issue();
     check(200, WINDOW("2026-03-30", "2026-03-31"), "9999999");
     assert_true(starts_after(DAY_MS));
-    assert_false(is_due_on_day(67));
-    assert_true(is_due_on_day(68));
+    assert_false(is_due_on_day(62));
+    assert_true(is_due_on_day(63));
 }
 
 TEST_ANEW(test_a_failed_check_is_repeated_and_is_no_failure_of_the_certificate)
