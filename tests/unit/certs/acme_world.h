@@ -23,7 +23,7 @@ static struct catalog *catalog;
 static struct certs *certs;
 static struct acme_action action;
 static json_t *store;
-static uint64_t revision;
+static uint64_t last_revision;
 
 static void fake_random(void *into, size_t size)
 {
@@ -96,12 +96,12 @@ static void want(const char *host)
                      STATUS_OK);
 }
 
-static bool store_run(struct flow *flow)
+static bool store_run(struct flow *flow, uint64_t revision)
 {
     const struct op *op = &flow->op;
     const char *key = certs->acme.base.key, *text = json_string_value(json_object_get(store, key));
     struct result_value value = {
-        .etag = ++revision, .revision = revision, .body = slice_text(text ? text : "")};
+        .etag = revision, .revision = revision, .body = slice_text(text ? text : "")};
     struct result result = {
         .kind = op->kind, .etag = revision, .revision = revision, .values = &value};
 
@@ -117,7 +117,7 @@ static void advance(struct acme_action next)
 {
     for (action = next; action.kind == ACME_FLOW || action.kind == ACME_SLEEP;
          action = acme_continue(certs)) {
-        while (action.kind == ACME_FLOW && store_run(action.flow))
+        while (action.kind == ACME_FLOW && store_run(action.flow, ++last_revision))
             continue;
         certs_set_wall(certs, certs->wall_ms + action.sleep_ms);
     }
