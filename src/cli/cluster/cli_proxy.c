@@ -214,6 +214,10 @@ static void route_warn_lost(const json_t *before, const json_t *now)
     if (json_is_true(json_object_get(before, "sticky")) &&
         !json_is_true(json_object_get(now, "sticky")))
         fprintf(stderr, "warning: the route is no longer sticky\n");
+    if (json_object_get(before, "service") && !json_object_get(before, "redirect") &&
+        json_object_get(now, "redirect"))
+        fprintf(stderr, "warning: the redirect has replaced the route to %s\n",
+                cli_text(before, "service", room));
     if (json_object_get(before, "hedge") && !json_object_get(now, "hedge"))
         fprintf(stderr, "warning: the route no longer hedges requests\n");
 }

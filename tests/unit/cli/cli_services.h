@@ -32,6 +32,7 @@ static const char *const services_good[] = {
     "PUT /v1/routes/tcp-5432 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5432}",
     "PUT /v1/routes/tcp-5431 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5431}",
     "PUT /v1/routes/a-b {\"host\":\"A\",\"service\":\"a\",\"sticky\":false,\"path\":\"/b\"}",
+    "PUT /v1/routes/a-b {\"host\":\"A\",\"sticky\":false,\"path\":\"/b\",\"redirect\":\"/b/\"}",
     "PUT /v1/routes/a-b-2 {\"host\":\"a-b\",\"service\":\"b\",\"sticky\":false}",
     "PUT /v1/routes/b-%2A "
     "{\"host\":\"b\",\"service\":\"b\",\"sticky\":false,\"path\":\"/*\",\"key\":\"X\"}",
