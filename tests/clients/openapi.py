@@ -194,6 +194,8 @@ def keys(call: Checker) -> None:
     nested = {"map": {"update": {"b64": {"flag": True}}}}
     call("POST /v1/crdt/app/map", {"map": {"update": {"nested": nested}}})
     call("GET /v1/crdt/app/map")
+    call("POST /v1/crdt/app/wide", {"map": {"update": {"f": {"set": {"add": ["a", "b", "c"]}}}}})
+    call("GET /v1/crdt/app/wide?limit=2")
     call("DELETE /v1/crdt/app/flag")
     call("PUT /v1/kv/app/set", "wrong type", fails=True)
     call("GET /v1/kv/app/k?consistancy=one", fails=True)

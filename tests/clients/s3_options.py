@@ -210,7 +210,8 @@ def test_a_header_that_would_have_no_effect_is_refused(c):
 
 def test_what_cannot_change_a_request_is_accepted(c):
     c.s3.create_bucket(Bucket="lenient")
-    assert send(c, "PUT", "lenient/f?customer=7", b"x", x_amz_acl="", x_amz_storage_class="standard",
+    assert send(c, "PUT", "lenient/f?customer=7", b"x", x_amz_acl="",
+                x_amz_storage_class="standard",
                 x_amz_server_side_encryption="", x_amz_checksum_type="", x_amz_meta_empty="",
                 x_amz_checksum_algorithm="crc32", Content_Type="text/plain")[0] == 200
     status, headers, body = send(c, "GET", "lenient/f?123&response-content-type=&v=2",

@@ -179,7 +179,8 @@ class Tidy:
         for part in range(2):
             chosen = paths[part::2]
             if chosen:
-                command = [os.environ.get("CLANG_FORMAT", "clang-format"), "--dry-run", "-Werror", *chosen]
+                program = os.environ.get("CLANG_FORMAT", "clang-format")
+                command = [program, "--dry-run", "-Werror", *chosen]
                 jobs.append(subprocess.Popen(command, stderr=subprocess.PIPE, text=True))
         reported = set()
         for job in jobs:
