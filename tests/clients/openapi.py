@@ -31,6 +31,7 @@ RARE = [
     "get_crdt_ns_key.300", "MixedTypes", "Cell", "Members.cell", "Cluster.forgetting",
     "Cluster.outages", "Job.partitions", "Job.error",
     "Mesh.flows", "MeshSamples", "SettingsChanged.problem",
+    "Jobs.one_cell", "Mesh.one_cell", "Service.partial", "Services.partial",
     "EntryName.name_b64", "Entry.name_b64", "TableChange.name_b64",
     "post_backup.200.application/octet-stream", "get_readyz.503",
 ]
