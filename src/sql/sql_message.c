@@ -423,6 +423,31 @@ static bool warn_of_statement(struct buffer *out, const struct sql_plan *plan)
     return is_ok;
 }
 
+static bool plan_mentions(const struct sql_plan *plan, const char *name)
+{
+    return sql_tokens_name(plan->given.first, plan->given.end, slice_text(name)) ||
+           sql_tokens_name(plan->given_reduce.first, plan->given_reduce.end, slice_text(name));
+}
+
+/* Appends "$.size" and the like to `text` for each field that a built-in column hides, if the
+ * statement names only the column. Returns whether there is one. */
+static bool shadowed_put(const struct sql_plan *plan, const struct sql_table *table, char *text,
+                         size_t capacity)
+{
+    size_t size = strlen(text);
+
+    for (const struct sql_column *column = table->columns; column < table->columns + SQL_BUILT_IN;
+         column++) {
+        char field[16];
+
+        (void)snprintf(field, sizeof(field), "$.%s", column->name);
+        if (column->is_needed && (column->seen & SEEN_FIELD) && plan_mentions(plan, column->name) &&
+            !plan_mentions(plan, field))
+            (void)snprintf(text + strlen(text), capacity - strlen(text), " \"%s\"", field);
+    }
+    return strlen(text) > size;
+}
+
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out)
 {
     static const char *const TEXTS[COUNT_MIXED] = {
@@ -452,12 +477,8 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
             (void)snprintf(text, sizeof(text), "%s has %llu key%s %s", input->table.name,
                            (unsigned long long)input->counts[i], input->counts[i] == 1 ? "" : "s",
                            TEXTS[i]);
-            for (unsigned c = 0; i == COUNT_SHADOWED && c < SQL_BUILT_IN; c++)
-                if (input->table.columns[c].is_needed &&
-                    (input->table.columns[c].seen & SEEN_FIELD))
-                    (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), " \"$.%s\"",
-                                   input->table.columns[c].name);
-            is_ok = warning_put(out, text);
+            if (i != COUNT_SHADOWED || shadowed_put(plan, &input->table, text, sizeof(text)))
+                is_ok = warning_put(out, text);
         }
         is_ok = is_ok && warn_of_types(out, plan, &input->table, NULL) &&
                 (!plan->is_map_reduce ||

@@ -88,7 +88,7 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
             counts |= (unsigned)column->is_needed << COUNT_SHADOWED;
             continue;
         }
-        counts &= ~(1u << COUNT_SHADOWED | (unsigned)sql_is_declared(column) << COUNT_UNLISTED);
+        counts &= ~((unsigned)sql_is_declared(column) << COUNT_UNLISTED);
         if (x->fields[i].size > 0)
             counts |= (unsigned)column->is_needed << COUNT_AMBIGUOUS;
         if (x->fields[i].size == 0 || (!x->is_exact[i] && slice_equal(field, name))) {

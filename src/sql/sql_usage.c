@@ -579,6 +579,39 @@ static void scope_survey(struct scope *scope)
     }
 }
 
+/* Returns whether the result of a call is a direct operand of a comparison. */
+static bool usage_call_is_compared(const struct sql_token *name)
+{
+    const struct sql_token *after = usage_skip_call(name);
+
+    while (sql_token_is(after, "filter over"))
+        after = sql_token_is(after + 1, "(") ? usage_skip_call(after) : after + 2;
+    return sql_token_is(name - 1, "= < >") ||
+           (sql_token_is(after, COMPARISONS) && !sql_token_is(after, "when"));
+}
+
+/* Within a result column, skips a call or clause whose names cannot be the value of that column,
+ * such as the terms of a window. Returns `token` itself if none begins there. */
+static const struct sql_token *usage_skip_opaque(const struct sql_token *token)
+{
+    const struct sql_token *end = token + 1;
+
+    if (sql_token_is(token, "where having limit") ||
+        (sql_token_is(token, "group order partition") && sql_token_is(end, "by"))) {
+        while (end->kind != TOKEN_END && end->depth >= token->depth &&
+               !(end->depth == token->depth && sql_token_is(end, "select")))
+            end++;
+        return end;
+    }
+    if (token->kind != TOKEN_WORD || !sql_token_is(end, "("))
+        return token;
+    return (sql_token_is(token, RETURNS_NUMBER " ntile strftime cast") &&
+            !usage_casts_to_text(token)) ||
+                   usage_call_is_compared(token)
+               ? usage_skip_call(token)
+               : token;
+}
+
 /* Passes the uses of the result column from `item` to `end` on to the names in it. */
 static void scope_pass(struct scope *scope, const struct sql_token *item,
                        const struct sql_token *end, unsigned uses)
@@ -590,11 +623,16 @@ static void scope_pass(struct scope *scope, const struct sql_token *item,
             usage_pass(&table->columns[i],
                        uses | usage_of_name(scope->result, slice_text(table->columns[i].name)));
     for (const struct sql_token *token = item; uses != 0 && token < end; token++) {
+        const struct sql_token *next = usage_skip_opaque(token);
         struct sql_column *column =
             sql_token_is_name(token) ? sql_column_find(table, token->name) : NULL;
         struct mention mention;
         bool loses_text;
 
+        if (next != token) {
+            token = next - 1;
+            continue;
+        }
         if (!column || sql_token_defines_name(token) || (mention = mention_at(token)).is_consumed)
             continue;
         /* The text of a minimum or maximum is that of the number. A type has no part of the text.

@@ -195,6 +195,12 @@ TEST(test_columns)
     expect_field("SELECT max(size) FROM orders", "warnings",
                  "['orders has 1 key with a field that has the name of a built-in column; to read "
                  "it, write \\'$.size\\'']");
+    expect_warning("SELECT * FROM orders WHERE size = 'XL'", "write \"$.size\"");
+    expect_warning("SELECT o.* FROM orders o, users ORDER BY o.size", "write \"$.size\"");
+    expect_warning("SELECT *, size FROM orders WHERE \"$.SIZE\" = 'XL'", NULL);
+    sql_fixture_put(&fixture, "locks", "a", "{\"key\":\"brass\"}");
+    expect_warning("SELECT * FROM locks", NULL);
+    expect_warning("SELECT * FROM locks ORDER BY key", "write \"$.key\"");
     /* The field wins over the alias, as it would in a table. */
     expect("SELECT 1 AS city FROM users GROUP BY city", "[[1],[1],[1]]");
     sql_fixture_put(&fixture, "orders", "4", "\xff");
@@ -297,6 +303,20 @@ static const char *const CASES[][2] = {
      "map.n has numbers, which"},
     {"{\"map\":\"SELECT key, sum + 0 n FROM orders\",\"reduce\":\"SELECT * FROM map ORDER BY 1\"}",
      NULL},
+    {"SELECT * FROM (SELECT rank() OVER (PARTITION BY city ORDER BY key) r FROM users) WHERE r = 1",
+     NULL},
+    {"SELECT 1 - p FROM (SELECT lag(age) OVER (ORDER BY city, key) p FROM users)", NULL},
+    {"SELECT 1 - p FROM (SELECT lag(city) OVER (ORDER BY age) p FROM users)", "leading digits"},
+    {"SELECT 1 FROM (SELECT lag(city) OVER () = 'Oslo' AS same FROM users) WHERE same = 1", NULL},
+    {"SELECT julianday('now') - julianday(modified) d FROM users WHERE d > 300", NULL},
+    {"SELECT CAST(date(modified) AS int) y FROM users WHERE y > 2020", NULL},
+    {"SELECT strftime('%s', modified) s FROM users WHERE s - 1 > 0", NULL},
+    {"SELECT strftime('%Y', modified) y FROM users WHERE y = 2026", "compares a number with text"},
+    {"SELECT date(modified) d FROM users WHERE d - 1 > 0", "leading digits"},
+    {"SELECT CASE WHEN date(modified) > '2026-01' THEN 1 END f FROM users WHERE f = 1", NULL},
+    {"SELECT (SELECT age FROM users ORDER BY city) a FROM orders WHERE a > 1", NULL},
+    {"SELECT (SELECT 1 WHERE 0 UNION SELECT city FROM users) a FROM orders WHERE a > 1",
+     "users.city has text"},
     {"SELECT sum, user FROM orders ORDER BY 2", NULL},
     {"SELECT -age FROM (SELECT sum(age) age FROM users) ORDER BY -age", NULL},
     {"SELECT count(*) n, age AS age FROM users GROUP BY age HAVING n AND age", NULL},
@@ -602,6 +622,10 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT count(*) FROM (SELECT DISTINCT coalesce(v, '') FROM maps)", "[[3]]"},
     {"SELECT count(DISTINCT v), sum(v) FROM maps", "[[3,4.2]]"},
     {"SELECT count(*) OVER (PARTITION BY v) FROM maps", "[[1],[1],[1]]"},
+    {"SELECT n FROM (SELECT count(*) OVER (PARTITION BY v) n FROM maps) WHERE n > 1", "[]"},
+    {"SELECT v FROM (SELECT v, key, rank() OVER (PARTITION BY v ORDER BY zip) r FROM maps) "
+     "WHERE r = 1 ORDER BY key",
+     "[['1.1'],['1.10'],['2']]"},
     {"SELECT key FROM maps WHERE v LIKE '%0'", "[['b']]"},
     {"SELECT CAST(v AS text) FROM maps WHERE key = 'b'", "[['1.10']]"},
     {"{\"map\":\"SELECT v FROM maps\",\"reduce\":\"SELECT count(DISTINCT v) FROM map\"}", "[[3]]"},
