@@ -21,6 +21,7 @@ struct cli_record {
     struct slice key, value; /* slices of the file, or of the chunks */
     uint32_t order;          /* place in the file, from 0 */
     uint32_t line;           /* where it begins, from 1; 0: not known */
+    uint32_t key_split;      /* a hash of the sizes of the cells that were joined into the key */
     bool is_json;            /* of the value */
     bool is_binary;          /* the value was given in base64 */
     bool has_binary_key;     /* the key was given in base64, so it may contain any bytes */

@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "bounds.h"
+#include "hash.h"
 
 #define HEADER_ROWS_MAX 10 /* rows above a named header: titles, notes */
 struct slice cli_sheet_trim(struct slice text)
@@ -344,6 +345,19 @@ static struct slice sheet_key(struct sheet *sheet)
     return cli_records_keep(records, slice_of(key, size));
 }
 
+/* Distinguishes rows whose key cells differ but give the same key, as a/b,c and a,b/c do. */
+static uint32_t sheet_key_split(struct sheet *sheet)
+{
+    uint64_t hash = 0;
+
+    for (unsigned i = 0; i + 1 < sheet->key_count; i++) {
+        size_t size = cli_sheet_cell(sheet, sheet->keys[i]).size;
+
+        hash = hash_xxh64(hash, &size, sizeof(size));
+    }
+    return (uint32_t)hash;
+}
+
 static int sheet_record(struct sheet *sheet)
 {
     struct cli_records *records = &sheet->source->records;
@@ -363,6 +377,7 @@ static int sheet_record(struct sheet *sheet)
     if (sheet->has_header)
         sheet_note_header(sheet);
     record.key = sheet_key(sheet);
+    record.key_split = sheet_key_split(sheet);
     if (sheet->value == COLUMN_NONE)
         code = sheet_object(sheet, &record);
     else

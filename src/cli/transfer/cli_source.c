@@ -474,22 +474,39 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
                            (const char *)first->key.data);
 }
 
-/* What only a table or JSON is held to: each key once. */
+/* Refuses rows that have the same key only because their key cells contain the separator. `twice`
+ * is the first repeated key of the sorted records, or NULL. */
+static int source_check_joined(struct cli_source *source, const struct cli_record *twice)
+{
+    for (; twice && twice < source->records.items + source->records.count; twice++)
+        if (twice->key_split != twice[-1].key_split && slice_equal(twice->key, twice[-1].key))
+            return cli_source_fail(
+                source, twice->line,
+                "key columns are joined with \"/\", which these cells contain too; list the "
+                "columns of --key in another order, or use --row-numbers",
+                "this row and that on line %u differ in their key columns, but both get the key "
+                "\"%.*s\"",
+                twice[-1].line, (int)(twice->key.size < 100 ? twice->key.size : 100),
+                (const char *)twice->key.data);
+    return CLI_DONE;
+}
+
+/* Checks that a table or JSON file has each key only once, or applies --replace. */
 static int source_check(struct cli_source *source, unsigned format)
 {
     struct cli_records *records = &source->records;
-    const struct cli_record *twice;
+    const struct cli_record *twice = cli_records_twice(records);
+    int code = source_check_joined(source, twice);
 
     if (records->count == 0)
         return cli_fail(CLI_FAILURE, "see --format, --delimiter and --header", "%s has no records",
                         source->name);
+    if (code != CLI_DONE || !twice)
+        return code;
     if (source->cli->options[OPTION_REPLACE]) {
         source->duplicates = cli_records_unite(records);
         return CLI_DONE;
     }
-    twice = cli_records_twice(records);
-    if (!twice)
-        return CLI_DONE;
     return cli_source_fail(
         source, twice->line,
         format == FORMAT_CSV || format == FORMAT_TSV

@@ -77,7 +77,11 @@ TEST(test_keys_from_several_columns_or_row_numbers)
                 "Visits\n" VISITS, "--key=City, 2", "--value=n");
     ASSERT_READ("{\"key\":\"1\",\"value\":\"2\"}\n", "\"a,b\",c\n1,2\n", "--key=a,b");
     ASSERT_REFUSED("no column \"dya\"", "header", VISITS, "--key=city,dya");
-    ASSERT_REFUSED("duplicate key \"a/b/c\"", "line 2", "x,y\na/b,c\na,b/c\n", "--key=x,y");
+    ASSERT_REFUSED("both get the key \"a/b/c\"", "line 2", "x,y\na/b,c\na,b/c\n", "--key=x,y");
+    ASSERT_REFUSED("both get the key \"a/b/c\"", "joined with \"/\"",
+                   "x,y\na,a\na,a\na/b,c\na/b,c\na,b/c\n", "--key=x,y", "--replace");
+    ASSERT_READ("{\"key\":\"a/b/c\",\"value\":\"2\"}\n", "x,y,n\na/b,c,1\na/b,c,2\n", "--key=x,y",
+                "--value=n", "--replace");
     ASSERT_READ("{\"key\":\"1\",\"value\":{\"a\":\"x\",\"b\":\"y\"}}\n"
                 "{\"key\":\"2\",\"value\":{\"a\":\"x\",\"b\":\"y\"}}\n",
                 "a,b\nx,y\n\nx,y\n", "--row-numbers", "--header=yes");
