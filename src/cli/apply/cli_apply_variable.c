@@ -72,6 +72,17 @@ static int variable_put(const struct expansion *to, const char *reference, size_
     return CLI_DONE;
 }
 
+/* Reports "${NAME" without its closing brace. The name is not shown, as it may be a password. */
+static int variable_report_unclosed(const struct expansion *to)
+{
+    static const char TEXT[] = "a variable lacks its closing brace; write $${ for a literal ${";
+
+    if (to->place.is_secret)
+        return cli_apply_fail(to->apply, to->place.line, "%s", TEXT);
+    fprintf(stderr, "warning: %s:%u: %s\n", to->apply->path, to->place.line, TEXT);
+    return CLI_DONE;
+}
+
 /* Outside secrets, braces that do not begin with a name, as in ${1}, are ordinary text. */
 static int variable_put_all(const struct expansion *to, const char *text)
 {
@@ -87,6 +98,8 @@ static int variable_put_all(const struct expansion *to, const char *text)
             code = variable_put(to, text, (size_t)(end + 1 - text));
             text = end + 1;
         } else {
+            if (strncmp(text, "${", 2) == 0 && variable_name_size(text + 2) > 0)
+                code = variable_report_unclosed(to);
             fputc(*text++, to->out);
         }
     }

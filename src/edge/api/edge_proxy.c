@@ -65,14 +65,16 @@ static const char *proxy_host(struct slice text, struct slice *host)
         return NULL; /* any */
     if (slice_has_prefix(text, slice_text("*.")))
         rest = slice_of(text.data + 2, text.size - 2);
-    for (size_t i = 0; i < rest.size; i++)
-        if (rest.data[i] == '*' || rest.data[i] == '/' || rest.data[i] == '@' ||
-            (rest.data[i] == ':' && rest.data[0] != '['))
-            return wanted;
-    *host = text;
-    for (size_t i = 0; i < host->size; i++)
+    else if (text.data[0] == '[' && text.data[text.size - 1] == ']')
+        rest = slice_of(text.data + 1, text.size - 2);
+    for (size_t i = 0; i < text.size; i++)
         if (bytes[i] >= 'A' && bytes[i] <= 'Z')
             bytes[i] |= 0x20;
+    for (size_t i = 0; i < rest.size; i++)
+        if (!strchr("abcdefghijklmnopqrstuvwxyz0123456789-._~%", rest.data[i]) &&
+            !(rest.data[i] == ':' && text.data[0] == '[' && rest.data != text.data))
+            return wanted;
+    *host = text;
     return rest.size > 0 ? NULL : wanted;
 }
 

@@ -94,6 +94,7 @@ TEST(test_a_placeholder_never_becomes_a_secret)
         "basic_auth: {a: 'x${APPLY_EMPTY}'}",
         "basic_auth: {a: '${APPLY_CRLF}'}",
         "basic_auth: {a: $APPLY_WORD}",
+        "basic_auth: {a: '${APPLY_WORD'}",
         "basic_auth: {a: '${{ secrets.WORD }}'}",
         "basic_auth: {a: '${env:APPLY_WORD}'}",
         "basic_auth: {a: '${APPLY_UNSET:-${APPLY_WORD}}'}",
