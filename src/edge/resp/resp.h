@@ -404,6 +404,8 @@ bool resp_lets_go(struct edge_conn *conn, size_t coming);
 /* resp_args loads the arguments once more, for a further step or for the answer. Of a part: what
  * stands before the first part, and its own. */
 void resp_args(struct resp_call *call);
+/* resp_op_reset initializes call->op to the state from which a command builds its request. */
+void resp_op_reset(struct resp_call *call);
 /* resp_args_part has a new part take the next arguments of its command, which resp_keep copied. */
 void resp_args_part(struct edge_conn *conn, uint32_t command, uint32_t part);
 /* resp_may_grow returns whether Redis refuses a command when its memory is full (`denyoom`). */

@@ -282,3 +282,11 @@ bool resp_may_grow(const struct resp_command *command, const struct slice *args)
             return true;
     return false;
 }
+
+void resp_op_reset(struct resp_call *call)
+{
+    *call->op = (struct op){.kind = OP_GET,
+                            .is_brief = true,
+                            .lock = call->resp->atomic.lock,
+                            .ns = slice_of(call->resp->ns, call->resp->ns_size)};
+}

@@ -288,10 +288,7 @@ enum edge_step resp_build(struct resp_call *call)
         return STEP_AGAIN;
     }
     conn->number = call->number;
-    *call->op = (struct op){.kind = OP_GET,
-                            .is_brief = true,
-                            .lock = call->resp->atomic.lock,
-                            .ns = slice_of(call->resp->ns, call->resp->ns_size)};
+    resp_op_reset(call);
     if (call->slot->resp.hollow == HOLLOW_ASKED || call->slot->resp.hollow == HOLLOW_CLEARED)
         verdict = resp_hollow_build(call);
     else if (call->resp->batch && !call->slot->part)

@@ -470,6 +470,7 @@ RESP_BUILD(resp_run)
         return verdict;
     run->is_direct = true;
     run->is_apart = false;
+    resp_op_reset(call);
     resp_args(call);
     if (!run_begin(call, run))
         return RESP_FAULT;

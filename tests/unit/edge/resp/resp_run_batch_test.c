@@ -94,6 +94,7 @@ TEST(test_none_runs_again_that_may_have_been_made)
 }
 
 #define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define BOTH "redis.call('INCR',KEYS[1])~return~redis.call('INCR',KEYS[2])"
 #define OWN "EVAL return~redis.call('INCR',KEYS[1]) 2 a1 a2"
 
 /* Authenticates with `token`. A second token keeps authentication required after a revocation. */
@@ -128,6 +129,10 @@ TEST(test_a_token_batches_scripts_and_a_forbidden_key_fails_only_its_script)
                                            ";" OWN));
     redis_hears(&owner->client,
                 ":4\r\n-NOPERM this token does not allow access to these keys\r\n:5\r\n");
+    /* The rejected request of the batch reads several keys. It must leave nothing in the next. */
+    (void)ends_of(owner,
+                  redis_ask_all(&owner->client, "EVAL " BOTH " 2 a1 a2;EVAL " BOTH " 2 a1 b"));
+    redis_hears(&owner->client, ":1\r\n-NOPERM this token does not allow access to these keys\r\n");
     assert_int_equal(owner_object(owner, slice_text("b"))->value_count, 0);
     owner_close(owner);
     tokens_delete(tokens);
