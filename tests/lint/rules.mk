@@ -3,7 +3,7 @@ CHECK_STEPS += lint
 LIMIT_lint := 200
 
 .PHONY: lint clang-tidy
-lint: $(TOOLS)/installed ## shellcheck, ruff and mypy on all scripts
+lint: $(TOOLS)/installed ## shellcheck and ruff on all scripts, mypy on those of the product
 	@BUILD=$(BUILD) $(RUN) -v -j $(JOBS) $(foreach l,shellcheck ruff mypy,'$(l)=tests/lint/lint $(l)')
 
 # A file takes seconds, so it is asked about those that differ from the last commit. ALL=1: about all.
