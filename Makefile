@@ -13,7 +13,7 @@
 # Sources are found by wildcard, dependencies are written by the compiler.
 #
 # A directory under tests/ that needs more than this file gives has its own tests/<x>/rules.mk:
-#   CHECK_STEPS += x            `make check` gains the step x, which runs `make x`; two run at a time
+#   CHECK_STEPS += x            `make check` gains the step x, which runs `make x`; several run at a time
 #   CHECK_ALONE += x            the same, for a step that needs the machine to itself
 #   CHECK_BESIDE += x           the same, for a step that ignores the clock and gets the spare CPU time
 #   LIMIT_x := 40               seconds after which the step fails (600)
@@ -365,7 +365,7 @@ check-all quick: export WERROR := -Werror
 check: ## the test suite, on one build of the product; the last line is `N passed, N failed`
 	@$(SELF) BRIEF=1 LTO= check-all
 check-all: deps-test ## the same with the slow tests, sanitizers and link-time optimization
-	@$(RUN) -v -j $(if $(BRIEF),3,2) -a 'build:$(LIMIT_build)=$(HUGE_PAGES) $(SELF) -j$(JOBS) check-builds' \
+	@$(RUN) -v -j $(if $(BRIEF),4,2) -a 'build:$(LIMIT_build)=$(HUGE_PAGES) $(SELF) -j$(JOBS) check-builds' \
 		$(foreach s,$(CHECK_ALONE),-a $(call check_item,$(s))) \
 		$(foreach s,$(CHECK_BESIDE),-b $(call check_item,$(s))) \
 		$(foreach s,$(CHECK_STEPS),$(call check_item,$(s)))

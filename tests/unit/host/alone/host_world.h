@@ -264,6 +264,12 @@ bool node_is_ready(const struct node *node)
     return !world_is_new;
 }
 
+bool node_knows_other_cells(const struct node *node)
+{
+    (void)node;
+    return true;
+}
+
 bool node_knows_services(const struct node *node)
 {
     return node_is_ready(node);
