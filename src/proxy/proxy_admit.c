@@ -136,7 +136,7 @@ static enum proxy_decision admit_options(struct proxy *proxy, const struct proxy
         return check->login == LOGIN_UNVERIFIED ? PROXY_VERIFY : PROXY_RESPOND;
     }
     if (route->route.redirect.size > 0) {
-        proxy_redirect_respond(route, head, admission);
+        proxy_redirect_respond(route, check->ask, admission);
         return PROXY_RESPOND;
     }
     if (options->max_body > 0 && head->length > options->max_body)

@@ -41,10 +41,10 @@ static const struct proxy_route *route_named(const struct proxy *proxy, uint64_t
 }
 
 /* A redirect does not apply to its own destination, which would loop. */
-static bool route_matches(const struct proxy_route *route, struct slice path)
+static bool route_matches(const struct proxy_route *route, struct slice host, struct slice path)
 {
     return proxy_path_matches(blob_slice(route->path), path) &&
-           !(route->destination && proxy_path_matches(blob_slice(route->destination), path));
+           !proxy_redirect_covers(route, host, path);
 }
 
 static bool route_lacks_slash(const struct proxy_route *route, struct slice path)
@@ -67,7 +67,7 @@ static const struct proxy_route *route_find(const struct proxy *proxy, struct sl
 
         if (!host_matches(route->route.host, host))
             continue;
-        if (route_matches(route, path))
+        if (route_matches(route, host, path))
             return folder && blob_slice(route->path).size < path.size ? folder : route;
         if (!folder && route_lacks_slash(route, path))
             folder = route;
@@ -153,7 +153,7 @@ static const struct proxy_route *route_find_strictly(const struct proxy *proxy, 
 
         if (host_matches(route->route.host, host) &&
             proxy_path_is_below(blob_slice(route->path), target) &&
-            (!route->destination || route_matches(route, normal)))
+            (!route->destination || route_matches(route, host, normal)))
             return route;
     }
     return NULL;

@@ -48,9 +48,11 @@ bool proxy_path_is_below(struct slice prefix, struct slice target)
 }
 
 /* Decodes a path until no escape is left, and drops tabs and line breaks, as URL parsers do.
- * Returns its size. */
-static size_t path_decode(struct slice target, uint8_t *out)
+ * Returns its size. Sets `is_ambiguous` if a backslash or an escaped slash follows a semicolon,
+ * because servers disagree about whether that ends the parameter. */
+static size_t path_decode(struct slice target, uint8_t *out, bool *is_ambiguous)
 {
+    bool has_parameter = false;
     size_t size = 0;
 
     for (size_t i = 0; i < target.size && target.data[i] != '?'; i++) {
@@ -68,6 +70,9 @@ static size_t path_decode(struct slice target, uint8_t *out)
             if (value != '\t' && value != '\n' && value != '\r')
                 out[size++] = (uint8_t)value;
         }
+        has_parameter |= size > 0 && out[size - 1] == ';';
+        *is_ambiguous |= has_parameter && target.data[i] != '/' &&
+                         (out[size - 1] == '/' || out[size - 1] == '\\');
     }
     return size;
 }
@@ -91,17 +96,16 @@ static struct slice path_name(struct slice segment, bool *is_parent)
 struct slice proxy_path_lenient(struct slice target, uint8_t buffer[PROXY_HEAD_MAX],
                                 bool *is_ambiguous)
 {
-    size_t size = target.size > 0 && target.data[0] == '/' ? path_decode(target, buffer) : 0;
-    size_t kept = 0, slashes = 0;
-    bool has_parameter = false;
+    size_t size, kept = 0;
 
     *is_ambiguous = false;
-    for (size_t start = 1, end; start <= size; start = end + 1, slashes++) {
+    size = target.size > 0 && target.data[0] == '/' ? path_decode(target, buffer, is_ambiguous) : 0;
+    for (size_t start = 1, end; start <= size; start = end + 1) {
         struct slice name;
         bool is_parent;
 
         for (end = start; end < size && buffer[end] != '/' && buffer[end] != '\\'; end++)
-            has_parameter |= buffer[end] == ';';
+            continue;
         name = path_name(slice_of(buffer + start, end - start), &is_parent);
         /* A URL parser reads the first segment of "//a/b" as a host. */
         *is_ambiguous |= is_parent || (end == 1 && size > 1);
@@ -111,9 +115,5 @@ struct slice proxy_path_lenient(struct slice target, uint8_t buffer[PROXY_HEAD_M
             kept += name.size;
         }
     }
-    for (size_t i = 0; i < target.size && target.data[i] != '?'; i++)
-        slashes -= target.data[i] == '/' && size > 0;
-    /* Servers disagree about whether a backslash or an escaped slash ends a parameter. */
-    *is_ambiguous |= has_parameter && slashes > 0;
     return slice_of(buffer, kept);
 }

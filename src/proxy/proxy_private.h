@@ -314,10 +314,12 @@ bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
 /* Redirects "/app" to "/app/" on a route that strips the `prefix_size` bytes of that prefix. */
 bool proxy_slash_respond(const struct proxy_route *route, const struct proxy_head *head,
                          size_t prefix_size, struct proxy_admission *admission);
+/* Returns whether a host and a normalized path are at or below the destination of a redirect. */
+bool proxy_redirect_covers(const struct proxy_route *route, struct slice host, struct slice path);
 /* Sets route->destination. Returns false without memory. */
 bool proxy_redirect_prepare(struct proxy_route *route);
 /* Fills in the response of a route with `redirect`. */
-void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_head *head,
+void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_ask *ask,
                             struct proxy_admission *admission);
 
 /* --- proxy_admit.c */

@@ -143,21 +143,35 @@ bool proxy_slash_respond(const struct proxy_route *route, const struct proxy_hea
     return true;
 }
 
-/* Returns the path of a route's redirect URL, or an empty slice if that is at another host. */
-static struct slice redirect_local_path(const struct route *route)
+/* Returns the host and port of a redirect URL, or an empty slice if the URL is only a path. */
+static struct slice redirect_authority(struct slice url)
 {
-    struct slice url = route->redirect;
-    const uint8_t *host = memmem(url.data, url.size, "//", 2), *end = url.data + url.size, *path;
-    const uint8_t *fragment = memchr(url.data, '#', url.size);
+    const uint8_t *start = url.data[0] == '/' ? NULL : memmem(url.data, url.size, "//", 2);
+    size_t size = 0;
+
+    if (!start)
+        return slice_of(url.data, 0);
+    for (start += 2; start + size < url.data + url.size && !memchr("/?#*", start[size], 4);)
+        size++;
+    return slice_of(start, size);
+}
+
+/* Returns the path and query of a redirect URL, without a final `*`. */
+static struct slice redirect_target(struct slice url)
+{
+    struct slice authority = redirect_authority(url);
+    const uint8_t *start = authority.data + authority.size, *end = url.data + url.size;
+    const uint8_t *fragment = memchr(start, '#', (size_t)(end - start));
 
     end = fragment ? fragment : end - (end[-1] == '*');
-    if (url.data[0] == '/')
-        return slice_of(url.data, (size_t)(end - url.data));
-    path = host && host + 2 < end ? memchr(host + 2, '/', (size_t)(end - host - 2)) : NULL;
-    return path && service_name_compare(slice_of(host + 2, (size_t)(path - host - 2)),
-                                        route->host) == 0
-               ? slice_of(path, (size_t)(end - path))
-               : SLICE_NONE;
+    return slice_of(start, (size_t)(end - start));
+}
+
+bool proxy_redirect_covers(const struct proxy_route *route, struct slice host, struct slice path)
+{
+    return route->destination && proxy_path_matches(blob_slice(route->destination), path) &&
+           (route->route.redirect.data[0] == '/' ||
+            service_name_compare(redirect_authority(route->route.redirect), host) == 0);
 }
 
 bool proxy_redirect_prepare(struct proxy_route *route)
@@ -168,7 +182,7 @@ bool proxy_redirect_prepare(struct proxy_route *route)
 
     if (route->route.redirect.size == 0)
         return true;
-    (void)route_path_normalize(redirect_local_path(&route->route), false, &out);
+    (void)route_path_normalize(redirect_target(route->route.redirect), false, &out);
     path = writer_done(&out);
     /* An absolute URL with the route's own path can still change the scheme. */
     if (path.size == 0 || !proxy_path_matches(own, path) ||
@@ -191,9 +205,26 @@ static bool redirect_is_origin(struct slice url)
     return url.data[0] != '/' && slashes == 2;
 }
 
-void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_head *head,
+/* Returns whether `url`, followed by `rest`, is the absolute URL of the request itself. */
+static bool redirect_is_loop(const struct proxy_ask *ask, struct slice url, struct slice rest)
+{
+    struct slice scheme = forwarded_scheme(ask), authority = redirect_authority(url);
+    struct slice start = redirect_target(url), target = ask->head->target;
+
+    if (scheme.size == 0)
+        scheme = slice_text(ask->is_tls ? "https" : "http");
+    return authority.size > 0 &&
+           (size_t)(authority.data - url.data) == scheme.size + strlen("://") &&
+           service_name_compare(slice_of(url.data, scheme.size), scheme) == 0 &&
+           service_name_compare(authority, ask->head->authority) == 0 &&
+           slice_has_prefix(target, start) &&
+           slice_equal(slice_of(target.data + start.size, target.size - start.size), rest);
+}
+
+void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_ask *ask,
                             struct proxy_admission *admission)
 {
+    const struct proxy_head *head = ask->head;
     struct slice url = route->route.redirect, rest = SLICE_NONE;
     struct slice target = head->target.data[0] == '/' ? head->target : slice_text("/");
     struct writer out = location_begin(admission);
@@ -212,6 +243,11 @@ void proxy_redirect_respond(const struct proxy_route *route, const struct proxy_
         rest = slice_of(target.data + skipped, target.size - skipped);
     } else if (redirect_is_origin(url)) {
         rest = target;
+    }
+    if (redirect_is_loop(ask, url, rest)) {
+        (void)proxy_respond(admission, 404,
+                            "the route redirects this URL to itself; add a route that serves it");
+        return;
     }
     write_slice(&out, url);
     write_slice(&out, rest);

@@ -204,6 +204,10 @@ TEST_ANEW(test_every_reading_of_a_path_that_reaches_a_restricted_route_counts)
         assert_starts(admit("a", paths[i], ""), "401");
     assert_starts(admit("a", "/x", "X_Original_URL: /admin\r\n"), "401");
     assert_starts(admit("a", "/x/admin;a", ""), "GET");
+    lead("c", (struct route){.path = slice_text("/x/y"), .users = slice_text("ann:" HASH "\n")});
+    assert_starts(admit("a", "/x%2F;a/y", ""), "401");
+    assert_starts(admit("a", "/x%3Ba%252Fb/y", ""), "401");
+    assert_starts(admit("a", "/x%3Ba\\b/y", ""), "401");
     assert_starts(admit("a", "/x%2Fadmin?/../admin", ""), "GET");
 }
 
@@ -230,6 +234,7 @@ TEST_ANEW(test_only_the_plain_spelling_of_an_open_path_needs_no_login)
             assert_starts(admit("a", prefixes[i], ANN), "GET");
         }
         assert_starts(admit("a", "/public/a%20b", ""), "GET");
+        assert_starts(admit("a", "/public/a%2Fb;c/d", ""), "GET");
         assert_starts(admit("a", open[service], ""), "GET");
         assert_starts(admit("a", open[service + 2], ""), "GET");
         lead("b", (struct route){.path = slice_text("/public"), .service = slice_text("other")});
@@ -272,6 +277,31 @@ TEST_ANEW(test_a_redirect_does_not_apply_to_its_own_destination)
                              .path = slice_text("/app"),
                              .redirect = slice_text("https://b/app/")});
     assert_starts(admit("a", "/app/", ""), "308");
+    lead("b", (struct route){.host = slice_text("*.b"),
+                             .path = slice_text("/app"),
+                             .redirect = slice_text("https://www.b/app/v2/*")});
+    assert_starts(admit("old.b", "/app/v2/x", ""), "308");
+    assert_starts(admit("WWW.b", "/app/v2/x", ""), "GET");
+}
+
+TEST_ANEW(test_a_request_is_not_redirected_to_its_own_url)
+{
+    static const char *const urls[] = {"http://www.b", "http://www.b/*", "http://www.b/x?y#z"};
+
+    for (unsigned i = 0; i < sizeof urls / sizeof urls[0]; i++) {
+        client_is("10.0.0.9", true);
+        lead("b", (struct route){.host = slice_text("*.b"),
+                                 .path = slice_text("/x"),
+                                 .redirect = slice_text(urls[i])});
+        assert_starts(admit("old.b", "/x?y", ""), "308");
+        assert_starts(admit("www.b", "/x?y", ""), i == 1 ? "308" : "404");
+        assert_starts(admit("www.b:81", "/x?y", ""), "308");
+        assert_starts(admit("www.b", "/x?y", "X-Forwarded-Proto: https\r\n"), "308");
+    }
+    lead("b", (struct route){.path = slice_text("/"), .redirect = slice_text("https://www.b/*")});
+    assert_starts(admit("www.b", "/x", ""), "308");
+    asked.is_tls = true;
+    assert_starts(admit("WWW.b", "/x", ""), "404");
 }
 
 TEST_ANEW(test_address_lists_apply_to_the_real_client)
