@@ -194,12 +194,14 @@ asan-bins: $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer ## both programs with 
 flags_text = $(strip $(subst ',,$(subst ",,$(CC_$(1)) $(COMMON) $(filter-out -Werror,$(WARNINGS)) $(FLAGS_$(1)) $(UNIT_$(1)) $(STATIC_VERSIONS))))
 quoted = $(patsubst %,'%',$(1))
 force_unless_saved = $(if $(subst <$(1)>,,<$(strip $(file <$(2)))>),FORCE)
+# A dependency file is renamed into place, because other steps of `make check` read it meanwhile.
 define flavor_rules
 $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
 	@$$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(call extra_flags,$$<) \
-		$$(if $$(filter $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -c $$< -o $$@ $$(SAVE_WARNINGS)
+		$$(if $$(filter $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -MF $$@.dep -c $$< -o $$@ $$(SAVE_WARNINGS)
+	@mv $$@.dep $$(@:.o=.d)
 
 $(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
