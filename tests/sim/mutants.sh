@@ -45,11 +45,20 @@ children_seconds() { # pid
     awk -v hertz="$(getconf CLK_TCK)" '{print int(($16 + $17) / hertz)}' "/proc/$1/stat"
 }
 
+# Prints the seeds to try. The one that detected the bug in an earlier run comes first.
+candidates() { # name
+    local first step
+    read -r first _ step <<<"$(header "$1" Seeds)"
+    cat "$scratch/$1.seed" 2>/dev/null
+    seq "${first:-1}" "${step:-1}" 100000
+}
+
 search() { # name
     local dir=$scratch/$1 self=$BASHPID profile seed options cause
     compile "$1" || { echo "FAIL $1: the patch does not apply or compile"; return 1; }
     profile=$(header "$1" Profile)
-    for ((seed = 1; $(children_seconds "$self") < limit; seed++)); do
+    for seed in $(candidates "$1"); do
+        [ "$(children_seconds "$self")" -lt "$limit" ] || break
         options=(--seed "$seed" ${profile:+--profile "$profile"})
         simulate "$dir/simtest" "${options[@]}" >"$dir/run.log" 2>&1 && continue
         if ! simulate "$release/simtest" "${options[@]}" >/dev/null 2>&1; then
@@ -58,10 +67,11 @@ search() { # name
         fi
         cause=$(grep -m1 -oE '[A-Z][A-Z0-9]*: .*|broken invariant.*' "$dir/run.log" | cut -c1-70)
         printf 'ok   %-32s seed %4d after %3d s: %s\n' "$1" "$seed" "$(children_seconds "$self")" "${cause:-crash}"
+        echo "$seed" >"$scratch/$1.seed"
         rm "$dir/simtest"
         return
     done
-    echo "FAIL $1: seeds 1-$((seed - 1)) do not detect it"
+    echo "FAIL $1: no seed below $seed detects it"
     return 1
 }
 
