@@ -178,8 +178,11 @@ static int sheet_header(struct sheet *sheet)
         return CLI_DONE;
     return cli_source_fail(
         sheet->source, sheet->csv.line,
-        "specify `--header yes` or `--header no`, or name the key column with `--key NAME`, which "
-        "also skips title lines; `--dry-run` previews the result",
+        options[OPTION_ROW_NUMBERS]
+            ? "specify `--header yes` or `--header no`, or name any column with `--types "
+              "NAME=TYPE`, which also skips title lines; `--dry-run` previews the result"
+            : "specify `--header yes` or `--header no`, or name the key column with `--key NAME`, "
+              "which also skips title lines; `--dry-run` previews the result",
         "cannot tell whether this line is a header or a record: %s", sheet_row(sheet, room));
 }
 
@@ -358,6 +361,15 @@ static uint32_t sheet_key_split(struct sheet *sheet)
     return (uint32_t)hash;
 }
 
+/* Returns the hint for a row with the wrong number of columns. */
+static const char *sheet_width_hint(const struct sheet *sheet)
+{
+    if (sheet->columns > 1 || sheet->source->records.count > (sheet->has_header ? 0 : 1))
+        return "a cell that contains the delimiter or a line break must be quoted";
+    return "if the first line is a title, remove it or name a column of the header, as in `--types "
+           "NAME=TYPE`; a cell that contains the delimiter must be quoted";
+}
+
 static int sheet_record(struct sheet *sheet)
 {
     struct cli_records *records = &sheet->source->records;
@@ -369,8 +381,7 @@ static int sheet_record(struct sheet *sheet)
     while (count > sheet->columns && cli_csv_cell(&sheet->csv, count - 1).size == 0)
         count--;
     if (count != sheet->columns)
-        return cli_source_fail(sheet->source, sheet->csv.line,
-                               "a cell that contains the delimiter or a line break must be quoted",
+        return cli_source_fail(sheet->source, sheet->csv.line, sheet_width_hint(sheet),
                                "found %u column%s, expected %u: %s", count, count == 1 ? "" : "s",
                                sheet->columns, sheet_row(sheet, room));
     sheet_note_joined_rows(sheet);

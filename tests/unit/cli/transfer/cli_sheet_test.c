@@ -87,5 +87,10 @@ TEST(test_keys_from_several_columns_or_row_numbers)
                 "a,b\nx,y\n\nx,y\n", "--row-numbers", "--header=yes");
     ASSERT_READ("{\"key\":\"1\",\"value\":\"x\"}\n", "x\n", "--row-numbers", "--header=no");
     ASSERT_REFUSED("cannot tell whether", "--header", VISITS, "--row-numbers");
+    ASSERT_REFUSED("cannot tell whether", "--types NAME=", "Visits,,\n" VISITS, "--row-numbers");
+    ASSERT_REFUSED("expected 1", "is a title", "Visits,,\n" VISITS, "--row-numbers",
+                   "--header=yes");
+    ASSERT_READ("{\"key\":\"1\",\"value\":{\"a\":\"x\",\"b\":\"y\"}}\n", "Title,\na,b\nx,y\n",
+                "--row-numbers", "--types=a=text");
     ASSERT_REFUSED("either --key or --row-numbers", "", VISITS, "--row-numbers", "--key=city");
 }
