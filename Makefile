@@ -124,7 +124,7 @@ LUA_WRAPPED := luaS_newlstr luaH_next luaH_set luaH_setnum luaD_precall luaC_ste
 LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:liblua5.1.a
 # So is SQLite, parts of which src/sql replaces (docs/internals/sql.md#private-parts-of-sqlite).
 SQLITE_WRAPPED := sqlite3AtoF sqlite3MemCompare sqlite3VdbeFindCompare sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit \
-	sqlite3_create_module sqlite3FpDecode
+	sqlite3_str_appendf
 LIBS_sqlite := $(foreach f,$(SQLITE_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:libsqlite3.a
 LIBS_core := $(LIBS_sqlite) $(LIBS_lua) -lm \
 	$(call libs,libsodium libmd expat libxxhash msgpack-c msgpack jansson libllhttp libzstd zlib)

@@ -12,11 +12,12 @@
 
 #include "bytes.h"
 
-#define JSONSCAN_DEPTH_MAX 512u /* deeper text is invalid */
+#define JSONSCAN_DEPTH_MAX 512u
 
 struct jsonscan {
     const uint8_t *at, *end;
     uint8_t close;      /* the bracket that ends the container */
+    unsigned depth_max; /* deeper text is invalid; JSONSCAN_DEPTH_MAX unless the caller sets it */
     bool is_valid;      /* after the last element: the whole text was well-formed */
     struct slice name;  /* of the current field, with its quotes; empty in an array */
     struct slice value; /* the text of the current element, whose first byte shows its type */
@@ -35,9 +36,6 @@ bool jsonscan_is_decimal(struct slice text);
 /* jsonscan_unquote decodes a scanned string into `into`, which has space for `quoted.size` bytes.
  * A string without escapes is not copied. An unpaired surrogate becomes U+FFFD. */
 struct slice jsonscan_unquote(struct slice quoted, uint8_t *into);
-/* jsonscan_unescape_names copies text that need not be valid, and gives the names of fields their
- * shortest spelling. It returns the size, which is at most the text's. */
-size_t jsonscan_unescape_names(struct slice text, uint8_t *into);
 /* jsonscan_minify copies a scanned value without its white space, and returns the size. */
 size_t jsonscan_minify(struct slice value, uint8_t *into);
 /* jsonscan_quote appends text as a JSON string. It returns false if the buffer is full. */

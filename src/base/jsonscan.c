@@ -85,18 +85,20 @@ static const uint8_t *skip_number(const uint8_t *at, const uint8_t *end)
     return at;
 }
 
-static bool scan_step(struct jsonscan *scan, unsigned depth);
+static bool scan_step(struct jsonscan *scan);
 
-static const uint8_t *skip_value(const uint8_t *at, const uint8_t *end, unsigned depth)
+/* The value may have `depth_max` levels of arrays and objects. */
+static const uint8_t *skip_value(const uint8_t *at, const uint8_t *end, unsigned depth_max)
 {
     if (at == end)
         return NULL;
     if (*at == '"')
         return skip_string(at, end);
     if (*at == '{' || *at == '[') {
-        struct jsonscan inner = {.at = at + 1, .end = end, .close = *at == '{' ? '}' : ']'};
+        struct jsonscan inner = {
+            .at = at + 1, .end = end, .close = *at == '{' ? '}' : ']', .depth_max = depth_max};
 
-        while (depth < JSONSCAN_DEPTH_MAX && scan_step(&inner, depth + 1))
+        while (depth_max > 0 && scan_step(&inner))
             continue;
         return inner.is_valid ? inner.at : NULL;
     }
@@ -108,7 +110,7 @@ static const uint8_t *skip_value(const uint8_t *at, const uint8_t *end, unsigned
     return skip_number(at, end);
 }
 
-static bool scan_step(struct jsonscan *scan, unsigned depth)
+static bool scan_step(struct jsonscan *scan)
 {
     const uint8_t *end = scan->end, *at = skip_space(scan->at, end), *stop;
 
@@ -132,7 +134,7 @@ static bool scan_step(struct jsonscan *scan, unsigned depth)
             return false;
         at = skip_space(at + 1, end);
     }
-    stop = skip_value(at, end, depth);
+    stop = skip_value(at, end, scan->depth_max - 1);
     if (!stop)
         return false;
     scan->value = slice_of(at, (size_t)(stop - at));
@@ -143,7 +145,7 @@ static bool scan_step(struct jsonscan *scan, unsigned depth)
 bool jsonscan_open(struct jsonscan *scan, struct slice text, uint8_t bracket)
 {
     text = slice_skip_bom(text);
-    *scan = (struct jsonscan){.close = bracket == '{' ? '}' : ']'};
+    *scan = (struct jsonscan){.close = bracket == '{' ? '}' : ']', .depth_max = JSONSCAN_DEPTH_MAX};
     if (text.size == 0)
         return false;
     scan->end = text.data + text.size;
@@ -153,7 +155,7 @@ bool jsonscan_open(struct jsonscan *scan, struct slice text, uint8_t bracket)
 
 bool jsonscan_next(struct jsonscan *scan)
 {
-    if (scan_step(scan, 1))
+    if (scan_step(scan))
         return true;
     scan->is_valid = scan->is_valid && skip_space(scan->at, scan->end) == scan->end;
     return false;
@@ -166,7 +168,7 @@ bool jsonscan_is_valid(struct slice text)
     if (text.size == 0)
         return false;
     end = text.data + text.size;
-    stop = skip_value(skip_space(text.data, end), end, 0);
+    stop = skip_value(skip_space(text.data, end), end, JSONSCAN_DEPTH_MAX);
     return stop && skip_space(stop, end) == end;
 }
 
@@ -219,62 +221,6 @@ struct slice jsonscan_unquote(struct slice quoted, uint8_t *into)
         size += put_utf8(into + size, read_escape(&at, end));
     }
     return slice_of(into, size);
-}
-
-static size_t put_unescaped(struct slice text, uint8_t *into)
-{
-    const uint8_t *at = text.data, *end = at + text.size;
-    size_t size = 0;
-
-    while (at < end) {
-        bool is_escape = *at == '\\' && end - at > 1;
-        int32_t code = is_escape && at[1] == 'u' ? read_hex4(at + 2, end) : -1;
-
-        if (code >= 0x20 && code != '"' && code != '\\') {
-            size += put_utf8(into + size, read_escape(&at, end));
-            continue;
-        }
-        if (code > 0 && strchr(BYTES, code)) {
-            into[size++] = '\\';
-            into[size++] = (uint8_t)NAMES[strchr(BYTES, code) - BYTES];
-            at += 6;
-            continue;
-        }
-        if (code > 0) { /* only the last digit can be a letter */
-            memcpy(into + size, at, 6);
-            into[size + 5] |= 0x20;
-            size += 6;
-            at += 6;
-            continue;
-        }
-        if (is_escape && *++at != '/')
-            into[size++] = '\\';
-        into[size++] = *at++;
-    }
-    return size;
-}
-
-size_t jsonscan_unescape_names(struct slice text, uint8_t *into)
-{
-    const uint8_t *at = text.data, *end = at + text.size, *string_end;
-    size_t size = 0;
-
-    while (at < end) {
-        const uint8_t *next;
-        struct slice string;
-
-        if (*at != '"') {
-            into[size++] = *at++;
-            continue;
-        }
-        string_end = skip_string(at, end);
-        string = slice_of(at, (size_t)((string_end ? string_end : end) - at));
-        at += string.size;
-        next = skip_space(at, end);
-        memcpy(into + size, string.data, string.size);
-        size += next < end && *next == ':' ? put_unescaped(string, into + size) : string.size;
-    }
-    return size;
 }
 
 size_t jsonscan_minify(struct slice value, uint8_t *into)

@@ -1,15 +1,15 @@
 /* sql_dialect.c: makes a statement mean the same at every peer, whatever its time zone and its
  * version of SQLite. The dialect is that of 3.40, the oldest supported version, and local time is
- * UTC. sql_real.c, sql_path.c and sql_sum.c do the same for decimals, JSON paths and sums. */
+ * UTC. sql_real.c and sql_format.c do the same for decimals, sql_document.h for JSON, and
+ * sql_sum.c for sums. */
 #include <float.h>
 #include <gnu/libc-version.h>
 #include <math.h>
-#include <time.h>
 
 #include "hash.h"
 #include "sql_sqlite.h"
 
-#define DIALECT_REVISION 1u /* raise it whenever the same map can give another output */
+#define DIALECT_REVISION 2u /* raise it whenever the same map can give another output */
 
 uint64_t sql_dialect_version(void)
 {
@@ -60,24 +60,9 @@ bool sql_dialect_check(const struct sql_text *text, struct sql_error *error)
 
 /* --- replacements of functions; the user data of each is the original */
 
-static void dialect_call(sqlite3_context *context, int count, sqlite3_value **values)
+static const struct vdbe_function *dialect_original(sqlite3_context *context)
 {
-    ((const struct vdbe_function *)sqlite3_user_data(context))->call(context, count, values);
-}
-
-/* Calls the original with one argument replaced or appended. This function frees `text`. */
-static void dialect_call_with(sqlite3_context *context, int count, sqlite3_value **values,
-                              int position, char *text)
-{
-    sqlite3_value *changed[SQL_ARGUMENTS_MAX + 1];
-
-    memcpy(changed, values, (size_t)count * sizeof(*values));
-    changed[position] = sql_value_of(text);
-    if (changed[position])
-        dialect_call(context, count + (position == count), changed);
-    else
-        sqlite3_result_error_nomem(context);
-    sqlite3_value_free(changed[position]);
+    return sqlite3_user_data(context);
 }
 
 static const char *dialect_text(sqlite3_value *value)
@@ -106,14 +91,6 @@ static void dialect_log2(sqlite3_context *context, int count, sqlite3_value **va
     dialect_log(context, values[0], log2);
 }
 
-static void dialect_json_valid(sqlite3_context *context, int count, sqlite3_value **values)
-{
-    if (sqlite3_value_type(values[0]) == SQLITE_NULL)
-        sqlite3_result_int(context, 0);
-    else
-        dialect_call(context, count, values);
-}
-
 /* With an empty pattern, 3.40 returns a number as it is. */
 static void dialect_replace(sqlite3_context *context, int count, sqlite3_value **values)
 {
@@ -122,35 +99,31 @@ static void dialect_replace(sqlite3_context *context, int count, sqlite3_value *
     if (pattern && !*pattern && sqlite3_value_type(values[0]) <= SQLITE_FLOAT)
         sqlite3_result_value(context, values[0]);
     else
-        dialect_call(context, count, values);
+        dialect_original(context)->call(context, count, values);
 }
 
-/* In 3.40, the flag "," applies only to integers. */
-static void dialect_printf(sqlite3_context *context, int count, sqlite3_value **values)
+/* For a window of one empty string, 3.40 returns NULL, and 3.46 a zero byte. */
+static void dialect_concat_value(sqlite3_context *context)
 {
-    const char *at = count > 0 ? dialect_text(values[0]) : "";
-    sqlite3_str *format;
+    const struct vdbe_concat *state = sqlite3_aggregate_context(context, 0);
 
-    if (!strchr(at, ',')) {
-        dialect_call(context, count, values);
-        return;
-    }
-    for (format = sqlite3_str_new(NULL); *at;) {
-        const char *last = *at == '%' ? at + 1 + strspn(at + 1, "-+ #!,.*l0123456789") : at;
-        size_t flags = last > at && *last && strchr("feEgG", *last) ? strspn(at + 1, "-+ #!,0") : 0;
+    if (state && state->rows > 0 && state->text.size == 0 && !state->text.error)
+        sqlite3_result_text(context, "", 0, SQLITE_STATIC);
+    else
+        dialect_original(context)->value(context);
+}
 
-        for (size_t i = 0; at <= last && *at; at++, i++)
-            sqlite3_str_appendchar(format, *at != ',' || i == 0 || i > flags, *at);
-    }
-    dialect_call_with(context, count, values, 0, sqlite3_str_finish(format));
+/* Both versions would omit the separator after such a window. */
+static void dialect_concat_inverse(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    struct vdbe_concat *state = sqlite3_aggregate_context(context, 0);
+
+    dialect_original(context)->inverse(context, count, values);
+    if (state && state->rows > 0)
+        state->text.capacity_max = SQL_VALUE_MAX;
 }
 
 /* --- dates and times */
-
-static int dialect_local_time(const void *time, void *fields)
-{
-    return !gmtime_r(time, fields);
-}
 
 bool sql_dialect_uses_zone(const struct sql_text *text)
 {
@@ -171,19 +144,42 @@ static bool dialect_is_newer_time(const char *text, bool is_modifier)
            strcasecmp(text, "floor") == 0 || (is_modifier && digits > 0 && text[digits + 1] == '-');
 }
 
-/* Calls the original function, or leaves the result NULL where 3.40 does. */
+/* Calls the original function, or leaves the result NULL where 3.40 does. The modifiers that would
+ * read the peer's time zone are replaced by one that adds nothing. */
 static void dialect_call_date(sqlite3_context *context, int count, sqlite3_value **values, int time)
 {
-    for (int i = time; i < count; i++)
-        if (dialect_is_newer_time(dialect_text(values[i]), i > time))
+    SCRATCH sqlite3_value *changed[SQL_ARGUMENTS_MAX];
+    const char *modifier = NULL;
+    sqlite3_value *made = NULL;
+
+    for (int i = 0; i < count; i++) {
+        const char *text = i >= time ? dialect_text(values[i]) : "";
+
+        if (dialect_is_newer_time(text, i > time))
             return;
+        changed[i] = values[i];
+        if (i > time && (strcasecmp(text, "localtime") == 0 || strcasecmp(text, "utc") == 0)) {
+            changed[i] = NULL;
+            modifier = "+0 seconds";
+        }
+    }
     /* Without any modifier, later versions move 31 February and the end of a month's last second to
      * the next month. For text with a date, 'auto' changes nothing else. */
-    if (count == time + 1 && strspn(dialect_text(values[time]), "0123456789") == 4 &&
-        dialect_text(values[time])[4] == '-')
-        dialect_call_with(context, count, values, count, sqlite3_mprintf("auto"));
-    else
-        dialect_call(context, count, values);
+    if (SQLITE_VERSION_NUMBER >= 3041000 && count == time + 1 &&
+        strspn(dialect_text(values[time]), "0123456789") == 4 &&
+        dialect_text(values[time])[4] == '-') {
+        changed[count++] = NULL;
+        modifier = "auto";
+    }
+    if (modifier && !(made = sqlite3ValueNew(NULL))) {
+        sqlite3_result_error_nomem(context);
+        return;
+    }
+    sqlite3ValueSetStr(made, -1, modifier, SQLITE_UTF8, SQLITE_STATIC);
+    for (int i = time; i < count; i++)
+        changed[i] = changed[i] ? changed[i] : made;
+    dialect_original(context)->call(context, count, changed);
+    sqlite3_value_free(made);
 }
 
 static void dialect_date(sqlite3_context *context, int count, sqlite3_value **values)
@@ -210,16 +206,13 @@ int sql_dialect_register(sqlite3 *db)
                     {"log", 1, 0, dialect_log10},
                     {"log10", 1, 0, dialect_log10},
                     {"log2", 1, 0, dialect_log2},
-                    {"json_valid", 1, 3041000, dialect_json_valid},
                     {"replace", 3, 3041000, dialect_replace},
-                    {"printf", -1, 3041000, dialect_printf},
-                    {"format", -1, 3041000, dialect_printf},
-                    {"strftime", -1, 3041000, dialect_strftime},
-                    {"date", -1, 3041000, dialect_date},
-                    {"time", -1, 3041000, dialect_date},
-                    {"datetime", -1, 3041000, dialect_date},
-                    {"julianday", -1, 3041000, dialect_date},
-                    {"unixepoch", -1, 3041000, dialect_date}};
+                    {"strftime", -1, 0, dialect_strftime},
+                    {"date", -1, 0, dialect_date},
+                    {"time", -1, 0, dialect_date},
+                    {"datetime", -1, 0, dialect_date},
+                    {"julianday", -1, 0, dialect_date},
+                    {"unixepoch", -1, 0, dialect_date}};
     int code = SQLITE_OK;
 
     for (size_t i = 0; code == SQLITE_OK && i < SQL_COUNT(REPLACED); i++)
@@ -229,21 +222,21 @@ int sql_dialect_register(sqlite3 *db)
                 sqlite3FindFunction(db, REPLACED[i].name, abs(REPLACED[i].arguments), SQLITE_UTF8,
                                     0),
                 REPLACED[i].call, NULL, NULL);
+    for (int arguments = 1; code == SQLITE_OK && arguments <= 2; arguments++) {
+        struct vdbe_function *concat =
+            sqlite3FindFunction(db, "group_concat", arguments, SQLITE_UTF8, 0);
+
+        code = sqlite3_create_window_function(db, "group_concat", arguments, SQLITE_UTF8, concat,
+                                              concat->call, concat->final, dialect_concat_value,
+                                              dialect_concat_inverse, NULL);
+    }
     return code;
 }
 
 bool sql_dialect_open(struct sql_error *error)
 {
-    sqlite3_mutex *mutex = sqlite3_mutex_alloc(SQLITE_MUTEX_STATIC_APP1);
-
-    if (sqlite3_libversion_number() != SQLITE_VERSION_NUMBER ||
-        sqlite3_compileoption_used("UNTESTABLE"))
-        return sql_fail(error, STATUS_BAD,
-                        "this peer cannot run SQL: its SQLite library differs from the header that "
-                        "it was built with, or was compiled with SQLITE_UNTESTABLE");
-    /* This is SQLite's only way to replace localtime_r. It applies to the whole process. */
-    sqlite3_mutex_enter(mutex);
-    (void)sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, dialect_local_time);
-    sqlite3_mutex_leave(mutex);
-    return true;
+    return sqlite3_libversion_number() == SQLITE_VERSION_NUMBER ||
+           sql_fail(error, STATUS_BAD,
+                    "this peer cannot run SQL: its SQLite library differs from the header that "
+                    "it was built with");
 }

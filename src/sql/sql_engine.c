@@ -112,7 +112,6 @@ static int engine_is_cancelled(void *work)
 
 bool sql_engine_open(struct sql_engine *engine)
 {
-    const char *modules[] = {"json_each", "json_tree", NULL};
     const sqlite3_vfs *system = sqlite3_vfs_find(NULL);
     sqlite3 *db;
 
@@ -138,9 +137,10 @@ bool sql_engine_open(struct sql_engine *engine)
     if (sqlite3_exec(db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
-        sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
-        sql_sum_register(db) || sql_dialect_register(db) || sql_path_register(engine, db) ||
-        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine))
+        sqlite3_drop_modules(db, NULL) || sql_stats_register(db) || sql_words_register(db) ||
+        sql_sum_register(db) || sql_dialect_register(db) || sql_json_call_register(engine) ||
+        sql_json_each_register(engine) || sql_guard_register(engine) ||
+        sqlite3_set_authorizer(db, engine_authorize, engine))
         return sql_engine_fail(engine);
     return true;
 }
@@ -149,6 +149,7 @@ void sql_engine_close(struct sql_engine *engine)
 {
     (void)sqlite3_close(engine->db);
     sql_guard_close(engine);
+    sql_documents_close(engine);
     if (engine->vfs.zName)
         (void)sqlite3_vfs_unregister(&engine->vfs);
     *engine = (struct sql_engine){0};

@@ -1,11 +1,9 @@
-/* sql_guard.c: bounds the functions of SQLite whose time or stack is not proportional to the size
+/* sql_guard.c: bounds the functions of SQLite whose time is not proportional to the size
  * of their arguments, because one call cannot be interrupted. Each is replaced by a function that
  * checks the arguments and calls the original in a second connection. */
 #include "sql_private.h"
 
 #define PRODUCT_MAX 1000000000
-#define JSON_PATH_MAX 4096 /* bytes; SQLite recurses for each level that it creates */
-#define JSON_SUBTYPE 'J'
 
 static int64_t guard_length(sqlite3_value *value)
 {
@@ -18,15 +16,6 @@ static int64_t guard_product(int count, sqlite3_value **values)
 {
     (void)count;
     return guard_length(values[0]) * guard_length(values[1]);
-}
-
-static int64_t guard_longest_path(int count, sqlite3_value **values)
-{
-    int64_t longest = 0;
-
-    for (int i = 1; i < count; i += 2)
-        longest = guard_length(values[i]) > longest ? guard_length(values[i]) : longest;
-    return longest;
 }
 
 /* Returns the sum of the lengths of printf's arguments, and of its widths and precisions. */
@@ -61,7 +50,6 @@ static const struct guard_limit {
     int max;
     const char *what;
 } GUARD_SEARCH = {guard_product, PRODUCT_MAX, "the product of the lengths of the strings"},
-  GUARD_PATH = {guard_longest_path, JSON_PATH_MAX, "the length of a path"},
   GUARD_FORMAT = {guard_format_size, SQL_VALUE_MAX,
                   "the sum of the lengths, widths and precisions"};
 
@@ -69,17 +57,14 @@ static const struct guarded {
     const char *name;
     int arguments; /* -1: any number */
     const struct guard_limit *limit;
-} GUARDED[SQL_GUARDS] = {{"instr", 2, &GUARD_SEARCH},      {"replace", 3, &GUARD_SEARCH},
-                         {"trim", 2, &GUARD_SEARCH},       {"ltrim", 2, &GUARD_SEARCH},
-                         {"rtrim", 2, &GUARD_SEARCH},      {"glob", 2, &GUARD_SEARCH},
-                         {"like", 2, &GUARD_SEARCH},       {"like", 3, &GUARD_SEARCH},
-                         {"json_patch", 2, &GUARD_SEARCH}, {"json_set", -1, &GUARD_PATH},
-                         {"json_insert", -1, &GUARD_PATH}, {"printf", -1, &GUARD_FORMAT},
-                         {"format", -1, &GUARD_FORMAT}};
+} GUARDED[SQL_GUARDS] = {{"instr", 2, &GUARD_SEARCH},   {"replace", 3, &GUARD_SEARCH},
+                         {"trim", 2, &GUARD_SEARCH},    {"ltrim", 2, &GUARD_SEARCH},
+                         {"rtrim", 2, &GUARD_SEARCH},   {"glob", 2, &GUARD_SEARCH},
+                         {"like", 2, &GUARD_SEARCH},    {"like", 3, &GUARD_SEARCH},
+                         {"printf", -1, &GUARD_FORMAT}, {"format", -1, &GUARD_FORMAT}};
 
 /* Prepares the call of the original function, unless the previous call had the same form. */
-static int guard_prepare(struct sql_guard *guard, const struct guarded *function, int count,
-                         sqlite3_value **values)
+static int guard_prepare(struct sql_guard *guard, const struct guarded *function, int count)
 {
     sqlite3_str *call;
     int code;
@@ -88,14 +73,8 @@ static int guard_prepare(struct sql_guard *guard, const struct guarded *function
         return SQLITE_OK;
     call = sqlite3_str_new(NULL);
     sqlite3_str_appendf(call, "SELECT %s(", function->name);
-    for (int i = 0; i < count; i++) {
-        /* A parameter loses the subtype that distinguishes JSON from a string. */
-        bool is_json = function->limit == &GUARD_PATH &&
-                       sqlite3_value_type(values[i]) == SQLITE_TEXT &&
-                       sqlite3_value_subtype(values[i]) == JSON_SUBTYPE;
-
-        sqlite3_str_appendf(call, "%s%s", i ? "," : "", is_json ? "json(?)" : "?");
-    }
+    for (int i = 0; i < count; i++)
+        sqlite3_str_appendall(call, i ? ",?" : "?");
     sqlite3_str_appendall(call, ")");
     code = sqlite3_str_errcode(call);
     if (code == SQLITE_OK && (!guard->statement || strcmp(sqlite3_sql(guard->statement),
@@ -127,12 +106,10 @@ static void guard_call(sqlite3_context *context, int count, sqlite3_value **valu
         code = sqlite3_open_v2(":memory:", &engine->unguarded,
                                SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, engine->vfs_name);
         if (code == SQLITE_OK)
-            code = sql_path_register(engine, engine->unguarded);
-        if (code == SQLITE_OK)
             code = sql_dialect_register(engine->unguarded);
     }
     if (code == SQLITE_OK)
-        code = guard_prepare(guard, function, count, values);
+        code = guard_prepare(guard, function, count);
     for (int i = 0; code == SQLITE_OK && i < count; i++)
         code = sqlite3_bind_value(guard->statement, i + 1, values[i]);
     if (code == SQLITE_OK)
@@ -156,9 +133,9 @@ int sql_guard_register(struct sql_engine *engine)
 
     for (unsigned i = 0; code == SQLITE_OK && i < SQL_GUARDS; i++) {
         engine->guards[i].engine = engine;
-        code =
-            sqlite3_create_function(engine->db, GUARDED[i].name, GUARDED[i].arguments,
-                                    SQL_JSON_FUNCTION, &engine->guards[i], guard_call, NULL, NULL);
+        code = sqlite3_create_function(engine->db, GUARDED[i].name, GUARDED[i].arguments,
+                                       SQLITE_UTF8 | SQLITE_DETERMINISTIC, &engine->guards[i],
+                                       guard_call, NULL, NULL);
     }
     return code;
 }

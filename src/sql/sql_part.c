@@ -162,10 +162,13 @@ static struct sql_cell field_number(struct sql_column *column, struct slice text
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
 }
 
-bool sql_is_rounded(struct slice number)
+struct sql_cell sql_number_cell(struct slice number, bool *has_rounded)
 {
-    return number_is_long(number) &&
-           field_number(&(struct sql_column){0}, number).type == SQLITE_FLOAT;
+    struct sql_column column = {0};
+    struct sql_cell cell = field_number(&column, number);
+
+    *has_rounded |= (column.seen & SEEN_ROUNDED) != 0;
+    return cell;
 }
 
 /* Returns whether the number of a decimal may be written in another way. SQLite writes a real with

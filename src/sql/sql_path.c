@@ -1,336 +1,165 @@
-/* sql_path.c: makes JSON paths match names that are written with escapes, such as "K\u00f6ln".
- *
- * Before version 3.45, SQLite compares names byte by byte, and later versions expand the short
- * paths of -> and ->> in another way. Each function that looks up a name is therefore replaced by
- * one that follows the path itself, writes each name as the document does, and calls the original.
- * json_patch compares two documents, so their names are decoded instead.
- *
- * The replacements also notice numbers that SQLite rounds, for which the query gets a warning. */
-#include "ensure.h"
-#include "sql_sqlite.h"
+/* sql_path.c: follows JSON paths, such as $.a."b c"[0][#-1], with the syntax of SQLite 3.40. A
+ * label matches a name however each of them is escaped, so Köln finds "K\u00f6ln". */
+#include "sql_document.h"
 
-#define PATH_DECODES_NAMES (SQLITE_VERSION_NUMBER >= 3045000)
-
-/* --- one path */
-
-struct path_walk {
-    const char *rest;   /* the part of the path that has not been followed yet */
-    struct slice value; /* the part of the document that has been reached */
-    uint8_t *scratch;   /* as large as the document and the path together */
-    sqlite3_str *out;   /* the new path */
-};
-
-/* Follows [N] or [#-N]. Returns false if there is no such element. */
-static bool walk_index(struct path_walk *walk)
+static bool path_is_digit(char c)
 {
-    bool is_from_end = strncmp(walk->rest, "[#-", 3) == 0;
-    const char *end = walk->rest + (is_from_end ? 3 : 1);
-    uint32_t index = 0, count = 0;
-    struct jsonscan scan, counting;
-
-    for (; *end >= '0' && *end <= '9'; end++)
-        index = index * 10 + (uint32_t)(*end - '0');
-    if (*end++ != ']' || !jsonscan_open(&scan, walk->value, '['))
-        return false;
-    for (counting = scan; is_from_end && jsonscan_next(&counting);)
-        count++;
-    for (uint32_t i = 0; i <= (is_from_end ? count - index : index); i++)
-        if (!jsonscan_next(&scan))
-            return false;
-    sqlite3_str_append(walk->out, walk->rest, (int)(end - walk->rest));
-    walk->rest = end;
-    walk->value = scan.value;
-    return true;
+    return c >= '0' && c <= '9';
 }
 
-/* Finds the field that has a label as its name, with or without the name's escapes. */
-static bool walk_find(struct path_walk *walk, struct slice label, struct jsonscan *scan)
+static struct slice without_quotes(struct slice text)
 {
-    if (jsonscan_open(scan, walk->value, '{'))
-        while (jsonscan_next(scan))
-            if (slice_equal(slice_of(scan->name.data + 1, scan->name.size - 2), label) ||
-                slice_equal(jsonscan_unquote(scan->name, walk->scratch), label))
-                return true;
-    return false;
+    return text.data[0] == '"' ? slice_of(text.data + 1, text.size - 2) : text;
 }
 
-/* Appends the label that SQLite matches with a name, which is given with its quotes. */
-static void walk_put_name(struct path_walk *walk, struct slice name)
+/* Returns whether a label is a JSON string with escapes. */
+static bool label_has_escapes(struct slice label)
 {
-    struct slice label = slice_of(name.data + 1, name.size - 2);
+    return label.data[0] == '"' && memchr(label.data, '\\', label.size) && jsonscan_is_valid(label);
+}
 
-    if (!memchr(label.data, '"', label.size)) {
-        sqlite3_str_appendf(walk->out, ".%.*s", (int)name.size, name.data);
-    } else if (memchr(label.data, '.', label.size) || memchr(label.data, '[', label.size)) {
-        /* SQLite accepts a quote only in an unquoted label, and a dot or bracket only in a quoted
-         * one. For a name with both, the path gets a syntax error. */
-        sqlite3_str_appendf(walk->out, "%c.%.*s", PATH_DECODES_NAMES ? '!' : '[', (int)label.size,
-                            label.data);
-    } else if (PATH_DECODES_NAMES) {
-        sqlite3_str_appendall(walk->out, ".\"");
-        for (size_t i = 0; i < label.size; i++)
-            sqlite3_str_append(walk->out,
-                               label.data[i] == '"' ? "u0022" : (const char *)&label.data[i],
-                               label.data[i] == '"' ? 5 : 1);
-        sqlite3_str_appendall(walk->out, "\"");
+int sql_path_read_label(struct sql_path *path, const char *text)
+{
+    const char *end = text;
+
+    path->rest = text;
+    if (*text == '"') {
+        for (end++; *end && *end != '"';)
+            end += 1 + (*end == '\\' && end[1]);
+        if (!*end && !(end = strchr(text + 1, '"'))) /* the label may end with a backslash */
+            return SQL_BAD_PATH;
+        end++;
     } else {
-        sqlite3_str_appendf(walk->out, ".%.*s", (int)label.size, label.data);
+        while (*end && *end != '.' && *end != '[')
+            end++;
     }
+    path->label = slice_of(text, (size_t)(end - text));
+    path->rest = end;
+    return end > text ? SQLITE_OK : SQL_BAD_PATH;
 }
 
-/* Follows a label, which may be in quotes. Returns false if there is no such field. */
-static bool walk_label(struct path_walk *walk, const char *begin)
+void sql_path_put_label(const struct sql_path *path, sqlite3_str *out)
 {
-    bool is_quoted = *begin == '"';
-    const char *end = begin + (is_quoted ? 1 : strcspn(begin, ".["));
-    struct jsonscan scan;
-    struct slice label;
+    struct slice label = path->label;
 
-    while (is_quoted && *end && *end != '"')
-        end += 1 + (*end == '\\' && end[1]);
-    if (is_quoted && *end++ != '"')
-        return false;
-    label = slice_of(begin, (size_t)(end - begin));
-    if (!(is_quoted && jsonscan_is_valid(label) &&
-          walk_find(walk, jsonscan_unquote(label, walk->scratch + walk->value.size), &scan)) &&
-        !walk_find(walk, is_quoted ? slice_of(begin + 1, label.size - 2) : label, &scan))
-        return false;
-    walk_put_name(walk, scan.name);
-    walk->rest = end;
-    walk->value = scan.value;
-    return true;
-}
-
-sqlite3_value *sql_value_of(void *text)
-{
-    sqlite3_value *value = text ? sqlite3ValueNew(NULL) : NULL;
-
-    if (value)
-        sqlite3ValueSetStr(value, -1, text, SQLITE_UTF8, sqlite3_free);
+    /* Other backslashes are literal, as in "C:\temp". */
+    if (label_has_escapes(label) &&
+        (memmem(label.data, label.size, "\\u", 2) || memchr(label.data + 1, '"', label.size - 2)))
+        sql_put_minified(out, label);
     else
-        sqlite3_free(text);
-    return value;
+        sql_put_quoted(out, without_quotes(label));
+    sqlite3_str_append(out, ":", 1);
 }
 
-static const char *path_text_of(sqlite3_value *value)
+/* Moves to the first field that has this name, with or without the name's escapes. */
+static bool path_enter_field(struct sql_path *path, struct slice name)
 {
-    int type = value ? sqlite3_value_type(value) : SQLITE_NULL;
-    const void *text =
-        type == SQLITE_TEXT || type == SQLITE_BLOB ? sqlite3_value_text(value) : NULL;
+    const struct sql_node *object = &path->document->nodes[path->node];
 
-    return text ? text : "";
-}
+    for (uint32_t i = object->first; i < object->first + object->count; i++) {
+        struct slice written = without_quotes(sql_node_quoted_name(path->document, i));
 
-/* Expands an operator's path as 3.40 does, unless all versions agree on it. */
-static sqlite3_value *path_expand(sqlite3_value *value)
-{
-    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
-    int type = sqlite3_value_type(value);
-    const char *path = (const char *)sqlite3_value_text(value);
-    bool is_index = path && *path >= '0' && *path <= '9';
-
-    if (!PATH_DECODES_NAMES || !path || *path == '$' ||
-        (*path && !path[strspn(path, PLAIN)] && is_index == (type == SQLITE_INTEGER)))
-        return value;
-    return sql_value_of(sqlite3_mprintf(is_index ? "$[%s]" : *path == '[' ? "$%s" : "$.%s", path));
-}
-
-/* Returns a path with the escapes that the document uses. The result is the argument, a new value,
- * or NULL if memory runs out. An operator's path needs no "$." */
-static sqlite3_value *path_adapt(const struct work *work, const char *document,
-                                 sqlite3_value *value, bool is_operator)
-{
-    const char *path = path_text_of(value);
-    struct path_walk walk = {.rest = path + (*path == '$'), .value = slice_text(document)};
-    struct jsonscan scan;
-    bool is_found;
-
-    if (*path != '$' && (!is_operator || !*path))
-        return is_operator ? path_expand(value) : value;
-    /* SQLite takes ->> '2024' for an index even in an object. */
-    if (*path >= '0' && *path <= '9' ? !jsonscan_open(&scan, walk.value, '{')
-                                     : !strchr(document, '\\') && !strchr(path, '\\'))
-        return is_operator ? path_expand(value) : value;
-    if (!(walk.scratch = sqlite3_malloc64(walk.value.size + strlen(path))))
-        return NULL;
-    walk.out = sqlite3_str_new(NULL);
-    sqlite3_str_appendchar(walk.out, 1, '$');
-    is_found = *path == '$' || *path == '[' || walk_label(&walk, path);
-    if (!is_found)
-        sqlite3_str_appendchar(walk.out, 1, '.');
-    while (is_found && !work->is_cancelled)
-        is_found = *walk.rest == '[' ? walk_index(&walk)
-                                     : *walk.rest == '.' && walk_label(&walk, walk.rest + 1);
-    sqlite3_str_appendall(walk.out, walk.rest);
-    sqlite3_free(walk.scratch);
-    return sql_value_of(sqlite3_str_finish(walk.out));
-}
-
-/* Returns a document without optional escapes in its names, in the same way as path_adapt. */
-static sqlite3_value *path_unescape(sqlite3_value *value)
-{
-    const char *text = path_text_of(value);
-    uint8_t *copy;
-
-    if (!strchr(text, '\\'))
-        return value;
-    if ((copy = sqlite3_malloc64(strlen(text) + 1)))
-        copy[jsonscan_unescape_names(slice_text(text), copy)] = 0;
-    return sql_value_of(copy);
-}
-
-/* --- the arguments of a call */
-
-/* The arguments that follow the document. */
-enum path_form { FORM_OPERAND, FORM_PATHS, FORM_REMOVALS, FORM_PATHS_AND_VALUES, FORM_DOCUMENT };
-
-/* Fills `adapted`, which path_free releases in any case. Returns a result code of SQLite. */
-static int path_adapt_all(const struct work *work, enum path_form form, int count,
-                          sqlite3_value **values, sqlite3_value **adapted)
-{
-    bool is_ok = true;
-
-    ensure(count <= SQL_ARGUMENTS_MAX);
-    for (int i = 0; i < count; i++) {
-        /* A removal shifts the indexes of the next path, which then cannot be followed here. */
-        if (form == FORM_DOCUMENT || (form == FORM_REMOVALS && count > 2 && i == 0))
-            adapted[i] = path_unescape(values[i]);
-        else if (i == 0 || (form == FORM_PATHS_AND_VALUES && i % 2 == 0))
-            adapted[i] = values[i];
-        else
-            adapted[i] =
-                path_adapt(work, path_text_of(adapted[0]), values[i], form == FORM_OPERAND);
-        is_ok &= adapted[i] != NULL;
-    }
-    return work->is_cancelled ? SQLITE_INTERRUPT : is_ok ? SQLITE_OK : SQLITE_NOMEM;
-}
-
-static void path_free(int count, sqlite3_value **values, sqlite3_value **adapted)
-{
-    for (int i = 0; i < count; i++)
-        if (adapted[i] != values[i])
-            sqlite3_value_free(adapted[i]);
-}
-
-/* Returns whether a document has a number that is rounded to `result`, or to anything if that is
- * NULL. */
-static bool path_rounds(sqlite3_value *document, sqlite3_value *result)
-{
-    bool is_in_string = false;
-
-    for (const char *at = path_text_of(document); *at; at++) {
-        if (*at == '"') {
-            is_in_string = !is_in_string;
-        } else if (is_in_string) {
-            at += *at == '\\' && at[1];
-        } else if (*at == '-' || (*at >= '0' && *at <= '9')) {
-            struct slice number = slice_of(at, strspn(at, "0123456789+-.eE"));
-
-            if (sql_is_rounded(number) &&
-                (!result || sql_real(number) == sqlite3_value_double(result)))
-                return true;
-            at += number.size - 1;
+        if (written.size > name.size ? slice_equal(sql_node_name(path->document, i), name)
+                                     : slice_equal(written, name)) {
+            path->parent = path->node;
+            path->node = i;
+            return true;
         }
     }
     return false;
 }
 
-/* --- scalar functions */
-
-static void path_call(unsigned index, enum path_form form, sqlite3_context *context, int count,
-                      sqlite3_value **values)
+static int path_step_label(struct sql_path *path, const char *text)
 {
-    struct sql_engine *engine = sql_engine_of(sqlite3_context_db_handle(context));
-    sqlite3_value *result = ((const struct vdbe_context *)context)->result;
-    SCRATCH sqlite3_value *adapted[SQL_ARGUMENTS_MAX];
-    int code = path_adapt_all(engine->work, form, count, values, adapted);
+    bool is_found = false;
+    int code;
 
-    if (code == SQLITE_OK)
-        engine->path_originals[index](context, count, adapted);
-    else
-        sqlite3_result_error_code(context, code);
-    if (!engine->has_rounded && sqlite3_value_type(result) == SQLITE_FLOAT)
-        engine->has_rounded = path_rounds(values[0], result);
-    path_free(count, values, adapted);
+    if (sql_node_kind(path->document, path->node) != '{') {
+        path->state = PATH_MISSING;
+        return SQLITE_OK;
+    }
+    if ((code = sql_path_read_label(path, text)) ||
+        (code = sql_document_expand(path->document, path->node)))
+        return code;
+    if (label_has_escapes(path->label)) {
+        uint8_t *decoded = sqlite3_malloc64(path->label.size);
+
+        if (!decoded)
+            return SQLITE_NOMEM;
+        is_found = path_enter_field(path, jsonscan_unquote(path->label, decoded));
+        sqlite3_free(decoded);
+    }
+    if (!is_found && !path_enter_field(path, without_quotes(path->label)))
+        path->state = PATH_ADDABLE;
+    return SQLITE_OK;
 }
 
-#define PATH_FUNCTIONS(X)                                                                          \
-    X(0, "->", FORM_OPERAND)                                                                       \
-    X(1, "->>", FORM_OPERAND)                                                                      \
-    X(2, "json_extract", FORM_PATHS)                                                               \
-    X(3, "json_type", FORM_PATHS)                                                                  \
-    X(4, "json_array_length", FORM_PATHS)                                                          \
-    X(5, "json_remove", FORM_REMOVALS)                                                             \
-    X(6, "json_set", FORM_PATHS_AND_VALUES)                                                        \
-    X(7, "json_insert", FORM_PATHS_AND_VALUES)                                                     \
-    X(8, "json_replace", FORM_PATHS_AND_VALUES)                                                    \
-    X(9, "json_patch", FORM_DOCUMENT)
-
-/* The originals need their own user data, so each replacement is a separate C function. */
-#define PATH_DEFINE(index, name, form)                                                             \
-    static void path_call_##index(sqlite3_context *context, int count, sqlite3_value **values)     \
-    {                                                                                              \
-        path_call(index, form, context, count, values);                                            \
-    }
-PATH_FUNCTIONS(PATH_DEFINE)
-
-#define PATH_ENTRY(index, name, form) [index] = {name, path_call_##index},
-static const struct {
-    const char *name;
-    sql_function *call;
-} PATH_REPLACED[SQL_PATH_FUNCTIONS] = {PATH_FUNCTIONS(PATH_ENTRY)};
-
-int sql_path_register(struct sql_engine *engine, sqlite3 *db)
+/* Follows N, # or #-N, after which the character `close` must come. */
+static int path_step_index(struct sql_path *path, const char *at, char close)
 {
-    int code = SQLITE_OK;
+    bool is_array = sql_node_kind(path->document, path->node) == '[', is_from_end = *at == '#';
+    int code = is_array ? sql_document_expand(path->document, path->node) : SQLITE_OK;
+    const struct sql_node *array = &path->document->nodes[path->node];
+    const char *begin = at;
+    uint64_t index = 0;
 
-    for (unsigned i = 0; code == SQLITE_OK && i < SQL_PATH_FUNCTIONS; i++) {
-        const char *name = PATH_REPLACED[i].name;
-        const struct vdbe_function *builtin = sqlite3FindFunction(db, name, 2, SQLITE_UTF8, 0);
-
-        engine->path_originals[i] = builtin->call;
-        code = sqlite3_create_function(db, name, builtin->arguments, SQL_JSON_FUNCTION,
-                                       builtin->user_data, PATH_REPLACED[i].call, NULL, NULL);
+    if (is_from_end)
+        at += at[1] == '-' && path_is_digit(at[2]) ? 2 : 1;
+    for (; path_is_digit(*at) && at[-(at > begin)] != '#'; at++)
+        index = index > UINT32_MAX ? index : index * 10 + (uint64_t)(*at - '0');
+    path->state = PATH_MISSING;
+    if (code != SQLITE_OK || (is_from_end && (!is_array || index > array->count)))
+        return code;
+    if (at == begin || *at != close)
+        return SQL_BAD_PATH;
+    path->rest = at + (close != 0);
+    path->label.size = 0;
+    index = is_from_end ? array->count - index : index;
+    if (is_array && index == array->count) {
+        path->state = PATH_ADDABLE;
+    } else if (is_array && index < array->count) {
+        path->state = PATH_FOUND;
+        path->parent = path->node;
+        path->node = array->first + (uint32_t)index;
     }
+    return SQLITE_OK;
+}
+
+int sql_path_step(struct sql_path *path)
+{
+    if (*path->rest == '.')
+        return path_step_label(path, path->rest + 1);
+    return *path->rest == '[' ? path_step_index(path, path->rest + 1, ']') : SQL_BAD_PATH;
+}
+
+/* Follows the remaining steps, unless `code` is an error. */
+static int path_finish(struct sql_path *path, int code)
+{
+    while (code == SQLITE_OK && path->state == PATH_FOUND && *path->rest)
+        code = sql_path_step(path);
     return code;
 }
 
-/* --- json_each and json_tree, whose registration the linker directs to this file */
-
-struct path_module {
-    sqlite3_module module; /* first */
-    const sqlite3_module *original;
-    struct sql_engine *engine;
-};
-
-static int path_filter(sqlite3_vtab_cursor *cursor, int plan, const char *plan_text, int count,
-                       sqlite3_value **values)
+int sql_path_find(struct sql_path *path, struct sql_document *document, const char *text)
 {
-    const struct path_module *module = (const struct path_module *)cursor->pVtab->pModule;
-    SCRATCH sqlite3_value *adapted[SQL_ARGUMENTS_MAX];
-    int code = path_adapt_all(module->engine->work, FORM_PATHS, count, values, adapted);
-
-    if (code == SQLITE_OK)
-        code = module->original->xFilter(cursor, plan, plan_text, count, adapted);
-    if (code == SQLITE_OK && count > 0)
-        module->engine->has_rounded |= path_rounds(values[0], NULL);
-    path_free(count, values, adapted);
-    return code;
+    *path = (struct sql_path){.document = document, .rest = text + (*text == '$')};
+    return path_finish(path, *text == '$' ? SQLITE_OK : SQL_BAD_PATH);
 }
 
-int __wrap_sqlite3_create_module(sqlite3 *db, const char *name, const sqlite3_module *original,
-                                 void *data);
-__attribute__((used)) int __wrap_sqlite3_create_module(sqlite3 *db, const char *name,
-                                                       const sqlite3_module *original, void *data)
+int sql_path_find_operand(struct sql_path *path, struct sql_document *document, const char *text,
+                          bool is_number)
 {
-    struct sql_engine *engine = sql_engine_of(db);
-    struct path_module *module;
+    *path = (struct sql_path){.document = document, .rest = text + (*text == '$')};
+    if (*text == '$' || *text == '[')
+        return path_finish(path, SQLITE_OK);
+    if (path_is_digit(*text) && (is_number || sql_node_kind(document, 0) != '{'))
+        return path_step_index(path, text, 0);
+    return path_finish(path, path_step_label(path, text));
+}
 
-    if (!engine || (strcmp(name, "json_each") != 0 && strcmp(name, "json_tree") != 0))
-        return sqlite3_create_module_v2(db, name, original, data, NULL);
-    if (!(module = malloc(sizeof(*module))))
-        return SQLITE_NOMEM;
-    *module = (struct path_module){*original, original, engine};
-    module->module.xFilter = path_filter;
-    return sqlite3_create_module_v2(db, name, &module->module, module, free);
+char *sql_path_message(const struct sql_path *path, int code)
+{
+    if (code == SQL_BAD_PATH)
+        return sqlite3_mprintf("JSON path error near '%q'", path->rest);
+    return code == SQL_MALFORMED ? sqlite3_mprintf("malformed JSON") : NULL;
 }

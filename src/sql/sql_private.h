@@ -207,8 +207,8 @@ enum sql_count {
 
 /* --- sql_engine.c */
 
-#define SQL_GUARDS 13
-#define SQL_PATH_FUNCTIONS 10
+#define SQL_GUARDS 10
+#define SQL_DOCUMENTS 4
 
 /* The flags of a function that takes and returns JSON. 3.45 has introduced the last one. */
 #define SQL_JSON_FUNCTION                                                                          \
@@ -229,9 +229,9 @@ struct sql_engine {
         struct sql_engine *engine;
         sqlite3_stmt *statement;
     } guards[SQL_GUARDS];
-    sql_function *path_originals[SQL_PATH_FUNCTIONS]; /* those that sql_path.c has replaced */
+    struct sql_document *documents[SQL_DOCUMENTS]; /* parsed JSON, most recently used first */
     bool has_mixed_types; /* a statement has compared a number with text that begins like one */
-    bool has_rounded;     /* a JSON function has read a number for which sql_is_rounded is true */
+    bool has_rounded;     /* a JSON function has returned a number without all of its digits */
     bool may_hash_groups; /* the statement that is being prepared needs its groups in no order */
     struct sql_table *observed; /* each of their columns that a statement names becomes needed */
     uint32_t observed_count;
@@ -253,6 +253,21 @@ bool sql_engine_fail(struct sql_engine *engine);
 
 /* Returns the double nearest to the decimal number with which the text begins, or 0. */
 double sql_real(struct slice text);
+
+#define SQL_DIGITS 16     /* that SQLite prints of a real; further ones are zeros */
+#define SQL_DIGITS_MAX 26 /* the same with the flag "!" */
+
+/* The number 0.DIGITS times ten to the `point`. The digits have no trailing zeros. */
+struct sql_decimal {
+    int count, point;
+    char digits[32];
+};
+
+/* Rounds the magnitude of a finite number to `precision` significant digits, or to minus so many
+ * decimals if that is not positive. As in SQLite 3.40, a half is rounded up, digits beyond
+ * `digits_max` are cut off, and a number that is rounded to few decimals is first increased by
+ * 3e-16 of itself. */
+void sql_real_decimal(struct sql_decimal *out, double real, int precision, int digits_max);
 /* Returns whether SQLite reads all of a text as a number. */
 bool sql_is_number(struct slice text);
 /* The SQL function round(x, decimals). */
@@ -269,7 +284,9 @@ int sql_stats_register(sqlite3 *db);
 int sql_sum_register(sqlite3 *db);
 int sql_dialect_register(sqlite3 *db);
 int sql_words_register(sqlite3 *db);
-int sql_path_register(struct sql_engine *engine, sqlite3 *db);
+int sql_json_call_register(struct sql_engine *engine);
+int sql_json_each_register(struct sql_engine *engine);
+void sql_documents_close(struct sql_engine *engine);
 int sql_guard_register(struct sql_engine *engine);
 void sql_guard_close(struct sql_engine *engine);
 
@@ -342,8 +359,8 @@ void sql_extractor_row(struct sql_extractor *extractor, struct slice name);
 /* Returns the columns, or NULL if there is no source, no row, or `status` is set. */
 struct blob *sql_extractor_end(struct sql_extractor *extractor);
 
-/* Returns whether a JSON number loses digits when it becomes an SQL value. */
-bool sql_is_rounded(struct slice number);
+/* Converts a JSON number, and sets `*has_rounded` if it has more digits than a double. */
+struct sql_cell sql_number_cell(struct slice number, bool *has_rounded);
 
 /* --- sql_read.c */
 

@@ -2,16 +2,15 @@
  *
  * SQLite's sqlite3AtoF can be off in the last bit, so `a = 32.345167` would miss that very number.
  * And its versions round differently: 2.675, which as a double is slightly less, has the two
- * decimals 2.68 in 3.40 and 2.67 in 3.46. The linker therefore directs both conversions to this
- * file. */
+ * decimals 2.68 in 3.40 and 2.67 in 3.46. The linker therefore directs sqlite3AtoF to this file,
+ * and sql_format.c takes its digits from here. */
 #include <math.h>
 #include <stdio.h>
 
 #include "ensure.h"
 #include "sql_sqlite.h"
 
-#define WORK_DIGITS 30 /* of the integers in which decimals are rounded */
-#define ROUND_DIGITS 16
+#define WORK_DIGITS 30     /* of the integers in which decimals are rounded */
 #define EXACT_SIZE_MAX 16u /* with a point: 15 digits, which a double holds exactly */
 
 /* Converts a short number with a point and no exponent. The dividend and the divisor are exact, so
@@ -84,11 +83,50 @@ __attribute__((used)) int __wrap_sqlite3AtoF(const char *text, double *real, int
 
 static unsigned __int128 real_power_of_ten(int exponent)
 {
-    unsigned __int128 power = 1;
+    static const uint64_t POWERS[] = {1,
+                                      10,
+                                      100,
+                                      1000,
+                                      10000,
+                                      100000,
+                                      1000000,
+                                      10000000,
+                                      100000000,
+                                      1000000000,
+                                      10000000000,
+                                      100000000000,
+                                      1000000000000,
+                                      10000000000000,
+                                      100000000000000,
+                                      1000000000000000,
+                                      10000000000000000};
 
-    while (exponent-- > 0)
-        power *= 10;
-    return power;
+    return (unsigned __int128)POWERS[exponent / 2] * POWERS[exponent - exponent / 2];
+}
+
+/* Does the work of real_digits for a number from 2^-11 to 2^63, whose whole part and fraction each
+ * fit in 64 bits. */
+static unsigned __int128 real_digits_quickly(double magnitude, int *point)
+{
+    uint64_t whole = (uint64_t)magnitude,
+             fraction = (uint64_t)((magnitude - (double)whole) * 0x1p64);
+    unsigned __int128 digits = whole;
+
+    for (*point = 0; whole >= real_power_of_ten(*point);)
+        ++*point;
+    while (whole == 0 && (unsigned __int128)fraction * 10 >> 64 == 0) {
+        fraction *= 10;
+        --*point;
+    }
+    for (int missing = WORK_DIGITS - (whole ? *point : 0); missing > 0;
+         missing -= WORK_DIGITS / 2) {
+        uint64_t power =
+            (uint64_t)real_power_of_ten(missing < WORK_DIGITS / 2 ? missing : WORK_DIGITS / 2);
+
+        digits = digits * power + ((unsigned __int128)fraction * power >> 64);
+        fraction *= power;
+    }
+    return digits;
 }
 
 /* Returns WORK_DIGITS digits of a positive number, and the position of its decimal point. */
@@ -97,6 +135,8 @@ static unsigned __int128 real_digits(double magnitude, int *point)
     unsigned __int128 digits = 0;
     char text[WORK_DIGITS + 16];
 
+    if (magnitude >= 0x1p-11 && magnitude < 0x1p63)
+        return real_digits_quickly(magnitude, point);
     (void)snprintf(text, sizeof(text), "%.*e", WORK_DIGITS - 1, magnitude);
     for (int i = 0; i <= WORK_DIGITS; i += 1 + (i == 0))
         digits = digits * 10 + (unsigned)(text[i] - '0');
@@ -104,42 +144,46 @@ static unsigned __int128 real_digits(double magnitude, int *point)
     return digits;
 }
 
-/* Rounds to `precision` significant digits, or to minus so many decimals if it is not positive.
- * SQLite calls this from 3.43 on, but the rules are those of 3.40: a half is rounded away from
- * zero, digits beyond `digits_max` are cut off, and a number that is rounded to few decimals is
- * first increased by 3e-16 of itself. */
-__attribute__((used)) void __wrap_sqlite3FpDecode(struct vdbe_decimal *out, double real,
-                                                  int precision, int digits_max)
+/* Writes half of the WORK_DIGITS digits. */
+static void real_put_half(char *into, uint64_t digits)
 {
-    unsigned __int128 digits, unit;
-    int64_t kept;
+    memset(into, '0', WORK_DIGITS / 2);
+    for (int i = WORK_DIGITS / 2; digits > 0; digits /= 10)
+        into[--i] = (char)('0' + digits % 10);
+}
 
-    *out = (struct vdbe_decimal){real < 0 ? '-' : '+', 0, 1, 1, out->buffer, "0"};
-    out->special = (char)(isnan(real) ? 2 : isinf(real) ? 1 : 0);
-    if (real == 0 || out->special)
+void sql_real_decimal(struct sql_decimal *out, double real, int precision, int digits_max)
+{
+    const unsigned __int128 half = real_power_of_ten(WORK_DIGITS / 2);
+    unsigned __int128 digits;
+    int kept;
+
+    *out = (struct sql_decimal){.point = 1};
+    if (real == 0)
         return;
     digits = real_digits(fabs(real), &out->point);
-    if (precision <= 0 && ilogb(real) / 3 - (int64_t)precision < 15)
+    if (precision <= 0 && ilogb(real) / 3 - precision < 15)
         digits += digits * 3 / real_power_of_ten(16);
-    kept = precision > 0 ? precision : (int64_t)out->point - precision;
-    unit = real_power_of_ten(kept < 0             ? WORK_DIGITS + 1
-                             : kept < WORK_DIGITS ? WORK_DIGITS - (int)kept
-                                                  : 0);
-    digits = (digits + unit / 2) / unit * unit;
+    kept = precision > 0 ? precision : out->point - precision;
+    if (kept >= 0 && kept < WORK_DIGITS)
+        digits += 5 * real_power_of_ten(WORK_DIGITS - kept - 1);
     if (digits >= real_power_of_ten(WORK_DIGITS)) {
         digits /= 10;
         out->point++;
+        kept++;
     }
-    out->count = digits_max < (int)sizeof(out->buffer) ? digits_max : (int)sizeof(out->buffer);
-    digits /= real_power_of_ten(WORK_DIGITS - out->count);
-    for (int i = out->count; i-- > 0; digits /= 10)
-        out->buffer[i] = (char)('0' + digits % 10);
+    real_put_half(out->digits, (uint64_t)(digits / half));
+    if (kept > WORK_DIGITS / 2)
+        real_put_half(out->digits + WORK_DIGITS / 2, (uint64_t)(digits % half));
+    out->count = kept < 0 ? 0 : kept < digits_max ? kept : digits_max;
+    while (out->count > 0 && out->digits[out->count - 1] == '0')
+        out->count--;
 }
 
 void sql_real_round(sqlite3_context *context, int count, sqlite3_value **values)
 {
-    struct vdbe_decimal decimal;
-    char text[ROUND_DIGITS + 16];
+    struct sql_decimal decimal;
+    char text[SQL_DIGITS + 16];
     double real;
     int decimals;
 
@@ -152,8 +196,8 @@ void sql_real_round(sqlite3_context *context, int count, sqlite3_value **values)
     if (fabs(real) <= 0x1p52 && decimals <= 0) {
         real = (double)(int64_t)(real + (real < 0 ? -0.5 : 0.5));
     } else if (fabs(real) <= 0x1p52) {
-        __wrap_sqlite3FpDecode(&decimal, real, decimals < 30 ? -decimals : -30, ROUND_DIGITS);
-        (void)snprintf(text, sizeof(text), "%c.%.*se%d", decimal.sign, decimal.count,
+        sql_real_decimal(&decimal, real, decimals < 30 ? -decimals : -30, SQL_DIGITS);
+        (void)snprintf(text, sizeof(text), "%c0.%.*se%d", real < 0 ? '-' : '+', decimal.count,
                        decimal.digits, decimal.point);
         real = strtod(text, NULL);
     }

@@ -22,11 +22,6 @@ struct vdbe_value {
     sqlite3 *db;
 };
 
-/* The first member of sqlite3_context (vdbeInt.h). */
-struct vdbe_context {
-    sqlite3_value *result;
-};
-
 /* The first members of UnpackedRecord (sqliteInt.h). */
 struct vdbe_key {
     void *info;
@@ -38,16 +33,31 @@ struct vdbe_function {
     int8_t arguments;
     uint32_t flags;
     void *user_data, *next;
-    sql_function *call;
+    sql_function *call; /* of an aggregate: the step */
+    void (*final)(sqlite3_context *context), (*value)(sqlite3_context *context);
+    sql_function *inverse;
 };
 
-/* FpDecode (sqliteInt.h), from 3.43 on: the number is 0.DIGITS times ten to the `point`. */
-struct vdbe_decimal {
-    char sign;    /* '+' or '-' */
-    char special; /* 1: infinity, 2: NaN */
-    int count, point;
-    char *digits;
-    char buffer[24];
+/* sqlite3_str (sqliteInt.h). */
+struct vdbe_text {
+    sqlite3 *db;
+    char *text;
+    uint32_t capacity, capacity_max, size;
+    uint8_t error, flags;
+};
+
+#define VDBE_TEXT_IS_PRINTF 0x02 /* the only argument after the format is a vdbe_arguments */
+
+/* The first members of GroupConcatCtx (func.c). */
+struct vdbe_concat {
+    struct vdbe_text text; /* a `capacity_max` of 0 means that the next row gets no separator */
+    int rows;
+};
+
+/* PrintfArguments (sqliteInt.h). */
+struct vdbe_arguments {
+    int count, used;
+    sqlite3_value **values;
 };
 
 #define SQL_ARGUMENTS_MAX 127 /* of a function */
@@ -59,9 +69,7 @@ struct vdbe_function *sqlite3FindFunction(sqlite3 *db, const char *name, int arg
 sqlite3_value *sqlite3ValueNew(sqlite3 *db);
 void sqlite3ValueSetStr(sqlite3_value *value, int size, const void *text, uint8_t encoding,
                         void (*release)(void *));
-
-/* Returns a value that owns `text`, or NULL if that is NULL or memory runs out (sql_path.c). */
-sqlite3_value *sql_value_of(void *text);
+void sqlite3StrAccumSetError(sqlite3_str *text, uint8_t code);
 
 /* The linker redirects the calls between SQLite's object files (SQLITE_WRAPPED in the Makefile). A
  * library that was compiled as one file exports none of these originals, so it fails to link. */
@@ -71,6 +79,6 @@ int __real_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b, const void *col
 int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b, const void *collation);
 vdbe_compare *__real_sqlite3VdbeFindCompare(struct vdbe_key *key);
 vdbe_compare *__wrap_sqlite3VdbeFindCompare(struct vdbe_key *key);
-void __wrap_sqlite3FpDecode(struct vdbe_decimal *out, double real, int precision, int digits_max);
+void __wrap_sqlite3_str_appendf(sqlite3_str *out, const char *text, ...);
 
 #endif

@@ -26,6 +26,7 @@ PARAMETERS_MAX = 5
 # Libraries say what these take.
 CALLED_BY_LIBRARIES = {"tls_choose_protocol", "h2_on_header", "h2_on_data", "h2_on_wanted",
                        "host_rocks_map", "table_connect", "words_connect", "engine_authorize",
+                       "each_connect",
                        "ticket_on_key"}
 COLUMNS_MAX = 100
 OUTER_ROOMS = {"host", "cli", "ui", "client"}  # every other room is core

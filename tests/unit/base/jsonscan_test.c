@@ -72,26 +72,15 @@ TEST(test_mutations_agree_with_jansson)
     assert_true(valid > 500);
 }
 
-TEST(test_unescaping_names_keeps_the_meaning_and_the_errors)
+TEST(test_a_caller_can_change_the_depth_limit)
 {
-    static const char VALID[] =
-        "{\"\\u00e4\\/\\\\u0041\" :\"\\u00e4\",\"\\u0022\\u005c\\u000a\":{}}";
-    static const char BYTES[] = "\":\\/u025c ";
-    struct prng rng;
+    struct jsonscan scan;
 
-    prng_init(&rng, 1);
-    for (unsigned i = 0; i < 20000; i++) {
-        size_t size = sizeof(VALID) - 1 - (prng_chance(&rng, 1, 8) ? prng_below(&rng, 40) : 0);
-        char text[sizeof(VALID)], into[sizeof(VALID)];
-        json_t *before, *after;
-
-        memcpy(text, VALID, sizeof(text));
-        text[prng_below(&rng, size)] = BYTES[prng_below(&rng, sizeof(BYTES) - 1)];
-        before = json_loadb(text, size, 0, NULL);
-        after = json_loadb(into, jsonscan_unescape_names(slice_of(text, size), (uint8_t *)into), 0,
-                           NULL);
-        assert_true(before ? json_equal(before, after) : !after);
-        json_decref(before);
-        json_decref(after);
+    for (unsigned depth = 2; depth <= 3; depth++) {
+        assert_true(jsonscan_open(&scan, slice_text("[{\"a\":[1]}]"), '['));
+        scan.depth_max = depth;
+        while (jsonscan_next(&scan))
+            continue;
+        assert_int_equal(scan.is_valid, depth == 3);
     }
 }

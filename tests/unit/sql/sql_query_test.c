@@ -478,8 +478,8 @@ TEST(test_single_calls_are_bounded)
     expect_error("SELECT printf('%.9000000c', char(128512))", STATUS_TOO_LARGE, "32 MiB", "");
     expect("SELECT printf('%*d%% 99999999', 11, 2e9), printf('%.1f%', 1), printf(), printf(NULL)",
            "[[' 2000000000% 99999999','1.0%',null,null]]");
-    expect_error("SELECT json_set('{}', '$' || replace(hex(zeroblob(5e5)), '00', '.a'), 1)",
-                 STATUS_TOO_LARGE, "path in json_set", "");
+    expect("SELECT length(json_set('{}', '$' || replace(hex(zeroblob(5e5)), '00', '.a'), 1))",
+           "[[3000001]]");
     expect("SELECT json_insert('[]', '$[0]', json_insert('[]', '$[0]', '[]'))",
            "[['[[\\'[]\\']]']]");
     sql_fixture_close(&fixture);
@@ -777,7 +777,7 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
         (void)snprintf(text, sizeof(text), "SELECT count(*) FROM stock WHERE %s", TRUE_OF_BOTH[i]);
         expect(text, "[[2]]");
     }
-    expect_error("SELECT json_object('\".', 1) ->> '$.\"\\\".\"'", STATUS_BAD, "JSON path", "");
+    expect("SELECT json_object('\".', 1) ->> '$.\"\\\".\"'", "[[1]]");
     sql_fixture_close(&fixture);
 }
 
@@ -792,6 +792,7 @@ TEST(test_numbers_that_json_functions_round_get_warnings)
     expect_warning("SELECT j.value FROM t, json_each(ids) j", "more than 17 digits");
     expect_warning("SELECT '0.123456789012345678' ->> '$'", "more than 17 digits");
     expect_field("SELECT ids ->> 0, ids -> 1, value ->> 'ids' FROM t", "warnings", "[]");
+    expect_field("SELECT j.key FROM t, json_each(ids) j", "warnings", "[]");
     expect_field("SELECT j.value FROM t, json_each(exact) j", "warnings", "[]");
     sql_fixture_close(&fixture);
 }
