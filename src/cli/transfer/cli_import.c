@@ -10,6 +10,7 @@
 
 #define IMPORT_TRANSFERS_MAX 256
 #define IMPORT_TRIES 8
+#define FAILURE_MAX 700            /* bytes of a message */
 #define SAID_MAX 2048              /* bytes of an answer that are kept */
 #define IMPORT_FILE_MAX (1u << 30) /* bytes; no reason but a bound */
 
@@ -22,6 +23,9 @@ struct import_transfer {
     size_t at;              /* verify: bytes compared */
     char said[SAID_MAX];    /* storing: the answer, of which a refusal is told */
     size_t said_size;
+    bool may_be_stored;        /* a failed attempt may have written the record */
+    long failure_status;       /* the HTTP status in `failure`, or 0 if no peer has responded */
+    char failure[FAILURE_MAX]; /* the failed attempt that best explains why the record failed */
 };
 
 struct import {
@@ -39,8 +43,9 @@ struct import {
     uint32_t next;  /* first record no transfer has taken */
     uint32_t done, failed;
     uint32_t existing; /* stored records whose key already had a value */
+    uint32_t repeated; /* the same, but that value may be from an earlier attempt */
     uint64_t bytes;
-    char first_failure[700];
+    char first_failure[FAILURE_MAX];
     bool is_refused; /* that failure was 401 or 403 */
 };
 
@@ -110,23 +115,33 @@ static void import_send(struct import *import, struct import_transfer *transfer)
     curl_multi_add_handle(import->multi, transfer->curl);
 }
 
-static void import_fail(struct import *import, const struct import_transfer *transfer, long status,
-                        const char *why)
+/* Describes the attempt that has just failed. A response of a peer, such as a missing quorum,
+ * explains more than a later failure to reach another peer, and is kept. */
+static void import_describe(const struct import *import, struct import_transfer *transfer,
+                            long status, const char *why)
 {
     const struct cli_record *record = &import->source.records.items[transfer->record];
     json_t *problem;
     const char *detail;
 
-    if (import->failed++ > 0)
+    if (status == 0 && transfer->failure_status != 0)
         return;
-    import->is_refused = status == 401 || status == 403;
+    transfer->failure_status = status;
     problem = json_loadb(transfer->said, transfer->said_size, 0, NULL);
     detail = json_string_value(json_object_get(problem, "detail"));
-    snprintf(import->first_failure, sizeof(import->first_failure), "%s/%.*s at %s: %s (%ld)%s%s",
+    snprintf(transfer->failure, sizeof(transfer->failure), "%s/%.*s at %s: %s (%ld)%s%s",
              import->ns, (int)(record->key.size < 100 ? record->key.size : 100),
              (const char *)record->key.data, import_peer(import, transfer)->base, why, status,
              detail ? ": " : "", detail ? detail : "");
     json_decref(problem);
+}
+
+static void import_fail(struct import *import, const struct import_transfer *transfer)
+{
+    if (import->failed++ > 0)
+        return;
+    import->is_refused = transfer->failure_status == 401 || transfer->failure_status == 403;
+    memcpy(import->first_failure, transfer->failure, sizeof(import->first_failure));
 }
 
 /* Frees the transfer, or sends the same again through the next peer. */
@@ -145,9 +160,16 @@ static void import_ended(struct import *import, struct import_transfer *transfer
     is_good = outcome == CURLE_OK && status >= 200 && status < 300;
     if (is_good && import->is_verify &&
         (!transfer->is_equal || transfer->at != record->value.size)) {
-        import_fail(import, transfer, status, "the value differs");
+        import_describe(import, transfer, status, "the value differs");
+        import_fail(import, transfer);
         import->done++;
         return;
+    }
+    if (!is_good) {
+        import_describe(import, transfer, status,
+                        outcome == CURLE_OK ? "refused" : curl_easy_strerror(outcome));
+        transfer->may_be_stored |= outcome != CURLE_COULDNT_CONNECT &&
+                                   outcome != CURLE_COULDNT_RESOLVE_HOST && status != 429;
     }
     if (!is_good && (outcome != CURLE_OK || status == 429 || status >= 500) &&
         ++transfer->tries < IMPORT_TRIES) {
@@ -155,10 +177,12 @@ static void import_ended(struct import *import, struct import_transfer *transfer
         return;
     }
     import->is_alone |= !transfer->is_heard;
-    import->existing += is_good && status == 204; /* a new key gets 201 */
+    if (is_good && status == 204) { /* a new key gets 201 */
+        import->existing += !transfer->may_be_stored;
+        import->repeated += transfer->may_be_stored;
+    }
     if (!is_good)
-        import_fail(import, transfer, status,
-                    outcome == CURLE_OK ? "refused" : curl_easy_strerror(outcome));
+        import_fail(import, transfer);
     else
         import->bytes += record->value.size;
     import->done++;
@@ -175,7 +199,8 @@ static bool import_fill(struct import *import)
             import->next < import->source.records.count) {
             transfer->record = import->next++;
             transfer->tries = 0;
-            transfer->is_heard = false;
+            transfer->is_heard = transfer->may_be_stored = false;
+            transfer->failure_status = 0;
             import_send(import, transfer);
         }
         is_busy |= transfer->is_busy;
@@ -243,12 +268,15 @@ static void import_summarize(const struct import *import, const char *what, doub
     uint32_t count = import->source.records.count;
     uint32_t duplicates = import->is_verify ? 0 : import->source.duplicates;
     uint32_t existing = import->is_verify ? 0 : import->existing;
+    uint32_t repeated = import->is_verify ? 0 : import->repeated;
 
     if (import->cli->is_json) {
         printf("{\"pass\":\"%s\",\"records\":%u,\"failed\":%u,\"bytes\":%llu,\"seconds\":%.3f",
                what, count, import->failed, (unsigned long long)import->bytes, took_s);
         if (!import->is_verify)
             printf(",\"duplicates\":%u,\"existing\":%u", duplicates, existing);
+        if (repeated > 0)
+            printf(",\"repeated\":%u", repeated);
         puts("}");
         return;
     }
@@ -261,6 +289,9 @@ static void import_summarize(const struct import *import, const char *what, doub
                duplicates == 1 ? "record was" : "records were");
     if (existing > 0)
         printf("%u key%s already had a value in the cluster\n", existing, existing == 1 ? "" : "s");
+    if (repeated > 0)
+        printf("%u retried write%s found a value, which may be that of the first attempt\n",
+               repeated, repeated == 1 ? "" : "s");
 }
 
 static int import_tell(const struct import *import, const char *what, double took_s)

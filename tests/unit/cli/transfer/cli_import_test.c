@@ -100,6 +100,36 @@ TEST(test_differences_and_failures_are_told)
     stub_close(&stub);
 }
 
+TEST(test_a_failover_reports_what_each_peer_did)
+{
+    char name[32], both[200], expected[200];
+    struct stub down, busy, full;
+    struct told told;
+
+    import_file(name, "a\t1\n");
+    stub_override = (struct stub_override){"PUT /v1/kv/app/a", "503 Failed", "", NULL};
+    stub_open(&busy);
+    stub_override = (struct stub_override){"PUT /v1/kv/app/a", "204 No Content", "", NULL};
+    stub_open(&full);
+    stub_open(&down);
+    stub_close(&down);
+    snprintf(expected, sizeof(expected), "%s: refused (503)", busy.addr);
+    for (int i = 0; i < 2; i++) {
+        snprintf(both, sizeof(both), "%s,%s", i ? down.addr : busy.addr, i ? busy.addr : down.addr);
+        tool(&told, "kv", "import", name, "--ns", "app", "--addr", both, NULL);
+        assert_has(told.err, expected);
+    }
+    snprintf(both, sizeof(both), "%s,%s", down.addr, full.addr);
+    tool(&told, "kv", "import", name, "--ns", "app", "--addr", both, NULL);
+    assert_has(told.out, "1 key already had a value");
+    snprintf(both, sizeof(both), "%s,%s", busy.addr, full.addr);
+    tool(&told, "kv", "import", name, "--ns", "app", "-o", "json", "--addr", both, NULL);
+    assert_has(told.out, "\"existing\":0,\"repeated\":1}");
+    stub_close(&busy);
+    stub_close(&full);
+    unlink(name);
+}
+
 /* It used to count on to the last record, as if they were being stored. */
 TEST(test_an_import_ends_with_its_peer)
 {
