@@ -1,6 +1,7 @@
 /* node_retry.c: an operation on a strong key that found no quorum is tried again until its
  * deadline, as long as the cause may be temporary (docs/internals/requests.md#retries). A change
- * keeps its name, so it takes effect once however often it is sent. */
+ * keeps its name, so it takes effect once however often it is sent. A read of an eventual key is
+ * repeated only if a connection attempt has timed out, because the next one uses a relay. */
 #include "node_request_impl.h"
 #include "txn.h"
 
@@ -9,13 +10,31 @@
 #define SETTLE_US INSTANT_S(5) /* after a start or a stall the member list may be out of date */
 
 /* Returns whether running the task again cannot apply anything twice. */
-static bool retry_is_safe(const struct node *node, const struct node_task *task)
+static bool retry_is_safe(const struct node_task *task)
 {
     return task->kind == TASK_CLIENT && !task->is_cancelled && op_is_kv(&task->op) &&
            !task->op.kv.is_multi_row && !task->leads && (!task->done || task->may_retry) &&
            task->op.idempotency.size == 0 &&
-           (task->op.kind == OP_GET || task->op.kv.once.stamp != 0) &&
-           node_space_is_strong(node, task->op.ns, task->op.key);
+           (task->op.kind == OP_GET || task->op.kv.once.stamp != 0);
+}
+
+/* Returns whether the task is a read, during which an attempt to connect to an owner has timed out.
+ * That attempt may have begun long before the read, in a network partition that has healed. */
+static bool retry_has_new_route(struct node *node, const struct node_task *task)
+{
+    struct place_owners owners;
+
+    if (task->op.kind != OP_GET || !node->place)
+        return false;
+    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    for (uint8_t i = 0; i < owners.count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+        const struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
+
+        if (peer && peer->cut_at > task->started)
+            return true;
+    }
+    return false;
 }
 
 /* Returns false if the failure detector has declared too many owners dead: then failing at once
@@ -53,8 +72,10 @@ bool node_retry(struct node *node, struct node_task *task, const struct node_out
     if (retry_waits_for_lock(task, outcome))
         pause = PAUSE_MIN_US;
     if ((outcome->status != STATUS_UNREACHABLE && outcome->status != STATUS_DEADLINE) ||
-        outcome->is_final || node->now + 2 * pause >= task->deadline ||
-        !retry_is_safe(node, task) || pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 ||
+        outcome->is_final || node->now + 2 * pause >= task->deadline || !retry_is_safe(task) ||
+        pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 ||
+        !(node_space_is_strong(node, task->op.ns, task->op.key) ||
+          retry_has_new_route(node, task)) ||
         !retry_may_help(node, task))
         return false;
     task->was_unreachable |= outcome->status == STATUS_UNREACHABLE;

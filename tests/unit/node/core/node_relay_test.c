@@ -131,3 +131,44 @@ TEST(test_B6_a_message_is_relayed_once)
     effects_reset(&net->fx);
     net_delete(net);
 }
+
+#define READS 30u
+
+/* Starts reads of the keys k0, k1, ... at a peer. */
+static void read_keys(struct net *net, unsigned peer, enum consistency level, ticket asked[READS])
+{
+    for (unsigned i = 0; i < READS; i++) {
+        char key[8];
+        struct op get;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        get = net_op(OP_GET, key, NULL);
+        get.consistency = level;
+        asked[i] = net_ask(net, peer, &get);
+    }
+}
+
+/* Peer 0 and the others dial each other during a network partition, and these attempts time out
+ * after it has healed. The reads that wait for them are repeated, whether or not peer 0 owns the
+ * key. */
+TEST(test_D17_reads_outlast_a_dial_from_before_the_heal)
+{
+    struct net *net = net_formed(5, 3);
+    ticket asked[READS];
+
+    net_fill(net, 5, READS);
+    net_run(net, 1000);
+    for (unsigned i = 1; i < 5; i++)
+        cut(net, 0, i);
+    net_run(net, 2);
+    for (unsigned i = 0; i < 5; i++)
+        read_keys(net, i, CONSISTENCY_ALL, asked);
+    net_run(net, 20);
+    memset(net->cut, 0, sizeof(net->cut));
+    net_run(net, 4800);
+    read_keys(net, 0, CONSISTENCY_QUORUM, asked);
+    net_run(net, 2000);
+    for (unsigned i = 0; i < READS; i++)
+        assert_true(net->answered[asked[i] % NET_ANSWERS] != 0);
+    net_delete(net);
+}
