@@ -13,6 +13,10 @@ struct node_cells {
     uint64_t beside; /* the cell beside ours, packed: the latest step that was heard of */
     uint32_t beside_peers;        /* on its list */
     instant beside_at, called_at; /* when it was last heard; and that it wants to merge with us */
+    /* A shallower cell wants to merge, but its other half is split, and this cell is a part of that
+     * half. The parts must first merge into one cell of this depth. */
+    uint8_t wanted_depth;
+    instant wanted_at;                   /* when that was last requested; 0: never */
     uint64_t contacts[CELL_DEPTH_MAX];   /* see node_cell_contact; 0: none yet */
     bool is_contact_new[CELL_DEPTH_MAX]; /* it has not been used, so it needs no link yet */
     bool is_leave_due; /* we were told to leave in the middle of a step that is ours */

@@ -37,6 +37,7 @@ bool node_cell_heard(struct node *node, uint64_t peer, const struct message_tabl
         node_cell_follow(node);
     if (!place_is_listed(node->place, peer) && place_is_beside(node->place, peer))
         cell_beside(node, peer, table);
+    node_step_heard(node, peer, table->cell);
     return place_shares(node->place, table->cell, peer);
 }
 

@@ -54,6 +54,10 @@ void node_owed_moved(struct node *node);
 void node_owed_changed(struct node *node);
 void node_owed_write(struct node *node);
 
+/* node_ownerless.c */
+/* Returns whether the placement list has forgotten peers, and no owner. */
+bool node_is_ownerless(const struct node *node);
+
 /* node_resize.c */
 /* Withdraws this peer's change of a replication factor, or queues it again, if it cannot continue.
  */
@@ -83,6 +87,7 @@ void node_place_other(struct node *node, uint64_t id8, enum place_state state);
 bool node_drop_defers(struct node *node, struct slice record);
 
 /* node_step.c */
+void node_step_heard(struct node *node, uint64_t peer, uint64_t cell);
 bool node_step_is_lonely(struct node *node);
 bool node_step_parts(const struct node *node);
 bool node_step_keeps(struct node *node);

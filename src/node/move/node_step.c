@@ -2,7 +2,8 @@
  * steps).
  *
  *   split   there are `cell_max` peers, a quarter of them and a host more than copies in each half
- *   merge   one of two has not more hosts than copies, or both together are few
+ *   merge   one of two has not more hosts than copies, or both together are few; if the other
+ *           half of such a cell is itself split, the parts of that half merge first
  *
  * One peer sees to a step, the one with the smallest id, or one that was asked by the cell beside
  * ours. It puts the step into its own placement record and waits in line like anybody who moves:
@@ -61,6 +62,32 @@ static bool step_is_called(const struct node *node)
     return node->cells.called_at && node->now < node->cells.called_at + STEP_CALLED_US;
 }
 
+/* Returns the depth to which a shallower cell needs this one to merge, or UINT8_MAX. */
+static unsigned step_wanted_depth(const struct node *node)
+{
+    const struct node_cells *cells = &node->cells;
+
+    return cells->wanted_at && node->now < cells->wanted_at + STEP_CALLED_US ? cells->wanted_depth
+                                                                             : UINT8_MAX;
+}
+
+static bool step_is_too_deep(const struct node *node)
+{
+    return node_cell_depth(node) > step_wanted_depth(node);
+}
+
+/* Notes whether the packed `cell` of a peer waits for this one to merge with its own other half. */
+void node_step_heard(struct node *node, uint64_t peer, uint64_t cell)
+{
+    struct place_cell theirs;
+
+    if (!place_calls(node->place, cell, peer) || !place_cell_unpack(cell, &theirs) ||
+        theirs.depth >= node_cell_depth(node) || theirs.depth > step_wanted_depth(node))
+        return;
+    node->cells.wanted_depth = theirs.depth;
+    node->cells.wanted_at = node->now;
+}
+
 /* Tells whether so many peers are too few for two cells. */
 static bool step_are_few(const struct node *node, uint32_t count)
 {
@@ -73,7 +100,7 @@ static bool step_is_small(struct node *node, uint32_t count)
     const struct node_cells *cells = &node->cells;
     struct place_cell beside;
 
-    return !step_has_hosts(node, STEP_BOTH) ||
+    return !step_has_hosts(node, STEP_BOTH) || step_is_too_deep(node) ||
            (place_cell_unpack(cells->beside, &beside) && beside.depth == node_cell_depth(node) &&
             step_are_few(node, count + cells->beside_peers));
 }
@@ -86,7 +113,7 @@ static bool step_of_two(struct node *node, const uint32_t count[2], struct place
     if (is_alone && (step_is_called(node) || step_is_small(node, count[0] + count[1])))
         return false; /* the other one has not come yet */
     if (!is_alone && (!step_has_hosts(node, 0) || !step_has_hosts(node, 1) ||
-                      step_are_few(node, count[0] + count[1])))
+                      step_is_too_deep(node) || step_are_few(node, count[0] + count[1])))
         next->depth--;
     else
         next->view++;
@@ -112,6 +139,8 @@ static bool step_next(struct node *node, struct place_cell *next)
         return true;
     }
     next->depth++;
+    if (node_cell_depth(node) >= step_wanted_depth(node))
+        return false; /* a split would undo the merge that another cell waits for */
     return max > 0 && place_factors(node->place) == 0 && are_there && count[0] + count[1] >= max &&
            count[0] >= max / 4 && count[1] >= max / 4 && place_cell_fits(node->place, next) &&
            step_has_hosts(node, 0) && step_has_hosts(node, 1);
@@ -134,7 +163,7 @@ static bool step_is_mine(struct node *node)
         is_first &= id8 >= node->self || record->state != PLACE_ACTIVE ||
                     !node_peer_is_reachable(node, id8);
     }
-    return is_first || step_is_called(node);
+    return is_first || step_is_called(node) || step_is_too_deep(node);
 }
 
 /* Tells whether we wait for the other of two cells to come on our list. */
