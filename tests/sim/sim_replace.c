@@ -9,6 +9,7 @@
  * be away. What must hold stands in sim_replace_check.c. Draws are of a generator of its own. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "sim_replace.h"
 
@@ -223,6 +224,7 @@ static void act_forget(struct sim *sim)
             continue;
         sim->replace->is_unsure |= !sim_replace_is_covered(sim) || sim->replace->side[asked->index];
         replace_say(sim, i, "is to be forgotten");
+        sim->replace->is_forgotten[i] = true;
         replace_tell(sim, asked,
                      &(struct op){.kind = OP_FORGET,
                                   .forget.is_forced = true,
@@ -257,6 +259,27 @@ static void replace_scene(struct sim *sim, void (*samples)(struct sim *sim, inst
         samples(sim, sim->now + INSTANT_S(1));
 }
 
+/* Tombstones are kept until every forgotten peer has returned
+ * (docs/internals/deletion.md#forgotten-owners). That includes a peer that left on one side of a
+ * network partition and was forgotten on the other. */
+static void replace_recall(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count && !sim->failure[0]; i++) {
+        if (!sim->replace->is_forgotten[i] || !sim->nodes[i].is_removed)
+            continue;
+        sim->replace->is_forgotten[i] = sim->nodes[i].is_removed = false;
+        replace_bring(sim, &sim->nodes[i]);
+    }
+}
+
+/* Runs until `until`, and recalls the forgotten peers that have left meanwhile. */
+static void replace_wait(struct sim *sim, void (*samples)(struct sim *sim, instant until),
+                         instant until)
+{
+    samples(sim, until);
+    replace_recall(sim);
+}
+
 /* D18: all are back, and each finds its place. They join one after the other. */
 static void replace_settle(struct sim *sim, void (*samples)(struct sim *sim, instant until))
 {
@@ -267,16 +290,18 @@ static void replace_settle(struct sim *sim, void (*samples)(struct sim *sim, ins
     if (!sim->failure[0])
         act_return_all(sim);
     sim->replace->still_since = begun;
-    samples(sim, begun + INSTANT_S(3)); /* before, each is content with what it knows */
+    replace_wait(sim, samples,
+                 begun + INSTANT_S(3)); /* before, each is content with what it knows */
     while (!sim->failure[0] && (astray = sim_replace_astray(sim, &why)) >= 0 &&
            sim->now < sim->replace->still_since + SETTLE_US && sim->now < begun + RETURN_US)
-        samples(sim, sim->now + INSTANT_S(1));
+        replace_wait(sim, samples, sim->now + INSTANT_S(1));
     if (astray >= 0)
         sim_fail(sim, "D18: all are there for %llu s, and peer-%d %s",
                  (unsigned long long)((sim->now - begun) / 1000000u), astray, why);
     if (sim->replace->is_unsure)
         sim->replace->sure_at = sim->now;
     sim->replace->is_unsure = false;
+    memset(sim->replace->is_forgotten, 0, sizeof(sim->replace->is_forgotten));
 }
 
 static uint64_t replace_tombstones(struct sim *sim)

@@ -20,6 +20,7 @@ struct sim_replace {
      * others, larger ones for who is alone. */
     uint8_t side[SIM_PEERS_USUAL];
     bool is_lost[SIM_PEERS_USUAL];       /* its disk was, and is not whole yet */
+    bool is_forgotten[SIM_PEERS_USUAL];  /* since all peers last settled */
     instant changed_at[SIM_PEERS_USUAL]; /* when it last came or went */
     instant healed_at;   /* when somebody who was cut off last was connected again */
     uint64_t state;      /* who is there and what moves, as a hash */
