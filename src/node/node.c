@@ -38,6 +38,7 @@ static void node_second(struct node *node)
     node_expel_watch(node);
     node_forget_dead(node);
     node_new_owner_tick(node);
+    node_ownerless_tick(node);
     node_owed_tick(node);
     node_cell_tick(node);
     node_remote_poll(node);

@@ -42,6 +42,8 @@ bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t ac
 
 /* An owner is OUT by another's word, and this peer saw nothing of its going. */
 void node_gc_unseen(struct node *node);
+/* All owners were forgotten, so any of them may hold the only copy of an acknowledged write. */
+void node_gc_all_unseen(struct node *node);
 /* Returns the number of forgotten peers that may still return. */
 uint32_t node_gc_awaited(const struct node *node);
 /* Lowers this peer's GC epochs to those of its last votes. The owners may not know of its failed

@@ -101,6 +101,11 @@ void node_gc_unseen(struct node *node)
         node->gc->unseen++;
 }
 
+void node_gc_all_unseen(struct node *node)
+{
+    node->gc->unseen += ANEW_UNSEEN;
+}
+
 static void anew_write(struct node *node, const struct store_row *rows, uint32_t count)
 {
     struct node_write *write = node->is_read_only ? NULL : node_write_start(node, rows, count);

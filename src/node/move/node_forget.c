@@ -155,6 +155,7 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
 {
     struct node_forget_ask *asked = &node->forget->asks[kind];
     uint64_t layout = place_layout(node->place);
+    bool is_ownerless = node_is_ownerless(node);
     struct message ask = {
         .kind = MESSAGE_FORGET_ASK,
         .forget_ask = {.kind = (uint8_t)kind, .subject = subject, .layout = layout}};
@@ -174,8 +175,8 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
 
-        if (place_at(node->place, i)->state != PLACE_OUT && !node_forget_agrees(node, id8, kind) &&
-            node_peer_is_reachable(node, id8))
+        if ((place_at(node->place, i)->state != PLACE_OUT || is_ownerless) &&
+            !node_forget_agrees(node, id8, kind) && node_peer_is_reachable(node, id8))
             (void)node_send_plain(node, id8, &ask);
     }
 }
@@ -205,9 +206,10 @@ void node_forget_asked(struct node *node, uint64_t peer, const struct message_fo
         node_table_soon(node, peer);
         return;
     }
-    if (ask->kind == FORGET_MAY ? forget_check(node, ask->subject) != FORGET_ACKS
-                                : ask->subject != place_next(node->place, ask->subject) &&
-                                      !node_new_owner_is_done(node, ask->subject))
+    if (ask->kind == FORGET_MAY
+            ? forget_check(node, ask->subject) != FORGET_ACKS
+            : ask->subject != place_next(node->place, ask->subject) && !node_is_ownerless(node) &&
+                  !node_new_owner_is_done(node, ask->subject))
         return;
     if (ask->kind == FORGET_MAY)
         forget_promise(node, ask->subject);

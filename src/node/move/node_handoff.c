@@ -249,15 +249,17 @@ static bool handoff_has_rows(struct node *node)
     return rows > 0;
 }
 
-/* Tells whether a peer that is OUT has to wait: its rows are of another time, they go to their
- * owners before it asks for a share. Where nobody owns anything there is nobody to wait for. */
+/* Returns whether a peer that is OUT must wait before it joins. It first hands off its old rows, if
+ * they have owners. If all owners were forgotten, it waits for node_ownerless.c to choose one. */
 bool node_handoff_holds_back(struct node *node)
 {
     struct place_owners owners;
 
     place_owners(node->place, place_partition(node->place, node->self), &owners);
     node->handoffs->is_join_due =
-        !node_is_counted(node) || (owners.base_count > 0 && handoff_has_rows(node));
+        !node_is_counted(node) ||
+        (node_place_state(node) == PLACE_OUT && node_is_ownerless(node)) ||
+        (owners.base_count > 0 && handoff_has_rows(node));
     if (node->handoffs->is_join_due && node->handoff_timer.in_timers.place == 0)
         heap_set(&node->timers, &node->handoff_timer.in_timers, node->now + HANDOFF_TICK_US);
     return node->handoffs->is_join_due;

@@ -34,3 +34,23 @@ void node_loss_check(struct node *node)
             classes |= 1u << place_partition_class(node->place, p);
     node_history_note_loss(node, classes);
 }
+
+bool node_is_forgotten(const struct place_record *record)
+{
+    return record->state == PLACE_GONE ||
+           (record->state == PLACE_OUT && record->by != id_prefix(&record->id));
+}
+
+bool node_is_ownerless(const struct node *node)
+{
+    bool has_forgotten = false;
+
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+
+        if (place_is_in_base(record->state))
+            return false;
+        has_forgotten |= node_is_forgotten(record);
+    }
+    return has_forgotten;
+}

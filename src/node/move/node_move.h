@@ -135,6 +135,11 @@ void node_sequence_linked(struct node *node, struct node_link *link);
 /* A peer announces its sequence, or returns ours. */
 void node_sequence_message(struct node *node, uint64_t id8, const struct message_sequence *message);
 
+/* --- node_ownerless.c */
+
+/* Makes this peer the first owner if all owners have been forgotten. Call it once a second. */
+void node_ownerless_tick(struct node *node);
+
 /* --- node_place.c */
 
 /* News of the placement list. */

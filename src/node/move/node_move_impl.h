@@ -54,10 +54,6 @@ void node_owed_moved(struct node *node);
 void node_owed_changed(struct node *node);
 void node_owed_write(struct node *node);
 
-/* node_ownerless.c */
-/* Returns whether the placement list has forgotten peers, and no owner. */
-bool node_is_ownerless(const struct node *node);
-
 /* node_resize.c */
 /* Withdraws this peer's change of a replication factor, or queues it again, if it cannot continue.
  */
@@ -73,6 +69,10 @@ bool node_resize_is_confirmed(struct node *node);
 /* node_loss.c */
 /* Limits the history of each replica class in which a partition has lost most of its replicas. */
 void node_loss_check(struct node *node);
+/* Returns whether another peer has removed this one, or is removing it. */
+bool node_is_forgotten(const struct place_record *record);
+/* Returns whether the placement list has forgotten peers, and no owner. */
+bool node_is_ownerless(const struct node *node);
 
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);
