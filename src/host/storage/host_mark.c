@@ -1,7 +1,7 @@
 /* host_mark.c: the files that record the store's progress.
  *
  *   mark       "GOSMARK1" | commit u64 | manifest number u64 | size u64 | flags u8 | check u64
- *   db/SYNCED  commit u64 | check u64 */
+ *   db/SYNCED  commit u64 | check u64 | manifest number u64 | check u64 */
 #include "host_mark.h"
 
 #include <errno.h>
@@ -22,7 +22,8 @@
 #define MARK_RECOVERING 1u
 #define MARK_LOST_COMMITS 2u
 #define SYNCED_NAME "SYNCED"
-#define SYNCED_SIZE 16u
+#define SYNCED_FIELD_SIZE 16u /* a number and its check */
+#define SYNCED_SIZE 32u
 #define CURRENT_SIZE_MAX 64u /* bytes; "MANIFEST-000005\n" */
 #define MANIFEST_PREFIX "MANIFEST-"
 
@@ -128,34 +129,46 @@ enum status host_mark_look(const char *database, struct host_mark *mark)
     return status == STATUS_MISSING ? STATUS_OK : status;
 }
 
-enum status host_mark_synced_read(const char *database, uint64_t *commit)
+static uint64_t host_mark_field_load(const uint8_t field[SYNCED_FIELD_SIZE])
+{
+    return bytes_load_u64(field + 8) == hash_sip64(host_mark_key, field, 8) ? bytes_load_u64(field)
+                                                                            : 0;
+}
+
+static void host_mark_field_store(uint8_t field[SYNCED_FIELD_SIZE], uint64_t number)
+{
+    bytes_store_u64(field, number);
+    bytes_store_u64(field + 8, hash_sip64(host_mark_key, field, 8));
+}
+
+enum status host_mark_synced_read(const char *database, struct host_mark *synced)
 {
     char path[HOST_PATH_SIZE];
-    uint8_t bytes[SYNCED_SIZE];
+    uint8_t bytes[SYNCED_SIZE] = {0};
     enum status status;
     size_t size;
 
-    *commit = 0;
+    *synced = (struct host_mark){.commit = 0};
     if (!host_file_path(path, database, SYNCED_NAME))
         return STATUS_IO;
     status = host_file_read(path, bytes, sizeof bytes, &size);
     if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_TOO_LARGE)
         return status;
-    if (size == sizeof bytes && bytes_load_u64(bytes + 8) == hash_sip64(host_mark_key, bytes, 8))
-        *commit = bytes_load_u64(bytes);
+    synced->commit = host_mark_field_load(bytes);
+    synced->manifest_number = host_mark_field_load(bytes + SYNCED_FIELD_SIZE);
     return STATUS_OK;
 }
 
-static bool host_mark_synced_put(int fd, uint64_t commit)
+static bool host_mark_synced_put(int fd, const struct host_mark *mark)
 {
     uint8_t bytes[SYNCED_SIZE];
 
-    bytes_store_u64(bytes, commit);
-    bytes_store_u64(bytes + 8, hash_sip64(host_mark_key, bytes, 8));
+    host_mark_field_store(bytes, mark->commit);
+    host_mark_field_store(bytes + SYNCED_FIELD_SIZE, mark->manifest_number);
     return pwrite(fd, bytes, sizeof bytes, 0) == (ssize_t)sizeof bytes;
 }
 
-enum status host_mark_synced_open(const char *database, uint64_t commit, int *fd)
+enum status host_mark_synced_open(const char *database, const struct host_mark *mark, int *fd)
 {
     char path[HOST_PATH_SIZE];
 
@@ -163,14 +176,14 @@ enum status host_mark_synced_open(const char *database, uint64_t commit, int *fd
         return STATUS_IO;
     *fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR);
     /* After a loss the number falls, and the old one must not come back. */
-    if (*fd < 0 || !host_mark_synced_put(*fd, commit) || fdatasync(*fd) != 0)
+    if (*fd < 0 || !host_mark_synced_put(*fd, mark) || fdatasync(*fd) != 0)
         return host_file_status(errno);
-    return STATUS_OK;
+    return host_file_sync_directory(database);
 }
 
-void host_mark_synced_write(int fd, uint64_t commit)
+void host_mark_synced_write(int fd, const struct host_mark *mark)
 {
-    (void)host_mark_synced_put(fd, commit);
+    (void)host_mark_synced_put(fd, mark);
 }
 
 bool host_mark_is_ahead(const struct host_mark *mark, const struct host_mark *found)

@@ -23,14 +23,15 @@ enum status host_mark_write(const char *directory, const struct host_mark *mark)
 /* Fills the two manifest fields from the store in `database`, with zero if it has no manifest. OK,
  * or the status of an I/O error. */
 enum status host_mark_look(const char *database, struct host_mark *mark) MUST_USE;
-/* Reads the commit in SYNCED, or 0 if the file is missing or invalid, as it may be after a power
+/* Reads the commit and the manifest number in SYNCED. Each is 0 if it is missing or invalid. OK, or
+ * the status of an I/O error. */
+enum status host_mark_synced_read(const char *database, struct host_mark *synced) MUST_USE;
+/* Opens SYNCED and sets it to `mark`. The caller closes `fd` if it is not negative, even after a
  * failure. OK, or the status of an I/O error. */
-enum status host_mark_synced_read(const char *database, uint64_t *commit) MUST_USE;
-/* Opens SYNCED and sets it to `commit`. The caller closes `fd` if it is not negative, even after a
- * failure. OK, or the status of an I/O error. */
-enum status host_mark_synced_open(const char *database, uint64_t commit, int *fd) MUST_USE;
+enum status host_mark_synced_open(const char *database, const struct host_mark *mark,
+                                  int *fd) MUST_USE;
 /* Records a commit that has been synced. A failure leaves a lower number, which is still true. */
-void host_mark_synced_write(int fd, uint64_t commit);
+void host_mark_synced_write(int fd, const struct host_mark *mark);
 /* host_mark_is_ahead tells whether `mark` knows of something that `found` lacks. */
 bool host_mark_is_ahead(const struct host_mark *mark, const struct host_mark *found);
 

@@ -43,6 +43,7 @@ struct host_rocks {
     unsigned batch_kept;            /* small batches left before the memory of a large one goes */
     bool is_resized;                /* the seal has STORE_FORMAT_RESIZED */
     bool has_lost_commits;          /* the last open found that committed rows are missing */
+    bool may_trim_log;              /* SYNCED covers the log that the last open found */
     struct host_reclaim reclaim;
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */

@@ -56,7 +56,7 @@ static enum status host_rocks_write_mark(struct host_rocks *rocks)
 /* A mark that cannot be written is only older than it could be, so the commit does not fail. */
 void host_rocks_mark(struct host_rocks *rocks, bool is_now)
 {
-    host_mark_synced_write(rocks->synced_fd, rocks->mark.commit);
+    host_mark_synced_write(rocks->synced_fd, &rocks->mark);
     is_now |= atomic_exchange(&rocks->is_mark_due, false);
     if (!is_now && host_rocks_now_ms() - rocks->mark_written_ms < rocks->options.mark_interval_ms)
         return;
@@ -70,7 +70,7 @@ static enum status host_rocks_read_marks(struct host_rocks *rocks, struct host_m
                                          char *detail)
 {
     enum status has_files = host_rocks_files_find(rocks->database, detail), status;
-    uint64_t synced;
+    struct host_mark synced;
 
     if (has_files != STATUS_OK && has_files != STATUS_MISSING)
         return has_files;
@@ -85,8 +85,11 @@ static enum status host_rocks_read_marks(struct host_rocks *rocks, struct host_m
         status = host_mark_look(rocks->database, found);
     if (status != STATUS_OK)
         return host_explain(status, rocks->database, "cannot read the files in", detail);
-    if (synced > rocks->mark.commit)
-        rocks->mark.commit = synced;
+    if (synced.commit > rocks->mark.commit)
+        rocks->mark.commit = synced.commit;
+    /* Every open starts a new manifest, also in older versions, which do not write SYNCED. */
+    rocks->may_trim_log =
+        synced.manifest_number != 0 && synced.manifest_number == found->manifest_number;
     return STATUS_OK;
 }
 
@@ -186,11 +189,12 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *fr
 static enum status host_rocks_try_undamaged(struct host_rocks *rocks, char *detail)
 {
     enum status status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
-    uint64_t removed;
+    uint64_t removed = 0;
 
     if (status != STATUS_CORRUPT)
         return status;
-    status = host_rocks_files_trim_log(rocks->database, &removed, detail);
+    status = rocks->may_trim_log ? host_rocks_files_trim_log(rocks->database, &removed, detail)
+                                 : STATUS_OK;
     if (status == STATUS_OK)
         status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
     if (status != STATUS_OK)
@@ -364,7 +368,7 @@ static enum status host_rocks_start_marks(struct host_rocks *rocks, uint64_t com
     status = host_rocks_write_mark(rocks);
     if (status != STATUS_OK && atomic_load(&rocks->is_recovering))
         return host_explain(status, rocks->directory, "cannot write the file `mark` in", detail);
-    status = host_mark_synced_open(rocks->database, commit, &rocks->synced_fd);
+    status = host_mark_synced_open(rocks->database, &rocks->mark, &rocks->synced_fd);
     return status == STATUS_OK ? status
                                : host_explain(status, rocks->database, "cannot write in", detail);
 }

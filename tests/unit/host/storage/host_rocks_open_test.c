@@ -1,3 +1,4 @@
+#include <dirent.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <rocksdb/c.h>
@@ -131,6 +132,65 @@ TEST(test_an_older_copy_is_noticed)
     host_rocks_close(rocks);
     scratch_remove(directory);
     scratch_remove(copy);
+}
+
+static void shorten_log(const char *directory)
+{
+    char path[HOST_PATH_SIZE], newest[256] = "";
+    struct stat info;
+    DIR *files;
+
+    snprintf(path, sizeof path, "%s/db", directory);
+    files = opendir(path);
+    assert_non_null(files);
+    for (struct dirent *file; (file = readdir(files));)
+        if (strstr(file->d_name, ".log") && strcmp(file->d_name, newest) > 0)
+            snprintf(newest, sizeof newest, "%s", file->d_name);
+    closedir(files);
+    snprintf(path, sizeof path, "%s/db/%s", directory, newest);
+    assert_int_equal(stat(path, &info), 0);
+    assert_int_equal(truncate(path, info.st_size - 3), 0);
+}
+
+/* An older version leaves no SYNCED, or that of an earlier process. */
+TEST(test_S2_a_short_log_is_torn_only_if_its_writer_kept_synced)
+{
+    enum { CURRENT, MISSING, OUTDATED };
+
+    for (unsigned kind = CURRENT; kind <= OUTDATED; kind++) {
+        char directory[SCRATCH_SIZE], copy[SCRATCH_SIZE], path[HOST_PATH_SIZE];
+        uint8_t synced[64];
+        struct host_rocks *rocks;
+        bool is_recovering;
+        size_t size;
+
+        scratch_make(directory);
+        scratch_make(copy);
+        snprintf(path, sizeof path, "%s/db/SYNCED", directory);
+        for (unsigned run = 0; run < 2; run++) {
+            assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+            assert_int_equal(put(rocks, "one", "1"), STATUS_OK);
+            if (run == 0 || kind == CURRENT)
+                assert_int_equal(host_file_read(path, synced, sizeof synced, &size), STATUS_OK);
+            if (run == 0)
+                host_rocks_close(rocks);
+        }
+        rocks->options.mark_interval_ms = 3600000;
+        assert_int_equal(put(rocks, "two", "2"), STATUS_OK);
+        scratch_copy(directory, copy);
+        host_rocks_close(rocks);
+        shorten_log(copy);
+        snprintf(path, sizeof path, "%s/db/SYNCED", copy);
+        assert_int_equal(unlink(path), 0);
+        snprintf(path, sizeof path, "%s/db", copy);
+        if (kind != MISSING)
+            assert_int_equal(host_file_replace(path, "SYNCED", slice_of(synced, size)), STATUS_OK);
+        assert_int_equal(open_in(copy, &rocks, &is_recovering), STATUS_OK);
+        assert_int_equal(is_recovering, kind != CURRENT);
+        host_rocks_close(rocks);
+        scratch_remove(directory);
+        scratch_remove(copy);
+    }
 }
 
 /* Written by a later version with one more family: not damage, nothing is set aside. */
