@@ -24,7 +24,8 @@ static const struct host_rocks_options options = {.cache_size = 4u << 20, .may_r
 static struct {
     atomic_int countdown; /* the call that brings this to 0 fails */
     int error;
-    bool is_lasting; /* the same function then keeps failing */
+    bool is_lasting;  /* the same function then keeps failing */
+    const char *only; /* if set, only this function fails, and only on a directory */
     const char *_Atomic failed;
     char directory[SCRATCH_SIZE];
 } fault;
@@ -32,6 +33,8 @@ static struct {
 static bool fails(const char *function, const char *path)
 {
     if (fault.error == 0 || (path && strncmp(path, fault.directory, strlen(fault.directory)) != 0))
+        return false;
+    if (fault.only && (strcmp(function, fault.only) != 0 || strcmp(strrchr(path, '/'), "/db") != 0))
         return false;
     if (--fault.countdown == 0)
         fault.failed = function;
@@ -161,7 +164,7 @@ static unsigned count_rows(struct host_rocks *rocks)
 }
 
 /* Opens a copy of `original` while a call fails. Returns false if there were fewer calls. */
-static bool open_with_fault(const char *original, int call, bool is_salvage)
+static bool open_with_fault(const char *original, int call, bool is_damaged)
 {
     static const int errors[] = {EIO, EACCES, EMFILE};
     char detail[HOST_DETAIL_SIZE];
@@ -179,7 +182,7 @@ static bool open_with_fault(const char *original, int call, bool is_salvage)
     fault.error = 0;
     if (status != STATUS_OK && status != STATUS_CORRUPT && fault.failed)
         status = host_rocks_open(&rocks, fault.directory, &options, &is_recovering, detail);
-    if (status != STATUS_OK || is_recovering != is_salvage || count_rows(rocks) != ROWS)
+    if (status != STATUS_OK || is_recovering != is_damaged || count_rows(rocks) != ROWS)
         fail_msg("case %d, %s fails with %s: %s", call, fault.failed, strerror(errors[call % 3]),
                  detail);
     host_rocks_close(rocks);
@@ -188,15 +191,15 @@ static bool open_with_fault(const char *original, int call, bool is_salvage)
 }
 
 /* Each call has six cases: three errors, once or lasting. ERROR_STEP=1 runs them all. */
-static void open_with_faults(const char *original, bool is_salvage)
+static void open_with_faults(const char *original, bool is_damaged)
 {
     const char *text = getenv("ERROR_STEP");
-    int step = text ? (int)strtol(text, NULL, 10) : 7, call = 0;
+    int step = fault.only ? 6 : text ? (int)strtol(text, NULL, 10) : 7, call = 0;
 
-    while (open_with_fault(original, call, is_salvage))
+    while (open_with_fault(original, call, is_damaged))
         call += step;
     print_message("%d system calls\n", call / 6);
-    assert_true(call / 6 > 30);
+    assert_true(call / 6 > (fault.only ? 1 : 30));
     scratch_remove(original);
 }
 
@@ -207,6 +210,39 @@ TEST(test_S3_an_io_error_is_not_damage)
     scratch_make(original);
     make_store(original);
     open_with_faults(original, false);
+}
+
+static void append_to_log(const char *directory, struct slice bytes)
+{
+    char path[HOST_PATH_SIZE], newest[256] = "";
+    DIR *files = opendir(host_file_path(path, directory, "db"));
+    int fd;
+
+    assert_non_null(files);
+    for (struct dirent *file; (file = readdir(files));)
+        if (strstr(file->d_name, ".log") && strcmp(file->d_name, newest) > 0)
+            snprintf(newest, sizeof newest, "%s", file->d_name);
+    fd = openat(dirfd(files), newest, O_WRONLY | O_APPEND);
+    assert_int_equal(write(fd, bytes.data, bytes.size), bytes.size);
+    close(fd);
+    closedir(files);
+}
+
+/* The first attempt fails anyway, so the error meets a later step. */
+TEST(test_S3_an_io_error_does_not_make_a_bad_log_worse)
+{
+    static const uint8_t record[] = {1, 2, 3, 4, 2, 0, 1, 'a', 'b'}; /* with a wrong checksum */
+
+    for (unsigned is_damaged = 0; is_damaged < 2; is_damaged++) {
+        char original[SCRATCH_SIZE];
+
+        scratch_make(original);
+        make_store(original);
+        append_to_log(original, slice_of(record, sizeof record - !is_damaged));
+        fault.only = "stat";
+        open_with_faults(original, is_damaged); /* each such call fails once with EIO */
+        fault.only = NULL;
+    }
 }
 
 TEST(test_S3_an_io_error_does_not_cut_a_salvage_short)

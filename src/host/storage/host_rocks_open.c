@@ -139,6 +139,15 @@ static enum status host_rocks_try(struct host_rocks *rocks, enum host_rocks_mode
     return status == STATUS_OK ? STATUS_CORRUPT : status;
 }
 
+/* Damage counts only if it repeats, because RocksDB reports some I/O errors as corruption. */
+static enum status host_rocks_try_twice(struct host_rocks *rocks, enum host_rocks_mode mode,
+                                        char *detail)
+{
+    enum status status = host_rocks_try(rocks, mode, detail);
+
+    return status == STATUS_CORRUPT ? host_rocks_try(rocks, mode, detail) : status;
+}
+
 /* Returns OK if a running peer may replace its store. Each replaced store stays on the disk. */
 static enum status host_rocks_may_replace(struct host_rocks *rocks, char *detail)
 {
@@ -184,8 +193,7 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *fr
     return STATUS_IO;
 }
 
-/* Opens the store if it has no damage. The second attempt is made even if the log was not torn,
- * because the first may have met a transient I/O error that RocksDB did not report as one. */
+/* Opens the store if it has no damage but a torn log. */
 static enum status host_rocks_try_undamaged(struct host_rocks *rocks, char *detail)
 {
     enum status status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
@@ -196,7 +204,7 @@ static enum status host_rocks_try_undamaged(struct host_rocks *rocks, char *deta
     status = rocks->may_trim_log ? host_rocks_files_trim_log(rocks->database, &removed, detail)
                                  : STATUS_OK;
     if (status == STATUS_OK)
-        status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
+        status = host_rocks_try_twice(rocks, HOST_ROCKS_ABSOLUTE, detail);
     if (status != STATUS_OK)
         return status;
     detail[0] = 0;
@@ -218,7 +226,7 @@ static enum status host_rocks_steps(struct host_rocks *rocks, bool *is_recoverin
     *is_recovering = true;
     status = host_rocks_mark_recovery(rocks, detail);
     if (status == STATUS_OK)
-        status = host_rocks_try(rocks, HOST_ROCKS_POINT_IN_TIME, detail);
+        status = host_rocks_try_twice(rocks, HOST_ROCKS_POINT_IN_TIME, detail);
     if (status != STATUS_CORRUPT)
         return status;
     status = host_rocks_may_replace(rocks, detail);
