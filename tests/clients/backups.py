@@ -565,21 +565,35 @@ def test_a_series_that_cannot_be_read_is_not_continued_without_a_key(a, _):
 
 
 def test_backups_from_before_a_loss_are_kept(a, _):
-    folder, summary = a.directory("spared"), {"warnings": [], "last_loss": "2002-06-01T00:00:00Z"}
+    folder, summary = a.directory("spared"), {"warnings": [], "last_loss": None}
     a.api("PUT", "/v1/kv/spared/k", b"v")
     backup = ("backup", folder, "--ns", "spared")
-    for year in 2999, 2002, 2003:  # the first has a wrong date
-        path = Path(a.tool(*backup)["file"])
-        path.rename(folder / f"{path.name[:7]}{year}0101{path.name[15:]}")
-    with relay(a.http, lambda _, path: path == "/v1/cluster" and (
-            200, json.dumps(summary).encode())) as port:
-        assert "2 older ones were not" in a.tool(*backup, "--keep", "1", port=port, code=8)
-        assert a.kinds(folder) == "1f 2f 4f"
-        a.tool(*backup, "--keep", "1", "--force", port=port)
-        a.tool(*backup, "--keep", "1", port=port)
+    keep, later = (*backup, "--keep", "1"), []
+
+    def answer(_, path):
+        if path != "/v1/cluster":
+            return None
+        body = json.dumps(summary).encode()
+        summary.update(later.pop() if later else {})
+        return 200, body
+
+    with relay(a.http, answer) as port:
+        a.tool(*backup, port=port)
+        a.tool(*backup, port=port)
+        summary["last_loss"] = "1970-01-01T00:01:00Z"  # the dates of losses are all wrong
+        a.tool(*backup, port=port)
+        a.tool(*backup, "--incremental", port=port)
+        assert "2 older ones were not" in a.tool(*keep, port=port, code=8)
+        assert a.kinds(folder) == "1f 2f 5f"
+        later.append({"last_loss": "2999-01-01T00:00:00Z"})  # another loss, during the backup
+        a.tool(*keep, port=port, code=8)
+        a.tool(*keep, port=port, code=8)
+        assert a.kinds(folder) == "1f 2f 5f 6f 7f"
+        a.tool(*keep, "--force", port=port)
+        a.tool(*keep, port=port)
         summary.clear()
-        a.tool(*backup, "--keep", "1", port=port, code=1)
-    assert a.kinds(folder) == "6f 7f"
+        a.tool(*keep, port=port, code=1)
+    assert a.kinds(folder) == "9f 10f"
 
 
 def test_restored_keys_are_where_their_listener_looks(a, _):

@@ -32,6 +32,7 @@ struct backup {
     struct destination_plan plan;
     struct chain_writer writer;
     struct cli_snapshot snapshot;
+    uint64_t loss_ms; /* the cluster's last loss before the first row was read; 0: none is known */
     unsigned incomplete; /* large files that lack chunks in the archive */
 };
 
@@ -227,6 +228,24 @@ static int backup_await_layout(const struct backup *backup)
     return code;
 }
 
+/* Records in the header which loss of data precedes this backup. After a failure, --keep takes the
+ * backup for an earlier one. */
+static void backup_note_loss(struct backup *backup, json_t *header)
+{
+    const struct cli_request request = {.method = "GET", .path = "/v1/cluster", .is_quiet = true};
+    struct cli_reply reply;
+    json_t *cluster = cli_ask(backup->cli, &request, &reply) == CLI_DONE && reply.status == 200
+                          ? json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL)
+                          : NULL;
+    json_t *loss = json_object_get(cluster, "last_loss");
+
+    if (json_is_string(loss) &&
+        date_read_rfc3339(slice_text(json_string_value(loss)), &backup->loss_ms))
+        destination_note_loss(&backup->destination, header, loss, backup->key.bytes);
+    json_decref(cluster);
+    cli_reply_close(&reply);
+}
+
 /* Writes the header, and sets `spaces` to the cluster's namespaces. The snapshot is opened only
  * after the ancestors of an incremental backup were read, which may take long. */
 static int backup_begin(struct backup *backup, json_t **spaces)
@@ -242,6 +261,8 @@ static int backup_begin(struct backup *backup, json_t **spaces)
         archive->s3->part_size = cli_s3_part_size(backup_estimate(backup->cli));
     if (code == CLI_DONE)
         code = backup_await_layout(backup);
+    if (code == CLI_DONE && backup->has_destination)
+        backup_note_loss(backup, header);
     if (code == CLI_DONE)
         *spaces = cli_settings_list(backup->cli, &code);
     if (code == CLI_DONE && cli_settings_have_strong(backup->cli, *spaces))
@@ -477,17 +498,23 @@ static int backup_check_loss(const struct cli *cli, uint64_t *loss_ms)
 
 static int backup_prune(struct backup *backup)
 {
+    struct destination *destination = &backup->destination;
+    const struct destination_entry *spare_before = NULL;
     unsigned long spared = 0;
     uint64_t loss_ms;
     char date[24];
     int code = backup_check_loss(backup->cli, &loss_ms);
 
+    if (loss_ms > 0 && loss_ms != backup->loss_ms)
+        spare_before = &destination->added; /* the loss happened while this backup ran */
+    else if (backup->loss_ms > 0)
+        spare_before = &destination->after_loss;
     if (code == CLI_DONE)
-        code = destination_prune(&backup->destination, backup->keep,
-                                 backup->cli->options[OPTION_FORCE] ? 0 : loss_ms, &spared);
+        code = destination_prune(destination, backup->keep,
+                                 backup->cli->options[OPTION_FORCE] ? NULL : spare_before, &spared);
     if (code != CLI_DONE || spared == 0)
         return code;
-    date_rfc3339(loss_ms, date);
+    date_rfc3339(loss_ms > 0 ? loss_ms : backup->loss_ms, date);
     return cli_fail(CLI_PARTIAL,
                     "restore what is missing from them, then add --force once to delete them",
                     "the backup was written, but %lu older %s not deleted, because the cluster may "

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "cli_s3.h"
-#include "date.h"
 
 #define SUFFIX ".gossamer"
 #define NO_PARENT "full"
@@ -391,19 +390,52 @@ int destination_confirm(struct destination *destination)
                                        destination->added.name, destination->path);
 }
 
-/* A name has whole seconds, so a backup in the second of the loss counts as earlier. */
-static bool entry_is_before(const struct destination_entry *entry, uint64_t loss_ms)
+/* Returns the header of an archive, or NULL if it cannot be read. */
+static json_t *entry_header(const struct destination *destination,
+                            const struct destination_entry *entry, const uint8_t *key)
 {
-    uint64_t ms;
+    char path[ARCHIVE_PATH_MAX];
+    enum archive_kind kind = ARCHIVE_PARENT;
+    struct archive archive;
+    struct slice bytes = SLICE_NONE;
+    bool is_read = archive_open(&archive, entry_path(destination, entry, path), key);
+    json_t *header = NULL;
 
-    return loss_ms > 0 && (!date_read_utc(slice_text(entry->date), &ms) || ms <= loss_ms);
+    while (is_read && kind == ARCHIVE_PARENT)
+        is_read = archive_next(&archive, &kind, &bytes) == STATUS_OK;
+    if (is_read && kind == ARCHIVE_HEADER)
+        header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+    archive_close(&archive);
+    return header;
+}
+
+void destination_note_loss(struct destination *destination, json_t *header, json_t *loss,
+                           const uint8_t *key)
+{
+    const struct destination_entry *newest = series_newest(destination, &destination->added);
+    json_t *previous = newest ? entry_header(destination, newest, key) : NULL;
+    const char *first = json_string_value(json_object_get(previous, "first_after_loss"));
+
+    if (!first || !json_equal(json_object_get(previous, "last_loss"), loss) ||
+        !name_parse(first, "", &destination->after_loss))
+        destination->after_loss = destination->added;
+    (void)json_object_set(header, "last_loss", loss);
+    (void)json_object_set_new(header, "first_after_loss",
+                              json_string(destination->after_loss.name));
+    json_decref(previous);
+}
+
+/* Backups that ran at the same time share a number, and the others may have begun earlier. */
+static bool entry_is_before(const struct destination_entry *entry,
+                            const struct destination_entry *first)
+{
+    return entry->number <= first->number && strcmp(entry->name, first->name) != 0;
 }
 
 /* Children come before their parents in `entries`, so an interruption breaks no chain. */
-int destination_prune(struct destination *destination, unsigned long keep, uint64_t loss_ms,
-                      unsigned long *spared)
+int destination_prune(struct destination *destination, unsigned long keep,
+                      const struct destination_entry *spare_before, unsigned long *spared)
 {
-    bool is_before_loss = false; /* then so are all lower numbers, whatever their dates are */
     unsigned long kept = 0;
     int code = CLI_DONE;
 
@@ -419,8 +451,7 @@ int destination_prune(struct destination *destination, unsigned long keep, uint6
         }
         if (entry->is_kept && entry->parent)
             entry->parent->is_kept = true;
-        is_before_loss |= entry_is_before(entry, loss_ms);
-        if (!entry->is_kept && is_before_loss)
+        if (!entry->is_kept && spare_before && entry_is_before(entry, spare_before))
             ++*spared;
         else if (!entry->is_kept && (code = destination_delete(destination, entry)) == CLI_DONE)
             fprintf(stderr, "deleted %s\n", entry->name);

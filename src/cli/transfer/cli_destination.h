@@ -1,7 +1,7 @@
 /* cli_destination.h: a directory or an S3 prefix that holds backups. The names of the archives
- * contain all that listing and retention need (proto/archive.md#destinations), so there is no
- * catalog that could get out of date. A function that returns an int returns an exit code, and has
- * printed any error. */
+ * and the newest header contain all that listing and retention need
+ * (proto/archive.md#destinations), so there is no catalog that could get out of date. A function
+ * that returns an int returns an exit code, and has printed any error. */
 #ifndef GOSSAMER_CLI_DESTINATION_H
 #define GOSSAMER_CLI_DESTINATION_H
 
@@ -26,7 +26,8 @@ struct destination {
     struct buffer memory;                               /* of `entries` */
     struct destination_entry *entries;                  /* the highest number first */
     size_t count;
-    struct destination_entry added; /* the backup that is being written */
+    struct destination_entry added;      /* the backup that is being written */
+    struct destination_entry after_loss; /* see destination_note_loss */
 };
 
 /* destination_is_path returns whether a path names a destination, and not one archive. */
@@ -51,13 +52,18 @@ struct destination_plan {
 };
 /* destination_plan names the next backup of a series, and chooses its parent. */
 int destination_plan(struct destination *destination, struct destination_plan *plan);
+/* destination_note_loss sets `after_loss` to the first backup of the series that began after the
+ * cluster had reported `loss`, and adds both to the new backup's header. It compares no dates,
+ * because clocks may have been wrong. If in doubt, it chooses the new backup. */
+void destination_note_loss(struct destination *destination, json_t *header, json_t *loss,
+                           const uint8_t *key);
 /* destination_confirm lists the archives again after that backup is complete. If another backup's
  * retention has deleted one of its ancestors meanwhile, it deletes the backup and fails. */
 int destination_confirm(struct destination *destination);
 /* destination_prune then deletes the older backups of the series, except the newest `keep` and
- * their ancestors. Unless `loss_ms` is 0, it also leaves those that began before that time, and
- * counts them in `spared`. */
-int destination_prune(struct destination *destination, unsigned long keep, uint64_t loss_ms,
-                      unsigned long *spared);
+ * their ancestors. Unless `spare_before` is NULL, it also leaves those that may have begun before
+ * that backup, and counts them in `spared`. */
+int destination_prune(struct destination *destination, unsigned long keep,
+                      const struct destination_entry *spare_before, unsigned long *spared);
 
 #endif
