@@ -20,7 +20,8 @@
 
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
 /* A policy that is never on, and has the name of no namespace. Its `lost` is when the cluster last
- * lost acknowledged writes. Older peers store it and pass it on like any other. */
+ * lost acknowledged writes, and rises with each loss, whatever the clock shows. Older peers store
+ * it and pass it on like any other. */
 #define HISTORY_LOSS_RECORD "*"
 #define HISTORY_MARKS_MAX 128u
 #define HISTORY_AHEAD_MS 1000u  /* peers correct their wall clocks if they differ by more */
@@ -72,6 +73,8 @@ struct node_history {
     struct history_policy *policies[HISTORY_POLICIES_MAX]; /* owned */
     uint32_t count, on_count;
     uint64_t lost[PREFIX_CLASSES]; /* when this peer saw a loss of keys, by replica class */
+    instant lost_at;               /* of the latest of these, by the monotonic clock */
+    unsigned unrecorded;           /* bits: classes whose loss is not in HISTORY_LOSS_RECORD */
     uint64_t floor, floor_saved;
     uint64_t floor_written, floor_ticket; /* of the write in flight */
     bool is_floor_refused;                /* the disk had no space for the latest such write */

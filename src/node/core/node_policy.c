@@ -90,8 +90,11 @@ void node_history_note_loss(struct node *node, unsigned classes)
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         if (classes >> i & 1)
             node->history.lost[i] = node_stamp(node);
-    if (classes)
-        node->above->history_lost(node);
+    if (classes == 0)
+        return;
+    node->history.lost_at = node->now;
+    node->history.unrecorded |= classes;
+    node->above->history_lost(node);
 }
 
 uint64_t node_op_time_ms(const struct node *node, const struct op *op)

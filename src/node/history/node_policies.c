@@ -23,6 +23,7 @@
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
 #define CATCH_UP_US INSTANT_S(5)  /* to reconnect, and receive the policies of other peers */
+#define SETTINGS_US INSTANT_S(60) /* for an empty store to receive the namespaces */
 #define HORIZON_STEPS 16u         /* in one period of retention; each starts a GC round */
 #define BACKUP_LEASE_MS 120000u
 #define BACKUP_AHEAD_MS 50000u        /* below what a peer's HLC takes from another's */
@@ -577,26 +578,38 @@ static void policy_tick(struct node *node, struct history_policy *policy)
     }
 }
 
-/* Records the latest loss in a replica class that a namespace was using. */
-static void policy_record_loss(struct node *node)
+/* Returns a bit for each replica class that a namespace was using at the time of its loss.
+ * Timestamps may be wrong, so they decide only about namespaces that arrive much later. */
+static unsigned policy_used_classes(struct node *node)
 {
-    struct history_policy *record;
-    uint64_t lost = node->history.lost[0];
+    unsigned used = 1; /* the default class */
 
     for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
         const struct space_record *space = place_spaces_at(node->spaces, i);
-        uint64_t own =
-            node->history.lost[node_class(node, slice_of(space->name, space->name_size))];
+        unsigned class = node_class(node, slice_of(space->name, space->name_size));
 
-        if (own > space->replicas_stamp)
-            (void)policy_raise(&lost, own);
+        if (node->now < node->history.lost_at + SETTINGS_US ||
+            node->history.lost[class] > space->replicas_stamp)
+            used |= 1u << class;
     }
-    if (lost == 0)
+    return used;
+}
+
+/* Records a new loss. Backups recognize it by a change of the time in milliseconds. */
+static void policy_record_loss(struct node *node)
+{
+    unsigned classes = node->history.unrecorded & policy_used_classes(node);
+    struct history_policy *record = node_policy(node, slice_text(HISTORY_LOSS_RECORD));
+    uint64_t lost;
+
+    if (classes == 0 || (!record && !(record = policy_add(node, slice_text(HISTORY_LOSS_RECORD)))))
         return;
-    record = node_policy(node, slice_text(HISTORY_LOSS_RECORD));
-    if ((record || (record = policy_add(node, slice_text(HISTORY_LOSS_RECORD)))) &&
-        lost > record->lost)
-        policy_publish(node, record, &(struct history_policy){.stamp = lost, .lost = lost});
+    lost = crdt_stamp_of(crdt_stamp_ms(record->lost) + 1);
+    for (unsigned i = 0; i < PREFIX_CLASSES; i++)
+        if (classes >> i & 1)
+            (void)policy_raise(&lost, node->history.lost[i]);
+    node->history.unrecorded &= ~classes;
+    policy_publish(node, record, &(struct history_policy){.stamp = lost, .lost = lost});
 }
 
 void node_policies_share_loss(struct node *node)

@@ -112,6 +112,8 @@ void node_lack_tick(struct node *node)
     node_lack_follow(node);
     if (!node->is_lacking || node->marks_layout != place_layout(node->place))
         return; /* the evidence is of another layout */
+    if (node->is_recovering)
+        node->lost_classes |= (uint8_t)node_loss_in_recovery(node);
     if (lack_is_untold(node))
         return;
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {

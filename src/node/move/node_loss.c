@@ -5,33 +5,41 @@
 
 /* Returns whether most replicas of a partition were forgotten or are recovering. With fewer peers
  * than replicas, the peers that were forgotten `earlier` have left no empty ranks. */
-static bool loss_has_majority(struct node *node, uint32_t partition, unsigned earlier)
+static bool loss_has_majority(struct node *node, uint32_t partition,
+                              const struct place_owners *owners, unsigned earlier)
 {
     unsigned replicas = place_replicas(node->place, place_partition_class(node->place, partition));
-    unsigned ranks, intact = 0;
-    struct place_owners owners;
+    unsigned ranks = owners->base_count + owners->gone_count + earlier, intact = 0;
 
-    place_owners(node->place, partition, &owners);
-    if (owners.gone_count == 0 || owners.is_lost)
-        return owners.is_lost;
-    for (uint8_t i = 0; i < owners.base_count; i++)
-        intact += !node->above->lacks(node, owners.peers[i].id8, partition);
-    ranks = owners.base_count + owners.gone_count + earlier;
+    for (uint8_t i = 0; i < owners->base_count; i++)
+        intact += !node->above->lacks(node, owners->peers[i].id8, partition);
     return 2 * intact < (ranks < replicas ? ranks : replicas);
 }
 
-void node_loss_check(struct node *node)
+/* Counts the peers in `state` that another peer has removed. */
+static unsigned loss_count_forgotten(const struct node *node, enum place_state state)
 {
-    unsigned earlier = 0, classes = 0;
+    unsigned count = 0;
 
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
 
-        earlier += record->state == PLACE_OUT && record->by != id_prefix(&record->id);
+        count += record->state == state && node_is_forgotten(record);
     }
-    for (uint32_t p = 0; p < place_partition_count(node->place); p++)
-        if (loss_has_majority(node, p, earlier))
+    return count;
+}
+
+void node_loss_check(struct node *node)
+{
+    unsigned earlier = loss_count_forgotten(node, PLACE_OUT), classes = 0;
+    struct place_owners owners;
+
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        place_owners(node->place, p, &owners);
+        if (owners.is_lost ||
+            (owners.gone_count > 0 && loss_has_majority(node, p, &owners, earlier)))
             classes |= 1u << place_partition_class(node->place, p);
+    }
     node_history_note_loss(node, classes);
 }
 
@@ -53,4 +61,36 @@ bool node_is_ownerless(const struct node *node)
         has_forgotten |= node_is_forgotten(record);
     }
     return has_forgotten;
+}
+
+/* An empty store receives the member list in parts. A pull shows that it was complete. */
+static bool loss_has_pulled(struct node *node)
+{
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++)
+        if (node_marks_count(&node->pulled[p]) > 0)
+            return true;
+    return false;
+}
+
+unsigned node_loss_in_recovery(struct node *node)
+{
+    unsigned earlier = loss_count_forgotten(node, PLACE_OUT), classes = 0;
+    struct place_owners owners;
+
+    if (earlier + loss_count_forgotten(node, PLACE_GONE) == 0 || !loss_has_pulled(node))
+        return 0;
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        unsigned class = place_partition_class(node->place, p);
+        int rank;
+
+        if (!node_lacks(node, p))
+            continue;
+        place_owners(node->place, p, &owners);
+        rank = place_owners_find(&owners, node->self);
+        if (rank >= 0 && owners.peers[rank].is_base &&
+            owners.base_count < place_replicas(node->place, class) &&
+            loss_has_majority(node, p, &owners, earlier))
+            classes |= 1u << class;
+    }
+    return classes;
 }

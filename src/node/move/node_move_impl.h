@@ -73,6 +73,9 @@ void node_loss_check(struct node *node);
 bool node_is_forgotten(const struct place_record *record);
 /* Returns whether the placement list has forgotten peers, and no owner. */
 bool node_is_ownerless(const struct node *node);
+/* Returns a bit for each replica class in which this recovering peer and forgotten peers are most
+ * replicas of a partition. The remaining replicas may then have missed acknowledged writes. */
+unsigned node_loss_in_recovery(struct node *node);
 
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);

@@ -101,6 +101,75 @@ TEST(test_a_loss_of_keys_is_remembered_by_all_peers)
     }
 }
 
+static void forget_by_force(struct net *net, unsigned subject)
+{
+    struct op op = {.kind = OP_FORGET,
+                    .forget = {.id = slice_of(net->peers[subject].identity.id.bytes, NODE_ID_SIZE),
+                               .is_forced = true}};
+
+    net_kill(net, subject);
+    net_run(net, 10000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+}
+
+static void set_clocks(struct net *net, uint64_t ahead_ms)
+{
+    for (unsigned i = 0; i < net->count; i++)
+        net->wall_ahead_ms[i] = ahead_ms;
+    net_run(net, 10000);
+}
+
+TEST(test_each_loss_is_recorded_although_the_clocks_go_back)
+{
+    const struct op once = {.kind = OP_SPACE_PUT,
+                            .ns = slice_text("once"),
+                            .space.settings = {.set = SPACE_REPLICAS, .replicas = 1}};
+    struct net *net;
+    uint64_t first_ms;
+
+    net_cell_max = 16; /* so that every peer has some partitions of each class */
+    net = net_formed(5, 5);
+    net_cell_max = 0;
+    set_clocks(net, 7200000);
+    assert_int_equal(net_do(net, 0, &once)->status, STATUS_OK);
+    set_clocks(net, 3600000);
+    forget_by_force(net, 4);
+    first_ms = last_loss_ms(net, 1);
+    assert_true(first_ms > 0);
+    set_clocks(net, 0);
+    assert_int_equal(last_loss_ms(net, 1), first_ms);
+    forget_by_force(net, 3);
+    assert_true(last_loss_ms(net, 1) > first_ms);
+    net_delete(net);
+}
+
+/* With three peers, no new owner takes over. With four, one waits for the peer that is down. */
+TEST(test_a_forgotten_peer_and_an_empty_store_are_a_loss)
+{
+    for (unsigned run = 0; run < 3; run++) {
+        struct net *net = net_formed(run == 0 ? 3 : 4, 3);
+        bool is_replaced = run == 2; /* the copies are made anew before the store is lost */
+
+        net_fill(net, 3, 10);
+        if (!is_replaced)
+            net_kill(net, 1);
+        forget_by_force(net, 2);
+        net_run(net, 10000);
+        assert_int_equal(last_loss_ms(net, 0), 0);
+        if (is_replaced)
+            net_kill(net, 1);
+        store_memory_delete(net->peers[1].memory);
+        net->peers[1].memory = store_memory_new(64u << 20);
+        net_boot(net, 1);
+        net_run(net, 15000);
+        assert_false(net->peers[1].node->is_recovering);
+        assert_int_equal(last_loss_ms(net, 0) > 0, !is_replaced);
+        assert_int_equal(net->traces[TRACE_ROWS_LOST], !is_replaced);
+        net_delete(net);
+    }
+}
+
 TEST(test_forget_replies_when_its_record_is_stored)
 {
     struct net *net = net_formed(2, 3);
