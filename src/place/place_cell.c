@@ -33,12 +33,12 @@ bool place_cell_unpack(uint64_t packed, struct place_cell *cell)
            (cell->epoch > 0 || packed == 0);
 }
 
-/* Tells whether the cell beside ours is on its way to merge with us. It takes a step of our own to
- * go along: there may be moves under way that it knows nothing of. */
+/* Returns whether another cell wants to merge with ours. Ours must agree in a step of its own,
+ * because it may have moves in progress. The epochs are equal if both cells took a step at once. */
 static bool cell_calls(const struct place_cell *ours, const struct place_cell *theirs,
                        unsigned shared)
 {
-    return theirs->epoch > ours->epoch && shared >= theirs->view && shared < theirs->depth &&
+    return theirs->epoch >= ours->epoch && shared >= theirs->view && shared < theirs->depth &&
            shared < ours->view;
 }
 

@@ -256,6 +256,8 @@ TEST(test_a_cell_calls_the_one_beside_it)
     step(place, peer_of(0), cell(2, 1, 1), true);
     assert_true(place_is_beside(place, far));
     assert_false(place_calls(place, cell(1, 1, 0), far)); /* it has missed that we parted */
+    assert_true(place_calls(place, cell(2, 1, 0), far));  /* both cells took their second step */
+    assert_false(place_hear(place, cell(2, 1, 0), far));
     assert_true(place_calls(place, cell(3, 1, 0), far));
     assert_false(place_hear(place, cell(3, 1, 0), far));
     assert_int_equal(place_cell(place)->view, 1);
