@@ -452,7 +452,8 @@ static void clock_show_aftermath(const struct node *node, struct result_cluster 
         const struct history_policy *policy = history->policies[i];
 
         if (!node_policy_is_backup(policy) && node_policy_is_complete(policy) &&
-            node_history_is_far(node, node_policy_since(policy)))
+            (node_history_is_far(node, node_policy_since(policy)) ||
+             node_history_is_far(node, policy->read)))
             cluster->future_history = label_make(slice_of(policy->name, policy->name_size));
     }
 }

@@ -49,21 +49,22 @@ struct history_policy {
     uint64_t stamp;
     uint64_t keep_ms; /* 0: the policy is off. For a backup, the length of its lease. */
     uint64_t bytes_max;
-    /* These only grow, except that the last three start anew when `stopped` grows. The
+    /* These only grow, except that the last four start anew when `stopped` grows. The
      * policy is complete if `confirmed` is above `stopped`. */
     uint64_t stopped;   /* when some peer may last have failed to retain a version */
     uint64_t confirmed; /* every quorum knows the policy, and of a `stopped` just below this */
     uint64_t horizon;
     uint64_t lost; /* versions were lost at this time, so no earlier time can be read; 0: never */
+    uint64_t read; /* the latest time that a client has read; later strong writes are after it */
     struct history_mark marks[HISTORY_MARKS_MAX]; /* ascending, and all after the horizon */
     uint32_t mark_count;
     uint64_t held;     /* when a rollback last held the horizon */
     uint64_t released; /* the latest `held` that a lower setting has ended */
     /* The rest is not sent to other peers. */
-    uint64_t unmarked;       /* this peer's bytes since its last mark */
-    uint64_t unmarked_until; /* when the latest of them were replaced */
-    bool has_new_mark;
-    uint64_t saved_by; /* the ticket of the write that stores it; 0: it is durable */
+    uint64_t unmarked;               /* this peer's bytes since its last mark */
+    uint64_t unmarked_until;         /* when the latest of them were replaced */
+    bool has_new_mark, has_new_read; /* the next tick publishes them */
+    uint64_t saved_by;               /* the ticket of the write that stores it; 0: it is durable */
     instant changed_at, asked_at;
     uint64_t acks[LIST_PEERS_MAX]; /* the peers that have stored `stopped` and `confirmed` */
     uint32_t ack_count;

@@ -32,10 +32,10 @@ uint64_t node_history_latest(struct node *node)
 uint64_t node_history_floor(const struct node *node, struct slice ns)
 {
     const struct history_policy *own = node_policy(node, ns);
+    uint64_t floor = own && own->read > node->history.floor ? own->read : node->history.floor;
 
-    return own && own->horizon > node->history.floor && !node_history_is_far(node, own->horizon)
-               ? own->horizon
-               : node->history.floor;
+    return own && own->horizon > floor && !node_history_is_far(node, own->horizon) ? own->horizon
+                                                                                   : floor;
 }
 
 /* The HLC orders a client's successive writes, but it may run ahead of the wall clock. */

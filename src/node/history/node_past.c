@@ -45,7 +45,8 @@ static bool past_is_readable(struct node *node, struct node_task *task)
         node_task_fail(node, task, STATUS_NO_HISTORY);
     else if (op->at > node->history.floor && !node_past_is_backup(op) && !node_clock_is_known(node))
         node_task_fail(node, task, STATUS_UNREACHABLE); /* it could raise floors into the future */
-    else if (op->at <= node_history_next_time(node, op->ns, 0) ||
+    else if ((op->at <= node_history_next_time(node, op->ns, 0) &&
+              (op->at <= node->history.floor || !node_history_is_far(node, op->at))) ||
              (node_past_is_backup(op) &&
               crdt_stamp_ms(op->at) < node->wall_ms + CRDT_CLOCK_AHEAD_MS) ||
              crdt_stamp_ms(op->at) < node->wall_ms)
@@ -57,11 +58,25 @@ static bool past_is_readable(struct node *node, struct node_task *task)
     return false;
 }
 
+/* The floor is lowered if the clocks go back. The policy keeps the times that clients have read. */
+static void past_note_read(struct node *node, const struct op *op)
+{
+    struct history_policy *policy = node_policy(node, op->ns);
+
+    if (!policy || policy->keep_ms == 0 || node_past_is_backup(op) || op->at <= policy->read ||
+        op->at <= HISTORY_ANY_TIME || op->at > CRDT_STAMP_MAX / 2 ||
+        !place_spaces_is_strong(node->spaces, op->ns))
+        return;
+    policy->read = op->at;
+    policy->has_new_read = true;
+}
+
 void node_past_begin(struct node *node, struct node_task *task)
 {
     node_task_free_past(task);
     if (!past_is_readable(node, task))
         return;
+    past_note_read(node, &task->op);
     task->past = calloc(1, sizeof(*task->past));
     if (!task->past) {
         node_task_fail(node, task, STATUS_MEMORY);

@@ -1,7 +1,7 @@
 /* node_policies.c: changes, replicates and stores the history policies (core/node_history.h).
  *
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
- *            | lost | held | released | n x (time | bytes)                          (u64 each)
+ *            | lost | held | released | n x (time | bytes) | [read]                 (u64 each)
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
  * it is turned on. So a peer that receives a write from a peer that retains versions does so
@@ -18,7 +18,7 @@
 #include "gc/node_gc.h"
 #include "txn.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 72u + 16u * HISTORY_MARKS_MAX)
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
@@ -58,6 +58,8 @@ static struct slice policy_encode(struct node *node, const struct history_policy
         write_u64(&out, policy->marks[i].time);
         write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
     }
+    if (policy->read != 0)
+        write_u64(&out, policy->read); /* older peers ignore what is shorter than a mark */
     return writer_done(&out);
 }
 
@@ -86,7 +88,9 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
         policy->marks[policy->mark_count++] =
             (struct history_mark){time, size & ~MARK_ONE_ROW, size >= MARK_ONE_ROW};
     }
-    return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX;
+    if (reader_left(&in) == 8)
+        policy->read = read_u64(&in);
+    return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX && policy->read <= CRDT_STAMP_MAX / 2;
 }
 
 /* --- the disk and the other peers */
@@ -228,7 +232,7 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         policy->bytes_max = other->bytes_max;
     }
     if (other->stopped > policy->stopped) /* wrong clocks may have set these */
-        horizon = policy->horizon = policy->lost = policy->mark_count = 0;
+        horizon = policy->horizon = policy->lost = policy->read = policy->mark_count = 0;
     if (policy_raise(&policy->stopped, other->stopped) || was_on != (policy->keep_ms > 0)) {
         policy->changed_at = node->now;
         policy->ack_count = 0;
@@ -243,6 +247,7 @@ static bool policy_join(struct node *node, struct history_policy *policy,
     if (other->stopped == policy->stopped) {
         (void)policy_raise(&policy->horizon, other->horizon);
         is_changed |= policy_raise(&policy->lost, other->lost);
+        is_changed |= policy_raise(&policy->read, other->read);
     }
     for (uint32_t i = 0; other->stopped == policy->stopped && i < other->mark_count; i++)
         is_changed |= node_policy_mark(policy, other->marks[i]);
@@ -266,7 +271,7 @@ static void policy_publish(struct node *node, struct history_policy *policy,
                            const struct history_policy *change)
 {
     (void)policy_join(node, policy, change);
-    policy->has_new_mark = false;
+    policy->has_new_mark = policy->has_new_read = false;
     policy->saved_by = policy_write(node, policy, false);
     policy_send_all(node, policy, HISTORY_TELL);
 }
@@ -572,7 +577,7 @@ static void policy_tick(struct node *node, struct history_policy *policy)
         if (node->now >= policy->changed_at + TAKE_OVER_US)
             (void)node_policy_confirm(node, policy_name(policy));
     } else if ((horizon = policy_next_horizon(node, policy)) > policy->horizon ||
-               policy->has_new_mark) {
+               policy->has_new_mark || policy->has_new_read) {
         policy_publish(node, policy,
                        &(struct history_policy){.stopped = policy->stopped, .horizon = horizon});
     }

@@ -1,4 +1,5 @@
 /* node_rewind_test.c: the cluster recovers from clocks that were far ahead, or showed 1970. */
+#include "history/history_net.h"
 #include "room.h"
 #include "service_net.h"
 #include "strong/strong_net.h"
@@ -145,6 +146,35 @@ TEST(test_snapshots_recover_although_a_history_is_on)
     assert_int_equal(open_snapshot(net, 2), STATUS_OK);
     assert_string_equal(status_of(net, 1)->future_history.text, "n");
     net_delete(net);
+}
+
+/* The clocks are behind for a moment, while the peers run or when they boot. */
+TEST(test_a_strong_past_stays_as_it_was_read)
+{
+    for (unsigned reboots = 0; reboots < 2; reboots++) {
+        struct net *net = history_net();
+        uint64_t at;
+
+        history_put(net, "strong", "k", "old");
+        at = history_moment(net);
+        assert_int_equal(history_do(net, OP_GET, "strong", "k", at)->status, STATUS_OK);
+        net_run(net, 1500);
+        for (unsigned i = 0; i < 3 * reboots; i++) {
+            net_kill(net, i);
+            net->wall_ahead_ms[i] = 0 - (uint64_t)600000;
+        }
+        for (unsigned i = 0; i < 3 * reboots; i++)
+            net_boot(net, i);
+        set_clocks(net, 0 - (uint64_t)600000);
+        net_run(net, 10000);
+        assert_int_equal(history_do(net, OP_GET, "strong", "k", at)->status, STATUS_FUTURE);
+        history_put(net, "strong", "k", "new");
+        history_put(net, "strong", "added", "new");
+        set_clocks(net, 0);
+        assert_int_equal(history_do(net, OP_GET, "strong", "added", at)->status, STATUS_MISSING);
+        assert_string_equal(history_do(net, OP_GET, "strong", "k", at)->bodies[0], "old");
+        net_delete(net);
+    }
 }
 
 TEST(test_health_reports_replace_those_from_the_future)
