@@ -111,6 +111,7 @@ struct version_row {
 struct past {
     uint8_t stage;
     bool is_running;
+    bool was_misdated; /* the head follows a version that was dated far in the future */
     enum status status;
     uint32_t open, steps; /* children in flight, and started */
     struct dot wanted;    /* the next version of a strong key: its revision and its time */

@@ -177,6 +177,24 @@ TEST(test_a_strong_past_stays_as_it_was_read)
     }
 }
 
+TEST(test_a_misdated_version_is_not_taken_for_a_missing_key)
+{
+    struct net *net = history_net();
+    uint64_t before, between;
+
+    set_clocks(net, 600000);
+    history_put(net, "eventual", "k", "misdated");
+    set_clocks(net, 0);
+    net_run(net, 65000);
+    before = history_moment(net);
+    history_put(net, "eventual", "k", "second");
+    between = history_moment(net);
+    history_put(net, "eventual", "k", "third");
+    assert_int_equal(history_do(net, OP_GET, "eventual", "k", before)->status, STATUS_MISDATED);
+    assert_string_equal(history_do(net, OP_GET, "eventual", "k", between)->bodies[0], "second");
+    net_delete(net);
+}
+
 TEST(test_health_reports_replace_those_from_the_future)
 {
     struct net *net = net_formed(3, 3);
