@@ -564,6 +564,17 @@ def test_a_series_that_cannot_be_read_is_not_continued_without_a_key(a, _):
     assert a.kinds(folder) == "2f"
 
 
+def test_a_misnamed_archive_is_no_parent(a, _):
+    folder = a.directory("misnamed")
+    a.api("PUT", "/v1/kv/misnamed/k", b"v")
+    backup = ("backup", folder, "--ns", "misnamed")
+    paths = [Path(a.tool(*backup, *more)["file"]) for more in ((), ("--incremental",), ())]
+    paths[2].write_bytes(paths[1].read_bytes())
+    a.tool(*backup, "--incremental", "--keep", "1")
+    assert a.kinds(folder) == "4f"
+    a.tool(*backup, "--verify")
+
+
 def test_backups_from_before_a_loss_are_kept(a, _):
     folder, summary = a.directory("spared"), {"warnings": [], "last_loss": None}
     a.api("PUT", "/v1/kv/spared/k", b"v")

@@ -183,6 +183,7 @@ static int backup_create(struct backup *backup, const json_t *header)
     if (!plan->cluster) /* an older peer */
         plan->cluster = cli_text(header, "cluster_id", text);
     plan->ns = backup->cli->options[OPTION_NS];
+    plan->key = backup->key.bytes;
     plan->needs_plain = !backup->key.bytes && !backup->cli->options[OPTION_NO_ENCRYPTION];
     if (backup->has_destination)
         code = destination_plan(&backup->destination, plan);

@@ -325,6 +325,38 @@ static int series_check_plain(const struct destination *destination,
     return code;
 }
 
+/* Returns the header of an archive, or NULL if it cannot be read. */
+static json_t *entry_header(const struct destination *destination,
+                            const struct destination_entry *entry, const uint8_t *key)
+{
+    char path[ARCHIVE_PATH_MAX];
+    enum archive_kind kind = ARCHIVE_PARENT;
+    struct archive archive;
+    struct slice bytes = SLICE_NONE;
+    bool is_read = archive_open(&archive, entry_path(destination, entry, path), key);
+    json_t *header = NULL;
+
+    while (is_read && kind == ARCHIVE_PARENT)
+        is_read = archive_next(&archive, &kind, &bytes) == STATUS_OK;
+    if (is_read && kind == ARCHIVE_HEADER)
+        header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+    archive_close(&archive);
+    return header;
+}
+
+/* Returns whether a file holds another archive than its name says. That archive's ancestors are
+ * then not those that retention would keep. */
+static bool entry_is_misnamed(const struct destination *destination,
+                              const struct destination_entry *entry, const uint8_t *key)
+{
+    json_t *header = entry_header(destination, entry, key);
+    const char *id = json_string_value(json_object_get(header, "id"));
+    bool is_misnamed = header && (!id || strcmp(id, entry->id) != 0);
+
+    json_decref(header);
+    return is_misnamed;
+}
+
 int destination_plan(struct destination *destination, struct destination_plan *plan)
 {
     struct destination_entry *added = &destination->added, parsed;
@@ -342,7 +374,8 @@ int destination_plan(struct destination *destination, struct destination_plan *p
     if (newest && plan->needs_plain && (code = series_check_plain(destination, newest)) != CLI_DONE)
         return code;
     snprintf(added->parent_id, sizeof(added->parent_id), NO_PARENT);
-    if (newest && plan->length_max > 1 && newest->length < plan->length_max) {
+    if (newest && plan->length_max > 1 && newest->length < plan->length_max &&
+        !entry_is_misnamed(destination, newest, plan->key)) {
         memcpy(added->parent_id, newest->id, sizeof(newest->id));
         entry_path(destination, newest, plan->parent);
     }
@@ -388,25 +421,6 @@ int destination_confirm(struct destination *destination)
     return code != CLI_DONE ? code
                             : cli_fail(CLI_FAILURE, NULL, "%s was written, but %s does not list it",
                                        destination->added.name, destination->path);
-}
-
-/* Returns the header of an archive, or NULL if it cannot be read. */
-static json_t *entry_header(const struct destination *destination,
-                            const struct destination_entry *entry, const uint8_t *key)
-{
-    char path[ARCHIVE_PATH_MAX];
-    enum archive_kind kind = ARCHIVE_PARENT;
-    struct archive archive;
-    struct slice bytes = SLICE_NONE;
-    bool is_read = archive_open(&archive, entry_path(destination, entry, path), key);
-    json_t *header = NULL;
-
-    while (is_read && kind == ARCHIVE_PARENT)
-        is_read = archive_next(&archive, &kind, &bytes) == STATUS_OK;
-    if (is_read && kind == ARCHIVE_HEADER)
-        header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
-    archive_close(&archive);
-    return header;
 }
 
 void destination_note_loss(struct destination *destination, json_t *header, json_t *loss,

@@ -46,6 +46,7 @@ int destination_newest(const struct destination *destination, const struct cli *
 /* Where the next backup goes. */
 struct destination_plan {
     const char *cluster, *ns; /* ns is NULL for all namespaces */
+    const uint8_t *key;       /* of the archives, or NULL */
     bool needs_plain;         /* refuse unless the series is known not to be encrypted */
     unsigned long length_max; /* of its chain; 1 asks for a full backup */
     char path[ARCHIVE_PATH_MAX], parent[ARCHIVE_PATH_MAX]; /* the results; parent may be "" */
