@@ -55,7 +55,7 @@ struct history_policy {
     uint64_t confirmed; /* every quorum knows the policy, and of a `stopped` just below this */
     uint64_t horizon;
     uint64_t lost; /* versions were lost at this time, so no earlier time can be read; 0: never */
-    uint64_t read; /* the latest time that a client has read; later strong writes are after it */
+    uint64_t read; /* the latest time that a client has read; later writes are after it */
     struct history_mark marks[HISTORY_MARKS_MAX]; /* ascending, and all after the horizon */
     uint32_t mark_count;
     uint64_t held;     /* when a rollback last held the horizon */

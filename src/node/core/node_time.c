@@ -55,9 +55,16 @@ enum status node_history_date(const struct node *node, struct slice ns, struct c
                               uint64_t before)
 {
     uint64_t time = crdt_stamp_of(node->wall_ms), stamp, floor;
+    const struct history_policy *own;
 
-    if (!node_history_is_on(node, ns) ||
-        !time_is_ahead(node, stamp = crdt_object_time(object), HISTORY_AHEAD_MS))
+    if (!node_history_is_on(node, ns))
+        return STATUS_OK;
+    own = node_policy(node, ns);
+    stamp = crdt_object_time(object);
+    if (own && time_is_ahead(node, own->read, 2 * HISTORY_AHEAD_MS)) /* the clocks went back */
+        return crdt_object_note_time(object, (before > own->read ? before : own->read) + 1 +
+                                                 crdt_etag(node->actor, stamp) % 1024);
+    if (!time_is_ahead(node, stamp, HISTORY_AHEAD_MS))
         return STATUS_OK;
     if (before > time && !node_history_is_far(node, before))
         time = before;

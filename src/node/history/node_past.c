@@ -64,8 +64,7 @@ static void past_note_read(struct node *node, const struct op *op)
     struct history_policy *policy = node_policy(node, op->ns);
 
     if (!policy || policy->keep_ms == 0 || node_past_is_backup(op) || op->at <= policy->read ||
-        op->at <= HISTORY_ANY_TIME || op->at > CRDT_STAMP_MAX / 2 ||
-        !place_spaces_is_strong(node->spaces, op->ns))
+        op->at <= HISTORY_ANY_TIME || op->at > CRDT_STAMP_MAX / 2)
         return;
     policy->read = op->at;
     policy->has_new_read = true;

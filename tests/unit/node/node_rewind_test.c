@@ -149,15 +149,17 @@ TEST(test_snapshots_recover_although_a_history_is_on)
 }
 
 /* The clocks are behind for a moment, while the peers run or when they boot. */
-TEST(test_a_strong_past_stays_as_it_was_read)
+TEST(test_the_past_stays_as_it_was_read)
 {
-    for (unsigned reboots = 0; reboots < 2; reboots++) {
+    for (unsigned run = 0; run < 4; run++) {
+        const char *ns = HISTORY_SPACES[run / 2];
         struct net *net = history_net();
+        unsigned reboots = run % 2;
         uint64_t at;
 
-        history_put(net, "strong", "k", "old");
+        history_put(net, ns, "k", "old");
         at = history_moment(net);
-        assert_int_equal(history_do(net, OP_GET, "strong", "k", at)->status, STATUS_OK);
+        assert_int_equal(history_do(net, OP_GET, ns, "k", at)->status, STATUS_OK);
         net_run(net, 1500);
         for (unsigned i = 0; i < 3 * reboots; i++) {
             net_kill(net, i);
@@ -167,12 +169,12 @@ TEST(test_a_strong_past_stays_as_it_was_read)
             net_boot(net, i);
         set_clocks(net, 0 - (uint64_t)600000);
         net_run(net, 10000);
-        assert_int_equal(history_do(net, OP_GET, "strong", "k", at)->status, STATUS_FUTURE);
-        history_put(net, "strong", "k", "new");
-        history_put(net, "strong", "added", "new");
+        assert_int_equal(history_do(net, OP_GET, ns, "k", at)->status, STATUS_FUTURE);
+        history_put(net, ns, "k", "new");
+        history_put(net, ns, "added", "new");
         set_clocks(net, 0);
-        assert_int_equal(history_do(net, OP_GET, "strong", "added", at)->status, STATUS_MISSING);
-        assert_string_equal(history_do(net, OP_GET, "strong", "k", at)->bodies[0], "old");
+        assert_int_equal(history_do(net, OP_GET, ns, "added", at)->status, STATUS_MISSING);
+        assert_string_equal(history_do(net, OP_GET, ns, "k", at)->bodies[0], "old");
         net_delete(net);
     }
 }
