@@ -42,7 +42,7 @@ struct row node_restore_row_at(const struct node_task *task, uint32_t offset)
     return row;
 }
 
-/* Validates every row. Their timestamps advance the clock, within the same limit as a peer's. */
+/* Validates every row. Their timestamps advance the clock. */
 static bool restore_is_sound(struct node *node, struct node_task *task)
 {
     struct reader in = reader_over(task->op.restore.rows);
@@ -53,7 +53,7 @@ static bool restore_is_sound(struct node *node, struct node_task *task)
     while ((status = row_read(&in, &row)) == STATUS_OK) {
         if (crdt_object_decode(row.object, &node->object_b) != STATUS_OK)
             return false;
-        crdt_clock_observe(&node->clock, node->wall_ms, crdt_object_stamp_max(&node->object_b));
+        node_observe(node, crdt_object_stamp_max(&node->object_b));
         if (crdt_object_types(&node->object_b) == 0)
             continue;
         task->op.restore.has_hidden_rows |=

@@ -372,6 +372,9 @@ void node_history_save_floor(struct node *node);
 enum status node_history_admits(struct node *node, struct slice ns, uint64_t time);
 /* Returns whether only a wrong wall clock can have given a time that far in the future. */
 bool node_history_is_far(const struct node *node, uint64_t time);
+/* Advances the HLC to the timestamp of a record, unless that is far in the future. Such a record
+ * would move it a minute ahead whenever it is received, and its next change is above it anyway. */
+void node_observe(struct node *node, uint64_t stamp);
 /* Gives a new revision of a strong key the present date if its ballot or ids are that far ahead. */
 void node_order_date(const struct node *node, struct crdt_order *order);
 /* Returns a time after every write that the peers had dated when they last sent a message, except

@@ -171,10 +171,10 @@ void node_space_received(struct node *node, struct slice bytes)
     }
     if (record.stamp > CRDT_STAMP_MAX)
         return;
-    crdt_clock_observe(&node->clock, node->wall_ms, record.stamp);
+    node_observe(node, record.stamp);
     if (record.replicas_stamp > CRDT_STAMP_MAX)
         return;
-    crdt_clock_observe(&node->clock, node->wall_ms, record.replicas_stamp);
+    node_observe(node, record.replicas_stamp);
     if (place_spaces_merge(node->spaces, &record) != STATUS_OK)
         return;
     space_changed(node, &record);

@@ -14,6 +14,12 @@ bool node_history_is_far(const struct node *node, uint64_t time)
     return time_is_ahead(node, time, FAR_MS);
 }
 
+void node_observe(struct node *node, uint64_t stamp)
+{
+    if (!node_history_is_far(node, stamp))
+        crdt_clock_observe(&node->clock, node->wall_ms, stamp);
+}
+
 void node_order_date(const struct node *node, struct crdt_order *order)
 {
     crdt_order_date(order, crdt_stamp_of(node->wall_ms), crdt_stamp_of(node->wall_ms + FAR_MS));

@@ -96,7 +96,7 @@ void node_keys_received(struct node *node, uint64_t peer, const struct message_k
         metric_add(&node->metrics, METRIC_DROP_MALFORMED, 1);
         return;
     }
-    crdt_clock_observe(&node->clock, node->wall_ms, ring.stamp);
+    node_observe(node, ring.stamp);
     if (node_is_guest(node))
         node_invite_honoured(node, peer, &ring);
     else if (seal_keyring_newer(&ring, &node->keyring))

@@ -46,7 +46,7 @@ void node_place_received(struct node *node, struct slice bytes)
         metric_add(&node->metrics, METRIC_DROP_MALFORMED, node->place != NULL);
         return;
     }
-    crdt_clock_observe(&node->clock, node->wall_ms, record.stamp);
+    node_observe(node, record.stamp);
     known = place_find(node->place, id_prefix(&record.id));
     before = known ? known->state : 0;
     life = known ? known->life : 0;

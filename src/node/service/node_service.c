@@ -176,8 +176,7 @@ static void service_received(struct node *node, uint64_t peer, const struct mess
 
     if (told->stamp > CRDT_STAMP_MAX || told->marked > CRDT_STAMP_MAX)
         return;
-    crdt_clock_observe(&node->clock, node->wall_ms,
-                       told->stamp > told->marked ? told->stamp : told->marked);
+    node_observe(node, told->stamp > told->marked ? told->stamp : told->marked);
     if (service_is_ghost(node, told)) {
         news.flags = SERVICE_GONE;
         news.stamp = SERVICE_NOW;
@@ -333,7 +332,7 @@ static void health_received(struct node *node, const struct message_health *told
 {
     if (told->stamp > CRDT_STAMP_MAX)
         return;
-    crdt_clock_observe(&node->clock, node->wall_ms, told->stamp);
+    node_observe(node, told->stamp);
     if (catalog_hear(node->catalog, told) == STATUS_OK)
         node_services_news(node);
 }

@@ -197,6 +197,33 @@ TEST(test_a_misdated_version_is_not_taken_for_a_missing_key)
     net_delete(net);
 }
 
+TEST(test_records_from_the_future_do_not_move_the_clocks_again)
+{
+    struct net *net = net_formed(3, 3);
+    uint8_t record[256];
+    struct op route = route_op(record);
+    struct op space = {.kind = OP_SPACE_PUT,
+                       .ns = slice_text("n"),
+                       .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW}};
+
+    set_clocks(net, YEAR_MS);
+    assert_int_equal(net_do(net, 0, &route)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &space)->status, STATUS_OK);
+    service_put(net, 0, "web-1", CHECK_HTTP);
+    set_clocks(net, 0);
+    net_run(net, 65000);
+    space.space.settings.conflict = CONFLICT_SIBLINGS;
+    assert_int_equal(net_do(net, 1, &route)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &space)->status, STATUS_OK);
+    net_kill(net, 2);
+    net_boot(net, 2);
+    net_run(net, 15000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(status_of(net, i)->stamps_ahead_ms, 0);
+    assert_int_equal(open_snapshot(net, 1), STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_health_reports_replace_those_from_the_future)
 {
     struct net *net = net_formed(3, 3);
