@@ -61,7 +61,7 @@ MODULES := $(foreach l,$(LIBRARIES),$(firstword $(filter $(INSTALLED),$(subst |,
 libs = $(call pkg_config,--libs $(filter $(MODULES),$(1)))
 # Debian 12 has llhttp only as source code, which is then compiled with the core.
 LLHTTP_FILES := $(if $(filter libllhttp,$(MODULES)),,$(wildcard $(LLHTTP)/*.c))
-# Relative paths are dropped: Debian 13's rocksdb.pc names `include`, which would be this project's folder.
+# Relative paths are dropped: Debian 13's msgpack-c.pc names `include`, which would be this project's folder.
 INCLUDES := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include -I/usr/include/$(ARCHITECTURE)-%, \
 	$(sort $(filter -I/%,$(call pkg_config,--cflags-only-I $(MODULES))))) $(if $(LLHTTP_FILES),-I/usr/share/include/llhttp))
 # Some files depend on the internals of these libraries, so an upgrade recompiles everything.
