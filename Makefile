@@ -87,9 +87,10 @@ UNIT_release := -O0 -U_FORTIFY_SOURCE
 # Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
 LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1 -Xlinker -O0)
 LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
-# tests/lib/sanitizer.c replaces these functions of ASan.
-ASAN_WRAPPED := _ZN6__asan29FlushUnneededASanShadowMemoryEmm _ZN11__sanitizer16internal_memmoveEPvPKvm
-ASAN_LINK := $(LLD) $(foreach f,$(ASAN_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f))
+# tests/lib/sanitizer.c replaces these functions of ASan, in clang 14 only.
+ASAN_WRAPPED = $(if $(filter 14.%,$(shell $(ASAN_CC) -dumpversion)), \
+	_ZN6__asan29FlushUnneededASanShadowMemoryEmm _ZN11__sanitizer16internal_memmoveEPvPKvm)
+ASAN_LINK = $(LLD) $(foreach f,$(ASAN_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f))
 is_sanitized = $(findstring -fsanitize=,$(FLAGS_$(1)))
 # The functions of base are small and everywhere, so gcc optimises the programs across files. `make LTO=`
 # makes them of the ordinary objects, for quick links.
