@@ -5,11 +5,14 @@
 #include "text.h"
 
 #define NO_COLUMN "no such column: "
+/* Newer versions of SQLite write: no such column: "x" - should this be a string literal...? */
+#define ADVICE "\" - should this be a string literal"
 
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text)
 {
     const char *message = sqlite3_errmsg(engine->db), *stage = "";
+    const char *advice = strstr(message, ADVICE);
     int offset = sqlite3_error_offset(engine->db), code = sqlite3_errcode(engine->db);
     unsigned line = 1, column = 1;
 
@@ -33,6 +36,11 @@ bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                        "every peer offers the functions of SQLite 3.40, except load_extension");
     if (plan->is_map_reduce)
         stage = text == &plan->given ? "map, " : "reduce, ";
+    if (advice && strncmp(message, NO_COLUMN "\"", sizeof NO_COLUMN) == 0 &&
+        advice >= message + sizeof NO_COLUMN)
+        return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: " NO_COLUMN "%.*s", stage,
+                        line, column, (int)(advice - message) - (int)sizeof NO_COLUMN,
+                        message + sizeof NO_COLUMN);
     return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: %s", stage, line, column,
                     message);
 }
@@ -63,8 +71,7 @@ static bool message_begins(const char *message, const char *start)
 
 const struct sql_token *sql_unknown_column(const struct sql_text *text, const char *message)
 {
-    /* Newer versions write: no such column: "x" - should this be a string literal...? */
-    const char *advice = strstr(message, "\" - should this be a string literal");
+    const char *advice = strstr(message, ADVICE);
     const struct sql_token *found = NULL;
 
     if (message_begins(message, "cannot join using column "))
