@@ -324,7 +324,8 @@ unit: $(UNIT) ## every unit test; unit-<room> for one room
 	@$(RUN) -j $(JOBS) $(foreach r,$(UNIT_ROOMS),$(call unit_items,$(r),%))
 
 .PHONY: unit-core
-unit-core: $(foreach r,$(ROOMS),$(UNIT_$(r))) ## the unit tests that read no clock: all but those of host and cli
+unit-core: ## the unit tests that read no clock: all but those of host and cli
+	@$(SELF) -s -j$(JOBS) $(foreach r,$(ROOMS),$(UNIT_$(r)))
 	@$(RUN) -j $(JOBS) $(foreach r,$(ROOMS),$(call unit_items,$(r),%))
 
 .PHONY: manual
