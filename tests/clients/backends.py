@@ -23,21 +23,22 @@ PROTOCOLS: dict[str, list[str]] = {
 
 def make_certificates(folder):
     """Routes trust `ca`, the system trusts `system`, and `other` is an unknown authority."""
-    def openssl(words):
-        subprocess.run(["openssl", *words.split()], cwd=folder, check=True, capture_output=True)
+    def openssl(words, age=0):
+        subprocess.run(["faketime", "-f", f"-{age}d", "openssl", *words.split()], cwd=folder,
+                       check=True, capture_output=True)
 
     new = "req -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256"
     for name in ("ca", "system", "other"):
         openssl(f"{new} -x509 -subj /CN={name} -keyout {name}.key -out {name}.crt")
     right = "DNS:app.test,DNS:localhost,IP:127.0.0.1"
-    for name, issuer, names, days in (
-            ("good", "ca", right, 1), ("misnamed", "ca", "DNS:other.test", 1),
-            ("foreign", "other", right, 1), ("expired", "ca", right, -1),
-            ("public", "system", right, 1)):
+    for name, issuer, names, age in (
+            ("good", "ca", right, 0), ("misnamed", "ca", "DNS:other.test", 0),
+            ("foreign", "other", right, 0), ("expired", "ca", right, 2),
+            ("public", "system", right, 0)):
         openssl(f"{new} -subj /CN={name} -addext subjectAltName={names} -keyout {name}.key "
                 f"-out {name}.csr")
-        openssl(f"x509 -req -in {name}.csr -CA {issuer}.crt -CAkey {issuer}.key -days {days} "
-                f"-copy_extensions copy -out {name}.crt")
+        openssl(f"x509 -req -in {name}.csr -CA {issuer}.crt -CAkey {issuer}.key -days 1 "
+                f"-copy_extensions copy -out {name}.crt", age)
 
 
 def fetch(port, host, path="/", body=None, method=None):

@@ -583,8 +583,8 @@ TEST_WITH(test_convert, find_tool, NULL)
     expect("gossamer crdt get new/hash -o json", 0, "{\"f\":\"v\",\"n\":\"5\"}");
     expect("for i in $(seq 21); do gossamer crdt sadd pages/large $(seq ${i}00 ${i}49); done "
            "2>/dev/null;"
-           "gossamer crdt get pages/large -o json 2>&1 >/dev/null",
-           0, "note: this is one page");
+           "gossamer crdt get pages/large -o json | jq '.value | length'",
+           0, "1050");
     /* Again: what has changed there stays, what was missing comes. */
     expect("gossamer kv del new/text; gossamer namespaces convert old new -o json", 8,
            "\"copied\":1,\"there\":5,");

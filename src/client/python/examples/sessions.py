@@ -10,7 +10,7 @@ import secrets
 import sys
 import threading
 import urllib.request
-from http.cookies import SimpleCookie
+from http.cookies import BaseCookie, SimpleCookie
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -22,7 +22,7 @@ def application(peers: list[str]) -> str:
     """Starts a web application and returns its address."""
     class Pages(BaseHTTPRequestHandler):
         def do_GET(self) -> None:  # pylint: disable=invalid-name
-            cookie: SimpleCookie[str] = SimpleCookie(self.headers.get("Cookie", ""))
+            cookie: BaseCookie[str] = SimpleCookie(self.headers.get("Cookie", ""))
             login = cookie["login"].value if "login" in cookie else ""
             seen = cookie["seen"].value if "seen" in cookie else ""
             store = Store("logins", peers).session(seen or "new")
