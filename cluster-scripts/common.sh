@@ -228,8 +228,12 @@ start_peer() {
         --set "node.host=peer-$i" --set "mesh.secret_file=$RUN/cluster.key" \
         ${flags[@]+"${flags[@]}"} </dev/null >>"$dir/log" 2>&1 &
     pid=$!
-    for ((tries = 0; tries < 20; tries++)); do # until setsid has become the daemon
-        [[ $(readlink "/proc/$pid/exe" 2>/dev/null) != "$(readlink -f "$DAEMON")" ]] || break
+    # Waits until setsid has become the daemon or has exited. On a busy machine that can take seconds.
+    for ((tries = 0; tries < 1000; tries++)); do
+        [[ -e /proc/$pid/exe && ! /proc/$pid/exe -ef $DAEMON ]] || break
+        if ((tries >= 20)) && is_of "$pid" "$dir/data"; then # the daemon is a wrapper script
+            break
+        fi
         sleep 0.02
     done
     note_process "$dir/pid" "$pid"
