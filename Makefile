@@ -325,7 +325,7 @@ unit: $(UNIT) ## every unit test; unit-<room> for one room
 
 .PHONY: unit-core
 unit-core: ## the unit tests that read no clock: all but those of host and cli
-	@$(SELF) -s -j$(JOBS) $(foreach r,$(ROOMS),$(UNIT_$(r)))
+	@$(HUGE_PAGES) $(SELF) -s -j$(JOBS) $(foreach r,$(ROOMS),$(UNIT_$(r)))
 	@$(RUN) -j $(JOBS) $(foreach r,$(ROOMS),$(call unit_items,$(r),%))
 
 .PHONY: manual

@@ -7,7 +7,7 @@ LIMIT_clients := 300
 clients: all $(CLIENT_PROGRAMS) ## the clients of src/client and their examples, with three peers
 	@BUILD=$(BUILD) tests/clients/clients
 
-CHECK_STEPS += openapi client-packages
+CHECK_STEPS += openapi $(if $(BRIEF),,client-packages)
 LIMIT_openapi := 120
 LIMIT_client-packages := 300
 DEPS_TEST += git openssl python3-pip python3-build python3-hatchling node-typescript
@@ -28,7 +28,7 @@ files: $(TESTED_PROGRAMS) ## files and S3 through boto3, with three peers
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_options.py
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_versions.py
 
-CHECK_STEPS += rollbacks
+CHECK_STEPS += $(if $(BRIEF),,rollbacks)
 LIMIT_rollbacks := 300
 
 .PHONY: rollbacks

@@ -23,7 +23,7 @@ $(CLUSTER_SHIM): tests/cluster/eio_shim.c
 	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
 
 # Only `make check-all` runs these slow tests. The simulator has a profile for each of their subjects.
-CLUSTER_SLOW := cells elastic flips grow scale
+CLUSTER_SLOW := backup cells elastic flips grow resize restart scale
 CLUSTER_RUN := $(filter-out $(if $(BRIEF),$(CLUSTER_SLOW:%=$(TESTED)/test/cluster/%_test)),$(CLUSTER_TESTS))
 
 .PHONY: cluster

@@ -4,7 +4,7 @@
 #   SIM_SCALE=10      the number of seeds of each profile; BRIEF runs one, without sanitizers
 #   SOAK_HOURS=8      FROM=12345               the length and the first seed of `make soak`
 #   MUTANTS="a b"     MUTANT_SECONDS=600       the planted bugs of sim-mutants, and the CPU time for each
-SIM_SEEDS ?= $(if $(BRIEF),1-30,1-300)
+SIM_SEEDS ?= $(if $(BRIEF),1-20,1-300)
 SIM_ASAN_SEEDS ?= 301-335
 SIM_SCALE ?= $(if $(BRIEF),1,10)
 SOAK_HOURS ?= 8
