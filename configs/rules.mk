@@ -56,7 +56,7 @@ install: all $(MANUAL) $(CLIENT)/libgossamer.a ## programs, unit, pages, complet
 	@echo 'installed below $(DESTDIR)$(PREFIX); settings: $(DESTDIR)$(ETC)/gossamer'
 
 deb: all $(MANUAL) ## a Debian package, build/gossamer_*.deb
-	@.ci/deps debhelper
+	@.ci/deps debhelper build-essential
 	@rm -rf $(DEB) && mkdir -p $(DEB)/gossamer && cp -r configs/debian $(DEB)/gossamer/debian
 	@sed -i 's/@BUILD_DEPENDS@/$(BUILD_DEPENDS)/' $(DEB)/gossamer/debian/control
 	@printf 'gossamer (%s) unstable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' '$(DEB_VERSION)' \
