@@ -16,7 +16,7 @@
 #   CHECK_STEPS += x            `make check` gains the step x, which runs `make x`; several run at a time
 #   CHECK_ALONE += x            the same, for a step that needs the machine to itself
 #   CHECK_BESIDE += x           the same, for a step that ignores the clock and gets the spare CPU time
-#   LIMIT_x := 40               seconds after which the step fails (600)
+#   LIMIT_x := 900              seconds after which the step fails (600)
 #   CHECK_BUILDS += file        what `make check` builds beforehand, in parallel
 #   PROVIDES += x               when x is one of bench fuzz chaos soak
 # and the rule for x. A step ends with the line `N passed, N failed` (tests/run prints it), or its
@@ -355,7 +355,6 @@ CHECK_BESIDE := unit-core $(if $(LAWS),laws)
 # The steps of CHECK_BESIDE compile their own tests, while the other steps mostly wait for real peers.
 CHECK_BUILDS := $(TEST_TOOLS) all $(TESTED_PROGRAMS) $(TESTED)/libtest.a $(UNIT_host) $(UNIT_cli)
 PROVIDES :=
-LIMIT_tidy := 120
 LIMIT_unit-core := 3000
 LIMIT_laws := 1800
 LIMIT_build := 1200

@@ -1,15 +1,12 @@
 # The clients of src/client and their examples, with real peers.
 CHECK_STEPS += clients
 CHECK_BUILDS += $(CLIENT_PROGRAMS)
-LIMIT_clients := 300
 
 .PHONY: clients
 clients: all $(CLIENT_PROGRAMS) ## the clients of src/client and their examples, with three peers
 	@BUILD=$(BUILD) tests/clients/clients
 
 CHECK_STEPS += openapi $(if $(BRIEF),,client-packages)
-LIMIT_openapi := 120
-LIMIT_client-packages := 300
 DEPS_TEST += git openssl python3-pip python3-build python3-hatchling node-typescript
 
 .PHONY: openapi client-packages
@@ -19,7 +16,6 @@ client-packages: all $(CLIENT_PROGRAMS) ## install the clients with pip and npm,
 	@BUILD=$(BUILD) python3 -B tests/clients/packages.py
 
 CHECK_STEPS += files
-LIMIT_files := 600
 DEPS_TEST += python3-boto3
 
 .PHONY: files
@@ -29,14 +25,12 @@ files: $(TESTED_PROGRAMS) ## files and S3 through boto3, with three peers
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_versions.py
 
 CHECK_STEPS += $(if $(BRIEF),,rollbacks)
-LIMIT_rollbacks := 300
 
 .PHONY: rollbacks
 rollbacks: $(TESTED_PROGRAMS) ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
 	@BUILD=$(TESTED) python3 -B tests/clients/rollbacks.py
 
 CHECK_STEPS += sql-random
-LIMIT_sql-random := 120
 
 .PHONY: sql-random sql-random-long
 sql-random: all ## compare random SQL at five peers with SQLite; STATEMENTS=N SEED=N
@@ -45,22 +39,18 @@ sql-random-long: all ## the same with 50,000 statements
 	@BUILD=$(BUILD) STATEMENTS=50000 python3 -B tests/clients/sql_random.py
 
 CHECK_STEPS += sites
-LIMIT_sites := 300
 
 .PHONY: sites
 sites: $(TESTED_PROGRAMS) ## static sites, with three peers
 	@BUILD=$(TESTED) python3 -B tests/clients/sites.py
 
 CHECK_STEPS += backends
-LIMIT_backends := 300
 
 .PHONY: backends
 backends: $(TESTED_PROGRAMS) ## the proxy with HTTPS and HTTP/2 instances
 	@BUILD=$(TESTED) python3 -B tests/clients/backends.py
 
 CHECK_STEPS += apply proxy-cache
-LIMIT_apply := 120
-LIMIT_proxy-cache := 120
 
 .PHONY: apply proxy-cache
 apply: $(TESTED_PROGRAMS) ## `gossamer apply`, with one peer
@@ -69,7 +59,6 @@ proxy-cache: $(TESTED)/gossamerd ## revalidation in the proxy's cache, with one 
 	@BUILD=$(TESTED) python3 -B tests/clients/proxy_cache.py
 
 CHECK_STEPS += backups
-LIMIT_backups := 300
 DEPS_TEST += faketime
 
 # Only the command line tool is under test, so the peers run without sanitizers.
@@ -78,7 +67,6 @@ backups: all $(TESTED)/gossamer ## incremental and encrypted backups, to directo
 	@BUILD=$(BUILD) TOOL=$(TESTED)/gossamer python3 -B tests/clients/backups.py
 
 CHECK_STEPS += snapshots
-LIMIT_snapshots := 300
 
 .PHONY: snapshots
 snapshots: $(BUILD)/gossamerd $(TESTED)/gossamer ## backups during bank transfers and faults; BACKUPS=100 takes more

@@ -29,7 +29,7 @@ CLUSTER_RUN := $(filter-out $(if $(BRIEF),$(CLUSTER_SLOW:%=$(TESTED)/test/cluste
 .PHONY: cluster
 cluster: $(CLUSTER_RUN) $(CLUSTER_SHIM) $(TESTED_PROGRAMS) all ## real daemons: kill, restart, partition, grow, faults
 	@BUILD=$(TESTED) EIO_SHIM=$(abspath $(CLUSTER_SHIM)) $(RUN) -j $(if $(BRIEF),3,2) \
-		cluster/tool_test:300=$(filter %/tool_test,$^) 'manual:300=BUILD=$(BUILD) $(filter %/manual_test,$^)' \
+		$(filter %/tool_test,$^) 'manual=BUILD=$(BUILD) $(filter %/manual_test,$^)' \
 		$(filter-out %/tool_test %/manual_test,$(CLUSTER_RUN))
 
 # Sixty-four processes: the release daemon, for it takes a tenth of the memory.

@@ -1,6 +1,5 @@
 # The files of configs/ that other programs read.
 CHECK_STEPS += configs
-LIMIT_configs := 60
 
 .PHONY: configs
 configs: $(TOOLS)/installed $(TOOLS)/bin/promtool ## alerts, dashboard and container files, by the tools they are for

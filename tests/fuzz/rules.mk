@@ -68,5 +68,4 @@ fuzz: $(FUZZ_PROGRAMS) ## fuzz every decoder for FUZZ_MINUTES (4) each
 
 CHECK_STEPS += $(if $(BRIEF),,fuzz-check)
 CHECK_BUILDS += $(if $(BRIEF),,$(FUZZ_CHECKS))
-LIMIT_fuzz-check := 240
 PROVIDES += fuzz

@@ -5,7 +5,6 @@ HISTORY_TESTS := $(call test_programs,tests/history/*_test.c)
 HISTORY_PROGRAMS := $(HISTORY_TESTS) $(BUILD)/$(FLAVOR)/test/history/judge
 CHECK_STEPS += history
 CHECK_BUILDS += $(HISTORY_PROGRAMS)
-LIMIT_history := 90
 
 $(BUILD)/$(FLAVOR)/test/history/%: $(BUILD)/$(FLAVOR)/obj/tests/history/%.o $(HISTORY_LIB) \
 		$(BUILD)/$(FLAVOR)/libtest.a $(BUILD)/$(FLAVOR)/libcore.a

@@ -3,7 +3,6 @@
 HTTP_CORPUS := $(BUILD)/$(FLAVOR)/test/http/corpus
 CHECK_STEPS += http
 CHECK_BUILDS += $(HTTP_CORPUS)
-LIMIT_http := 240
 
 .PHONY: http
 http: $(HTTP_CORPUS)

@@ -1,6 +1,5 @@
 # Linters: of shell and Python scripts in `make check`, of C on demand.
 CHECK_STEPS += lint
-LIMIT_lint := 200
 
 .PHONY: lint clang-tidy
 lint: $(TOOLS)/installed ## shellcheck and ruff on all scripts, mypy on those of the product

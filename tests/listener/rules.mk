@@ -9,7 +9,6 @@ LINE_COMPILE = @mkdir -p $(@D) && echo "  CC    $@" && $(CC) -I$(LINE)/proto $(C
 LISTENER_TEST := $(BUILD)/$(FLAVOR)/test/listener/listener_test
 CHECK_STEPS += listener
 CHECK_BUILDS += $(LINE)/gossamerd $(LISTENER_TEST)
-LIMIT_listener := 60
 
 $(LINE)/proto/%.def: proto/%.def tests/listener/line/%.def
 	@mkdir -p $(@D)

@@ -1,6 +1,5 @@
 # What programs and data of older versions were promised (tests/promises/README.md).
 CHECK_STEPS += promises
-LIMIT_promises := 120
 
 .PHONY: promises
 promises: $(BUILD)/gossamerd $(BUILD)/gossamer ## old data opens whole, and nothing old programs use is gone

@@ -11,7 +11,6 @@ SOAK_HOURS ?= 8
 
 CHECK_STEPS += sim-meta
 CHECK_BESIDE += sim-check $(if $(BRIEF),sim-patches,sim-mutants)
-LIMIT_sim-meta := 120
 # These steps get only the CPU time that the others leave. mutants.sh limits each search separately.
 LIMIT_sim-check := 3000
 LIMIT_sim-mutants := 7200

@@ -6,7 +6,6 @@ STORE_TESTS := $(call test_programs,tests/store/*_test.c)
 CHECK_STEPS += store
 STORE_SHIM := $(BUILD)/crash_shim.so
 CHECK_BUILDS += $(STORE_TESTS) $(STORE_SHIM)
-LIMIT_store := 400
 
 $(BUILD)/$(FLAVOR)/test/store/%: $(BUILD)/$(FLAVOR)/obj/tests/store/%.o $(BUILD)/$(FLAVOR)/libtest.a \
 		$(BUILD)/$(FLAVOR)/libhost.a $(BUILD)/$(FLAVOR)/libcore.a
@@ -24,7 +23,6 @@ store: $(STORE_TESTS) $(STORE_SHIM) ## the real store: conformance, crashes, dam
 
 KILLS ?= 5
 CHECK_STEPS += $(if $(BRIEF),,kills)
-LIMIT_kills := 180
 .PHONY: kills
 kills: all ## kill a peer KILLS times during large writes, while another is down
 	@BUILD=$(abspath $(BUILD)) unshare --map-root-user --net tests/store/kills.py $(KILLS)

@@ -502,7 +502,9 @@ def main() -> int:
         print("FAIL ui: chromium is not installed; run `make deps`")
         return 1
     PICTURES.mkdir(parents=True, exist_ok=True)
-    alone: list[Callable[[Browser], None]] = [test_size, test_sentences, test_fifty, test_token]
+    alone: list[Callable[[Browser], None]] = [test_size, test_sentences, test_token]
+    if not os.environ.get("BRIEF"):  # it measures a frame rate, and `make check` fills the machine
+        alone += [test_fifty]
     alone += [test_silence, test_charts, test_certificates]
     alone += hands.ALONE + drafts.ALONE + entries.ALONE + console.ALONE + buckets.ALONE
     shared: list[Callable[[Browser, Cluster], None]] = [

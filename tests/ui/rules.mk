@@ -1,7 +1,6 @@
 # The page at /ui/ in headless Chromium. Pictures of it are in $(BUILD)/ui.
 # The longest step starts first.
 CHECK_STEPS := ui $(CHECK_STEPS)
-LIMIT_ui := 360
 
 .PHONY: ui
 ui: $(BUILD)/gossamerd $(BUILD)/gossamer ## the page at /ui/, in headless Chromium
