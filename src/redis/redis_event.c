@@ -99,16 +99,12 @@ void redis_event_run(struct redis_call *call, const char *name,
 {
     struct redis_value *value = call->value;
     bool was_changed = value->is_changed, existed = value->type != REDIS_NONE, has_effect;
-    size_t reply_at = call->reply->size;
     enum key_event event;
 
     value->is_changed = false;
     call->side_event = KEY_EVENT_NONE;
     handler(call);
-    /* Redis reports these two even if the value stays the same. */
-    has_effect = value->is_changed ||
-                 (existed && (strcmp(name, "ltrim") == 0 || strcmp(name, "append") == 0) &&
-                  call->reply->size > reply_at && call->reply->data[reply_at] != '-');
+    has_effect = value->is_changed;
     value->is_changed |= was_changed;
     if (!has_effect)
         return;

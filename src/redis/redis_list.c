@@ -217,6 +217,7 @@ void redis_cmd_ltrim(struct redis_call *call)
         redis_seq_remove_many(seq, &at, count > 0 ? from : 0);
         redis_close(call, &list);
     }
+    call->value->is_changed |= before > 0; /* as in Redis, even if it keeps all elements */
     reply_text(call, "+OK\r\n");
 }
 

@@ -212,8 +212,7 @@ void redis_cmd_append(struct redis_call *call)
         return;
     if (call->args[2].size > 0)
         memcpy(room + size, call->args[2].data, call->args[2].size);
-    if (call->args[2].size > 0 || call->value->type == REDIS_NONE)
-        redis_put(call, REDIS_STRING, text);
+    redis_put(call, REDIS_STRING, text);
     reply_number(call, (int64_t)text.size);
 }
 

@@ -18,15 +18,17 @@ static void *event_alloc(void *context, size_t size)
     return &arena[at];
 }
 
-/* Runs commands, separated by ";", on an absent key, and returns their events. */
-static const char *events_of(const char *commands)
+static struct crdt_object object;
+static size_t used; /* of the arena, which holds the value */
+
+/* Runs commands, separated by ";", which must write the key, and returns their events. */
+static const char *events_after(const char *commands)
 {
     static struct key_events events;
-    static struct crdt_object object;
     static char text[256];
     struct buffer steps, answers;
     struct slice args[12];
-    size_t used = 0, count = 0, size = 0;
+    size_t count = 0, size = 0;
     struct redis_edit edit = {
         .wall_ms = 5000, .events = &events, .alloc = event_alloc, .context = &used};
 
@@ -41,14 +43,35 @@ static const char *events_of(const char *commands)
     }
     assert_true(redis_step_put(&steps, EDIT_CALL, false, args, (uint32_t)count));
     edit.steps = slice_of(steps.data, steps.size);
-    crdt_object_clear(&object);
-    assert_int_equal(redis_edit(&object, &(struct dot){1, 2}, &edit, &answers), STATUS_OK);
+    assert_int_equal(
+        redis_edit(&object, &(struct dot){1, crdt_object_stamp_max(&object) + 2}, &edit, &answers),
+        STATUS_OK);
     for (uint32_t i = 0; i < events.count; i++)
         size +=
             (size_t)snprintf(text + size, sizeof text - size, " %s", event_names[events.items[i]]);
     buffer_close(&steps);
     buffer_close(&answers);
     return text + 1;
+}
+
+/* Does the same on an absent key. */
+static const char *events_of(const char *commands)
+{
+    crdt_object_clear(&object);
+    used = 0;
+    return events_after(commands);
+}
+
+/* Otherwise a script would not commit them, and their events would be lost. */
+TEST(test_ltrim_and_append_are_writes_even_if_they_change_nothing)
+{
+    static const char *const rows[][3] = {{"RPUSH k a", "LTRIM k 0 -1", "ltrim"},
+                                          {"SET k a", "APPEND k ", "append"}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        (void)events_of(rows[i][0]);
+        assert_string_equal(events_after(rows[i][1]), rows[i][2]);
+    }
 }
 
 TEST(test_commands_have_the_events_of_redis)
