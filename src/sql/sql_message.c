@@ -8,11 +8,25 @@
 /* Newer versions of SQLite write: no such column: "x" - should this be a string literal...? */
 #define ADVICE "\" - should this be a string literal"
 
+static bool message_begins(const char *message, const char *start)
+{
+    return strncmp(message, start, strlen(start)) == 0;
+}
+
+/* Returns the name in a message with that advice, or no data. */
+static struct slice message_advised_name(const char *message)
+{
+    const char *name = message_begins(message, NO_COLUMN "\"") ? message + sizeof NO_COLUMN : NULL;
+    const char *advice = name ? strstr(name, ADVICE) : NULL;
+
+    return advice ? slice_of(name, (size_t)(advice - name)) : SLICE_NONE;
+}
+
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text)
 {
     const char *message = sqlite3_errmsg(engine->db), *stage = "";
-    const char *advice = strstr(message, ADVICE);
+    struct slice name = message_advised_name(message);
     int offset = sqlite3_error_offset(engine->db), code = sqlite3_errcode(engine->db);
     unsigned line = 1, column = 1;
 
@@ -36,11 +50,9 @@ bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                        "every peer offers the functions of SQLite 3.40, except load_extension");
     if (plan->is_map_reduce)
         stage = text == &plan->given ? "map, " : "reduce, ";
-    if (advice && strncmp(message, NO_COLUMN "\"", sizeof NO_COLUMN) == 0 &&
-        advice >= message + sizeof NO_COLUMN)
+    if (name.data)
         return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: " NO_COLUMN "%.*s", stage,
-                        line, column, (int)(advice - message) - (int)sizeof NO_COLUMN,
-                        message + sizeof NO_COLUMN);
+                        line, column, (int)name.size, name.data);
     return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: %s", stage, line, column,
                     message);
 }
@@ -64,25 +76,14 @@ static const struct sql_token *message_name(const struct sql_text *text, const c
     return found;
 }
 
-static bool message_begins(const char *message, const char *start)
-{
-    return strncmp(message, start, strlen(start)) == 0;
-}
-
 const struct sql_token *sql_unknown_column(const struct sql_text *text, const char *message)
 {
-    const char *advice = strstr(message, ADVICE);
-    const struct sql_token *found = NULL;
+    struct slice name = message_advised_name(message);
+    const struct sql_token *found =
+        name.data ? sql_tokens_name(text->first, text->end, name) : NULL;
 
     if (message_begins(message, "cannot join using column "))
         return message_name(text, message, strstr(message, " - column not present"));
-    if (advice && message_begins(message, NO_COLUMN "\"")) {
-        const char *name = message + strlen(NO_COLUMN) + 1;
-
-        found = advice < name ? NULL
-                              : sql_tokens_name(text->first, text->end,
-                                                slice_of(name, (size_t)(advice - name)));
-    }
     return found || !message_begins(message, NO_COLUMN)
                ? found
                : message_name(text, message, message + strlen(message));

@@ -18,8 +18,7 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
                                         const struct sql_source *source, struct sql_table *table)
 {
     size_t count = table ? table->count : 0;
-    struct sql_extractor *x =
-        calloc(1, sizeof(*x) + count * (2 * sizeof(*x->fields) + sizeof(bool)));
+    struct sql_extractor *x = calloc(1, sizeof(*x) + 2 * count * sizeof(*x->fields));
 
     if (!x)
         return NULL;
@@ -28,7 +27,6 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
     x->table = table;
     x->fields = (struct slice *)(x + 1);
     x->field_names = x->fields + count;
-    x->is_exact = (bool *)(x->field_names + count);
     for (size_t i = 0; i < count; i++)
         x->field_names[i] = sql_column_field(&table->columns[i]);
     buffer_init(&x->name, KEY_SIZE_MAX);
@@ -66,7 +64,7 @@ void sql_extractor_begin(struct sql_extractor *x)
 /* --- fields */
 
 /* Assigns one field of a document to the columns that it matches. As in SQL, case is ignored, but
- * the exact spelling is preferred. Of repeated fields the first counts, as for SQLite's ->>.
+ * the exact spelling is preferred. Of repeated fields the last counts, as in most JSON parsers.
  * Returns the bits of the counts that the field raises. */
 static unsigned fields_match(struct sql_extractor *x, struct slice name, struct slice value)
 {
@@ -91,10 +89,8 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
         counts &= ~((unsigned)sql_is_declared(column) << COUNT_UNLISTED);
         if (x->fields[i].size > 0)
             counts |= (unsigned)column->is_needed << COUNT_AMBIGUOUS;
-        if (x->fields[i].size == 0 || (!x->is_exact[i] && slice_equal(field, name))) {
+        if (x->fields[i].size == 0 || slice_equal(field, name))
             x->fields[i] = value;
-            x->is_exact[i] = slice_equal(field, name);
-        }
     }
     return counts;
 }

@@ -8,7 +8,7 @@
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources
  *   sql_compare    notices comparisons of text with numbers while a statement runs
- *   sql_path       matches escaped names in JSON paths, and notices rounded results
+ *   sql_document   parses JSON for sql_path, sql_json_call and sql_json_each
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
 #define GOSSAMER_SQL_PRIVATE_H
@@ -345,7 +345,6 @@ struct sql_extractor {
     struct sql_json json;
     struct crdt_value winner;
     struct slice *fields; /* the JSON text of each column */
-    bool *is_exact;       /* that text is of a field whose name has the case of the column's */
     struct crdt_object object;
 };
 
@@ -448,7 +447,7 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* Returns a hash of all that can make two peers compute different outputs from the same rows. */
 uint64_t sql_dialect_version(void);
-/* Checks SQLite's library, and makes local time UTC. */
+/* Fails if SQLite's library has another version than its header. */
 bool sql_dialect_open(struct sql_error *error) MUST_USE;
 /* Returns whether statements may call a function. */
 bool sql_dialect_has(const char *function);

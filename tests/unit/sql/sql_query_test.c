@@ -869,11 +869,11 @@ TEST(test_equal_extremes_in_other_spellings_choose_the_same_row)
     sql_fixture_close(&fixture);
 }
 
-TEST(test_a_repeated_field_has_its_first_value_everywhere)
+TEST(test_the_column_of_a_repeated_field_has_the_last_value)
 {
     sql_fixture_open(&fixture);
     sql_fixture_put(&fixture, "t", "a", "{\"N\":0,\"n\":1,\"n\":2}");
-    expect("SELECT n, value ->> 'n' FROM t", "[[1,1]]");
+    expect("SELECT n, value ->> 'n' FROM t", "[[2,1]]");
     expect_warning("SELECT n FROM t", "several fields for one column");
     sql_fixture_close(&fixture);
 }
