@@ -22,13 +22,27 @@ static size_t variable_name_size(const char *text)
     return size < NAME_SIZE && (text[0] < '0' || text[0] > '9') ? size : 0;
 }
 
-/* Returns whether the last word of a text looks like the shell's $NAME. */
-static bool variable_lacks_braces(const char *text)
+/* Returns the length of the ${NAME} or ${NAME:-default} with which a text begins, or 0. */
+static size_t variable_reference_size(const char *text)
+{
+    size_t name_size = strncmp(text, "${", 2) == 0 ? variable_name_size(text + 2) : 0;
+    const char *rest = name_size > 0 ? text + 2 + name_size : "", *end = strchr(rest, '}');
+
+    if (!end || (rest != end &&
+                 (strncmp(rest, ":-", 2) != 0 || memmem(rest, (size_t)(end - rest), "${", 2))))
+        return 0;
+    return (size_t)(end + 1 - text);
+}
+
+/* Returns NAME if the last word of a text looks like the shell's $NAME, and otherwise NULL. */
+static const char *variable_without_braces(const char *text)
 {
     const char *word = strrchr(text, ' ') ? strrchr(text, ' ') + 1 : text;
 
     return word[0] == '$' && strspn(word + 1, CAPITALS) > 0 &&
-           !word[1 + strspn(word + 1, CAPITALS "0123456789")];
+                   !word[1 + strspn(word + 1, CAPITALS "0123456789")]
+               ? word + 1
+               : NULL;
 }
 
 static bool variable_is_one_line(const char *value)
@@ -41,19 +55,14 @@ static int variable_put(const struct expansion *to, const char *reference, size_
 {
     size_t name_size = variable_name_size(reference + 2);
     const char *rest = reference + 2 + name_size, *end = reference + size - 1, *value;
-    bool has_default = strncmp(rest, ":-", 2) == 0 && !memmem(rest, (size_t)(end - rest), "${", 2);
     char name[NAME_SIZE];
 
-    if (name_size == 0 || (rest != end && !has_default))
-        return cli_apply_fail(to->apply, to->place.line,
-                              "a variable must be ${NAME} or ${NAME:-default}; "
-                              "write $${ for a literal ${");
     (void)snprintf(name, sizeof(name), "%.*s", (int)name_size, reference + 2);
     value = getenv(name);
     if (value && !variable_is_one_line(value))
         return cli_apply_fail(to->apply, to->place.line,
                               "the variable %s contains a line break or invalid UTF-8", name);
-    if (has_default && (!value || !value[0])) {
+    if (rest != end && (!value || !value[0])) {
         fwrite(rest + 2, 1, (size_t)(end - rest - 2), to->out);
     } else if (to->place.is_secret && (!value || !value[0])) {
         return cli_apply_fail(to->apply, to->place.line,
@@ -72,35 +81,38 @@ static int variable_put(const struct expansion *to, const char *reference, size_
     return CLI_DONE;
 }
 
-/* Reports "${NAME" without its closing brace. The name is not shown, as it may be a password. */
-static int variable_report_unclosed(const struct expansion *to)
+/* Reports text that only resembles a variable. It is not shown, because it may be a password. */
+static int variable_report_form(const struct expansion *to, bool is_error)
 {
-    static const char TEXT[] = "a variable lacks its closing brace; write $${ for a literal ${";
+    static const char FORMS[] = "a variable must be ${NAME} or ${NAME:-default}";
 
-    if (to->place.is_secret)
-        return cli_apply_fail(to->apply, to->place.line, "%s", TEXT);
-    fprintf(stderr, "warning: %s:%u: %s\n", to->apply->path, to->place.line, TEXT);
+    if (is_error)
+        return cli_apply_fail(to->apply, to->place.line,
+                              "%s; pass a secret that looks like one in a variable", FORMS);
+    fprintf(stderr, "warning: %s:%u: %s, so the text is used as written\n", to->apply->path,
+            to->place.line, FORMS);
     return CLI_DONE;
 }
 
-/* Outside secrets, braces that do not begin with a name, as in ${1}, are ordinary text. */
+/* A generated password may contain "${" anywhere, but hardly begins with it. */
 static int variable_put_all(const struct expansion *to, const char *text)
 {
     int code = CLI_DONE;
 
-    while (code == CLI_DONE && *text) {
-        const char *end = strncmp(text, "${", 2) == 0 ? strchr(text, '}') : NULL;
+    for (const char *at = text; code == CLI_DONE && *at;) {
+        size_t size = variable_reference_size(at);
+        bool is_error = to->place.is_secret && (at == text || at[-1] == ' ');
 
-        if (strncmp(text, "$${", 3) == 0) {
+        if (strncmp(at, "$${", 3) == 0) {
             fputs("${", to->out);
-            text += 3;
-        } else if (end && (to->place.is_secret || variable_name_size(text + 2) > 0)) {
-            code = variable_put(to, text, (size_t)(end + 1 - text));
-            text = end + 1;
+            at += 3;
+        } else if (size > 0) {
+            code = variable_put(to, at, size);
+            at += size;
         } else {
-            if (strncmp(text, "${", 2) == 0 && variable_name_size(text + 2) > 0)
-                code = variable_report_unclosed(to);
-            fputc(*text++, to->out);
+            if (strncmp(at, "${", 2) == 0 && (is_error || variable_name_size(at + 2) > 0))
+                code = variable_report_form(to, is_error);
+            fputc(*at++, to->out);
         }
     }
     return code;
@@ -110,15 +122,14 @@ int cli_apply_expand(const struct apply *apply, struct apply_place place, const 
                      json_t **expanded)
 {
     struct expansion to = {apply, place, NULL};
+    const char *bare = place.is_secret ? variable_without_braces(text) : NULL;
     char *bytes = NULL;
     size_t size = 0;
     int code;
 
     *expanded = NULL;
-    if (place.is_secret && variable_lacks_braces(text))
-        return cli_apply_fail(apply, place.line,
-                              "a variable needs braces, as in ${NAME}; if the value itself has the "
-                              "form $NAME, pass it in a variable");
+    if (bare && (code = variable_report_form(&to, getenv(bare) != NULL)) != CLI_DONE)
+        return code;
     to.out = open_memstream(&bytes, &size);
     if (!to.out)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");

@@ -70,20 +70,23 @@ TEST(test_variables_are_expanded_once_and_other_dollars_stay)
                                "  app${APPLY_NUMBER}: {ttl: '${APPLY_UNSET:-1h}${APPLY_EMPTY}'}\n"
                                "routes:\n"
                                "- tcp: ${APPLY_NUMBER}\n"
-                               "  path: ^/(a)$ ${1} $$ $HOME ${APPLY_UNSET}\n"
+                               "  path: ^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\n"
                                "  basic_auth:\n"
                                "    u${APPLY_NUMBER}: ${APPLY_WORD}\n"
-                               "    b: $2y$10$ABC$argon2id$v=19$${APPLY_WORD}${\n";
+                               "    b: $2y$10$ABC$argon2id$v=19$${APPLY_WORD}${\n"
+                               "    c: k9${x!}p${q $APPLY_UNSET\n";
     struct apply apply = {.path = "test"};
 
     set_variables();
     assert_int_equal(cli_apply_read(&apply, slice_text(text)), CLI_DONE);
     assert_string_equal(apply.entries[0].name, "app80");
     assert_json(apply.entries[0].fields, "{\"ttl\":\"1h\"}");
-    assert_json(apply.entries[1].fields,
-                "{\"tcp\":80,\"path\":\"^/(a)$ ${1} $$ $HOME ${APPLY_UNSET}\",\"basic_auth\":{"
-                "\"u80\":\"a: ${APPLY_WORD} #\","
-                "\"b\":\"$2y$10$ABC$argon2id$v=19${APPLY_WORD}${\"}}");
+    assert_json(
+        apply.entries[1].fields,
+        "{\"tcp\":80,\"path\":\"^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\",\"basic_auth\":{"
+        "\"u80\":\"a: ${APPLY_WORD} #\","
+        "\"b\":\"$2y$10$ABC$argon2id$v=19${APPLY_WORD}${\","
+        "\"c\":\"k9${x!}p${q $APPLY_UNSET\"}}");
     cli_apply_close(&apply);
 }
 
