@@ -119,14 +119,16 @@ bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
 }
 
 /* Without the slash, a browser would resolve the relative links of the page outside the prefix.
- * Other requests are forwarded, because API and WebSocket clients rarely follow redirects. */
+ * Requests that are not for a page are forwarded, because API clients rarely follow redirects. */
 bool proxy_slash_respond(const struct proxy_route *route, const struct proxy_head *head,
                          size_t prefix_size, struct proxy_admission *admission)
 {
     struct slice rest = slice_of(head->target.data + prefix_size, head->target.size - prefix_size);
-    struct slice path = route->route.path;
+    struct slice path = route->route.path, accept = proxy_field_find(head, slice_text("accept"));
     struct writer out;
 
+    if (accept.size == 0 || !memmem(accept.data, accept.size, "text/html", strlen("text/html")))
+        return false;
     if (prefix_size == 0 || (rest.size > 0 && rest.data[0] == '/') || head->is_upgrade ||
         (!proxy_is_method(head, "GET") && !proxy_is_method(head, "HEAD")))
         return false;

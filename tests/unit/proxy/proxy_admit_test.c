@@ -249,11 +249,14 @@ TEST_ANEW(test_a_stripped_prefix_is_redirected_to_its_folder)
     lead("a", (struct route){.path = slice_text("/"), .max_body = 5});
     for (unsigned i = 0; i < 2; i++) {
         lead("b", (struct route){.path = slice_text(paths[i]), .strips_prefix = true});
-        assert_string_equal(admit("a", "/app?x", "Content-Length: 6\r\n"),
+        assert_string_equal(admit("a", "/app?x", "Content-Length: 6\r\nAccept: text/html,*/*\r\n"),
                             "308 Location: /app/?x\r\n");
-        assert_string_equal(admit("a", "//app", ""), "308 Location: /app/\r\n");
+        assert_string_equal(admit("a", "//app", "Accept: text/html\r\n"),
+                            "308 Location: /app/\r\n");
+        assert_starts(admit("a", "/app", "Accept: */*\r\n"), "GET / ");
         assert_starts(admit("a", "/app/?x", ""), "GET /?x ");
-        assert_starts(admit("a", "/app", "Connection: upgrade\r\nUpgrade: websocket\r\n"),
+        assert_starts(admit("a", "/app",
+                            "Accept: text/html\r\nConnection: upgrade\r\nUpgrade: websocket\r\n"),
                       "GET / ");
     }
     lead("c", (struct route){.path = slice_text("/app")});
