@@ -264,8 +264,6 @@ $(BUILD)/$(1)/test/unit/cli/%: $(BUILD)/$(1)/obj/tests/unit/cli/%.o $(BUILD)/$(1
 	$$(call link_$(1),$(LIBS_test) $(LIBS_cli))
 endef
 $(foreach f,asan release lto trial,$(eval $(call flavor_rules,$(f))))
-# The stubs of these tests take precedence over the product's functions.
-$(BUILD)/$(FLAVOR)/test/unit/host/alone/%: private LINK_$(FLAVOR) += -Wl,--allow-multiple-definition
 # gcc warns of every text that might not fit its buffer, which is harmless in a test.
 $(BUILD)/release/obj/tests/%.o: private WARNINGS += -Wno-format-truncation
 # LeakSanitizer needs no instrumented code, so unit tests also detect leaks in the release build.

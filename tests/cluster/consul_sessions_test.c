@@ -212,10 +212,9 @@ TEST(test_a_listing_and_a_deletion_start_the_lock_delays_of_an_ended_session)
 /* Runs `gossamer` at the first peer, and returns its exit status. */
 static int run_tool(const char *const words[4])
 {
-    char path[256], addr[32], log[256];
-    const char *argv[8] = {path, "--addr", addr, words[0], words[1], words[2], words[3]};
+    char addr[32], log[256];
+    const char *argv[8] = {cluster_tool(), "--addr", addr, words[0], words[1], words[2], words[3]};
 
-    snprintf(path, sizeof path, "%s/gossamer", getenv("BUILD") ? getenv("BUILD") : "build");
     snprintf(addr, sizeof addr, "127.0.0.1:%u", cluster.peers[0].http);
     snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
     return proc_wait(proc_start((char *const *)(uintptr_t)argv, log), 60000);
