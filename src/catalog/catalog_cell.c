@@ -19,6 +19,7 @@ enum row_kind { ROW_PEER, ROW_INSTANCE };
 #define PEER_ALIVE 1u
 #define PEER_REMOVED 2u
 #define PEER_SCALER 4u
+#define PEER_FAILED 8u
 #define PEER_ROW_MAX (32u + NAME_SIZE_MAX)
 #define INSTANCE_ROW_MAX                                                                           \
     (64u + SERVICE_ID_MAX + SERVICE_REASON_MAX + SERVICE_RECORD_MAX + SERVICE_STATES_MAX)
@@ -98,7 +99,7 @@ static void peer_write(const struct catalog_peer *peer, struct writer *out)
     write_u64(out, peer->id8);
     write_u8(out,
              (uint8_t)((peer->is_alive ? PEER_ALIVE : 0) | (peer->is_removed ? PEER_REMOVED : 0) |
-                       (peer->is_scaler ? PEER_SCALER : 0)));
+                       (peer->is_scaler ? PEER_SCALER : 0) | (peer->is_failed ? PEER_FAILED : 0)));
     row_put_text(out, slice_of(peer->name.text, peer->name.size));
     write_u8(out, peer->address.family);
     write_bytes(out, ip, sizeof(ip));
@@ -319,6 +320,7 @@ static enum status peer_import(struct catalog *catalog, struct catalog_span span
     peer.is_alive = flags & PEER_ALIVE;
     peer.is_removed = flags & PEER_REMOVED;
     peer.is_scaler = flags & PEER_SCALER;
+    peer.is_failed = flags & PEER_FAILED;
     return catalog_meet(catalog, &peer) ? STATUS_OK : STATUS_MEMORY;
 }
 

@@ -67,9 +67,8 @@ static bool service_is_here(const struct edge *edge, const struct catalog_instan
 }
 
 /* Finds the requested instance at `peer`, or anywhere if that is empty. One at the live peer
- * `preferred` is taken at once. Otherwise `count` is the number of candidates, and one of a dead
- * peer is returned.
- */
+ * `preferred` is taken at once. Otherwise `count` is the number of candidates in this cell, and one
+ * of a dead peer is returned. An instance of another cell is returned only if there is none. */
 static const struct catalog_instance *service_find(const struct edge *edge,
                                                    const struct http_slot *slot, struct slice peer,
                                                    struct slice preferred, unsigned *count)
@@ -88,11 +87,15 @@ static const struct catalog_instance *service_find(const struct edge *edge,
             break;
         if (!slice_equal(instance->id, id) || (peer.size > 0 && !service_is_at(home, peer)))
             continue;
+        if (instance->is_remote) {
+            found = found ? found : instance;
+            continue;
+        }
         if (preferred.size > 0 && service_is_at(home, preferred) && home->is_alive) {
             *count = 1;
             return instance;
         }
-        found = found && home && home->is_alive ? found : instance;
+        found = *count > 0 && home && home->is_alive ? found : instance;
         ++*count;
     }
     return found;
@@ -235,7 +238,7 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
         edge_fault_hint(call->fault, "choose one with ?peer=NAME", NULL);
         return VERDICT_FAULT;
     }
-    if (peer.size == 0 && service_was_here(call->edge, instance)) {
+    if (instance->is_remote || (peer.size == 0 && service_was_here(call->edge, instance))) {
         edge_instance_missing(call, "instance", instance->id, instance);
         return VERDICT_FAULT;
     }
@@ -480,11 +483,6 @@ static void service_refuse(struct edge_answer *answer, const struct result *resu
                 &fault, "that peer is ",
                 edge_text_copy(name, sizeof name, slice_of(home->name.text, home->name.size)),
                 "; register the instance at another peer", NULL);
-    } else if (result->status == STATUS_UNSUPPORTED && home) {
-        edge_fault_hint(
-            &fault, "send the request to the peer ",
-            edge_text_copy(name, sizeof name, slice_of(home->name.text, home->name.size)),
-            ", or to another peer of its cell", NULL);
     } else if (result->status == STATUS_MISSING) {
         edge_fault_set(
             &fault, PROBLEM_NOT_FOUND,

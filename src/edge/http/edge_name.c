@@ -51,6 +51,10 @@ void edge_instance_missing(struct edge_call *call, const char *what, struct slic
     (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "Unknown ", what, " ID \"",
                           edge_text_copy(wanted, sizeof wanted, id), "\" at this peer; peer ", peer,
                           " has one, which may belong to another machine");
+    if (other->is_remote) {
+        edge_fault_hint(call->fault, "that peer is in another cell; send the request there", NULL);
+        return;
+    }
     edge_fault_hint(call->fault, "send the request to that peer, or name the instance, as in ",
                     "`gossamer service remove ", edge_text_copy(name, sizeof name, other->id), "@",
                     peer, "`", NULL);

@@ -255,25 +255,9 @@ bool edge_fault_of_cell(struct edge_fault *fault, const struct result *result)
     return true;
 }
 
-/* Explains the changes that a cluster with cells refuses. */
-static bool edge_fault_unsupported(struct edge_fault *fault, const struct result *result)
-{
-    if (result->status != STATUS_UNSUPPORTED ||
-        (result->kind != OP_SERVICE && result->kind != OP_INDEXES))
-        return false;
-    edge_fault_set(
-        fault, PROBLEM_NOT_IMPLEMENTED,
-        result->kind == OP_SERVICE
-            ? "the instance belongs to another cell, and only peers of that cell can change it"
-            : "this cluster has split into cells, in which queries cannot use indexes",
-        NULL);
-    return true;
-}
-
 void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
 {
-    if (edge_fault_lock(fault, result) || edge_fault_of_cell(fault, result) ||
-        edge_fault_unsupported(fault, result))
+    if (edge_fault_lock(fault, result) || edge_fault_of_cell(fault, result))
         return;
     fault->problem = edge_problem_of(result->status);
     if (result->is_nslock) {

@@ -49,6 +49,11 @@ uint64_t node_overlay_outside(struct node *node, unsigned bucket)
     return node_overlay_remember(node, contact) ? id_prefix(&contact->id) : 0;
 }
 
+bool node_is_other_cell(const struct node *node, uint64_t id8)
+{
+    return id8_prefix(id8, node->self) < node_cell_view(node);
+}
+
 void node_cell_contact_failed(struct node *node, unsigned bucket)
 {
     unsigned count = kad_bucket_count(node->kad, bucket);

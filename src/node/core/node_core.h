@@ -185,6 +185,8 @@ bool node_is_in_cell(const struct node *node, const struct node_id *id);
 bool node_key_is_in_cell(const struct node *node, uint64_t hash_prefix);
 /* How many first bits the ids on our list share; it may be of two cells. */
 unsigned node_cell_view(const struct node *node);
+/* Returns whether an id lacks those bits. */
+bool node_is_other_cell(const struct node *node, uint64_t id8);
 /* Whoever needs the owners of all partitions waits here after a change of the layout: they are
  * found a few at a time. True: `timer` comes again. */
 bool node_move_prepares(struct node *node, struct node_timer *timer);

@@ -92,11 +92,6 @@ static void spent_show(struct node *node, const struct spent *row)
 
 /* --- cache invalidations */
 
-static bool spent_is_other_cell(const struct node *node, uint64_t id8)
-{
-    return id8_prefix(id8, node->self) < node_cell_view(node);
-}
-
 /* Queues a slot for this cell, and for the subtrees of cells from bit `from` on. */
 static void spent_change(struct node *node, uint64_t slot, unsigned from)
 {
@@ -120,7 +115,7 @@ static void spent_send_backlog(struct node *node, uint64_t to, const uint64_t ch
     struct writer out = writer_over(buffer, sizeof(buffer));
     struct message message = {
         .kind = MESSAGE_SPENT,
-        .spent = {.is_reply = 1, .is_for_subtree = spent_is_other_cell(node, to)}};
+        .spent = {.is_reply = 1, .is_for_subtree = node_is_other_cell(node, to)}};
 
     for (uint32_t slot = 0; slot < SLOTS; slot++) {
         if (changed[slot] > acked)
@@ -204,8 +199,8 @@ static void spent_subtree_acked(struct node *node, uint64_t from, uint64_t versi
 /* Returns the peer that has a client's bucket, or the next one on the way there; 0: none. */
 static uint64_t spent_home(struct node *node, uint64_t name)
 {
-    return spent_is_other_cell(node, name) ? node_cell_contact(node, id8_prefix(name, node->self))
-                                           : node_quota_home(node, name);
+    return node_is_other_cell(node, name) ? node_cell_contact(node, id8_prefix(name, node->self))
+                                          : node_quota_home(node, name);
 }
 
 /* Sends rows to their homes, in one message for each. It skips the homes 0 and this peer. */
@@ -226,7 +221,7 @@ static void spent_send_rows(struct node *node, const struct spent *rows, uint64_
                 homes[k] = 0;
             }
         message.spent.rows = writer_done(&out);
-        message.spent.is_for_subtree = spent_is_other_cell(node, home);
+        message.spent.is_for_subtree = node_is_other_cell(node, home);
         (void)node_send_plain(node, home, &message);
     }
 }
@@ -342,7 +337,7 @@ void node_spent_message(struct node *node, uint64_t peer, const struct message_s
         if (spent->is_reply && row.rate != MARKER_RATE) {
             spent_show(node, &row);
             spent_remember(node, &row);
-        } else if (spent->is_reply && spent_is_other_cell(node, peer)) {
+        } else if (spent->is_reply && node_is_other_cell(node, peer)) {
             spent_subtree_acked(node, peer, row.name, spent->is_for_subtree);
         } else if (spent->is_reply) {
             spent_acked(node, peer, row.name);

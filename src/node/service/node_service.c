@@ -15,8 +15,6 @@
 
 #include <stdlib.h>
 
-#include "field.h"
-
 #define AGAIN_US INSTANT_MS(100)     /* between two comparisons with one peer */
 #define KEPT_MS (UINT64_C(86400000)) /* who sleeps longer may bring back what was taken out */
 #define FORGET_US INSTANT_S(600)
@@ -131,11 +129,6 @@ static void service_spread(struct node *node, const struct message *message, uns
     }
 }
 
-static bool services_is_other_cell(const struct node *node, uint64_t peer)
-{
-    return id8_prefix(peer, node->self) < node_cell_view(node);
-}
-
 enum status node_services_change(struct node *node, struct message_service *told, uint64_t task)
 {
     const struct catalog_instance *known = catalog_find(node->catalog, told->home, told->id);
@@ -188,7 +181,7 @@ static void service_received(struct node *node, uint64_t peer, const struct mess
     node_services_wake(node);
     news = node_service_message(catalog_find(node->catalog, told->home, told->id));
     (void)service_write_row(node, &news, 0);
-    if (services_is_other_cell(node, peer))
+    if (node_is_other_cell(node, peer))
         service_spread(node, &(struct message){.kind = MESSAGE_SERVICE, .service = news},
                        id8_prefix(peer, node->self) + 1);
     if (news.flags & SERVICE_GONE && news.stamp <= catalog_marked(node->catalog))
@@ -223,7 +216,7 @@ static void service_send(struct node *node, uint64_t peer, const struct catalog_
 static bool service_is_compared(const struct node *node, uint64_t peer,
                                 const struct catalog_instance *instance)
 {
-    return !services_is_other_cell(node, peer) || catalog_is_shared(node->catalog, instance->home);
+    return !node_is_other_cell(node, peer) || catalog_is_shared(node->catalog, instance->home);
 }
 
 static void services_brief(struct node *node, uint64_t peer, bool is_reply)
@@ -282,7 +275,7 @@ static void services_compare(struct node *node, uint64_t peer, const struct mess
     }
     if (!told->is_reply)
         services_brief(node, peer, true);
-    else if (!services_is_other_cell(node, peer))
+    else if (!node_is_other_cell(node, peer))
         services_set_compared(node);
 }
 
@@ -376,7 +369,7 @@ void node_services_member(struct node *node, uint64_t id8)
     const struct swim_view *view = swim_find(node->swim, id8);
     struct catalog_peer peer = {.id8 = id8, .name = node_peer_name(node, id8)};
 
-    if (services_is_other_cell(node, id8))
+    if (node_is_other_cell(node, id8))
         return;
     if (view) {
         peer.address = view->address;
@@ -409,39 +402,23 @@ void node_services_place_changed(struct node *node, uint64_t id8)
 
 /* --- what a client asks */
 
-/* Finds a member by its name or id, or a peer of another cell by the 16 hex digits of its id. */
-static uint64_t service_home_named(struct node *node, struct slice text)
-{
-    uint64_t home = node_peer_named(node, text);
-
-    for (uint32_t i = 0; home == 0 && i < catalog_peer_count(node->catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(node->catalog, i);
-        uint8_t id[8];
-        char digits[2 * sizeof(id)];
-
-        bytes_store_u64(id, peer->id8);
-        field_put_hex(id, sizeof(id), digits);
-        if (peer->is_remote && slice_equal(text, slice_of(digits, sizeof(digits))))
-            home = peer->id8;
-    }
-    return home;
-}
-
-/* The instance an operation names. OK; MISSING; CONFLICT: several peers have one of this id. */
+/* Finds the instance of this cell that an operation names. OK; MISSING; CONFLICT: several peers
+ * have one with this id. */
 static enum status service_named(struct node *node, const struct op *op,
                                  const struct catalog_instance **found)
 {
-    uint64_t home = op->service.peer.size ? service_home_named(node, op->service.peer) : 0;
+    uint64_t home = op->service.peer.size ? node_peer_named(node, op->service.peer) : 0;
 
     if (op->service.home) {
         *found = catalog_find(node->catalog, op->service.home, op->service.id);
-        return *found && !((*found)->flags & SERVICE_GONE) ? STATUS_OK : STATUS_MISSING;
+        return *found && !((*found)->flags & SERVICE_GONE) && !(*found)->is_remote ? STATUS_OK
+                                                                                   : STATUS_MISSING;
     }
     *found = NULL;
     for (uint32_t i = 0; i < catalog_count(node->catalog); i++) {
         const struct catalog_instance *instance = catalog_at(node->catalog, i);
 
-        if (!slice_equal(instance->id, op->service.id) ||
+        if (instance->is_remote || !slice_equal(instance->id, op->service.id) ||
             (op->service.peer.size > 0 && instance->home != home))
             continue;
         if (instance->home == node->self || !*found)
@@ -583,8 +560,6 @@ void node_services_begin(struct node *node, struct node_task *task)
         status = service_route(node, op, &told, &task->coord.is_created);
     } else {
         status = service_named(node, op, &known);
-        if (status == STATUS_OK && known->is_remote)
-            status = STATUS_UNSUPPORTED;
         if (status == STATUS_OK)
             told = node_service_message(known);
     }

@@ -212,8 +212,6 @@ static enum status index_change(struct node *node, const struct op *op)
 
     if (is_dropped == (!index || index->is_dropped))
         return is_dropped ? STATUS_MISSING : STATUS_OK;
-    if (!is_dropped && node_cell_depth(node) > 0)
-        return STATUS_UNSUPPORTED; /* no query would use it */
     if (index && index->stamp >= stamp)
         stamp = index->stamp + 1;
     return index_merge(node, op->ns, op->indexes.field, stamp, is_dropped) ? STATUS_OK

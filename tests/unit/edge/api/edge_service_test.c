@@ -305,6 +305,11 @@ TEST_ANEW(test_an_instance_says_how_busy_it_is)
     client_close(&client);
 }
 
+static void ignore_drop(void *context, const struct catalog_instance *instance)
+{
+    (void)context, (void)instance;
+}
+
 TEST_ANEW(test_limits_across_cells_are_named)
 {
     const struct result partial = {.kind = OP_SERVICE, .lacks_cell = true};
@@ -319,8 +324,13 @@ TEST_ANEW(test_limits_across_cells_are_named)
     assert_true(client_ask(&client, "GET /v1/services/shop/load", ""));
     client_reply(&client, &partial);
     assert_has(client_take(&client), "another cell of the cluster did not answer");
-    assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1", ""));
-    answer(&client, STATUS_UNSUPPORTED);
-    assert_has(client_take(&client), "send the request to the peer peer-2");
+    tell(3, "shop-1", 0, 5);
+    tell(3, "shop-3", 0, 5);
+    catalog_set_cell(catalog, (struct catalog_span){2, 64}, ignore_drop, NULL);
+    assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1", "")); /* not ambiguous */
+    answer(&client, STATUS_OK);
+    (void)client_take(&client);
+    assert_false(client_ask(&client, "DELETE /v1/services/shop/shop-3", ""));
+    assert_has(client_take(&client), "that peer is in another cell");
     client_close(&client);
 }

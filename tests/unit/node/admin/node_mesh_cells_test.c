@@ -83,7 +83,7 @@ TEST(test_indexes_and_history_from_before_the_split_end_in_all_cells)
         assert_int_equal(net->peers[i].node->history.on_count, 0);
     }
     index.indexes.is_drop = false;
-    assert_int_equal(net_do(net, 0, &index)->status, STATUS_UNSUPPORTED);
+    assert_int_equal(net_do(net, 0, &index)->status, STATUS_OK);
     net_delete(net);
 }
 

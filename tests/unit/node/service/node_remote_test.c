@@ -105,7 +105,6 @@ TEST(test_A5_a_lookup_asks_the_other_cells)
     struct op remove = {.kind = OP_SERVICE,
                         .service = {.step = SERVICE_REMOVE, .id = slice_text("web-1")}};
     struct address address;
-    char home[17];
 
     service_put(net, 0, "web-1", CHECK_HTTP);
     net_run(net, 1000);
@@ -116,9 +115,7 @@ TEST(test_A5_a_lookup_asks_the_other_cells)
     }
     address = catalog_address(catalog_of(net, other), catalog_at(catalog_of(net, other), 0));
     assert_memory_equal(address.ip, net->peers[0].node->config.addresses[0].ip, 4);
-    (void)snprintf(home, sizeof(home), "%016llx", (unsigned long long)net->peers[0].node->self);
-    remove.service.peer = slice_text(home);
-    assert_int_equal(net_do(net, other, &remove)->status, STATUS_UNSUPPORTED);
+    assert_int_equal(net_do(net, other, &remove)->status, STATUS_MISSING);
 
     net->peers[0].finds = 2;
     net_run(net, 3000);
