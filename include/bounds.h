@@ -189,6 +189,11 @@
 #define EDGE_BODY_GRACE_S 20    /* a body may be slow for so long (H2) */
 #define EDGE_BODY_RATE_MIN 1000 /* bytes per second after that (H2) */
 
+/* --- storage: each damaged store stays on the disk, and a disk that keeps failing is unfit for use
+ */
+#define STORE_REPLACE_MAX 3u         /* replacements of a damaged store while the peer runs */
+#define STORE_REPLACE_PERIOD_S 3600u /* without damage, after which that count starts again */
+
 /* --- anti-entropy */
 #define SYNC_ROUNDS_MAX 4 /* our own pull rounds at once */
 #define SYNC_PULLS 32     /* partitions of one round pulled at once: small answers share a commit */

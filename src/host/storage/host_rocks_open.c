@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "bounds.h"
 #include "bytes.h"
 #include "ensure.h"
 #include "host_rocks_files.h"
@@ -23,9 +24,6 @@
 
 #define ASIDE_SIZE (HOST_PATH_SIZE + 32)
 #define ASIDE_MAX 10000 /* names tried for a store set aside; no reason but a bound */
-/* The same limit as in node_damage.c, which covers only the damage that a read finds. */
-#define STORE_REPLACE_MAX 3u
-#define STORE_REPLACE_PERIOD_S 3600u
 #define ROCKS_MAGIC 0x726f636bu
 
 const char *const host_rocks_families[FAMILIES] = {

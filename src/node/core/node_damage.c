@@ -3,16 +3,13 @@
  * store. */
 #include "node_core_impl.h"
 
-#define DAMAGES_MAX 3 /* openings; a disk that goes on failing is none to keep promises with */
-#define DAMAGES_US INSTANT_S(3600)
-
 bool node_store_damaged(struct node *node)
 {
     if (node->damage.is_found)
         return true;
-    if (node->now >= node->damage.at + DAMAGES_US)
+    if (node->now >= node->damage.at + INSTANT_S(STORE_REPLACE_PERIOD_S))
         node->damage.count = 0;
-    if (node->damage.count == DAMAGES_MAX)
+    if (node->damage.count == STORE_REPLACE_MAX)
         return false;
     node->damage.count++;
     node->damage.is_found = true;
