@@ -17,6 +17,8 @@
 
 #define CRDT_CLOCK_AHEAD_MS 60000u /* a stamp further ahead than this does not move our clock */
 #define CRDT_CLOCK_ERROR_MS 2000u  /* the wall clocks of two peers may differ by so much */
+/* Only a wrong wall clock can have moved an HLC further ahead than this. */
+#define CRDT_CLOCK_WRONG_MS (CRDT_CLOCK_AHEAD_MS + CRDT_CLOCK_ERROR_MS + 3000u)
 #define CRDT_STAMP_MAX (INT64_MAX) /* largest stamp an object or a context may name */
 
 /* A clock starts as {0} or at a stamp known to be unused; these functions never set it back. */
@@ -114,15 +116,16 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
-#define CRDT_LOSS_ACTOR UINT64_C(0xFFFFFFFFFFF8)    /* seen: see crdt_counter_note_loss */
-#define CRDT_RESTORE_ACTOR UINT64_C(0xFFFFFFFFFFF9) /* seen: the number of restores */
-#define CRDT_AHEAD_ACTOR UINT64_C(0xFFFFFFFFFFFA)   /* seen: the last stamp that was too late */
-#define CRDT_TIME_ACTOR UINT64_C(0xFFFFFFFFFFFB)    /* seen: the true time of that write */
-#define CRDT_PURGE_ACTOR UINT64_C(0xFFFFFFFFFFFC)   /* seen: the stamp of the latest purge */
-#define CRDT_SHOWN_ACTOR UINT64_C(0xFFFFFFFFFFFD)   /* what clients see of a version */
-#define CRDT_ORDER_ACTOR UINT64_C(0xFFFFFFFFFFFE)   /* all versions */
-#define CRDT_PROMISE_ACTOR UINT64_C(0xFFFFFFFFFFFF) /* seen: the ballot that is promised */
-#define CRDT_BALLOT_VERSIONS 4096u                  /* in one ballot */
+#define CRDT_MISDATED_ACTOR UINT64_C(0xFFFFFFFFFFF7) /* seen: see crdt_object_note_misdated */
+#define CRDT_LOSS_ACTOR UINT64_C(0xFFFFFFFFFFF8)     /* seen: see crdt_counter_note_loss */
+#define CRDT_RESTORE_ACTOR UINT64_C(0xFFFFFFFFFFF9)  /* seen: the number of restores */
+#define CRDT_AHEAD_ACTOR UINT64_C(0xFFFFFFFFFFFA)    /* seen: the last stamp that was too late */
+#define CRDT_TIME_ACTOR UINT64_C(0xFFFFFFFFFFFB)     /* seen: the true time of that write */
+#define CRDT_PURGE_ACTOR UINT64_C(0xFFFFFFFFFFFC)    /* seen: the stamp of the latest purge */
+#define CRDT_SHOWN_ACTOR UINT64_C(0xFFFFFFFFFFFD)    /* what clients see of a version */
+#define CRDT_ORDER_ACTOR UINT64_C(0xFFFFFFFFFFFE)    /* all versions */
+#define CRDT_PROMISE_ACTOR UINT64_C(0xFFFFFFFFFFFF)  /* seen: the ballot that is promised */
+#define CRDT_BALLOT_VERSIONS 4096u                   /* in one ballot */
 #define CRDT_ONCE_MAX 32u
 #define CRDT_ONCE_KEEP_MS (2 * REQUEST_TIMEOUT_MAX_MS) /* then nobody repeats an operation */
 #define CRDT_FORGOT_MAX 8u
@@ -195,6 +198,11 @@ uint64_t crdt_object_closed(const struct crdt_object *object);
 /* crdt_object_note_time gives the latest write of an eventual key a time before its stamp. It fails
  * like a merge. */
 enum status crdt_object_note_time(struct crdt_object *object, uint64_t time) MUST_USE;
+/* crdt_object_note_misdated records that the latest write of an eventual key has replaced a version
+ * whose time was far in the future. It fails like a merge. crdt_object_misdated_until returns the
+ * time of the last such write, or 0. */
+enum status crdt_object_note_misdated(struct crdt_object *object) MUST_USE;
+uint64_t crdt_object_misdated_until(const struct crdt_object *object);
 /* The expiry of a tombstone that also deletes the history of its row. */
 #define CRDT_PURGED 2u
 /* crdt_object_is_purged returns whether a row has such a tombstone, and no value. */

@@ -399,6 +399,22 @@ enum status crdt_object_note_time(struct crdt_object *object, uint64_t time)
     return status == STATUS_OK ? order_note(object, CRDT_TIME_ACTOR, time) : status;
 }
 
+enum status crdt_object_note_misdated(struct crdt_object *object)
+{
+    return order_note(object, CRDT_MISDATED_ACTOR, crdt_object_time(object));
+}
+
+/* Older versions make no note. Their write shows as a time far below its timestamp, but only until
+ * the key is written near the wrong time. */
+uint64_t crdt_object_misdated_until(const struct crdt_object *object)
+{
+    uint64_t noted = order_seen(object, CRDT_MISDATED_ACTOR);
+
+    return noted ? noted
+                 : order_seen(object, CRDT_AHEAD_ACTOR) >
+                       order_seen(object, CRDT_TIME_ACTOR) + crdt_stamp_of(CRDT_CLOCK_WRONG_MS);
+}
+
 static uint64_t order_time(const struct crdt_object *object, bool is_closed)
 {
     CRDT_SCRATCH struct crdt_order order;

@@ -27,7 +27,7 @@ static const struct crdt_value *settle_total(const struct crdt_object *object,
 /* The entries of reserved actors are notes for history, and stay. */
 static bool settle_is_bare(const struct crdt_entry *entry)
 {
-    return entry->value_count == 0 &&
+    return entry->value_count == 0 && entry->actor != CRDT_MISDATED_ACTOR &&
            (entry->actor < CRDT_RESTORE_ACTOR || entry->actor > CRDT_PURGE_ACTOR);
 }
 

@@ -167,6 +167,33 @@ static void boot_floor(struct node *node, uint64_t limit_ms)
 }
 
 /* One row of `sys`. A damaged one is passed over: the others will tell it again. */
+/* Reads a row of `sys` that holds one number. False: the row is of another kind. */
+static bool boot_number(struct node *node, struct slice name, uint64_t number)
+{
+    if (slice_equal(name, slice_text(NODE_SYS_CELL))) {
+        if (node->place && place_hear(node->place, number, node->self))
+            node_cell_follow(node);
+    } else if (slice_equal(name, slice_text("hlc"))) {
+        crdt_clock_observe(&node->clock, node->wall_ms, number);
+        boot_floor(node, crdt_stamp_ms(number));
+        if (node->clock.last < number)
+            node_rewind_note(node, number);
+    } else if (slice_equal(name, slice_text(NODE_SYS_REWINDS))) {
+        node->rewinds = (uint16_t)(node->rewinds + number);
+    } else if (slice_equal(name, slice_text(NODE_SYS_REWOUND))) {
+        node->rewound = number > node->rewound ? number : node->rewound;
+    } else if (slice_equal(name, slice_text(NODE_SYS_PROMISED))) {
+        node->promised_before = number;
+    } else if (slice_equal(name, slice_text("incarnation"))) {
+        node->incarnation_kept = number;
+    } else if (slice_equal(name, slice_text("clock"))) {
+        node->clocks.kept_ms = (int64_t)number;
+    } else {
+        return false;
+    }
+    return true;
+}
+
 static void boot_sys_row(struct node *node, const struct store_row *row)
 {
     struct slice body;
@@ -183,16 +210,8 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         slice_equal(row->key, slice_text("founding/copy"))) {
         if (!node->is_founded && wire_founding_decode(body, &founding) == STATUS_OK)
             node_founding_adopt(node, &founding);
-    } else if (slice_equal(row->key, slice_text(NODE_SYS_CELL)) && body.size == 8 && node->place) {
-        if (place_hear(node->place, bytes_load_u64(body.data), node->self))
-            node_cell_follow(node);
-    } else if (slice_equal(row->key, slice_text("hlc")) && body.size == 8) {
-        crdt_clock_observe(&node->clock, node->wall_ms, bytes_load_u64(body.data));
-        boot_floor(node, crdt_stamp_ms(bytes_load_u64(body.data)));
-    } else if (slice_equal(row->key, slice_text(NODE_SYS_PROMISED)) && body.size == 8) {
-        node->promised_before = bytes_load_u64(body.data);
-    } else if (slice_equal(row->key, slice_text("incarnation")) && body.size == 8) {
-        node->incarnation_kept = bytes_load_u64(body.data);
+    } else if (body.size == 8 && boot_number(node, row->key, bytes_load_u64(body.data))) {
+        return;
     } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_MEMBER))) {
         boot_swim(node);
         (void)node_record_received(node, NULL, body, &id8);
@@ -208,8 +227,6 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         node_owed_row(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_SEQUENCE))) {
         node_sequence_row(node, body);
-    } else if (slice_equal(row->key, slice_text("clock")) && body.size == 8) {
-        node->clocks.kept_ms = (int64_t)bytes_load_u64(body.data);
     } else if (slice_has_prefix(row->key, slice_text("gc/"))) {
         node_gc_boot_row(node, row->key, body);
     } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_SUMS))) {

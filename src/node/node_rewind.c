@@ -13,18 +13,22 @@
 #include "gc/node_gc.h"
 #include "watch/node_watch.h"
 
-/* Keys and other peers can move the HLC a little less far than this. */
-#define REWIND_MS (CRDT_CLOCK_AHEAD_MS + CRDT_CLOCK_ERROR_MS + 3000u)
+void node_rewind_note(struct node *node, uint64_t from)
+{
+    node->rewinds++;
+    node->rewound = from > node->rewound ? from : node->rewound;
+    node_persist_soon(node);
+}
 
 void node_rewind(struct node *node)
 {
     uint64_t last = node->clock.last;
 
-    if (crdt_stamp_ms(last) <= node->wall_ms + REWIND_MS || !node->clocks.is_known ||
+    if (crdt_stamp_ms(last) <= node->wall_ms + CRDT_CLOCK_WRONG_MS || !node->clocks.is_known ||
         node->phase != NODE_OPEN)
         return;
     node->clock.last = crdt_stamp_of(node->wall_ms + CRDT_CLOCK_AHEAD_MS);
-    node->rewinds++;
+    node_rewind_note(node, last);
     node_actors_end(node);
     node_watch_rewound(node);
     seal_lower_floors(node->seal, crdt_stamp_of(node->wall_ms));

@@ -95,5 +95,7 @@ bool node_rooms_found(struct node *node);
 
 /* Sets the HLC back if it is far ahead of the confirmed time. */
 void node_rewind(struct node *node);
+/* Records that the HLC has fallen from the timestamp `from`, so that timestamps can repeat. */
+void node_rewind_note(struct node *node, uint64_t from);
 
 #endif

@@ -111,14 +111,14 @@ struct version_row {
 struct past {
     uint8_t stage;
     bool is_running;
-    bool was_misdated; /* the head follows a version that was dated far in the future */
     enum status status;
-    uint32_t open, steps; /* children in flight, and started */
-    struct dot wanted;    /* the next version of a strong key: its revision and its time */
-    uint64_t low;         /* a search for `wanted` has found nothing useful up to this time */
-    uint64_t purged;      /* crdt_object_last_purge of the head */
-    uint64_t erased;      /* the revision whose erasure a list has completed last */
-    uint64_t newest;      /* the time of the first version that was merged */
+    uint64_t misdated_until; /* crdt_object_misdated_until of the head */
+    uint32_t open, steps;    /* children in flight, and started */
+    struct dot wanted;       /* the next version of a strong key: its revision and its time */
+    uint64_t low;            /* a search for `wanted` has found nothing useful up to this time */
+    uint64_t purged;         /* crdt_object_last_purge of the head */
+    uint64_t erased;         /* the revision whose erasure a list has completed last */
+    uint64_t newest;         /* the time of the first version that was merged */
     struct buffer rows, results, after;
     size_t at; /* in `rows` */
     uint32_t count, partition, partition_count;

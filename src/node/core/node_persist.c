@@ -184,7 +184,7 @@ static struct node_write *persist_due(struct node *node)
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))
         return NULL;
-    rows = effects_alloc(node->fx, (lists + 9) * sizeof(*rows));
+    rows = effects_alloc(node->fx, (lists + 11) * sizeof(*rows));
     if (is_clock_due) {
         node->hlc_limit_ms = persist_hlc_limit(node);
         persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));
@@ -200,9 +200,13 @@ static struct node_write *persist_due(struct node *node)
         /* As long as nobody was heard it is what the last start left. */
         persist_number(node, &rows[count++], "clock",
                        (uint64_t)(clock->is_known ? clock->ahead_ms : clock->kept_ms));
+        if (node->rewound != 0) {
+            persist_number(node, &rows[count++], NODE_SYS_REWINDS, node->rewinds);
+            persist_number(node, &rows[count++], NODE_SYS_REWOUND, node->rewound);
+        }
         count += persist_lists(node, rows + count);
     }
-    ensure(count <= lists + 9);
+    ensure(count <= lists + 11);
     node->is_dirty = false;
     write = node->is_read_only ? NULL : node_write_start(node, rows, count);
     if (write) {

@@ -47,9 +47,11 @@
 #define NODE_SYS_POLICY "history/"      /* node_policies.c */
 #define NODE_SYS_OWED "owed"            /* node_owed.c */
 #define NODE_SYS_PROMISED "promised"    /* node_strong_absent.c */
-#define NODE_SYS_SEEDS "seeds"          /* node_join_keep */
-#define NODE_SYS_SEQUENCE "sequence"    /* node_sequence.c; read after the members */
-#define NODE_SYS_MEMBER "member/"       /* names of rows of `sys` begin with it */
+#define NODE_SYS_REWINDS "rewinds"      /* node_rewind.c */
+#define NODE_SYS_REWOUND "rewound"
+#define NODE_SYS_SEEDS "seeds"       /* node_join_keep */
+#define NODE_SYS_SEQUENCE "sequence" /* node_sequence.c; read after the members */
+#define NODE_SYS_MEMBER "member/"    /* names of rows of `sys` begin with it */
 #define NODE_SYS_PLACE "place/"
 #define NODE_SYS_SPACE "space/"
 #define NODE_SYS_TOKEN "token/"
@@ -196,6 +198,7 @@ struct node {
     instant expired;                       /* when the timers last ran */
     uint32_t overdue_runs;                 /* consecutive runs that left a timer due at once */
     uint16_t rewinds;                      /* how often the HLC was set back (node_rewind.c) */
+    uint64_t rewound;                      /* the highest timestamp from which it was, or 0 */
     uint64_t hlc_limit_ms;                 /* what `sys` says of our clock: a start begins there */
     struct crdt_clock clock;
     /* Stamps above all that was promised for rows that are not there: by earlier starts, and as far

@@ -62,6 +62,7 @@ enum status node_history_date(const struct node *node, struct slice ns, struct c
 {
     uint64_t time = crdt_stamp_of(node->wall_ms), stamp, floor;
     const struct history_policy *own;
+    enum status status;
 
     if (!node_history_is_on(node, ns))
         return STATUS_OK;
@@ -78,5 +79,10 @@ enum status node_history_date(const struct node *node, struct slice ns, struct c
     if (floor > time && !node_history_is_far(node, floor))
         time = floor;
     time += 1 + crdt_etag(node->actor, stamp) % 1024;
-    return time < stamp ? crdt_object_note_time(object, time) : STATUS_OK;
+    if (time >= stamp)
+        return STATUS_OK;
+    status = crdt_object_note_time(object, time);
+    return status == STATUS_OK && node_history_is_far(node, before)
+               ? crdt_object_note_misdated(object)
+               : status;
 }

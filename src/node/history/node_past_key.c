@@ -16,7 +16,6 @@
 #define ROWS_FEW 16u
 #define STEPS_LINEAR 3u /* before the first probe */
 #define GAP_PAUSE_US INSTANT_MS(50)
-#define MISDATED_MS (CRDT_CLOCK_AHEAD_MS + CRDT_CLOCK_ERROR_MS + 3000u) /* no HLC leads so far */
 
 enum stage {
     STAGE_HEAD,
@@ -154,20 +153,6 @@ static struct dot key_first(const struct op *op)
     return from.actor == 0 && from.stamp == 0 ? (struct dot){0, VERSION_CURRENT} : from;
 }
 
-/* Returns whether an eventual key was written while it had a stamp far in the future. */
-static bool key_was_misdated(const struct crdt_object *object)
-{
-    uint64_t stamp = 0, time = 0;
-
-    for (unsigned i = 0; i < object->entry_count; i++) {
-        if (object->entries[i].actor == CRDT_AHEAD_ACTOR)
-            stamp = object->entries[i].seen;
-        else if (object->entries[i].actor == CRDT_TIME_ACTOR)
-            time = object->entries[i].seen;
-    }
-    return stamp > time + crdt_stamp_of(MISDATED_MS);
-}
-
 static void key_from_head(struct node *node, struct node_task *task, struct slice head)
 {
     bool is_strong = node_space_is_strong(node, task->op.ns, task->op.key);
@@ -196,7 +181,7 @@ static void key_from_head(struct node *node, struct node_task *task, struct slic
         return;
     }
     if (!is_strong) {
-        task->past->was_misdated = key_was_misdated(&node->object_b);
+        task->past->misdated_until = crdt_object_misdated_until(&node->object_b);
         if (version.time > task->op.at)
             key_scan(node, task, STAGE_MERGE, &task->op.at);
         else
@@ -326,9 +311,8 @@ static void key_merge(struct node *node, struct node_task *task, const struct re
         return;
     if (page->is_truncated && !is_enough)
         key_scan(node, task, STAGE_MERGE, NULL);
-    else if (past->was_misdated && !key_was_misdated(merged))
-        node_task_fail(node, task,
-                       STATUS_MISDATED); /* a version with a wrong date may be the one */
+    else if (past->misdated_until > crdt_object_misdated_until(merged))
+        node_task_fail(node, task, STATUS_MISDATED); /* a later date may hide the right version */
     else
         key_finish(node, task, blob_slice(task->object));
 }

@@ -48,7 +48,9 @@ void node_watch_said(struct node *node, struct node_watch *watch, struct result 
     result->status = STATUS_OK;
     result->is_more = watch->until == 0;
     result->watch.cursor =
-        (struct watch_cursor){.stamp = stamp, .missing = watch->missing, .scope = watch->scope};
+        (struct watch_cursor){.stamp = stamp,
+                              .missing = watch->missing,
+                              .scope = node_watch_scope_at(node, watch->scope, stamp)};
     watch->said = node->now;
     if (watch->is_ours) {
         watch_hear(node, watch, result);

@@ -41,6 +41,8 @@ struct slice node_watch_wanted(struct node *node);
 
 /* node_watch_judge.c */
 void node_watch_judge(struct node *node, bool is_full);
+/* Returns the scope of a cursor with this timestamp, given that of its watcher. */
+uint64_t node_watch_scope_at(const struct node *node, uint64_t scope, uint64_t stamp);
 
 /* node_watch_key.c */
 uint64_t node_watch_hash(const struct node *node, struct slice name);

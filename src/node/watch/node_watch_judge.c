@@ -143,10 +143,22 @@ static uint64_t watch_scope(const struct node *node, const struct op *op)
     return hash_xxh64(scope, prefix.data, prefix.size);
 }
 
+/* Timestamps repeat after the HLC was set back. A cursor with such a timestamp therefore has the
+ * number of those events in its scope, so that one from before does not match. */
+uint64_t node_watch_scope_at(const struct node *node, uint64_t scope, uint64_t stamp)
+{
+    return stamp <= node->rewound && !node_history_is_far(node, stamp) ? scope + node->rewinds
+                                                                       : scope;
+}
+
 struct watch_cursor node_watch_here(struct node *node, const struct op *op)
 {
+    uint64_t stamp;
+
     (void)node_watch_layout(node);
-    return (struct watch_cursor){.stamp = node_stamp(node), .scope = watch_scope(node, op)};
+    stamp = node_stamp(node);
+    return (struct watch_cursor){.stamp = stamp,
+                                 .scope = node_watch_scope_at(node, watch_scope(node, op), stamp)};
 }
 
 /* All is told from here on. A cursor saves the `reset` if enough owners have told all before it and
@@ -162,7 +174,8 @@ static void watch_go_live(struct node *node, struct node_watch *watch,
     watch->stamp = watch_count(node, watch).stamp; /* `count` omits the peers that had a gap */
     watch->missing = watch_missing(count->listed - count->heard);
     watch->scope = watch_scope(node, &watch->op);
-    is_ours = is_new && cursor->scope == watch->scope && node_cell_depth(node) == 0;
+    is_ours = is_new && cursor->scope == node_watch_scope_at(node, watch->scope, cursor->stamp) &&
+              node_cell_depth(node) == 0;
     if (watch->origin) {
         node_far_begin(node, watch);
         return;

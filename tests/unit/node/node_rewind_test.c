@@ -194,6 +194,9 @@ TEST(test_a_misdated_version_is_not_taken_for_a_missing_key)
     history_put(net, "eventual", "k", "third");
     assert_int_equal(history_do(net, OP_GET, "eventual", "k", before)->status, STATUS_MISDATED);
     assert_string_equal(history_do(net, OP_GET, "eventual", "k", between)->bodies[0], "second");
+    net_run(net, 490000); /* the wrong time is less than a minute away */
+    history_put(net, "eventual", "k", "fourth");
+    assert_int_equal(history_do(net, OP_GET, "eventual", "k", before)->status, STATUS_MISDATED);
     net_delete(net);
 }
 
@@ -258,6 +261,38 @@ TEST(test_watchers_miss_nothing_when_timestamps_fall)
     asker = watch_ready(net, 2, &resumed);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     net_delete(net);
+}
+
+/* The clocks are corrected while the peers run, or while they are down. */
+TEST(test_a_cursor_from_wrong_clocks_stays_invalid_when_its_time_comes)
+{
+    for (unsigned reboots = 0; reboots < 2; reboots++) {
+        struct net *net = net_formed(1, 1);
+        struct op list = {.kind = OP_LIST, .ns = watch_all.ns}, resumed = watch_all;
+        struct watch_cursor later;
+
+        net_kill(net, 0);
+        net_boot(net, 0);
+        set_clocks(net, 100000);
+        assert_int_equal(net->peers[0].node->rewinds, 0);
+        resumed.watch.cursor = net_do(net, 0, &list)->cursor;
+        for (unsigned i = 0; i < 2; i++) { /* the second boot must remember the correction */
+            if (reboots || i > 0) {
+                net_kill(net, 0);
+                net->wall_ahead_ms[0] = 0;
+                net_boot(net, 0);
+            }
+            set_clocks(net, 0);
+            net_put(net, 0, "a", "1");
+        }
+        net_run(net, 65000);
+        later = net_do(net, 0, &list)->cursor;
+        net_run(net, 35000);
+        assert_int_equal(watch_told(net, 0, watch_ready(net, 0, &resumed), WATCH_RESET, NULL), 1);
+        resumed.watch.cursor = later;
+        assert_int_equal(watch_told(net, 0, watch_ready(net, 0, &resumed), WATCH_RESET, NULL), 0);
+        net_delete(net);
+    }
 }
 
 /* While no majority is there, a clock jumps ahead and is then set to 1970. */
