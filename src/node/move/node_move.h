@@ -137,7 +137,7 @@ void node_sequence_message(struct node *node, uint64_t id8, const struct message
 
 /* --- node_ownerless.c */
 
-/* Makes this peer the first owner if all owners have been forgotten. Call it once a second. */
+/* Makes some peers owners again if all owners have been forgotten. Call it once a second. */
 void node_ownerless_tick(struct node *node);
 
 /* --- node_place.c */

@@ -77,6 +77,10 @@ bool node_is_ownerless(const struct node *node);
  * replicas of a partition. The remaining replicas may then have missed acknowledged writes. */
 unsigned node_loss_in_recovery(struct node *node);
 
+/* node_ownerless.c */
+/* Called when this forgotten peer is made an owner again. */
+void node_ownerless_restored(struct node *node);
+
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);
 /* Starts a recovery, because the disk certainly lacks writes that it has acknowledged. */

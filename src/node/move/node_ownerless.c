@@ -3,14 +3,24 @@
  *
  * The two sides of a network partition can each be forced to forget the other. Their merged
  * placement list then has no owner, so nobody could finish a removal, take a handoff or permit a
- * join. One peer therefore makes itself ACTIVE. The other forgotten peers hand off their rows to it
- * and join again.
+ * join. One peer therefore makes the larger side ACTIVE again. That restores the layout in which
+ * this side has stored its data, as if only it had forgotten the other. A part of the side would
+ * not do, because strong keys are never taken from a forgotten peer.
  *
  * An incomplete list can look the same, so all other members must first confirm the layout. */
 #include "node_move_impl.h"
 #include "gc/node_gc.h"
 
-/* Rates a peer as the first owner by how much data it is likely to hold. 0: it is no candidate. */
+#define SETTLE_US INSTANT_S(5) /* until the peers no longer take each other for dead */
+#define CHAIN_MAX 16u          /* even */
+
+/* A reachable peer that could become an owner. */
+struct candidate {
+    uint64_t id8, side;
+    unsigned rating;
+};
+
+/* Rates a peer by how much data it is likely to hold. 0: it is no candidate. */
 static unsigned ownerless_rating(const struct place_record *record)
 {
     if (node_is_forgotten(record))
@@ -18,20 +28,54 @@ static unsigned ownerless_rating(const struct place_record *record)
     return record->state == PLACE_JOINING;
 }
 
-/* Returns the reachable peer with the best rating, and among those the smallest id. */
-static uint64_t ownerless_choose(struct node *node)
+/* Returns a number that the peers of one side share. Each was forgotten by a peer of the other
+ * side, so a chain of such peers alternates between the sides, and ends in a cycle. */
+static uint64_t ownerless_side(const struct node *node, uint64_t id8)
 {
-    uint64_t chosen = 0;
-    unsigned best = 0;
+    uint64_t side = UINT64_MAX;
+
+    for (unsigned step = 0; step < 2 * CHAIN_MAX; step++) {
+        const struct place_record *record = place_find(node->place, id8);
+
+        if (!record || !node_is_forgotten(record))
+            return id8 + step % 2;
+        if (step >= CHAIN_MAX && step % 2 == 0 && id8 < side)
+            side = id8;
+        id8 = record->by;
+    }
+    return side;
+}
+
+static uint32_t ownerless_list(struct node *node, struct candidate *list)
+{
+    uint32_t count = 0;
 
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
 
-        if (ownerless_rating(record) > best &&
-            (id8 == node->self || node_peer_is_reachable(node, id8))) {
-            best = ownerless_rating(record);
-            chosen = id8;
+        if (ownerless_rating(record) > 0 &&
+            (id8 == node->self || node_peer_is_reachable(node, id8)))
+            list[count++] =
+                (struct candidate){id8, ownerless_side(node, id8), ownerless_rating(record)};
+    }
+    return count;
+}
+
+/* Returns the first peer of the largest side, or NULL. The rating decides between equal sides. */
+static const struct candidate *ownerless_choose(const struct candidate *list, uint32_t count)
+{
+    const struct candidate *chosen = NULL;
+    uint32_t best = 0;
+
+    for (const struct candidate *first = list; first < list + count; first++) {
+        uint32_t score = first->rating;
+
+        for (const struct candidate *other = list; other < list + count; other++)
+            score += other->side == first->side ? 4 : 0;
+        if (score > best) {
+            best = score;
+            chosen = first;
         }
     }
     return chosen;
@@ -59,16 +103,34 @@ static bool ownerless_is_confirmed(struct node *node)
     return has_witness;
 }
 
+void node_ownerless_restored(struct node *node)
+{
+    node->handoffs->is_join_due = false;
+    node_gc_all_unseen(node);
+}
+
 void node_ownerless_tick(struct node *node)
 {
+    const struct candidate *chosen;
+    struct candidate *list;
+    uint32_t count;
+
     if (node->is_place_due || !node_is_counted(node) || node->handoffs->drop_open > 0 ||
-        !node_is_ownerless(node) || ownerless_choose(node) != node->self)
+        !node_is_ownerless(node) || node->handoffs->layout != place_layout(node->place) ||
+        node->now < node->handoffs->rest_until + SETTLE_US)
+        return;
+    list = effects_alloc(node->fx, place_count(node->place) * sizeof(*list));
+    count = ownerless_list(node, list);
+    chosen = ownerless_choose(list, count);
+    if (!chosen || chosen->id8 != node->self)
         return;
     node_forget_ask(node, FORGET_DONE, node->self);
     if (!ownerless_is_confirmed(node))
         return;
     node_trace(node, TRACE_OWNERLESS, 0, 0, 0);
-    node->handoffs->is_join_due = false;
-    node_gc_all_unseen(node);
+    node_ownerless_restored(node);
     node_place_set(node, PLACE_ACTIVE);
+    for (const struct candidate *other = list; other < list + count; other++)
+        if (other != chosen && other->side == chosen->side)
+            node_place_other(node, other->id8, PLACE_ACTIVE);
 }

@@ -56,6 +56,9 @@ void node_place_received(struct node *node, struct slice bytes)
         return;
     if (was_owner && record.state == PLACE_OUT && record.by != id_prefix(&record.id))
         node_gc_unseen(node);
+    if (id_prefix(&record.id) == node->self && before != 0 && !was_owner &&
+        record.state == PLACE_ACTIVE && record.by != node->self)
+        node_ownerless_restored(node);
     node_cell_follow(node);
     /* Others know us as an owner and our own disk did not: it was lost, whatever its boot counter
      * says (that begins again at 1, as it did in the life that is gone). */

@@ -1,5 +1,6 @@
 /* node_ownerless_test.c: the two sides of a network partition forget each other, and then meet. */
 #include "gc_net.h"
+#include "strong/strong_net.h"
 
 #define PEERS 4u
 #define KEYS 20u
@@ -12,14 +13,18 @@ static void split(struct net *net)
     net_run(net, 30000);
 }
 
+static void forget(struct net *net, unsigned by, unsigned peer)
+{
+    struct op op = {.kind = OP_FORGET, .forget.is_forced = true};
+
+    op.forget.id = slice_of(net->peers[peer].identity.id.bytes, NODE_ID_SIZE);
+    assert_int_equal(net_do(net, by, &op)->status, STATUS_OK);
+}
+
 static void forget_other_side(struct net *net, unsigned by)
 {
-    for (unsigned i = !by; i < PEERS; i += 2) {
-        struct op op = {.kind = OP_FORGET, .forget.is_forced = true};
-
-        op.forget.id = slice_of(net->peers[i].identity.id.bytes, NODE_ID_SIZE);
-        assert_int_equal(net_do(net, by, &op)->status, STATUS_OK);
-    }
+    for (unsigned i = !by; i < PEERS; i += 2)
+        forget(net, by, i);
 }
 
 static const char *key_of(unsigned side, unsigned number)
@@ -77,6 +82,39 @@ TEST(test_D18_both_sides_keep_their_writes)
             for (unsigned i = 0; i < 5 * KEYS; i++)
                 assert_int_equal(net_value(net, i % PEERS, key_of(side, i))->status,
                                  i < KEYS ? STATUS_OK : STATUS_MISSING);
+        net_delete(net);
+    }
+}
+
+static enum status strong_key(struct net *net, unsigned peer, enum op_kind kind, unsigned number)
+{
+    struct op op = strong_op(kind, kind == OP_PUT ? "v" : NULL);
+
+    op.key = slice_text(key_of(0, number));
+    return net_do(net, peer, &op)->status;
+}
+
+/* No peer has all keys. Each peer is the smaller side once, whatever its id. */
+TEST(test_D18_the_larger_side_keeps_its_strong_keys)
+{
+    for (unsigned alone = 0; alone < PEERS; alone++) {
+        struct net *net = strong_net_of(PEERS, 2);
+        unsigned other = (alone + 1) % PEERS;
+
+        for (unsigned i = 0; i < KEYS; i++)
+            assert_int_equal(strong_key(net, other, OP_PUT, i), STATUS_OK);
+        for (unsigned i = 0; i < PEERS; i++)
+            net->cut[i][alone] = net->cut[alone][i] = i != alone;
+        net_run(net, 30000);
+        forget(net, other, alone);
+        for (unsigned i = 1; i < PEERS; i++)
+            forget(net, alone, (alone + i) % PEERS);
+        net_run(net, 60000);
+        for (unsigned i = KEYS; i < 2 * KEYS; i++)
+            assert_int_equal(strong_key(net, other, OP_PUT, i), STATUS_OK);
+        heal(net);
+        for (unsigned i = 0; i < 2 * KEYS; i++)
+            assert_int_equal(strong_key(net, i % PEERS, OP_GET, i), STATUS_OK);
         net_delete(net);
     }
 }
