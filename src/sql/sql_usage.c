@@ -409,38 +409,71 @@ static void usage_add(struct sql_column *column, unsigned uses)
     column->uses |= (uint16_t)uses;
 }
 
-/* Returns the last token of the expression of a result column, counting from 0, or NULL if it is
- * not known. */
-static const struct sql_token *usage_result_at(const struct sql_token *select, size_t position)
+static uint64_t usage_position_bit(size_t position)
 {
-    const struct sql_token *end = select;
+    return UINT64_C(1) << (position < POSITIONS ? position : POSITIONS - 1);
+}
 
-    for (size_t i = 0; i <= position; i++) {
-        if (i > 0 && !sql_token_is(end, ","))
-            return NULL;
-        for (end++; end->kind != TOKEN_END && end->depth >= select->depth; end++)
-            if (end->depth == select->depth && !sql_token_is(end - 1, "distinct") &&
-                sql_token_is(end, ", from where group order limit"))
-                break;
-        if (sql_token_is_star(end - 1))
-            return NULL;
+/* Returns a bit for each result column that may have digits as text, in any SELECT or VALUES from
+ * a token to the end of its statement or subquery. */
+static uint64_t usage_digit_positions(const struct sql_token *from)
+{
+    const struct sql_token *clause = from;
+    uint64_t bits = 0;
+    size_t position = 0;
+
+    for (const struct sql_token *token = from;
+         token->kind != TOKEN_END && token->depth >= from->depth; token++) {
+        const struct sql_token *item = token + 1;
+        bool is_row;
+
+        if (token->depth == from->depth && !sql_token_is(token - 1, "distinct") &&
+            sql_token_is(token, "select values from where group order limit"))
+            clause = token;
+        is_row = sql_token_is(clause, "values");
+        if (token->depth == from->depth && sql_token_is(token, is_row ? "(" : "select"))
+            position = 0;
+        else if (token->depth == from->depth + is_row && sql_token_is(token, ",") &&
+                 sql_token_is(clause, "select values"))
+            position++;
+        else
+            continue;
+        item += sql_token_is(item, "distinct all -");
+        item += 2 * (item->kind != TOKEN_END && sql_token_is(item + 1, "."));
+        if (item->kind == TOKEN_END || sql_token_is_star(item))
+            return UINT64_MAX;
+        bits |= usage_may_be_digits(item) ? usage_position_bit(position) : 0;
     }
-    if (sql_token_is_name(end - 1) && !sql_token_is(end - 1, "end null") &&
-        sql_token_defines_name(end - 1))
-        end -= 1 + sql_token_is(end - 2, "as");
-    return end - 1;
+    return bits;
+}
+
+/* Returns whether another SELECT of a compound may put digits as text under an alias. */
+static bool usage_alias_has_digits(const struct sql_token *alias)
+{
+    const struct sql_token *token = alias;
+    size_t position = 0;
+
+    for (; token->kind != TOKEN_END && token->depth >= alias->depth; token--) {
+        if (token->depth == alias->depth && sql_token_is(token, "select"))
+            return usage_digit_positions(token) & usage_position_bit(position);
+        position += token->depth == alias->depth && sql_token_is(token, ",");
+    }
+    return false;
 }
 
 /* Returns whether the statement defines a name, at this token, in a way that may give it digits as
- * text. The columns of VALUES and of compound statements are not followed. */
-static bool usage_defines_digits(const struct sql_token *name, bool has_compound)
+ * text. */
+static bool usage_defines_digits(const struct sql_text *text, const struct sql_token *name)
 {
-    const struct sql_token *close = name + 1, *body, *result;
+    const struct sql_token *close = name + 1, *body;
 
     if (sql_token_defines_name(name))
-        return has_compound || usage_may_be_digits(name - 1 - sql_token_is(name - 1, "as"));
-    if (has_compound && slice_has_prefix(name->name, slice_text("column")))
-        return true;
+        return usage_may_be_digits(name - 1 - sql_token_is(name - 1, "as")) ||
+               (sql_tokens_find(name, text->end, "union") && usage_alias_has_digits(name));
+    if (name->name.size > 6 && sql_name_equal(slice_of(name->name.data, 6), "column"))
+        for (body = text->first; (body = sql_tokens_find(body, text->end, "values")); body++)
+            if (usage_digit_positions(body) != 0)
+                return true;
     for (unsigned i = 0; i < POSITIONS && sql_token_is(close, ",") && sql_token_is_name(close + 1);
          i++)
         close += 2;
@@ -449,10 +482,7 @@ static bool usage_defines_digits(const struct sql_token *name, bool has_compound
         return false;
     for (body = close + 2; sql_token_is(body, "( not materialized");) /* WITH t(name) AS (body) */
         body++;
-    result = has_compound || !sql_token_is(body, "select")
-                 ? NULL
-                 : usage_result_at(body, (size_t)(name - name->open) / 2);
-    return !result || usage_may_be_digits(result);
+    return usage_digit_positions(body) & usage_position_bit((size_t)(name - name->open) / 2);
 }
 
 /* Returns the name with which a name is compared if nothing else is involved, or NULL. */
@@ -484,7 +514,6 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
     unsigned indirect = usage_indirect(text);
     /* The maps do not report the types in the columns of these tables. */
     bool has_function_table = sql_tokens_find(text->first, text->end, "json_each json_tree split");
-    bool has_compound = sql_tokens_find(text->first, text->end, "union values");
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         const struct sql_token **clause =
@@ -503,7 +532,7 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             partner = usage_partner(token);
         if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
             continue;
-        column->uses |= usage_defines_digits(token, has_compound) ? USE_DEFINES_DIGITS : 0;
+        column->uses |= usage_defines_digits(text, token) ? USE_DEFINES_DIGITS : 0;
         if (sql_token_defines_name(token))
             continue;
         mention = mention_at(token);
@@ -569,7 +598,8 @@ static void scope_survey(struct scope *scope)
         if (sql_token_is(token, "union except intersect"))
             scope->of_all |=
                 sql_token_is(token + 1, "all") ? USE_UNKNOWN : USE_EXPRESSION | USE_CHARACTERS;
-        scope->of_all |= sql_token_is(token, "values") ? USE_NEAR_TEXT : 0;
+        if (sql_token_is(token, "values") && usage_digit_positions(token) != 0)
+            scope->of_all |= USE_NEAR_TEXT;
         if (sql_token_is(token, "select group having order limit"))
             uses = sql_token_is(token, "group")   ? USE_CHARACTERS
                    : sql_token_is(token, "order") ? USE_ORDER
@@ -671,12 +701,66 @@ static void scope_select(struct scope *scope, const struct sql_token *select)
     } while (end < scope->to && sql_token_is(end, ","));
 }
 
+/* Returns the name of the CTE whose body begins at the parenthesis `open`, or NULL. */
+static const struct sql_token *usage_cte_name(const struct sql_token *open)
+{
+    const struct sql_token *token = open - 1;
+
+    while (sql_token_is(token, "materialized not"))
+        token--;
+    if (!sql_token_is(token--, "as"))
+        return NULL;
+    return sql_token_is(token, ")") && token[-1].open ? token[-1].open - 1 : token;
+}
+
+/* Returns the parenthesis before the SELECT * whose FROM clause has a token, or NULL. */
+static const struct sql_token *usage_star_around(const struct sql_token *table)
+{
+    for (const struct sql_token *token = table; table->open && token > table->open; token--)
+        if (token->depth == table->depth && sql_token_is(token, "from select"))
+            return sql_token_is_star(token - 1) ? table->open : NULL;
+    return NULL;
+}
+
+/* Returns the uses of the subquery at `open` where a whole table is an operand, and no column is
+ * named: in `IN name`, and through SELECT *. `budget` ends the search in recursive CTEs. */
+static unsigned usage_of_table(const struct sql_text *text, const struct sql_token *open,
+                               unsigned *budget)
+{
+    const struct sql_token *name = usage_cte_name(open), *token = name ? text->first : open;
+    unsigned uses = 0;
+
+    for (; name ? (token = sql_tokens_name(token, text->end, name->name)) != NULL : token == open;
+         token++) {
+        const struct sql_token *operand = name && sql_token_is(token - 1, "in") ? token
+                                          : !name || sql_token_is_table(token)
+                                              ? usage_star_around(token)
+                                              : NULL;
+
+        if (!operand || sql_token_is(operand - 1, "exists"))
+            continue;
+        if (operand != token && usage_is_table(operand)) {
+            if (*budget == 0)
+                return uses | USE_UNKNOWN;
+            --*budget;
+            uses |= operand == open ? 0 : usage_of_table(text, operand, budget);
+            continue;
+        }
+        uses |= USE_UNKNOWN | usage_indirect(text);
+        if (sql_token_is(operand - 1, "in"))
+            uses |= USE_EXPRESSION |
+                    usage_operand(operand - 2 - sql_token_is(operand - 2, "not"), true);
+    }
+    return uses;
+}
+
 /* A subquery ends before whatever reads its result does, so the scopes are visited from the end. */
 static void usage_of_results(const struct sql_text *text, struct sql_table *table,
                              const struct sql_table *result)
 {
     for (const struct sql_token *to = text->end; to > text->first; to--) {
         const struct sql_token *from = to == text->end ? text->first : NULL;
+        unsigned budget = DEPTHS;
         struct scope scope;
 
         if (!from && sql_token_is(to, ")") && to[-1].open)
@@ -685,6 +769,8 @@ static void usage_of_results(const struct sql_text *text, struct sql_table *tabl
             continue;
         scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}};
         scope.of_all = to == text->end && !result ? USE_RETURNED : 0;
+        if (to != text->end && usage_is_table(from - 1))
+            scope.of_all = usage_of_table(text, from - 1, &budget);
         scope_survey(&scope);
         /* The second pass gives each SELECT of a compound the uses from the later ones. */
         for (int pass = 0; pass < (scope.of_all & USE_EXPRESSION ? 2 : 1); pass++)

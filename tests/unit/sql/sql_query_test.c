@@ -649,6 +649,26 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT count(*) FROM maps WHERE zip > strftime('%m', '2026-10-01') - 1", "[[2]]"},
     {"SELECT count(*) FROM maps, (SELECT avg(zip) OVER () a FROM maps) WHERE zip > a", "[[6]]"},
     {"SELECT zip FROM maps EXCEPT SELECT number FROM codes", "[[9]]"},
+    {"WITH w(u) AS (VALUES(9), (-1)) SELECT count(*) FROM maps JOIN w ON zip = u", "[[1]]"},
+    {"SELECT count(*) FROM maps JOIN (VALUES(9), (10)) ON column1 = zip", "[[3]]"},
+    {"WITH RECURSIVE t(x, path) AS (SELECT 8, '8' UNION ALL SELECT x + 1, path || x FROM t WHERE "
+     "x < 9) SELECT count(*) FROM t JOIN maps ON zip = x",
+     "[[1]]"},
+    {"WITH RECURSIVE t(zip, d) AS (SELECT zip, 0 FROM maps WHERE key = 'a' UNION ALL SELECT m.zip, "
+     "d + 1 FROM maps m JOIN t ON m.zip = t.zip AND d = 0) SELECT count(*) FROM t",
+     "[[2]]"},
+    {"WITH w(n, u) AS (SELECT 1, 1 UNION ALL SELECT 2, '9') SELECT 1 FROM maps, w WHERE zip = u",
+     NULL},
+    {"SELECT 1 FROM maps, (SELECT 1, 1 u UNION ALL VALUES(2, '9')) WHERE zip = u", NULL},
+    /* A whole table is an operand. */
+    {"WITH c AS (SELECT zip FROM maps) SELECT count(*) FROM codes WHERE number IN c", "[[1]]"},
+    {"WITH c(z) AS (SELECT zip FROM maps), d AS (SELECT * FROM c) SELECT count(*) FROM codes WHERE "
+     "number IN (SELECT * FROM d)",
+     "[[1]]"},
+    {"SELECT count(*) FROM codes WHERE number > (SELECT * FROM (SELECT zip FROM maps LIMIT 1))",
+     "[[1]]"},
+    {"WITH c AS (SELECT zip FROM maps) SELECT 1 FROM codes WHERE key IN (SELECT * FROM c)", NULL},
+    {"WITH c AS (SELECT zip FROM maps) SELECT 1 FROM codes WHERE text IN c", NULL},
     /* 07 is a number only in calculations, so the other values must not be numbers either. */
     {"SELECT month FROM maps GROUP BY month", "[['+5'],['07'],['12']]"},
     {"SELECT max(month + 0), sum(month) FROM maps", "[[12,24]]"},
