@@ -190,6 +190,9 @@ bool proxy_redirect_prepare(struct proxy_route *route)
     if (path.size == 0 || !proxy_path_matches(own, path) ||
         (path.size == own.size && route->route.redirect.data[0] != '/'))
         return true;
+    if (path.size > own.size + 1 && path.data[path.size - 1] == '/' &&
+        route->route.redirect.data[route->route.redirect.size - 1] == '*')
+        path.size--; /* or else /docs/v2 would be sent to /docs/v2/v2 */
     route->destination = blob_copy(path);
     return route->destination != NULL;
 }

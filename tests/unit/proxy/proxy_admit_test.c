@@ -285,6 +285,8 @@ TEST_ANEW(test_a_redirect_does_not_apply_to_its_own_destination)
                              .redirect = slice_text("https://www.b/app/v2/*")});
     assert_starts(admit("old.b", "/app/v2/x", ""), "308");
     assert_starts(admit("WWW.b", "/app/v2/x", ""), "GET");
+    assert_starts(admit("www.b", "/app/v2", ""), "GET");
+    assert_starts(admit("www.b", "/app/v22", ""), "308");
 }
 
 TEST_ANEW(test_a_request_is_not_redirected_to_its_own_url)
