@@ -52,13 +52,20 @@ const char *edge_audit_action(const struct edge_route *route)
     return NULL;
 }
 
-/* Returns the part of a path that matches the placeholders of its pattern. */
-static struct slice audit_path_target(const char *pattern, struct slice path)
+/* Adds the part of a path that matches the placeholders of its pattern to the target. */
+static void audit_path(struct edge_conn *conn, const char *pattern, struct slice path)
 {
     size_t start = strcspn(pattern, "{");
     size_t around = pattern[start] ? start + strlen(strrchr(pattern, '}') + 1) : path.size;
+    struct slice raw =
+        path.size > around ? slice_of(path.data + start, path.size - around) : SLICE_NONE;
+    struct buffer text = {.max = raw.size + 1};
+    struct slice decoded;
 
-    return path.size > around ? slice_of(path.data + start, path.size - around) : SLICE_NONE;
+    if (!buffer_reserve(&text, text.max) || !edge_percent_decode(&text, raw, '+', &decoded))
+        decoded = raw;
+    edge_audit_target(conn, decoded);
+    buffer_close(&text);
 }
 
 /* Adds the history settings to the target, because lowering them destroys data. */
@@ -110,7 +117,7 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
     } else if ((slot->route->scope == SCOPE_ADMIN || op->kind == OP_SERVICE) &&
                (action = edge_audit_action(slot->route))) {
         edge_audit_begin(conn, action, http_conn(conn)->token, SLICE_NONE);
-        edge_audit_target(conn, audit_path_target(slot->route->pattern, slot->instance));
+        audit_path(conn, slot->route->pattern, slot->instance);
         if (op->kind == OP_TOKENS)
             edge_audit_target(conn, op->tokens.name);
         if (op->kind == OP_SPACE_PUT)

@@ -86,6 +86,15 @@ TEST(test_a_flood_is_counted_in_few_entries_and_hides_no_other_action)
     client_close(&client);
 }
 
+TEST(test_a_target_in_the_path_is_decoded)
+{
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "DELETE /v1/routes/%2A.a", ""));
+    client_reply(&client, &(struct result){.kind = OP_SERVICE, .status = STATUS_UNREACHABLE});
+    assert_has(list("GET /v1/audit"), "\"target\":\"*.a\"");
+    client_close(&client);
+}
+
 /* Answers all ops of the present request as if no key existed. */
 static void answer_all(bool is_open)
 {
