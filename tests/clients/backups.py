@@ -265,6 +265,7 @@ def test_a_backup_without_a_snapshot_because_of_a_clock_is_partial(a, _):
     with relay(a.http, lambda _, path: "snapshot" in path and (400, problem)) as port:
         assert "not from one moment" in a.tool("backup", folder, "--keep", "1", port=port, code=8)
     assert len(list(folder.iterdir())) == 2
+    assert "takes one file" in a.tool("restore", *folder.iterdir(), code=2)
 
 
 def test_no_backup_is_deleted_after_rows_were_lost(a, _):

@@ -64,7 +64,8 @@ static int variable_put(const struct expansion *to, const char *reference, size_
                               "the variable %s contains a line break or invalid UTF-8", name);
     if (rest != end && (!value || !value[0])) {
         fwrite(rest + 2, 1, (size_t)(end - rest - 2), to->out);
-    } else if (to->place.is_secret && (!value || !value[0])) {
+    } else if (value ? to->place.is_secret && !value[0]
+                     : to->place.is_secret || to->place.is_address) {
         return cli_apply_fail(to->apply, to->place.line,
                               "the environment variable %s is %s; export it, or write $${ for a "
                               "literal ${",

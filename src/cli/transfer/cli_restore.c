@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 #include <sys/random.h>
 #include <time.h>
 
@@ -113,6 +114,9 @@ static int restore_select(struct restore *restore)
     struct slice name = SLICE_NONE;
 
     restore->is_prefix = cli->options[OPTION_PREFIX] != NULL;
+    if (cli->argument_count > 1 && !restore->is_prefix && access(cli->arguments[1], F_OK) == 0)
+        return cli_fail(CLI_USAGE, "name only the newest one; it finds the archives that it needs",
+                        "restore takes one file");
     if (restore->is_prefix != (cli->argument_count > 1) || (key && restore->is_prefix))
         return cli_fail(CLI_USAGE, "gossamer restore FILE --prefix app/img/",
                         "give either --key NS/KEY or --prefix NS/PREFIX");

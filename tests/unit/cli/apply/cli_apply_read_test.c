@@ -70,7 +70,7 @@ TEST(test_variables_are_expanded_once_and_other_dollars_stay)
                                "  app${APPLY_NUMBER}: {ttl: '${APPLY_UNSET:-1h}${APPLY_EMPTY}'}\n"
                                "routes:\n"
                                "- tcp: ${APPLY_NUMBER}\n"
-                               "  path: ^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\n"
+                               "  other: ^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\n"
                                "  basic_auth:\n"
                                "    u${APPLY_NUMBER}: ${APPLY_WORD}\n"
                                "    b: $2y$10$ABC$argon2id$v=19$${APPLY_WORD}${\n"
@@ -83,14 +83,14 @@ TEST(test_variables_are_expanded_once_and_other_dollars_stay)
     assert_json(apply.entries[0].fields, "{\"ttl\":\"1h\"}");
     assert_json(
         apply.entries[1].fields,
-        "{\"tcp\":80,\"path\":\"^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\",\"basic_auth\":{"
+        "{\"tcp\":80,\"other\":\"^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\",\"basic_auth\":{"
         "\"u80\":\"a: ${APPLY_WORD} #\","
         "\"b\":\"$2y$10$ABC$argon2id$v=19${APPLY_WORD}${\","
         "\"c\":\"k9${x!}p${q $APPLY_UNSET\"}}");
     cli_apply_close(&apply);
 }
 
-TEST(test_a_placeholder_never_becomes_a_secret)
+TEST(test_a_value_that_cannot_be_meant_is_refused)
 {
     static const char *const fields[] = {
         "basic_auth: {a: '${APPLY_UNSET}'}",
@@ -104,6 +104,10 @@ TEST(test_a_placeholder_never_becomes_a_secret)
         "basic_auth: {'80': a, '${APPLY_NUMBER}': b}",
         "request_headers: {Authorization: 'Bearer ${APPLY_UNSET}'}",
         "request_headers: {Authorization: Bearer $APPLY_WORD}",
+        "path: /${APPLY_UNSET}",
+        "service: ${APPLY_UNSET}",
+        "redirect: https://${APPLY_UNSET}/x",
+        "quota_bytes: 1.5GB",
     };
 
     set_variables();
