@@ -735,6 +735,7 @@ struct result_scan {
     uint32_t item_count;
     uint32_t partition, partition_count;
     uint32_t later_count;  /* of a backup: rows that could not be read at its snapshot's time */
+    bool has_misdated;     /* one of those has a history, so even its new versions are misdated */
     bool is_truncated;     /* more rows may follow */
     bool has_all_replicas; /* with op.at: every replica has answered */
 };

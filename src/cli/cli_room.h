@@ -274,7 +274,7 @@ struct cli_reply {
     char type[128], date[32], expires[32];
     char clock[16];  /* Gossamer-Clock: not empty if `date` is unconfirmed */
     char kept[3600]; /* the other fields that are stored with a value, as `fields` of a request */
-    char next[CLI_NEXT_MAX], partitions[32], later_rows[16]; /* of a backup */
+    char next[CLI_NEXT_MAX], partitions[32], later_rows[32]; /* of a backup */
 };
 
 /* cli_peer_parse reads http://host:port, host:port or unix:/path. */

@@ -178,6 +178,8 @@ static bool boot_number(struct node *node, struct slice name, uint64_t number)
         boot_floor(node, crdt_stamp_ms(number));
         if (node->clock.last < number)
             node_rewind_note(node, number);
+        if (crdt_stamp_ms(number) + CRDT_CLOCK_AHEAD_MS < node->wall_ms)
+            node->clocks.leapt = node->now + 1;
     } else if (slice_equal(name, slice_text(NODE_SYS_REWINDS))) {
         node->rewinds = (uint16_t)(node->rewinds + number);
     } else if (slice_equal(name, slice_text(NODE_SYS_REWOUND))) {

@@ -34,6 +34,7 @@ struct backup {
     struct cli_snapshot snapshot;
     uint64_t loss_ms; /* the cluster's last loss before the first row was read; 0: none is known */
     unsigned incomplete; /* large files that lack chunks in the archive */
+    bool has_misdated;   /* some strong keys could not be read at the time of the snapshot */
 };
 
 /* --- one question, until it is answered */
@@ -313,6 +314,7 @@ static int backup_rows(struct backup *backup)
             code = cli_fail(CLI_FAILURE, NULL, "the backup makes no progress after %s", next);
         is_last = !reply.next[0];
         later += strtoul(reply.later_rows, NULL, 10);
+        backup->has_misdated |= strstr(reply.later_rows, "misdated") != NULL;
         if (code == CLI_DONE)
             code = cli_large_put(&large, slice_of(reply.body.data, reply.body.size), is_last);
         snprintf(next, sizeof(next), "%s", reply.next);
@@ -435,7 +437,7 @@ static int backup_report(const struct backup *backup)
 {
     const struct destination_plan *plan = &backup->plan;
     const struct chain_writer *writer = &backup->writer;
-    const char *time = backup->snapshot.time;
+    const char *time = backup->has_misdated ? "" : backup->snapshot.time;
     int code = CLI_DONE;
 
     if (backup->cli->is_json)
@@ -458,10 +460,14 @@ static int backup_report(const struct backup *backup)
                         "%u %s incomplete in the backup, because chunks are missing from the "
                         "cluster or were replaced too often",
                         backup->incomplete, backup->incomplete == 1 ? "file is" : "files are");
-    if (code == CLI_DONE && backup->snapshot.has_clock_error)
+    if (code == CLI_DONE && (backup->snapshot.has_clock_error || backup->has_misdated))
         code = cli_fail(
             CLI_PARTIAL,
-            "make sure that most peers' clocks are right, and back up again a minute later",
+            backup->has_misdated
+                ? "correct the clocks. If they were ahead, set history=off, write the keys that "
+                  "are "
+                  "dated in the future again, and turn history on again"
+                : "make sure that most peers' clocks are right, and back up again a minute later",
             "the backup was written, but its strong namespaces are not from one moment");
     return code;
 }

@@ -267,6 +267,8 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     if (result->scan.later_count > 0) {
         EDGE_PUT(out, "\r\nGossamer-Later-Rows: ");
         edge_put_number(out, result->scan.later_count);
+        if (result->scan.has_misdated)
+            EDGE_PUT(out, "; misdated");
     }
     EDGE_PUT(out, "\r\n");
     edge_answer_no_store(answer);

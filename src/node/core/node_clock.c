@@ -215,6 +215,8 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
     if (clock_apart(own, clock->own) >= SAMPLE_MS) {
         bool has_jumped = clock->is_known && own - clock->own >= JUMP_MS;
 
+        if (has_jumped && own - clock->own > CRDT_CLOCK_AHEAD_MS)
+            clock->leapt = node->now;
         clock->own = own;
         if (has_jumped)
             node_clock_doubt(node);

@@ -29,6 +29,7 @@ struct node_clock {
     struct node_clock_heard heard[NODE_CLOCKS_MAX];
     uint32_t count;
     instant jumped;       /* when the samples were last discarded; older answers are ignored */
+    instant leapt;        /* when the wall clock skipped over a minute, or a downtime did; or 0 */
     instant contested;    /* when a member reported a different time; 0 once a majority agrees */
     instant asked, since; /* the last question about them; the first of this uncertainty, or 0 */
 };

@@ -123,6 +123,7 @@ struct past {
     size_t at; /* in `rows` */
     uint32_t count, partition, partition_count;
     uint32_t later_count; /* of a backup: rows that are newer than its snapshot */
+    bool has_misdated;    /* see result_scan */
     bool is_truncated;
 };
 

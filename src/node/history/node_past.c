@@ -5,6 +5,7 @@
 
 #define CONFIRM_US INSTANT_MS(500)
 #define FUTURE_MS 2000u /* a client's clock may be this far ahead; the request then waits */
+#define LEAP_US INSTANT_S(86400) /* a clock that has leapt ahead may be wrong for this long */
 
 bool node_past_handles(const struct op *op)
 {
@@ -58,13 +59,17 @@ static bool past_is_readable(struct node *node, struct node_task *task)
     return false;
 }
 
-/* The floor is lowered if the clocks go back. The policy keeps the times that clients have read. */
+/* The floor is lowered if the clocks go back. The policy keeps the times that clients have read.
+ * A time from a fast clock would misdate all later writes, which only a strong past is worth. */
 static void past_note_read(struct node *node, const struct op *op)
 {
     struct history_policy *policy = node_policy(node, op->ns);
 
     if (!policy || policy->keep_ms == 0 || node_past_is_backup(op) || op->at <= policy->read ||
         op->at <= HISTORY_ANY_TIME || op->at > CRDT_STAMP_MAX / 2)
+        return;
+    if (node->clocks.leapt != 0 && node->now < node->clocks.leapt + LEAP_US &&
+        !place_spaces_is_strong(node->spaces, op->ns))
         return;
     policy->read = op->at;
     policy->has_new_read = true;

@@ -174,6 +174,7 @@ static void key_from_head(struct node *node, struct node_task *task, struct slic
     if (task->op.kind == OP_GET && node_history_is_far(node, version.time)) {
         /* It was written at an unknown time, which may be before or after that of the read. */
         task->past->later_count = 1;
+        task->past->has_misdated = node_history_is_set(node, task->op.ns);
         if (node_past_is_backup(&task->op))
             key_finish(node, task, version.object);
         else

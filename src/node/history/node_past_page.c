@@ -185,6 +185,7 @@ static void page_row_heard(struct node *node, struct node_task *child,
         struct page_row row = page_next(past, &at, &item);
 
         past->later_count += child->past->later_count;
+        past->has_misdated |= child->past->has_misdated;
         row.state = ROW_READ;
         row.read_at = past->results.size;
         row.read_size = outcome->object.size;
@@ -283,6 +284,7 @@ static void page_reply_scan(struct node *node, struct node_task *task, struct re
     const struct past *past = task->past;
 
     page->later_count = past->later_count;
+    page->has_misdated = past->has_misdated;
     page->partition = past->partition;
     page->partition_count = past->partition_count;
     page->next = effects_copy(node->fx, slice_of(past->after.data, past->after.size));

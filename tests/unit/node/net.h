@@ -80,7 +80,7 @@ struct net_reply {
     ticket ticket;
     enum status status;
     enum outcome outcome;
-    bool is_created, is_repeat, is_nslock, lacks_cell, is_truncated, is_true;
+    bool is_created, is_repeat, is_nslock, lacks_cell, is_truncated, is_true, has_misdated;
     unsigned types;
     int64_t number;
     uint32_t elements;

@@ -275,6 +275,7 @@ static void net_scan_shown(struct net_reply *reply, const struct result_scan *sc
     for (uint32_t i = 0; i < scan->item_count && i < 64; i++)
         net_row_shown(reply, i, &scan->items[i]);
     reply->is_truncated = scan->is_truncated;
+    reply->has_misdated = scan->has_misdated;
     reply->partition = scan->partition;
     reply->next_size = scan->next.size;
     if (scan->next.size)

@@ -179,6 +179,55 @@ TEST(test_the_past_stays_as_it_was_read)
     }
 }
 
+/* The clocks leap ahead while the peers run, or while they are down. */
+TEST(test_a_read_under_fast_clocks_misdates_no_eventual_write)
+{
+    for (unsigned reboots = 0; reboots < 2; reboots++) {
+        struct net *net = history_net();
+        uint64_t at;
+
+        history_put(net, "eventual", "k", "old");
+        for (unsigned i = 0; i < 3 * reboots; i++) {
+            net_kill(net, i);
+            net->wall_ahead_ms[i] = 600000;
+        }
+        for (unsigned i = 0; i < 3 * reboots; i++)
+            net_boot(net, i);
+        set_clocks(net, 600000);
+        at = crdt_stamp_of(true_ms(net) + 599000);
+        assert_int_equal(history_do(net, OP_GET, "eventual", "k", at)->status, STATUS_OK);
+        net_run(net, 1500);
+        set_clocks(net, 0);
+        net_run(net, 65000);
+        history_put(net, "eventual", "k", "new");
+        at = history_moment(net);
+        assert_string_equal(history_do(net, OP_GET, "eventual", "k", at)->bodies[0], "new");
+        net_delete(net);
+    }
+}
+
+TEST(test_a_backup_learns_that_a_strong_history_is_misdated)
+{
+    struct net *net = history_net();
+    struct op scan = {.kind = OP_SCAN, .scan = {.is_backup = true, .limit = 10}};
+    uint64_t at;
+    bool has_misdated = false;
+
+    set_clocks(net, 600000);
+    at = crdt_stamp_of(true_ms(net) + 599000);
+    assert_int_equal(history_do(net, OP_GET, "strong", "k", at)->status, STATUS_MISSING);
+    net_run(net, 1500);
+    set_clocks(net, 0);
+    net_run(net, 65000);
+    assert_int_equal(open_snapshot(net, 1), STATUS_OK);
+    scan.at = net->reply.revision;
+    history_put(net, "strong", "k", "after the snapshot");
+    for (; net_do(net, 0, &scan)->status == STATUS_OK && !has_misdated; scan.scan.partition++)
+        has_misdated = net->reply.has_misdated;
+    assert_true(has_misdated);
+    net_delete(net);
+}
+
 TEST(test_a_misdated_version_is_not_taken_for_a_missing_key)
 {
     struct net *net = history_net();
