@@ -19,8 +19,9 @@
 #define RETURNS_NUMBER                                                                             \
     TAKES_NUMBERS " unixepoch julianday length count instr row_number rank dense_rank"
 #define COMPARISONS "= < > ! is not in between like glob when"
-#define DEPTHS 32u    /* deeper parentheses share the last level */
-#define POSITIONS 64u /* further result columns share the last position */
+#define DEPTHS 32u       /* deeper parentheses share the last level */
+#define POSITIONS 64u    /* further result columns share the last position */
+#define LONG_TOKENS 4096 /* in longer statements, searches for each name would take too long */
 
 /* Returns whether a token is next to an operator of two symbols, such as || or the start of ->>. */
 static bool usage_touches(const struct sql_token *token, const char *first, const char *second)
@@ -463,16 +464,19 @@ static bool usage_alias_has_digits(const struct sql_token *alias)
 
 /* Returns whether the statement defines a name, at this token, in a way that may give it digits as
  * text. */
-static bool usage_defines_digits(const struct sql_text *text, const struct sql_token *name)
+static bool usage_defines_digits(const struct sql_text *text, const struct sql_token *name,
+                                 bool has_compound)
 {
+    bool is_long = text->end - text->first > LONG_TOKENS;
     const struct sql_token *close = name + 1, *body;
 
     if (sql_token_defines_name(name))
         return usage_may_be_digits(name - 1 - sql_token_is(name - 1, "as")) ||
-               (sql_tokens_find(name, text->end, "union") && usage_alias_has_digits(name));
-    if (name->name.size > 6 && sql_name_equal(slice_of(name->name.data, 6), "column"))
+               (has_compound && (is_long || usage_alias_has_digits(name)));
+    if (has_compound && name->name.size > 6 &&
+        sql_name_equal(slice_of(name->name.data, 6), "column"))
         for (body = text->first; (body = sql_tokens_find(body, text->end, "values")); body++)
-            if (usage_digit_positions(body) != 0)
+            if (is_long || usage_digit_positions(body) != 0)
                 return true;
     for (unsigned i = 0; i < POSITIONS && sql_token_is(close, ",") && sql_token_is_name(close + 1);
          i++)
@@ -508,12 +512,85 @@ bool sql_usage_compares(const struct sql_text *text, const char *a, const char *
     return false;
 }
 
+/* Returns the name of the CTE whose body begins at the parenthesis `open`, or NULL. */
+static const struct sql_token *usage_cte_name(const struct sql_token *open)
+{
+    const struct sql_token *token = open - 1;
+
+    while (sql_token_is(token, "materialized not"))
+        token--;
+    if (!sql_token_is(token--, "as"))
+        return NULL;
+    return sql_token_is(token, ")") && token[-1].open ? token[-1].open - 1 : token;
+}
+
+/* Returns whether a simple SELECT gives a name to the result of a calculation. */
+static bool usage_selects_number(const struct sql_token *select, struct slice name)
+{
+    bool is_number = false;
+
+    for (const struct sql_token *token = select;
+         token->kind != TOKEN_END && token->depth >= select->depth; token++) {
+        const struct sql_token *last =
+            token - 1 - (token > select && sql_token_is(token - 1, "as"));
+
+        if (token->depth > select->depth)
+            continue;
+        if (sql_token_is(token, "union except intersect") || sql_token_is_star(token))
+            return false;
+        if (sql_tokens_name(token, token + 1, name) && sql_token_defines_name(token))
+            is_number = !usage_may_be_digits(last) &&
+                        (sql_token_is(last, ")") && last[-1].open
+                             ? sql_token_is(last[-1].open - 1, RETURNS_NUMBER " cast")
+                             : usage_is_arithmetic(last));
+    }
+    return is_number;
+}
+
+/* Returns whether a name means such a number instead of the column, as in `CAST(a AS real) AS a`:
+ * in ORDER BY, or in a SELECT whose only table is the subquery or CTE that defines it. */
+static bool usage_is_shadowed(const struct sql_text *text, const struct sql_token *name,
+                              const struct sql_token *clause)
+{
+    const struct sql_token *select = clause, *table, *after;
+
+    if (text->end - text->first > LONG_TOKENS)
+        return false;
+    while (select > text->first && select->depth >= clause->depth &&
+           !(select->depth == clause->depth && sql_token_is(select, "select")))
+        select--;
+    if (!sql_token_is(select, "select") || select->depth != clause->depth ||
+        sql_token_is(name - 1, "."))
+        return false;
+    if (sql_token_is(clause, "order") && name->depth == clause->depth &&
+        sql_token_is(name - 1, "by ,") &&
+        (name[1].kind == TOKEN_END || sql_token_is(name + 1, ", ) asc desc limit")) &&
+        usage_selects_number(select, name->name))
+        return true;
+    for (table = select + 1; table->depth > select->depth || !sql_token_is_from(table); table++)
+        if (table->kind == TOKEN_END || table->depth < select->depth ||
+            (table->depth == select->depth && sql_token_is(table, "select")))
+            return false;
+    after = sql_token_is(table + 1, "(") ? usage_skip_call(table) : table + 2;
+    if (table[1].kind == TOKEN_END ||
+        (after->kind != TOKEN_END && !sql_token_is(after, ") where group order limit")))
+        return false;
+    if (sql_token_is(++table, "("))
+        return usage_selects_number(table + 1, name->name);
+    for (const struct sql_token *open = text->first; open < select; open++)
+        if (sql_token_is(open, "(") && (after = usage_cte_name(open)) &&
+            sql_tokens_name(after, after + 1, table->name))
+            return sql_token_is(after + 1, "as") && usage_selects_number(open + 1, name->name);
+    return false;
+}
+
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
     const struct sql_token *clauses[DEPTHS] = {text->first}, *partner = NULL;
     unsigned indirect = usage_indirect(text);
     /* The maps do not report the types in the columns of these tables. */
     bool has_function_table = sql_tokens_find(text->first, text->end, "json_each json_tree split");
+    bool has_compound = sql_tokens_find(text->first, text->end, "union values");
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         const struct sql_token **clause =
@@ -532,8 +609,8 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             partner = usage_partner(token);
         if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
             continue;
-        column->uses |= usage_defines_digits(text, token) ? USE_DEFINES_DIGITS : 0;
-        if (sql_token_defines_name(token))
+        column->uses |= usage_defines_digits(text, token, has_compound) ? USE_DEFINES_DIGITS : 0;
+        if (sql_token_defines_name(token) || usage_is_shadowed(text, token, *clause))
             continue;
         mention = mention_at(token);
         mention.uses |= mention.is_consumed ? 0 : mention_in_clause(&mention, *clause);
@@ -701,18 +778,6 @@ static void scope_select(struct scope *scope, const struct sql_token *select)
     } while (end < scope->to && sql_token_is(end, ","));
 }
 
-/* Returns the name of the CTE whose body begins at the parenthesis `open`, or NULL. */
-static const struct sql_token *usage_cte_name(const struct sql_token *open)
-{
-    const struct sql_token *token = open - 1;
-
-    while (sql_token_is(token, "materialized not"))
-        token--;
-    if (!sql_token_is(token--, "as"))
-        return NULL;
-    return sql_token_is(token, ")") && token[-1].open ? token[-1].open - 1 : token;
-}
-
 /* Returns the parenthesis before the SELECT * whose FROM clause has a token, or NULL. */
 static const struct sql_token *usage_star_around(const struct sql_token *table)
 {
@@ -746,7 +811,7 @@ static unsigned usage_of_table(const struct sql_text *text, const struct sql_tok
             uses |= operand == open ? 0 : usage_of_table(text, operand, budget);
             continue;
         }
-        uses |= USE_UNKNOWN | usage_indirect(text);
+        uses |= USE_UNKNOWN;
         if (sql_token_is(operand - 1, "in"))
             uses |= USE_EXPRESSION |
                     usage_operand(operand - 2 - sql_token_is(operand - 2, "not"), true);
@@ -758,6 +823,8 @@ static unsigned usage_of_table(const struct sql_text *text, const struct sql_tok
 static void usage_of_results(const struct sql_text *text, struct sql_table *table,
                              const struct sql_table *result)
 {
+    unsigned indirect = usage_indirect(text);
+
     for (const struct sql_token *to = text->end; to > text->first; to--) {
         const struct sql_token *from = to == text->end ? text->first : NULL;
         unsigned budget = DEPTHS;
@@ -771,6 +838,7 @@ static void usage_of_results(const struct sql_text *text, struct sql_table *tabl
         scope.of_all = to == text->end && !result ? USE_RETURNED : 0;
         if (to != text->end && usage_is_table(from - 1))
             scope.of_all = usage_of_table(text, from - 1, &budget);
+        scope.of_all |= scope.of_all & USE_UNKNOWN ? indirect : 0;
         scope_survey(&scope);
         /* The second pass gives each SELECT of a compound the uses from the later ones. */
         for (int pass = 0; pass < (scope.of_all & USE_EXPRESSION ? 2 : 1); pass++)

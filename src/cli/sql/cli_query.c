@@ -249,7 +249,8 @@ static int query_finish(const struct query_stream *stream)
 
     if (stream->query->needs_namespace &&
         slice_has_prefix(slice_text(first), slice_text("no such namespace")))
-        return cli_fail(CLI_USAGE, NULL, "%s", first);
+        return cli_fail(CLI_USAGE, strchr(first, ';') ? strchr(first, ';') + 2 : NULL, "%.*s",
+                        (int)strcspn(first, ",;"), first);
     code = stream->query->finish(stream->query->taker);
     (void)fflush(stdout);
     json_array_foreach(json_object_get(stream->last, "warnings"), at, warning)

@@ -672,6 +672,12 @@ static const char *const HASH_CASES[][2] = {
     /* 07 is a number only in calculations, so the other values must not be numbers either. */
     {"SELECT month FROM maps GROUP BY month", "[['+5'],['07'],['12']]"},
     {"SELECT max(month + 0), sum(month) FROM maps", "[[12,24]]"},
+    {"SELECT CAST(month AS int) month FROM maps ORDER BY month DESC", "[[12],[7],[5]]"},
+    {"WITH c AS (SELECT month + 0 AS month FROM maps) SELECT max(month) FROM c WHERE month < 9",
+     "[[7]]"},
+    {"SELECT min(month) FROM (SELECT abs(month) month FROM maps)", "[[5.0]]"},
+    {"SELECT month + 0 AS month FROM maps WHERE month > 8", NULL},
+    {"SELECT max(month) FROM (SELECT coalesce(month, 0) month FROM maps)", NULL},
     {"SELECT max(month) FROM maps", NULL},
     {"SELECT key FROM maps WHERE month > zip", NULL},
     {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z ORDER BY 2",
