@@ -80,6 +80,9 @@ unsigned node_loss_in_recovery(struct node *node);
 /* node_ownerless.c */
 /* Called when this forgotten peer is made an owner again. */
 void node_ownerless_restored(struct node *node);
+/* Called when an owner's record changes. If two sides have forgotten each other, it records a loss,
+ * because the strong writes of at least one side are undone. */
+void node_ownerless_note(struct node *node, uint64_t id8);
 
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);

@@ -46,6 +46,18 @@ static uint64_t ownerless_side(const struct node *node, uint64_t id8)
     return side;
 }
 
+void node_ownerless_note(struct node *node, uint64_t id8)
+{
+    for (unsigned step = 0; step < CHAIN_MAX; step++) {
+        const struct place_record *record = place_find(node->place, id8);
+
+        if (!record || !node_is_forgotten(record))
+            return;
+        id8 = record->by;
+    }
+    node_history_note_loss(node, (1u << PREFIX_CLASSES) - 1);
+}
+
 static uint32_t ownerless_list(struct node *node, struct candidate *list)
 {
     uint32_t count = 0;

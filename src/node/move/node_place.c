@@ -56,6 +56,8 @@ void node_place_received(struct node *node, struct slice bytes)
         return;
     if (was_owner && record.state == PLACE_OUT && record.by != id_prefix(&record.id))
         node_gc_unseen(node);
+    if (was_owner)
+        node_ownerless_note(node, id_prefix(&record.id));
     if (id_prefix(&record.id) == node->self && before != 0 && !was_owner &&
         record.state == PLACE_ACTIVE && record.by != node->self)
         node_ownerless_restored(node);

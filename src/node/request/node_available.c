@@ -266,11 +266,13 @@ struct available_tally {
         uint8_t size, reading, writing, voting, repairing;
     } sets[2];
     uint32_t fallbacks; /* peers of the cell that could take a sloppy write */
+    bool has_no_owner;
 };
 
 static void available_tally(struct node *node, uint32_t partition,
                             const struct place_owners *owners, struct available_tally *tally)
 {
+    tally->has_no_owner = owners->base_count + owners->gone_count == 0;
     tally->sets[0] = (struct available_set){.size = owners->base_count};
     tally->sets[1] = (struct available_set){.size = owners->target_count};
     for (uint8_t i = 0; i < owners->count; i++) {
@@ -300,7 +302,7 @@ static struct node_failing available_judge(const struct available_tally *tally, 
         const struct available_set *set = &tally->sets[k];
         uint8_t required = quorum_required((enum consistency)(policy / 3 + 1), set->size);
 
-        failing.unreadable |= set->reading < required;
+        failing.unreadable |= set->reading < required || tally->has_no_owner;
         failing.unrepairable |= policy % 3 == WRITE_STRONG && set->repairing < required;
         if (policy % 3 == WRITE_STRONG)
             failing.unwritable |= set->voting < required ||
@@ -391,7 +393,7 @@ static void available_count(struct node *node, struct node_availability *state)
         state->any.unwritable += any.unwritable;
         state->any.unrepairable += any.unrepairable;
         state->counts.unavailable += any.unreadable | any.unwritable;
-        state->ownerless += tally.sets[0].reading == 0 && owners.base_count + owners.gone_count > 0;
+        state->ownerless += tally.sets[0].reading == 0 && !tally.has_no_owner;
         node_view_count(node, p, &owners, &state->counts);
     }
 }

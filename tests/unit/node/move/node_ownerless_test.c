@@ -56,12 +56,24 @@ static void collect(struct net *net, unsigned side)
     }
 }
 
+static uint64_t last_loss(struct net *net, unsigned peer)
+{
+    const struct history_policy *record =
+        node_policy(net->peers[peer].node, slice_text(HISTORY_LOSS_RECORD));
+
+    return record ? crdt_stamp_ms(record->lost) : 0;
+}
+
 static void heal(struct net *net)
 {
+    uint64_t healed_ms = net->peers[0].node->wall_ms;
+
     memset(net->cut, 0, sizeof(net->cut));
     net_run(net, 90000);
-    for (unsigned i = 0; i < PEERS; i++)
+    for (unsigned i = 0; i < PEERS; i++) {
         assert_int_equal(node_place_state(net->peers[i].node), PLACE_ACTIVE);
+        assert_true(last_loss(net, i) >= healed_ms);
+    }
     assert_int_equal(net->traces[TRACE_OWNERLESS], 1);
 }
 
@@ -161,5 +173,6 @@ TEST(test_an_incomplete_list_makes_no_owner)
     }
     net_run(net, 60000);
     assert_int_equal(node_place_state(node), PLACE_OUT);
+    assert_true(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.partitions_unavailable);
     net_delete(net);
 }
