@@ -218,6 +218,7 @@ def test_an_error_names_its_line_and_nothing_changes(p):
     for rest, line, cause in (
             ("    polcy: 1\n", 4, 'unknown key "polcy"'),
             ("    basic_auth: {ann: $2y$05$abc}\n", 4, "Argon2id"),
+            ("    basic_auth: {ann: (hidden)}\n", 4, "read-only token"),
             ("    basic_auth: {ann: }\n", 4, "password"),
             ("    basic_auth: [ann]\n", 4, "basic_auth"),
             ("    policy: best\n", 4, "round_robin"),

@@ -599,7 +599,10 @@ def test_backups_from_before_a_loss_are_kept(a, _):
         assert a.kinds(folder) == "1f 2f 5f"
         later.append({"last_loss": "2999-01-01T00:00:00Z"})  # another loss, during the backup
         a.tool(*keep, port=port, code=8)
-        a.tool(*keep, port=port, code=8)
+        assert f"restore {folder}/0" in a.tool(*keep, port=port, code=8)
+        a.tool("restore", folder, "--yes")
+        assert f"to get them back, restore {folder}/0" in a.messages
+        assert "belongs to a series" in a.tool("backup", min(folder.iterdir()), code=2)
         assert a.kinds(folder) == "1f 2f 5f 6f 7f"
         a.tool(*keep, "--force", port=port)
         a.tool(*keep, port=port)

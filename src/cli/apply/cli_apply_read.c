@@ -244,6 +244,9 @@ static int read_fields(struct reading *in, struct apply_entry *entry, struct fy_
             code = read_field(in, entry, name, value);
     }
     entry->line = entry->line > 0 ? entry->line : in->line;
+    if (code == CLI_DONE && merged && fy_node_is_sequence(merged))
+        return cli_apply_fail(in->apply, in->line,
+                              "<< takes one anchor, which may merge another one itself");
     return code == CLI_DONE && merged ? read_fields(in, entry, merged, depth + 1) : code;
 }
 

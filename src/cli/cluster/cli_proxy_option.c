@@ -120,6 +120,10 @@ int cli_route_user_add(json_t *users, struct slice entry)
     password = slice_of(colon + 1, entry.size - name.size - 1);
     if (password.size == 0 || password.size > ROUTE_PASSWORD_MAX)
         return cli_fail(CLI_USAGE, NULL, "a password must have 1 to %u bytes", ROUTE_PASSWORD_MAX);
+    if (slice_equal(password, slice_text("(hidden)")))
+        return cli_fail(
+            CLI_USAGE, "list the routes with a token that has the scope write",
+            "the password was hidden, because the route was read with a read-only token");
     if (json_object_size(users) == ROUTE_USERS_MAX ||
         json_object_getn(users, (const char *)name.data, name.size))
         return cli_fail(CLI_USAGE, NULL, "a route can have at most %u users, each listed once",

@@ -345,10 +345,20 @@ static int backup_nothing(const struct cli *cli)
                     "namespace \"%s\" is empty", ns);
 }
 
+static bool backup_is_encrypted(const char *path)
+{
+    struct archive archive;
+    bool is_encrypted = !archive_open(&archive, path, NULL) && archive.is_encrypted;
+
+    archive_close(&archive);
+    return is_encrypted;
+}
+
 /* Only an earlier backup is overwritten. It may be the only one, so a user at a terminal is asked.
  */
-static int backup_consent(const struct cli *cli)
+static int backup_consent(const struct backup *backup)
 {
+    const struct cli *cli = backup->cli;
     const char *path = cli->arguments[0],
                *hint = "choose another file name, or remove the file first";
     struct stat before;
@@ -368,6 +378,12 @@ static int backup_consent(const struct cli *cli)
         return cli_fail(CLI_FAILURE, hint,
                         "%s exists and cannot be read (%s); it was not overwritten", path,
                         strerror(errno));
+    if (destination_is_member(path))
+        return cli_fail(CLI_USAGE,
+                        "name its directory to add a backup, or pass --verify to check it",
+                        "%s belongs to a series of backups; it was not overwritten", path);
+    if (!cli->options[OPTION_NO_ENCRYPTION] && !backup->key.bytes && backup_is_encrypted(path))
+        fprintf(stderr, "warning: %s is encrypted, but the new backup has no key\n", path);
     return cli_consent(cli, "This will overwrite %s (%lld bytes).", path,
                        (long long)before.st_size);
 }
@@ -509,7 +525,7 @@ static int backup_prune(struct backup *backup)
     const struct destination_entry *spare_before = NULL;
     unsigned long spared = 0;
     uint64_t loss_ms;
-    char date[24];
+    char date[24], path[ARCHIVE_PATH_MAX] = "FILE", hint[ARCHIVE_PATH_MAX + 96];
     int code = backup_check_loss(backup->cli, &loss_ms);
 
     if (loss_ms > 0 && loss_ms != backup->loss_ms)
@@ -519,11 +535,13 @@ static int backup_prune(struct backup *backup)
     if (code == CLI_DONE)
         code = destination_prune(destination, backup->keep,
                                  backup->cli->options[OPTION_FORCE] ? NULL : spare_before, &spared);
-    if (code != CLI_DONE || spared == 0)
+    if (code != CLI_DONE || spared == 0 || !spare_before)
         return code;
     date_rfc3339(loss_ms > 0 ? loss_ms : backup->loss_ms, date);
-    return cli_fail(CLI_PARTIAL,
-                    "restore what is missing from them, then add --force once to delete them",
+    (void)destination_before(destination, spare_before->name, path);
+    snprintf(hint, sizeof(hint), "run `gossamer restore %s`, then add --force once to delete them",
+             path);
+    return cli_fail(CLI_PARTIAL, hint,
                     "the backup was written, but %lu older %s not deleted, because the cluster may "
                     "have lost rows at %.24s",
                     spared, spared == 1 ? "one was" : "ones were", date);
@@ -535,7 +553,7 @@ static int backup_run(struct backup *backup)
     int code = cli_backup_key_read(backup->cli, &backup->key);
 
     if (code == CLI_DONE && !backup->has_destination)
-        code = backup_consent(backup->cli);
+        code = backup_consent(backup);
     if (code == CLI_DONE) {
         cli_cluster_time_learn(backup->cli);
         code = backup_write(backup);

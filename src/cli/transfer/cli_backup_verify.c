@@ -29,6 +29,24 @@ static bool verify_has_own_name(const struct cli *cli, const struct cli_backup_s
     return !destination_is_path(cli->arguments[0]) || (id && destination_has_id(source->path, id));
 }
 
+/* The newest backup lacks the keys that the cluster had lost before it. */
+static void verify_warn_of_loss(const struct cli *cli, const json_t *header)
+{
+    const char *first = json_string_value(json_object_get(header, "first_after_loss"));
+    struct destination destination;
+    char path[ARCHIVE_PATH_MAX];
+
+    if (!first || !destination_is_path(cli->arguments[0]))
+        return;
+    if (destination_open(&destination, cli->arguments[0]) == CLI_DONE &&
+        destination_before(&destination, first, path))
+        fprintf(stderr,
+                "warning: the cluster may have lost keys before this backup; to get them back, "
+                "restore %s\n",
+                path);
+    destination_close(&destination);
+}
+
 int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
                        cli_archive_visit *visit, void *context)
 {
@@ -54,6 +72,8 @@ int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
     else if (!verify_has_own_name(cli, source))
         code = cli_fail(CLI_FAILURE, "name an archive that `gossamer backup --list` shows",
                         "%s was replaced by another backup", source->path);
+    else
+        verify_warn_of_loss(cli, source->header);
     source->totals = chain.totals;
     memcpy(source->salt, chain.archive.salt, sizeof(source->salt));
     chain_close(&chain);

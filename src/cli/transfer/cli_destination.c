@@ -82,6 +82,13 @@ bool destination_has_id(const char *path, const char *id)
     return name_parse(strrchr(path, '/') + 1, "", &entry) && strcmp(entry.id, id) == 0;
 }
 
+bool destination_is_member(const char *path)
+{
+    struct destination_entry entry;
+
+    return name_parse(strrchr(path, '/') ? strrchr(path, '/') + 1 : path, "", &entry);
+}
+
 /* --- listing */
 
 static bool listing_add(void *context, const char *name, uint64_t size)
@@ -444,6 +451,20 @@ static bool entry_is_before(const struct destination_entry *entry,
                             const struct destination_entry *first)
 {
     return entry->number <= first->number && strcmp(entry->name, first->name) != 0;
+}
+
+bool destination_before(const struct destination *destination, const char *name,
+                        char path[ARCHIVE_PATH_MAX])
+{
+    struct destination_entry first;
+
+    for (size_t i = 0; i < destination->count && name_parse(name, "", &first); i++) {
+        const struct destination_entry *entry = &destination->entries[i];
+
+        if (entry_is_in_series(entry, &first) && entry->number < first.number && entry->length > 0)
+            return entry_path(destination, entry, path) != NULL;
+    }
+    return false;
 }
 
 /* Children come before their parents in `entries`, so an interruption breaks no chain. */

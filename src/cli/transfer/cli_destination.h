@@ -34,6 +34,12 @@ struct destination {
 bool destination_is_path(const char *path);
 /* destination_has_id returns whether a path from destination_newest names this id. */
 bool destination_has_id(const char *path, const char *id);
+/* destination_is_member returns whether a file has the name of an archive in a series. */
+bool destination_is_member(const char *path);
+/* destination_before finds the newest complete backup that precedes the archive `name` in its
+ * series. False: there is none. */
+bool destination_before(const struct destination *destination, const char *name,
+                        char path[ARCHIVE_PATH_MAX]);
 /* destination_open lists the archives. The caller closes the destination even after a failure. */
 int destination_open(struct destination *destination, const char *path);
 void destination_close(struct destination *destination);

@@ -108,6 +108,7 @@ TEST(test_a_value_that_cannot_be_meant_is_refused)
         "service: ${APPLY_UNSET}",
         "redirect: https://${APPLY_UNSET}/x",
         "quota_bytes: 1.5GB",
+        "<<: [{a: 1}]",
     };
 
     set_variables();
