@@ -95,7 +95,8 @@ static bool usage_may_be_digits(const struct sql_token *token)
     if (sql_token_is(token, RETURNS_NUMBER " cast"))
         return usage_casts_to_text(token);
     if (token->kind == TOKEN_WORD &&
-        !sql_token_is(token, "min max coalesce ifnull nullif select where on and or not when by"))
+        !sql_token_is(token,
+                      "min max coalesce ifnull nullif iif select where on and or not when by"))
         return true;
     for (const struct sql_token *item = token + 1; item < after - 1; item++)
         if ((item == token + 1 || (item->open == token + 1 && sql_token_is(item, ","))) &&
@@ -494,12 +495,16 @@ static const struct sql_token *usage_partner(const struct sql_token *name)
 {
     const struct sql_token *other = name + 1;
 
-    while (sql_token_is(other, "= < > !"))
+    while (sql_token_is(other, "= < > ! is") ||
+           (sql_token_is(other, "not") && sql_token_is(other - 1, "is")))
         other++;
     if (other == name + 1 || other->kind == TOKEN_END)
         return NULL;
     other += 2 * sql_token_is(other + 1, ".");
-    return usage_is_name(name) && usage_is_name(other) ? other : NULL;
+    return usage_is_name(name) && usage_is_name(other) &&
+                   !sql_token_is(other, "null distinct true false")
+               ? other
+               : NULL;
 }
 
 bool sql_usage_compares(const struct sql_text *text, const char *a, const char *b)
