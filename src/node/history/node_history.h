@@ -45,6 +45,9 @@ void node_policies_close(struct node *node);
 
 /* Returns whether a request reads the past, lists versions, or removes them. */
 bool node_past_handles(const struct op *op);
+/* Records that a client has read its namespace at op->at, so that later writes are dated after it.
+ */
+void node_past_note_read(struct node *node, const struct op *op);
 /* Starts such a request, or its next attempt. */
 void node_past_begin(struct node *node, struct node_task *task);
 

@@ -61,7 +61,7 @@ static bool past_is_readable(struct node *node, struct node_task *task)
 
 /* The floor is lowered if the clocks go back. The policy keeps the times that clients have read.
  * A time from a fast clock would misdate all later writes, which only a strong past is worth. */
-static void past_note_read(struct node *node, const struct op *op)
+void node_past_note_read(struct node *node, const struct op *op)
 {
     struct history_policy *policy = node_policy(node, op->ns);
 
@@ -80,7 +80,7 @@ void node_past_begin(struct node *node, struct node_task *task)
     node_task_free_past(task);
     if (!past_is_readable(node, task))
         return;
-    past_note_read(node, &task->op);
+    node_past_note_read(node, &task->op);
     task->past = calloc(1, sizeof(*task->past));
     if (!task->past) {
         node_task_fail(node, task, STATUS_MEMORY);

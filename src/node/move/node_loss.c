@@ -2,6 +2,7 @@
  * (docs/reference/history.md#lost-history). Peers that are only down do not count, because they may
  * return. node_lack.c detects the loss of disks. */
 #include "node_move_impl.h"
+#include "gc/node_gc.h"
 
 /* Returns whether most replicas of a partition were forgotten or are recovering. With fewer peers
  * than replicas, the peers that were forgotten `earlier` have left no empty ranks. */
@@ -61,6 +62,24 @@ bool node_is_ownerless(const struct node *node)
         has_forgotten |= node_is_forgotten(record);
     }
     return has_forgotten;
+}
+
+void node_ownerless_note(struct node *node, uint64_t id8)
+{
+    for (unsigned step = 0; step < FORGET_CHAIN_MAX; step++) {
+        const struct place_record *record = place_find(node->place, id8);
+
+        if (!record || !node_is_forgotten(record))
+            return;
+        id8 = record->by;
+    }
+    node_history_note_loss(node, (1u << PREFIX_CLASSES) - 1);
+}
+
+void node_ownerless_restored(struct node *node)
+{
+    node->handoffs->is_join_due = false;
+    node_gc_all_unseen(node);
 }
 
 /* An empty store receives the member list in parts. A pull shows that it was complete. */

@@ -76,8 +76,7 @@ bool node_is_ownerless(const struct node *node);
 /* Returns a bit for each replica class in which this recovering peer and forgotten peers are most
  * replicas of a partition. The remaining replicas may then have missed acknowledged writes. */
 unsigned node_loss_in_recovery(struct node *node);
-
-/* node_ownerless.c */
+#define FORGET_CHAIN_MAX 16u /* steps from a forgotten peer to the one that forgot it; even */
 /* Called when this forgotten peer is made an owner again. */
 void node_ownerless_restored(struct node *node);
 /* Called when an owner's record changes. If two sides have forgotten each other, it records a loss,

@@ -9,10 +9,8 @@
  *
  * An incomplete list can look the same, so all other members must first confirm the layout. */
 #include "node_move_impl.h"
-#include "gc/node_gc.h"
 
 #define SETTLE_US INSTANT_S(5) /* until the peers no longer take each other for dead */
-#define CHAIN_MAX 16u          /* even */
 
 /* A reachable peer that could become an owner. */
 struct candidate {
@@ -34,28 +32,16 @@ static uint64_t ownerless_side(const struct node *node, uint64_t id8)
 {
     uint64_t side = UINT64_MAX;
 
-    for (unsigned step = 0; step < 2 * CHAIN_MAX; step++) {
+    for (unsigned step = 0; step < 2 * FORGET_CHAIN_MAX; step++) {
         const struct place_record *record = place_find(node->place, id8);
 
         if (!record || !node_is_forgotten(record))
             return id8 + step % 2;
-        if (step >= CHAIN_MAX && step % 2 == 0 && id8 < side)
+        if (step >= FORGET_CHAIN_MAX && step % 2 == 0 && id8 < side)
             side = id8;
         id8 = record->by;
     }
     return side;
-}
-
-void node_ownerless_note(struct node *node, uint64_t id8)
-{
-    for (unsigned step = 0; step < CHAIN_MAX; step++) {
-        const struct place_record *record = place_find(node->place, id8);
-
-        if (!record || !node_is_forgotten(record))
-            return;
-        id8 = record->by;
-    }
-    node_history_note_loss(node, (1u << PREFIX_CLASSES) - 1);
 }
 
 static uint32_t ownerless_list(struct node *node, struct candidate *list)
@@ -113,12 +99,6 @@ static bool ownerless_is_confirmed(struct node *node)
         has_witness = true;
     }
     return has_witness;
-}
-
-void node_ownerless_restored(struct node *node)
-{
-    node->handoffs->is_join_due = false;
-    node_gc_all_unseen(node);
 }
 
 void node_ownerless_tick(struct node *node)

@@ -103,6 +103,7 @@ static void run_listed(struct node *node, struct rollback_run *run, const struct
             run_stop(run, result->status);
         return;
     }
+    node_past_note_read(node, &run->op);
     run->listing = (struct rollback_wait){0};
     run->page.size = run->page_at = 0;
     for (uint32_t i = 0; i < result->list.item_count; i++) {

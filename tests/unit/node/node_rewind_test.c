@@ -179,6 +179,18 @@ TEST(test_the_past_stays_as_it_was_read)
     }
 }
 
+TEST(test_a_dry_run_of_a_rollback_counts_as_a_read)
+{
+    struct net *net = history_net();
+    struct op op = {.kind = OP_ROLLBACK, .ns = slice_text("strong"), .rollback.is_dry_run = true};
+
+    history_put(net, "strong", "k", "old");
+    op.at = history_moment(net);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(node_policy(net->peers[0].node, op.ns)->read, op.at);
+    net_delete(net);
+}
+
 /* The clocks leap ahead while the peers run, or while they are down. */
 TEST(test_a_read_under_fast_clocks_misdates_no_eventual_write)
 {
