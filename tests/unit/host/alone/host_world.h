@@ -84,6 +84,24 @@ void node_configure(struct node *node, const struct node_config *config)
     world_told = *config;
 }
 
+bool node_may_store(const struct node *node, struct slice ns)
+{
+    (void)node, (void)ns;
+    return false;
+}
+
+bool node_is_unused(const struct node *node)
+{
+    (void)node;
+    return false;
+}
+
+unsigned node_notify_mask(const struct node *node)
+{
+    (void)node;
+    return 0;
+}
+
 const struct tokens *node_tokens(const struct node *node)
 {
     (void)node;
