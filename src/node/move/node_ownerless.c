@@ -16,6 +16,7 @@
 struct candidate {
     uint64_t id8, side;
     unsigned rating;
+    bool stores; /* its weight is not 0 */
 };
 
 /* Rates a peer by how much data it is likely to hold. 0: it is no candidate. */
@@ -54,8 +55,8 @@ static uint32_t ownerless_list(struct node *node, struct candidate *list)
 
         if (ownerless_rating(record) > 0 &&
             (id8 == node->self || node_peer_is_reachable(node, id8)))
-            list[count++] =
-                (struct candidate){id8, ownerless_side(node, id8), ownerless_rating(record)};
+            list[count++] = (struct candidate){id8, ownerless_side(node, id8),
+                                               ownerless_rating(record), record->weight > 0};
     }
     return count;
 }
@@ -70,7 +71,7 @@ static const struct candidate *ownerless_choose(const struct candidate *list, ui
         uint32_t score = first->rating;
 
         for (const struct candidate *other = list; other < list + count; other++)
-            score += other->side == first->side ? 4 : 0;
+            score += other->side == first->side && other->stores ? 4 : 0;
         if (score > best) {
             best = score;
             chosen = first;

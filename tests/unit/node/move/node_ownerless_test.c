@@ -131,6 +131,31 @@ TEST(test_D18_the_larger_side_keeps_its_strong_keys)
     }
 }
 
+TEST(test_D18_peers_that_store_nothing_do_not_take_over)
+{
+    for (unsigned empty = 0; empty < 2; empty++) {
+        struct net *net = net_formed(PEERS, 2);
+
+        for (unsigned i = empty; i < PEERS; i += 2) {
+            struct op op = {.kind = OP_WEIGHT};
+            char name[16];
+
+            (void)snprintf(name, sizeof(name), "peer-%u", i);
+            op.weight.peer = slice_text(name);
+            assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+            net_run(net, 30000);
+        }
+        write_keys(net, 0);
+        split(net);
+        forget_other_side(net, 0);
+        forget_other_side(net, 1);
+        net_run(net, 30000);
+        heal(net);
+        assert_int_equal(net_value(net, 0, key_of(0, 0))->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
 /* One side has not finished its removals, because its peers cannot reach each other. */
 TEST(test_D18_a_peer_that_is_still_being_removed_takes_over)
 {
