@@ -389,7 +389,9 @@ static int parse_option(struct cli *cli, const char *text, const char *next, boo
         if (!is_it)
             continue;
         if (!value && equals)
-            return cli_fail(CLI_USAGE, NULL, "--%s does not take a value", row->name);
+            return cli_fail(CLI_USAGE,
+                            i == OPTION_PREFIX ? "write a space in place of the =" : NULL,
+                            "--%s does not take a value", row->name);
         if (value && !equals && !next)
             return cli_fail(CLI_USAGE, NULL, "--%s requires a value: %s", row->name, value);
         *took_next = value && !equals;
