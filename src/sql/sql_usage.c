@@ -95,8 +95,8 @@ static bool usage_may_be_digits(const struct sql_token *token)
     if (sql_token_is(token, RETURNS_NUMBER " cast"))
         return usage_casts_to_text(token);
     if (token->kind == TOKEN_WORD &&
-        !sql_token_is(token,
-                      "min max coalesce ifnull nullif iif select where on and or not when by"))
+        !sql_token_is(token, "min max coalesce ifnull nullif iif lag lead first_value last_value "
+                             "select where on and or not when by"))
         return true;
     for (const struct sql_token *item = token + 1; item < after - 1; item++)
         if ((item == token + 1 || (item->open == token + 1 && sql_token_is(item, ","))) &&

@@ -651,6 +651,10 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT count(*) FROM maps WHERE zip < iif(zip < 10, 11, zip)", "[[1]]"},
     {"SELECT count(*) FROM maps m, codes a, codes b WHERE m.zip IS a.number AND a.text = b.text",
      "[[2]]"},
+    {"SELECT count(*) FROM (SELECT lag(zip + 1) OVER (ORDER BY key) w FROM maps) WHERE w IN "
+     "(SELECT number FROM codes)",
+     "[[1]]"},
+    {"SELECT 1 FROM maps, (SELECT lag(text) OVER () w FROM codes) WHERE w = zip", NULL},
     {"SELECT zip FROM maps EXCEPT SELECT number FROM codes", "[[9]]"},
     {"WITH w(u) AS (VALUES(9), (-1)) SELECT count(*) FROM maps JOIN w ON zip = u", "[[1]]"},
     {"SELECT count(*) FROM maps JOIN (VALUES(9), (10)) ON column1 = zip", "[[3]]"},
