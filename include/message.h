@@ -106,6 +106,7 @@ struct self_record {
 #define FEATURE_CHECKSUMS FEATURE_LARGE_TXN  /* restores a DUMP with a checksum; same release */
 #define FEATURE_CELL_QUERIES 131072u         /* answers DRAIN about instances of other cells */
 #define FEATURE_REWIND 524288u               /* drops a history floor that is far in the future */
+#define FEATURE_TOGETHER 1048576u            /* knows namespaces with placement=together */
 #define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                         /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */

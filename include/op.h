@@ -145,6 +145,13 @@ enum update_kind {
     UPDATE_TXN = 13,
     UPDATE_EDIT = 14,    /* steps of edit.h */
     UPDATE_RESTORE = 15, /* writes an archived value (node_restore.c) */
+    /* The rest apply to a whole `together` namespace (docs/internals/log.md). A client names no
+     * key. UNSUPPORTED with OUTCOME_NOT_STORED: the sequencer has declined it, and nothing has
+     * changed. */
+    UPDATE_PROGRAM = 16, /* a program of the value type (value_type.h) */
+    UPDATE_DIRECT = 17,  /* between peers: a whole transaction (txn.h) */
+    UPDATE_BARRIER = 18, /* between peers: waits until all earlier writes are in the stored rows */
+    UPDATE_LOG = 19,     /* within the sequencer: proposes the next version of the log's tail */
 };
 
 enum consistency {

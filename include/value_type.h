@@ -37,6 +37,20 @@ struct value_call {
     void *context;
 };
 
+/* The keys of a namespace, as a program sees them. */
+struct value_keys {
+    /* Applies steps to a private copy of a key, like value_ops.apply, and appends their answers.
+     * After a result other than OK and NOT_MODIFIED, the program must stop and return it. */
+    enum status (*apply)(void *context, struct slice key, struct slice steps,
+                         struct buffer *answers);
+    /* Announces that the program is likely to use a key, so that several are loaded together. */
+    void (*expect)(void *context, struct slice key);
+    /* Remembers the state of all keys, and returns to the state that was remembered last. */
+    void (*mark)(void *context);
+    void (*undo)(void *context);
+    void *context;
+};
+
 /* A `body` is that of a value of this `kind`, or empty. */
 struct value_ops {
     uint8_t kind; /* enum crdt_kind. The commands also work on plain values (CRDT_VALUE). */
@@ -53,6 +67,13 @@ struct value_ops {
      * Other results are those of crdt_object_write. */
     enum status (*apply)(struct crdt_object *object, const struct dot *dot,
                          const struct value_call *call, struct buffer *answers);
+    /* Runs the program `call->steps`, which may use any keys, and appends its reply. `call` has no
+     * chunks or events. The caller keeps the changes only if the result is OK.
+     *   UNSUPPORTED   the program cannot run here, for example because it takes too long
+     *   BAD           it is malformed
+     * Other results are those of `keys`. */
+    enum status (*run)(const struct value_call *call, const struct value_keys *keys,
+                       struct buffer *reply);
     /* Returns the size of a value's contents, including its chunks. */
     uint64_t (*weight)(struct slice body);
 

@@ -26,6 +26,19 @@ unsigned node_class(const struct node *node, struct slice ns)
     return place_class(node->place, place_spaces_replicas(node->spaces, ns));
 }
 
+bool node_space_is_together(const struct node *node, struct slice ns)
+{
+    return node->classes != 0 && node_class(node, ns) == node->founding.replicas &&
+           !slice_equal(ns, slice_text(LOG_NAMESPACE));
+}
+
+void node_space_partitions(const struct node *node, struct slice ns, uint32_t *first,
+                           uint32_t *count)
+{
+    *first = place_class_first(node->place, node_class(node, ns));
+    *count = place_class_count(node->place, node_class(node, ns));
+}
+
 uint64_t node_key_prefix(const struct node *node, struct slice ns, struct slice key)
 {
     struct hash16 hash = hash_key(node->founding.hash_seed, ns, key);

@@ -517,6 +517,11 @@ bool node_space_is_lww(const struct node *node, struct slice ns, struct slice ke
 /* Tells whether a key is a register with one order of changes. Costs next to nothing where no
  * namespace ever was strong or had replicas of its own. Rows of elements are none. */
 bool node_space_is_strong(const struct node *node, struct slice ns, struct slice key);
+/* Returns whether a namespace has placement=together (docs/internals/log.md). */
+bool node_space_is_together(const struct node *node, struct slice ns);
+/* Returns the partitions of such a namespace, which are consecutive and have the same owners. */
+void node_space_partitions(const struct node *node, struct slice ns, uint32_t *first,
+                           uint32_t *count);
 /* Tells whether there is a namespace with such keys. */
 bool node_has_strong(const struct node *node);
 /* Applies the namespace's policy to concurrent values. All owners come to the same object, in

@@ -90,6 +90,11 @@ bool node_is_ordered(const struct node *node, struct slice ns)
     return node_space_is_strong(node, ns, SLICE_NONE);
 }
 
+bool node_is_together(const struct node *node, struct slice ns)
+{
+    return node_space_is_together(node, ns);
+}
+
 bool node_space_is_strong(const struct node *node, struct slice ns, struct slice key)
 {
     return node->classes != 0 && !(key.size > 0 && memchr(key.data, 0, key.size)) &&
