@@ -180,6 +180,14 @@ enum history_step { HISTORY_TELL, HISTORY_ASK, HISTORY_STORED };
 /* Which keys a namespace may delete to stay within its quota. */
 enum eviction_policy { EVICTION_NONE, EVICTION_ANY_KEY, EVICTION_TTL_ONLY };
 #define EVICTION_NAMES "noeviction", "allkeys-lru", "volatile-lru" /* as in Redis */
+/* Where the keys of a strong namespace are stored (docs/internals/namespaces.md#placement). A
+ * record has PLACEMENT_UNSET for `spread`. In a request, that value keeps the placement. */
+enum placement {
+    PLACEMENT_UNSET,
+    PLACEMENT_SPREAD,
+    PLACEMENT_PREFERRED, /* `together` as a default, which yields to other settings */
+    PLACEMENT_TOGETHER
+};
 struct space_settings {
     uint8_t set;         /* SPACE_* bits */
     uint8_t replicas;    /* owners of each key */
@@ -191,7 +199,15 @@ struct space_settings {
     /* SPACE_QUOTA is set if either of these is not 0. `_default` has neither. */
     uint8_t eviction; /* enum eviction_policy */
     uint64_t quota;   /* bytes that its keys may take; 0: no limit */
+    /* These two have no bit in `set`, and `_default` has neither. */
+    uint8_t placement; /* enum placement */
+    bool is_moving;    /* its keys move to a new placement; in a request: they may do so */
 };
+
+static inline bool space_is_together(const struct space_settings *settings)
+{
+    return settings->placement >= PLACEMENT_PREFERRED;
+}
 
 /* Returns the quota and the eviction policy as the one number that a record has for them. Older
  * peers thus store and forward a policy unchanged. They read it as a quota that is never reached.
@@ -214,8 +230,8 @@ struct space_record {
     struct space_settings settings;
     uint64_t stamp;          /* hybrid clock */
     uint64_t by;             /* id8 of the writer */
-    uint64_t replicas_stamp; /* of settings.replicas and SPACE_STRONG, set or not; 0: they were
-                                never changed */
+    uint64_t replicas_stamp; /* of `replicas`, SPACE_STRONG, `placement` and `is_moving`, set or
+                                not; 0: they were never changed */
 };
 
 /* Fixed at a cluster's birth (docs/internals/membership.md#founding): least (stamp, founder) wins.

@@ -157,6 +157,8 @@ int place_owners_find(const struct place_owners *owners, uint64_t id8);
 
 /* place_class gives the class of a number of replicas; 0 also for no number. */
 unsigned place_class(const struct place *place, uint8_t replicas);
+/* place_class_together returns the class of the namespaces with placement=together. */
+unsigned place_class_together(const struct place *place);
 /* place_classes tells which classes are in use (bit n: class n) and, as a hash, since when: both
  * are of the layout. */
 void place_classes(struct place *place, uint8_t used, uint64_t version);
@@ -230,7 +232,17 @@ uint64_t place_spaces_digest(const struct place_spaces *spaces);
 uint8_t place_spaces_replicas(const struct place_spaces *spaces, struct slice name);
 /* place_spaces_is_strong tells whether a namespace is strong. */
 bool place_spaces_is_strong(const struct place_spaces *spaces, struct slice name);
-/* place_spaces_has_strong tells whether any is. */
+/* place_spaces_is_together returns whether a namespace has placement=together. LOG_NAMESPACE has
+ * it from the first such namespace on, so that their class stays in use. */
+bool place_spaces_is_together(const struct place_spaces *spaces, struct slice name);
+/* place_spaces_had_together returns whether any namespace ever had it, and
+ * place_spaces_has_together whether one other than LOG_NAMESPACE has it now. */
+bool place_spaces_had_together(const struct place_spaces *spaces);
+bool place_spaces_has_together(const struct place_spaces *spaces);
+/* place_spaces_class returns the class of a namespace's rows. */
+unsigned place_spaces_class(const struct place_spaces *spaces, const struct place *place,
+                            struct slice name);
+/* place_spaces_has_strong tells whether any namespace is strong. */
 bool place_spaces_has_strong(const struct place_spaces *spaces);
 /* place_spaces_classes returns which classes of `place` are in use, and as a hash which changes are
  * known of replicas and of what is strong; 0: none ever. */

@@ -10,7 +10,11 @@
  *
  * The few hashes that begin like another class are moved aside by clearing its 3 bits. Behind the
  * prefix and the namespace a row key has the class again, as the byte that ends the namespace, so
- * that rows of one key in two classes have index rows of their own (store_key.c). */
+ * that rows of one key in two classes have index rows of their own (store_key.c).
+ *
+ * The class whose number is the cluster's original replication factor holds the namespaces with
+ * placement=together. There the first bits of the key hash are replaced by the namespace's group.
+ */
 #ifndef GOSSAMER_PREFIX_H
 #define GOSSAMER_PREFIX_H
 
@@ -22,7 +26,8 @@
 /* How prefixes are cut. The same in all cells: a cell has the partitions of its classes whose
  * numbers begin with the bits its peers share, so that a row never moves to another number. */
 struct prefix_cut {
-    unsigned bits; /* 2^bits partitions of class 0; at most PARTITION_BITS_MAX */
+    unsigned bits;     /* 2^bits partitions of class 0; at most PARTITION_BITS_MAX */
+    unsigned together; /* the class of the namespaces with placement=together */
 };
 
 /* prefix_has_classes tells whether other classes than 0 have partitions: not where the numbers
@@ -30,6 +35,15 @@ struct prefix_cut {
 bool prefix_has_classes(const struct prefix_cut *cut);
 /* prefix_of returns the prefix of a key of `class`, 0 to REPLICAS_MAX; not 0 only with classes. */
 uint64_t prefix_of(const struct prefix_cut *cut, uint64_t hash, unsigned class);
+/* prefix_of_key returns the prefix of a row name in a class. `seed` is the cluster's hash seed. */
+uint64_t prefix_of_key(const struct prefix_cut *cut, const uint8_t seed[HASH_SEED_SIZE],
+                       unsigned class, struct slice ns, struct slice key);
+/* prefix_group_size returns how many consecutive partitions of a class have the same owners. It is
+ * a power of two, and 1 except in the class `together`. */
+uint32_t prefix_group_size(const struct prefix_cut *cut, unsigned class);
+/* prefix_group_first returns the first partition of the group of a `together` namespace. */
+uint32_t prefix_group_first(const struct prefix_cut *cut, const uint8_t seed[HASH_SEED_SIZE],
+                            struct slice ns);
 /* prefix_mark returns the class that is written in a prefix, whether there are classes or not. */
 unsigned prefix_mark(uint64_t prefix);
 /* prefix_class returns the class in a prefix, prefix_partition its partition. */

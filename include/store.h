@@ -174,6 +174,9 @@ bool store_key_partition(unsigned bits, uint32_t partition, uint8_t bounds[16]);
  * are the same, but versions that cannot change a replication factor refuse the store. */
 #define STORE_FORMAT_RESIZED 4
 #define STORE_RESIZED_KEY "resized"
+/* The same for versions without placement=together. The higher format applies. */
+#define STORE_FORMAT_TOGETHER 5
+#define STORE_TOGETHER_KEY "together"
 
 /* store_record_new makes a record with room for a body of `size` bytes, which `body` writes into;
  * store_record_seal makes it valid when they are written. NULL when no memory is left. */

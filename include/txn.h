@@ -78,9 +78,6 @@ uint8_t txn_record_replicas(struct slice ns);
 /* Holds Consul's sessions and lock delays. It is strong, and is not backed up. */
 #define SESSIONS_NAMESPACE "_sessions"
 #define SESSIONS_DELAY_LEASE 2u /* the id of the leases there that time a lock delay */
-/* Holds the tail of each `together` namespace's log. It is strong, and is not backed up, restored,
- * listed or counted. */
-#define LOG_NAMESPACE "_log"
 /* Holds the audit log. It is not backed up, restored, listed or counted. */
 #define AUDIT_NAMESPACE "_audit"
 /* Holds loaded Redis scripts and SCAN cursors. It is not backed up, listed or counted either. */

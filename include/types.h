@@ -79,5 +79,8 @@ struct label {
 #define CONSUL_KV_NS "consul-kv"
 /* Holds the records of certs.h. It is made strong, and is neither backed up nor listed. */
 #define CERTS_NAMESPACE "_certs"
+/* Holds the tail of each `together` namespace's log. It is strong, and is not backed up, restored,
+ * listed or counted. */
+#define LOG_NAMESPACE "_log"
 
 #endif

@@ -2,6 +2,9 @@
  * which rows it has the store's; both cut by these rules. */
 #include "prefix.h"
 
+#include <string.h>
+
+#include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
 
@@ -9,6 +12,7 @@
 #define MARK 0xffffu
 #define MARK_SHIFT 48
 #define CLASS_SHIFT (MARK_SHIFT - CLASS_BITS) /* bits of key hash behind the class */
+#define GROUP_BITS_MAX 4u
 #define KEPT ~(UINT64_MAX >> 8 * HASH_PREFIX_SIZE)
 
 bool prefix_has_classes(const struct prefix_cut *cut)
@@ -35,6 +39,59 @@ uint64_t prefix_of(const struct prefix_cut *cut, uint64_t hash, unsigned class)
         return (mark | (uint64_t) class << CLASS_SHIFT | hash >> (64 - CLASS_SHIFT)) & KEPT;
     return (prefix_mark(hash) == 0 ? hash : mark | (hash & (((uint64_t)1 << CLASS_SHIFT) - 1))) &
            KEPT;
+}
+
+/* There are 16 groups, or fewer if a group would otherwise have only one partition. */
+static unsigned prefix_group_bits(const struct prefix_cut *cut)
+{
+    unsigned bits = cut->bits > CLASS_BITS ? cut->bits - CLASS_BITS - 1 : 0;
+
+    return bits < GROUP_BITS_MAX ? bits : GROUP_BITS_MAX;
+}
+
+/* A number at the end of the name is added to the hash of the rest, so that numbered databases get
+ * different groups. */
+static uint32_t prefix_group(const struct prefix_cut *cut, const uint8_t seed[HASH_SEED_SIZE],
+                             struct slice ns)
+{
+    uint64_t number = 0;
+
+    for (uint64_t unit = 1; ns.size > 0 && ns.data[ns.size - 1] - (unsigned)'0' <= 9; unit *= 10)
+        number += unit * (ns.data[--ns.size] - (unsigned)'0');
+    number += hash_xxh64(bytes_load_u64(seed), ns.data, ns.size);
+    return (uint32_t)number & ((1u << prefix_group_bits(cut)) - 1);
+}
+
+uint64_t prefix_of_key(const struct prefix_cut *cut, const uint8_t seed[HASH_SEED_SIZE],
+                       unsigned class, struct slice ns, struct slice key)
+{
+    struct hash16 hash = hash_key(seed, ns, key);
+    uint64_t bits = hash_key_prefix(&hash);
+
+    if (class == 0 || class != cut->together || prefix_group_bits(cut) == 0)
+        return prefix_of(cut, bits, class);
+    if (slice_equal(ns, slice_text(LOG_NAMESPACE))) {
+        const uint8_t *path = key.size > 0 ? memchr(key.data, 0, key.size) : NULL;
+
+        ns = slice_of(key.data, path ? (size_t)(path - key.data) : key.size);
+    }
+    bits >>= prefix_group_bits(cut);
+    bits |= (uint64_t)prefix_group(cut, seed, ns) << (64 - prefix_group_bits(cut));
+    return prefix_of(cut, bits, class);
+}
+
+uint32_t prefix_group_size(const struct prefix_cut *cut, unsigned class)
+{
+    return class == 0 || class != cut->together
+               ? 1
+               : prefix_class_count(cut, class) >> prefix_group_bits(cut);
+}
+
+uint32_t prefix_group_first(const struct prefix_cut *cut, const uint8_t seed[HASH_SEED_SIZE],
+                            struct slice ns)
+{
+    return prefix_class_first(cut, cut->together) +
+           prefix_group(cut, seed, ns) * prefix_group_size(cut, cut->together);
 }
 
 uint32_t prefix_class_count(const struct prefix_cut *cut, unsigned class)

@@ -185,7 +185,8 @@ static void offer_settings(const struct wish *wish)
         "conflict=siblings", "conflict=lww",       "conflict=strong",
         "sloppy=true",       "sloppy=false",       "ttl=",
         "replicas=",         "quota_bytes=",       "balance=",
-        "history=",          "history_bytes=",     "eviction="};
+        "history=",          "history_bytes=",     "eviction=",
+        "placement=spread",  "placement=together"};
 
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
         offer(wish, settings[i], NULL);

@@ -46,7 +46,7 @@ struct place *place_new(const struct place_config *config)
     if (!place)
         return NULL;
     place->config = *config;
-    place->cut = (struct prefix_cut){.bits = config->partition_bits};
+    place->cut = (struct prefix_cut){.bits = config->partition_bits, .together = config->replicas};
     place->classes = 1;
     ensure(place_cell_fits(place, &config->cell));
     place->records = calloc(config->peers_max + 1u, sizeof *place->records);

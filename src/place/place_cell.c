@@ -91,6 +91,7 @@ void place_cell_range(const struct place *place, unsigned class, unsigned depth,
         number = number << 1 | half;
     input->first = prefix_class_first(&place->cut, class) + (uint32_t)number * count;
     input->row_count = count;
+    input->group_size = prefix_group_size(&place->cut, class);
 }
 
 /* --- the cell of a list */

@@ -7,6 +7,11 @@ unsigned place_class(const struct place *place, uint8_t replicas)
     return replicas == place->config.replicas || !place_has_classes(place) ? 0 : replicas;
 }
 
+unsigned place_class_together(const struct place *place)
+{
+    return place_has_classes(place) ? place->cut.together : 0;
+}
+
 void place_classes(struct place *place, uint8_t used, uint64_t version)
 {
     if (place->version == version)

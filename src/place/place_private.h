@@ -47,6 +47,7 @@ struct place_input {
     uint32_t count;
     uint8_t seed[HASH_SEED_SIZE];
     uint32_t first, row_count; /* partitions it is about */
+    uint32_t group_size;       /* so many consecutive partitions have the same scores */
     uint8_t replicas;
 };
 

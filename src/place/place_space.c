@@ -19,11 +19,12 @@
 
 #define SPACE_DEFAULT "_default"
 #define SPACES_MAX (NAMESPACES_MAX + NAMESPACES_GONE_MAX)
-#define SPACE_FORM_SIZE (1 + NS_SIZE_MAX + 1 + 6 + 8 + 8 + 24) /* bytes of the canonical form */
+#define SPACE_FORM_SIZE (1 + NS_SIZE_MAX + 1 + 7 + 8 + 8 + 24) /* bytes of the canonical form */
 
 struct place_spaces {
     uint8_t seed[HASH_SEED_SIZE];
     uint32_t count;
+    bool had_together;                       /* it has the record of LOG_NAMESPACE */
     uint64_t digest;                         /* sum of hashes of the records */
     struct space_record records[SPACES_MAX]; /* by name */
 };
@@ -65,6 +66,8 @@ static struct slice space_form(const struct space_record *record, uint8_t into[S
     write_u64(&out, record->by);
     if (record->replicas_stamp)
         write_u64(&out, record->replicas_stamp);
+    if (record->settings.placement || record->settings.is_moving)
+        write_u8(&out, (uint8_t)(record->settings.placement | record->settings.is_moving << 2));
     ensure(!out.is_full);
     return writer_done(&out);
 }
@@ -91,7 +94,10 @@ static bool space_is_newer(const struct space_record *a, const struct space_reco
 /* What goes by replicas_stamp, in one byte. */
 static uint8_t space_kind(const struct space_record *record)
 {
-    return (uint8_t)(record->settings.replicas | (record->settings.set & SPACE_STRONG));
+    const struct space_settings *own = &record->settings;
+
+    return (uint8_t)(own->replicas | own->placement << 3 | own->is_moving << 5 |
+                     (own->set & SPACE_STRONG));
 }
 
 /* Tells whether the replicas of a are set later than those of b. */
@@ -114,6 +120,8 @@ static struct space_record space_join(const struct space_record *a, const struct
     joined.settings.set =
         (uint8_t)((joined.settings.set & ~kind) | (replicas->settings.set & kind));
     joined.settings.replicas = replicas->settings.replicas;
+    joined.settings.placement = replicas->settings.placement;
+    joined.settings.is_moving = replicas->settings.is_moving;
     joined.replicas_stamp = replicas->replicas_stamp;
     return joined;
 }
@@ -190,7 +198,7 @@ static enum status space_insert(struct place_spaces *spaces, const struct space_
     return STATUS_OK;
 }
 
-enum status place_spaces_merge(struct place_spaces *spaces, const struct space_record *record)
+static enum status space_merge(struct place_spaces *spaces, const struct space_record *record)
 {
     uint32_t at = space_search(spaces, space_name(record)), first;
     struct space_record *known = &spaces->records[at], joined;
@@ -209,10 +217,27 @@ enum status place_spaces_merge(struct place_spaces *spaces, const struct space_r
     return STATUS_OK;
 }
 
+/* Every peer derives the same record of LOG_NAMESPACE from the first `together` record that it
+ * sees. That record is never deleted, so the tails of the logs keep their partitions and owners. */
+enum status place_spaces_merge(struct place_spaces *spaces, const struct space_record *record)
+{
+    static const struct space_record log = {
+        .name_size = sizeof(LOG_NAMESPACE) - 1,
+        .name = LOG_NAMESPACE,
+        .settings = {.set = SPACE_STRONG, .placement = PLACEMENT_TOGETHER},
+        .stamp = 1,
+        .replicas_stamp = 1};
+    enum status status = space_merge(spaces, record);
+
+    if (status == STATUS_OK && space_is_together(&record->settings) && !spaces->had_together)
+        spaces->had_together = space_merge(spaces, &log) != STATUS_FULL;
+    return status;
+}
+
 bool place_spaces_has_room(const struct place_spaces *spaces, struct slice name)
 {
     const struct space_record *known = place_spaces_find(spaces, name);
-    uint32_t first, set = spaces->count - space_gone(spaces, &first);
+    uint32_t first, set = spaces->count - space_gone(spaces, &first) - spaces->had_together;
 
     return set < NAMESPACES_MAX || (known && !known->is_deleted);
 }
@@ -261,6 +286,41 @@ bool place_spaces_is_strong(const struct place_spaces *spaces, struct slice name
     return record && record->settings.set & SPACE_STRONG;
 }
 
+bool place_spaces_is_together(const struct place_spaces *spaces, struct slice name)
+{
+    const struct space_record *record =
+        spaces->had_together ? place_spaces_find(spaces, name) : NULL;
+
+    return record && space_is_together(&record->settings);
+}
+
+bool place_spaces_had_together(const struct place_spaces *spaces)
+{
+    return spaces->had_together;
+}
+
+bool place_spaces_has_together(const struct place_spaces *spaces)
+{
+    for (uint32_t i = 0; spaces->had_together && i < spaces->count; i++)
+        if (space_is_together(&spaces->records[i].settings) && spaces->records[i].name[0] != '_')
+            return true;
+    return false;
+}
+
+static unsigned space_class(const struct space_record *record, const struct place *place)
+{
+    return space_is_together(&record->settings) ? place_class_together(place)
+                                                : place_class(place, record->settings.replicas);
+}
+
+unsigned place_spaces_class(const struct place_spaces *spaces, const struct place *place,
+                            struct slice name)
+{
+    const struct space_record *record = place_spaces_find(spaces, name);
+
+    return record ? space_class(record, place) : 0;
+}
+
 bool place_spaces_has_strong(const struct place_spaces *spaces)
 {
     for (uint32_t i = 0; i < spaces->count; i++)
@@ -282,7 +342,7 @@ uint8_t place_spaces_classes(const struct place_spaces *spaces, const struct pla
 
         if (record->replicas_stamp == 0)
             continue;
-        used |= (uint8_t)(1u << place_class(place, record->settings.replicas));
+        used |= (uint8_t)(1u << space_class(record, place));
         write_u8(&out, space_kind(record));
         write_u64(&out, record->replicas_stamp);
         write_slice(&out, space_name(record));
@@ -308,6 +368,9 @@ static void space_apply(const struct place_spaces *spaces, struct slice name,
         settings->conflict = own->conflict;
     if (own->set & SPACE_STRONG)
         settings->conflict = CONFLICT_STRONG;
+    if (own->placement != PLACEMENT_UNSET)
+        settings->placement = own->placement;
+    settings->is_moving = own->is_moving;
     if (own->set & SPACE_TTL)
         settings->ttl_ms = own->ttl_ms;
     if (own->set & SPACE_BALANCE)

@@ -33,6 +33,7 @@ struct place_table {
     uint32_t count;        /* peers */
     uint32_t first;        /* partition of the first row */
     uint32_t row_count;    /* partitions */
+    uint32_t group_size;   /* of partitions with the same scores */
     unsigned width;        /* owners per row: min(replicas, count) */
     uint8_t seed[HASH_SEED_SIZE];
     struct place_peer *peers;   /* by index, ascending by id8 */
@@ -97,6 +98,7 @@ static struct hash16 place_table_name(const struct place_input *input)
 
     write_u32(&writer, input->first);
     write_u32(&writer, input->row_count);
+    write_u32(&writer, input->group_size);
     write_u8(&writer, input->replicas);
     write_u32(&writer, input->count);
     name = hash_sip128(input->seed, block, writer.size);
@@ -134,7 +136,9 @@ static void place_table_peers(const struct place_input *input, struct place_peer
 
 static void place_row_draw(struct place_table *table, uint32_t row, uint32_t peer)
 {
-    table->spread.draws[peer] = place_draw(table->seed, table->peers[peer].id8, table->first + row);
+    uint32_t partition = (table->first + row) & ~(table->group_size - 1);
+
+    table->spread.draws[peer] = place_draw(table->seed, table->peers[peer].id8, partition);
 }
 
 /* Turns a row of the near table into one of this, if it holds here. */
@@ -191,7 +195,7 @@ static bool place_table_is_near(const struct place_table *a, const struct place_
     uint32_t at = 0;
 
     if (more->count != less->count + 1 || a->width != b->width || a->first != b->first ||
-        a->row_count != b->row_count)
+        a->row_count != b->row_count || a->group_size != b->group_size)
         return false;
     while (at < less->count && more->marks[at] == less->marks[at])
         at++;
@@ -227,6 +231,7 @@ static struct place_table *place_table_new(const struct place_cache *cache,
     table->count = input->count;
     table->first = input->first;
     table->row_count = input->row_count;
+    table->group_size = input->group_size;
     table->width = input->replicas < input->count ? input->replicas : input->count;
     memcpy(table->seed, input->seed, sizeof table->seed);
     table->peers = calloc(input->count + 1u, sizeof *table->peers);

@@ -188,15 +188,13 @@ static bool reading_name(struct reading *reading, const struct store_row *row)
         slice_of(row->key.data + reading->space.size, row->key.size - reading->space.size);
     SCRATCH uint8_t row_key[STORE_KEY_SIZE_MAX];
     const struct sql_part *part;
-    struct hash16 hash;
     uint64_t prefix;
 
     reading->is_stopped = !store_name_is_sound(name) || reading->map->work.is_cancelled ||
                           ++reading->count > 2 * space->keys + SQL_ROUND_ROWS;
     if (reading->is_stopped)
         return false;
-    hash = hash_key(space->seed, space->ns, name);
-    prefix = prefix_of(&space->cut, hash_key_prefix(&hash), space->class);
+    prefix = prefix_of_key(&space->cut, space->seed, space->class, space->ns, name);
     part = sql_map_part(reading->map, prefix_partition(&space->cut, prefix));
     if (!part || part >= reading->map->parts + reading->end || !part_is_wanted(part))
         return true;

@@ -113,7 +113,6 @@ static bool index_join(void *context, const struct store_row *row)
     struct store_row object = {.family = STORE_OBJ};
     struct store_pin pin = {.handle = NULL};
     struct slice ns, name;
-    struct hash16 hash;
     uint64_t prefix, end_ms;
     bool goes_on;
 
@@ -123,8 +122,8 @@ static bool index_join(void *context, const struct store_row *row)
         return index_give(scan, row);
     if (end_ms <= scan->range->gone_ms && scan->passed < INDEX_PASSED_MAX)
         return scan->passed++ > 0 || index_give(scan, row);
-    hash = hash_key(scan->range->hash_seed, ns, name);
-    prefix = prefix_of(&scan->range->cut, hash_key_prefix(&hash), row->key.data[ns.size]);
+    prefix =
+        prefix_of_key(&scan->range->cut, scan->range->hash_seed, row->key.data[ns.size], ns, name);
     object.key = store_key_obj(prefix, ns, name, room);
     scan->status = store->get(store->context, STORE_OBJ, object.key, &pin);
     if (scan->status == STATUS_MISSING)

@@ -14,6 +14,7 @@
 #define WIRE_LIFE_MAGIC "gos-place-6"     /* of a peer that lost promises: any record */
 #define WIRE_FACTORS_MAGIC "gos-place-7"  /* any record, once a replication factor was changed */
 #define WIRE_SPACE_MAGIC "gos-namespace-1"
+#define WIRE_PLACEMENT_MAGIC "gos-namespace-2" /* the same, with the placement after the name */
 #define WIRE_FOUNDING_MAGIC "gos-founding-1"
 
 /* Bytes of a text constant without its closing zero. */
@@ -27,10 +28,10 @@
      TAGS_SIZE_MAX + 4 + SIGNATURE_SIZE)
 #define WIRE_PLACE_SIZE_MAX                                                                        \
     (WIRE_TEXT_SIZE(WIRE_PLACE_MAGIC) + NODE_ID_SIZE + 2 + 8 + 4 * WIRE_LABEL_SIZE_MAX + 4 * 8 + 2)
-#define WIRE_SPACE_SIZE_MAX                                                                        \
-    (WIRE_TEXT_SIZE(WIRE_SPACE_MAGIC) + 1 + NS_SIZE_MAX + 1 + 6 + 8 + 8 + 8 + 8)
+#define WIRE_SPACE_SIZE_MAX (WIRE_TEXT_SIZE(WIRE_SPACE_MAGIC) + 1 + NS_SIZE_MAX + 2 + 6 + 5 * 8)
 
 #define WIRE_BEGUN 1u       /* the move has begun */
+#define WIRE_MOVING 4u      /* in the placement of a namespace */
 #define WIRE_LABELS_NEXT 2u /* labels to come follow; from gos-place-6 on */
 
 _Static_assert(WIRE_SELF_SIZE_MAX <= SELF_RECORD_SIZE_MAX, "the greatest self record fits SELF");
@@ -304,10 +305,12 @@ enum status wire_place_decode(struct slice record, struct place_record *place)
     return STATUS_OK;
 }
 
-/* [A-Za-z0-9][A-Za-z0-9._-]*, "_default" or CERTS_NAMESPACE. */
+/* [A-Za-z0-9][A-Za-z0-9._-]*, "_default", CERTS_NAMESPACE or LOG_NAMESPACE. */
 static bool wire_space_name_is_valid(struct slice name)
 {
-    if (slice_equal(name, slice_text("_default")) || slice_equal(name, slice_text(CERTS_NAMESPACE)))
+    if (slice_equal(name, slice_text("_default")) ||
+        slice_equal(name, slice_text(CERTS_NAMESPACE)) ||
+        slice_equal(name, slice_text(LOG_NAMESPACE)))
         return true;
     for (size_t i = 0; i < name.size; i++) {
         uint8_t c = name.data[i];
@@ -317,6 +320,11 @@ static bool wire_space_name_is_valid(struct slice name)
             return false;
     }
     return name.size >= 1 && name.size <= NS_SIZE_MAX;
+}
+
+static uint8_t wire_space_placement(const struct space_settings *own)
+{
+    return (uint8_t)(own->placement | (own->is_moving ? WIRE_MOVING : 0));
 }
 
 /* What is set lies in its range, what is not set is 0: one spelling. */
@@ -338,6 +346,8 @@ static bool wire_space_is_valid(const struct space_record *space)
            (!is_strong ||
             (space->replicas_stamp > 0 &&
              !slice_equal(slice_of(space->name, space->name_size), slice_text("_default")))) &&
+           own->placement != PLACEMENT_SPREAD && own->placement <= PLACEMENT_TOGETHER &&
+           (is_strong || wire_space_placement(own) == 0) &&
            (has_replicas ? own->replicas >= 1 && own->replicas <= REPLICAS_MAX
                          : own->replicas == 0) &&
            (has_consistency ? own->consistency >= 1 && own->consistency <= 3
@@ -359,9 +369,13 @@ enum status wire_space_encode(const struct space_record *space, struct writer *o
     if (!wire_space_is_valid(space))
         return STATUS_BAD;
     struct writer before = *out;
-    write_slice(out, slice_text(WIRE_SPACE_MAGIC));
+    uint8_t placement = wire_space_placement(&space->settings);
+
+    write_slice(out, slice_text(placement ? WIRE_PLACEMENT_MAGIC : WIRE_SPACE_MAGIC));
     write_u8(out, space->name_size);
     write_bytes(out, space->name, space->name_size);
+    if (placement)
+        write_u8(out, placement);
     write_u8(out, space->is_deleted);
     write_u8(out, space->settings.set);
     write_u8(out, space->settings.replicas);
@@ -395,11 +409,21 @@ enum status wire_space_decode(struct slice record, struct space_record *space)
 {
     memset(space, 0, sizeof *space);
     struct reader in = reader_over(record);
-    wire_magic_read(&in, slice_text(WIRE_SPACE_MAGIC));
+    bool has_placement = slice_has_prefix(record, slice_text(WIRE_PLACEMENT_MAGIC));
+
+    wire_magic_read(&in, slice_text(has_placement ? WIRE_PLACEMENT_MAGIC : WIRE_SPACE_MAGIC));
     space->name_size = read_u8(&in);
     if (space->name_size > NS_SIZE_MAX)
         return STATUS_BAD;
     read_bytes(&in, space->name, space->name_size);
+    if (has_placement) {
+        uint8_t placement = read_u8(&in);
+
+        if (placement == 0)
+            return STATUS_BAD; /* that has the older layout */
+        space->settings.placement = (uint8_t)(placement & ~WIRE_MOVING);
+        space->settings.is_moving = (placement & WIRE_MOVING) != 0;
+    }
     uint8_t is_deleted = read_u8(&in);
     space->is_deleted = is_deleted == 1;
     space->settings.set = read_u8(&in);

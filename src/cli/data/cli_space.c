@@ -17,6 +17,7 @@ static const struct cli_column space_columns[] = {
     {"USED", "used_bytes", true},
     {"EVICTION", "eviction", false},
     {"HISTORY", "history", false},
+    {"PLACEMENT", "placement", false},
     {"KEYS", "keys", true},
     {"BYTES", "bytes", true},
 };

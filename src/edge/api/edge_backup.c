@@ -225,14 +225,19 @@ static void edge_backup_cursor(struct edge_answer *answer, const struct result *
     EDGE_PUT(&answer->out, "\r\n");
 }
 
+static bool edge_restore_skips(struct slice ns)
+{
+    return slice_equal(ns, slice_text(AUDIT_NAMESPACE)) ||
+           slice_equal(ns, slice_text(LOG_NAMESPACE));
+}
+
 /* A restored record would make the collector delete chunks whose file is restored later. Access
  * keys and certificates are secrets, and are left out like tokens. A restore must not change the
  * audit log, or revive a Consul session. */
 static bool edge_backup_includes(const struct result_item *row)
 {
     return !slice_equal(row->ns, slice_text(FILES_NAMESPACE)) &&
-           !slice_equal(row->ns, slice_text(SESSIONS_NAMESPACE)) &&
-           !slice_equal(row->ns, slice_text(AUDIT_NAMESPACE)) &&
+           !slice_equal(row->ns, slice_text(SESSIONS_NAMESPACE)) && !edge_restore_skips(row->ns) &&
            !slice_equal(row->ns, slice_text(RESP_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(CERTS_NAMESPACE)) &&
            !slice_equal(row->ns, slice_text(S3_KEYS_NAMESPACE));
@@ -323,8 +328,7 @@ static enum edge_verdict edge_restore_skip_audit(struct edge_call *call, struct 
 
     kept->max = RESTORE_BODY_MAX;
     for (size_t at = 0; row_read(&in, &row) == STATUS_OK; at = in.at)
-        if (!slice_equal(row.ns, slice_text(AUDIT_NAMESPACE)) &&
-            !buffer_append(kept, body.data + at, in.at - at))
+        if (!edge_restore_skips(row.ns) && !buffer_append(kept, body.data + at, in.at - at))
             return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     call->op->restore.rows = slice_of(kept->data, kept->size);
     return VERDICT_OP;
@@ -337,7 +341,7 @@ enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
     struct row row;
 
     while ((status = row_read(&in, &row)) == STATUS_OK)
-        call->slot->limit += slice_equal(row.ns, slice_text(AUDIT_NAMESPACE));
+        call->slot->limit += edge_restore_skips(row.ns);
     if (status != STATUS_END)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the body is not in the packed row format");

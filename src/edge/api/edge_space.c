@@ -83,6 +83,7 @@ static const struct {
                   {SPACE_BALANCE, "balance"},   {SPACE_SLOPPY, "sloppy"}};
 static const char *const space_consistencies[] = {"one", "quorum", "all", NULL};
 static const char *const space_conflicts[] = {"siblings", "lww", "strong", NULL};
+static const char *const space_placements[] = {"spread", "together", NULL};
 static const char *const space_evictions[] = {EVICTION_NAMES, NULL};
 static const char *const space_policies[] = {
 #define BALANCE(NAME, name, meaning) #name,
@@ -133,6 +134,12 @@ static const char *space_set(struct space_settings *own, const char *name, const
         own->set |= SPACE_CONFLICT;
         own->conflict = space_word(value, space_conflicts);
         return own->conflict ? NULL : "\"siblings\", \"lww\" or \"strong\"";
+    }
+    if (strcmp(name, "placement") == 0) {
+        uint8_t word = space_word(value, space_placements);
+
+        own->placement = word == 2 ? PLACEMENT_TOGETHER : PLACEMENT_SPREAD;
+        return word > 0 ? NULL : "\"spread\" or \"together\"";
     }
     if (strcmp(name, "balance") == 0) {
         own->set |= SPACE_BALANCE;
@@ -191,6 +198,7 @@ static bool space_is_history(const char *name)
 static bool space_mark(struct op_space *space, const char *name)
 {
     bool is_quota = strcmp(name, "quota_bytes") == 0, is_eviction = strcmp(name, "eviction") == 0;
+    bool is_placement = strcmp(name, "placement") == 0;
     uint8_t bit = 0;
 
     for (size_t i = 0; i < sizeof space_bits / sizeof space_bits[0]; i++)
@@ -198,12 +206,13 @@ static bool space_mark(struct op_space *space, const char *name)
             bit = space_bits[i].bit;
     if (space->is_patch) {
         space->changes |= bit;
+        space->settings.placement = is_placement ? PLACEMENT_SPREAD : space->settings.placement;
         space->changes_quota |= is_quota;
         space->changes_eviction |= is_eviction;
         space->has_history |= strcmp(name, "history") == 0;
         space->has_history_bytes |= strcmp(name, "history_bytes") == 0;
     }
-    return bit || is_quota || is_eviction || space_is_history(name);
+    return bit || is_placement || is_quota || is_eviction || space_is_history(name);
 }
 
 /* false: call->fault */
@@ -217,7 +226,7 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
         edge_fault_hint(call->fault,
                         "the valid settings are replicas, consistency, conflict, ttl, balance, "
-                        "sloppy, quota_bytes, eviction, history, history_bytes",
+                        "sloppy, quota_bytes, eviction, history, history_bytes, placement",
                         NULL);
         return false;
     }
@@ -233,6 +242,9 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
     if (call->op->space.settings.conflict == CONFLICT_STRONG &&
         slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
         wanted = "set to \"strong\" for one namespace at a time, not for _default";
+    if (space_is_together(&call->op->space.settings) &&
+        slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
+        wanted = "set to \"together\" for one namespace at a time, not for _default";
     if (wanted)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the setting \"", text, "\" must be ",
                               wanted);
@@ -299,6 +311,7 @@ static json_t *space_json(const struct result_space *space)
         edge_json_put(object, "replicas_next", json_integer(space->replicas_next));
     edge_json_put(object, "consistency", json_string(space_consistencies[full->consistency - 1]));
     edge_json_put(object, "conflict", json_string(space_conflicts[full->conflict - 1]));
+    edge_json_put(object, "placement", json_string(space_placements[space_is_together(full)]));
     edge_json_put(object, "ttl", space_duration(full->ttl_ms));
     edge_json_put(object, "balance", json_string(space_policies[full->balance - 1]));
     edge_json_put(object, "sloppy", json_boolean(full->sloppy == SLOPPY_YES));
@@ -312,6 +325,8 @@ static json_t *space_json(const struct result_space *space)
     for (size_t i = 0; i < sizeof space_bits / sizeof space_bits[0]; i++)
         if (space->own.set & space_bits[i].bit)
             (void)json_array_append_new(own, json_string(space_bits[i].name));
+    if (space->own.placement == PLACEMENT_TOGETHER)
+        (void)json_array_append_new(own, json_string("placement"));
     if (space->own.quota)
         (void)json_array_append_new(own, json_string("quota_bytes"));
     if (space->own.eviction != EVICTION_NONE)
@@ -400,7 +415,7 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "`conflict=strong` can change only while a namespace "
+                            ? "`conflict=strong` and `placement` can change only while a namespace "
                               "is empty: use a new namespace, or back up and delete the keys"
                             : "a PUT with the body `{}` resets the namespace's other settings and "
                               "keeps its keys and replicas",
@@ -412,6 +427,15 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         "use the number of replicas that `_default` has, or change that one", NULL);
+    } else if (result->status == STATUS_NOT_OWNER) {
+        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
+                       "`placement=together` needs a cluster that has not split into cells, and "
+                       "that has 8 to 32,768 partitions",
+                       NULL);
+    } else if (result->status == STATUS_ONE_ORDER) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
+                       NULL);
+        edge_fault_hint(&fault, "specify `placement=spread` with the other `conflict`", NULL);
     } else if (result->status == STATUS_TYPE) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "`replicas` and `conflict=strong` cannot be reset; specify a value", NULL);

@@ -165,8 +165,12 @@ static rocksdb_writebatch_t *host_rocks_batch(struct host_rocks *rocks,
         rocksdb_column_family_handle_t *family = rocks->families[rows[i].family];
         const char *key = (const char *)rows[i].key.data;
 
-        rocks->is_resized |=
-            rows[i].family == STORE_SYS && slice_equal(rows[i].key, slice_text(STORE_RESIZED_KEY));
+        if (rows[i].family == STORE_SYS && slice_equal(rows[i].key, slice_text(STORE_TOGETHER_KEY)))
+            rocks->format = STORE_FORMAT_TOGETHER;
+        if (rows[i].family == STORE_SYS &&
+            slice_equal(rows[i].key, slice_text(STORE_RESIZED_KEY)) &&
+            rocks->format < STORE_FORMAT_RESIZED)
+            rocks->format = STORE_FORMAT_RESIZED;
         if (rows[i].is_delete)
             rocksdb_writebatch_delete_cf(batch, family, key, rows[i].key.size);
         else
@@ -175,7 +179,7 @@ static rocksdb_writebatch_t *host_rocks_batch(struct host_rocks *rocks,
     }
     host_rocks_reclaim_count(rocks, rows, count, batch);
     bytes_store_u64(seal, rocks->mark.commit + 1);
-    seal[SEAL_SIZE - 1] = rocks->is_resized ? STORE_FORMAT_RESIZED : STORE_FORMAT;
+    seal[SEAL_SIZE - 1] = rocks->format ? rocks->format : STORE_FORMAT;
     rocksdb_writebatch_put_cf(batch, rocks->families[FAMILY_DEFAULT], SEAL_KEY, sizeof SEAL_KEY - 1,
                               (const char *)seal, sizeof seal);
     return batch;

@@ -256,12 +256,13 @@ static enum status host_rocks_read_seal(struct host_rocks *rocks, uint64_t *comm
     if (status != STATUS_OK)
         return status;
     format = pin.value.size == SEAL_SIZE ? pin.value.data[SEAL_SIZE - 1] : 0;
-    rocks->is_resized |= format == STORE_FORMAT_RESIZED;
-    if (format == STORE_FORMAT || format == STORE_FORMAT_RESIZED)
+    if (format >= STORE_FORMAT && format <= STORE_FORMAT_TOGETHER) {
+        rocks->format = format > rocks->format ? (uint8_t)format : rocks->format;
         *commit = bytes_load_u64(pin.value.data);
-    else
+    } else {
         status = pin.value.size == SEAL_SIZE || pin.value.size + 1 == SEAL_SIZE ? STATUS_UNSUPPORTED
                                                                                 : STATUS_CORRUPT;
+    }
     host_rocks_release(rocks, &pin);
     return status;
 }

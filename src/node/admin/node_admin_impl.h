@@ -97,7 +97,7 @@ enum status node_factor_plan(struct node *node, const struct op *op, bool is_emp
                              struct node_factor_plan *plan);
 /* Names the other namespaces whose replicas change with those of `ns`. If they include all that do
  * not set `replicas`, the first name is _default, and only those that this peer knows of follow. */
-void node_factor_others(struct node *node, struct slice ns, struct result *result);
+void node_factor_others(struct node *node, const struct op *op, struct result *result);
 
 /* node_view.c */
 uint64_t node_own_incarnation(const struct node *node);

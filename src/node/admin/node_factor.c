@@ -5,7 +5,8 @@
  * changes (move/node_resize.c).
  *
  * The `replicas` of a stored record names the class, by the factor that the class had originally.
- * The class whose number is the cluster's original factor thus has no name, and is never used. */
+ * The class whose number is the cluster's original factor thus has no such name. It holds the
+ * namespaces with placement=together. */
 #include "node_admin_impl.h"
 #include "move/node_move.h"
 #include "repair/node_repair.h"
@@ -20,9 +21,10 @@ static bool factor_has_others(const struct node *node, unsigned class, struct sl
         const struct space_record *record = place_spaces_at(node->spaces, i);
         struct slice other = slice_of(record->name, record->name_size);
 
-        if (record->settings.set & SPACE_REPLICAS &&
-            place_class(node->place, record->settings.replicas) == class &&
-            !slice_equal(other, name) && !slice_equal(other, slice_text("_default")))
+        if ((record->settings.set & SPACE_REPLICAS || space_is_together(&record->settings)) &&
+            node_class(node, other) == class && !slice_equal(other, name) &&
+            !slice_equal(other, slice_text("_default")) &&
+            !slice_equal(other, slice_text(LOG_NAMESPACE)))
             return true;
     }
     return false;
@@ -70,24 +72,80 @@ static unsigned factor_class(const struct node *node, struct slice ns)
     return slice_equal(ns, slice_text("_default")) ? 0 : node_class(node, ns);
 }
 
+/* Returns why no namespace can get placement=together, or OK. */
+static enum status factor_check_together(const struct node *node)
+{
+    if (!place_has_classes(node->place) || place_cell(node->place)->epoch > 0)
+        return STATUS_NOT_OWNER;
+    for (uint32_t i = 0; i < place_count(node->place); i++)
+        if (place_is_step(node->place, id_prefix(&place_at(node->place, i)->id)))
+            return STATUS_NOT_OWNER;
+    return node_all_have(node, FEATURE_TOGETHER) ? STATUS_OK : STATUS_FOREIGN;
+}
+
+/* Completes `own` with the placement that the namespace will have, and with what that implies. A
+ * placement that is only a default yields wherever a `spread` namespace would allow more.
+ *   NOT_OWNER   the cluster has cells, or no classes
+ *   FOREIGN     a peer is too old
+ *   ONE_ORDER   the namespace would be `together`, but not strong */
+static enum status factor_placement(const struct node *node, struct slice ns, bool is_empty,
+                                    struct space_settings *own)
+{
+    const struct space_record *known = place_spaces_find(node->spaces, ns);
+    bool was_together = node_space_is_together(node, ns);
+    bool is_eventual = own->set & SPACE_CONFLICT && own->conflict != CONFLICT_STRONG;
+    enum status status;
+
+    if (own->placement == PLACEMENT_UNSET && was_together)
+        own->placement = known->settings.placement;
+    if (!space_is_together(own) && !was_together)
+        return STATUS_OK;
+    status = was_together ? STATUS_OK : factor_check_together(node);
+    if (own->placement == PLACEMENT_PREFERRED &&
+        (status != STATUS_OK || is_eventual ||
+         (is_empty && own->set & SPACE_REPLICAS &&
+          !factor_is_settled_at(node, place_class_together(node->place), own->replicas)))) {
+        own->placement = PLACEMENT_SPREAD;
+        status = STATUS_OK;
+    }
+    if (space_is_together(own)) {
+        own->set |= SPACE_CONFLICT;
+        own->conflict = CONFLICT_STRONG;
+    }
+    if (space_is_together(own) != was_together && !(own->set & SPACE_REPLICAS) &&
+        place_spaces_replicas(node->spaces, ns)) {
+        own->set |= SPACE_REPLICAS; /* it keeps its factor in the new class */
+        own->replicas = place_replicas_planned(node->place, node_class(node, ns));
+    }
+    return space_is_together(own) && is_eventual ? STATUS_ONE_ORDER : status;
+}
+
 enum status node_factor_plan(struct node *node, const struct op *op, bool is_empty,
                              struct node_factor_plan *plan)
 {
-    uint8_t replicas = op->space.settings.replicas;
     unsigned class = factor_class(node, op->ns);
-    bool is_alone;
+    bool is_alone, leaves_together;
     enum status status;
+    uint8_t replicas;
 
     *plan = (struct node_factor_plan){.settings = op->space.settings};
-    if (!(op->space.settings.set & SPACE_REPLICAS))
-        return STATUS_OK;
-    is_empty &= !slice_equal(op->ns, slice_text("_default"));
-    is_alone = class > 0 && !factor_has_others(node, class, op->ns);
+    status = factor_placement(node, op->ns, is_empty, &plan->settings);
+    if (status != STATUS_OK || !(plan->settings.set & SPACE_REPLICAS))
+        return status;
+    replicas = plan->settings.replicas;
+    leaves_together = node_space_is_together(node, op->ns) && !space_is_together(&plan->settings);
+    if (leaves_together && !is_empty)
+        return STATUS_CONFLICT;
+    if (space_is_together(&plan->settings))
+        class = place_class_together(node->place);
+    is_empty &= !slice_equal(op->ns, slice_text("_default")) && !space_is_together(&plan->settings);
+    is_alone = class > 0 && !leaves_together && !factor_has_others(node, class, op->ns);
     /* A namespace that sets `replicas` for the first time does not join a change, which could be
      * cancelled. */
-    if (is_empty && (place_spaces_replicas(node->spaces, op->ns)
-                         ? place_replicas_planned(node->place, class) != replicas
-                         : !factor_is_settled_at(node, class, replicas)))
+    if (leaves_together ||
+        (is_empty && (place_spaces_replicas(node->spaces, op->ns)
+                          ? place_replicas_planned(node->place, class) != replicas
+                          : !factor_is_settled_at(node, class, replicas))))
         class = factor_for_empty(node, replicas, is_alone ? class : NO_CLASS);
     if (class == NO_CLASS)
         return STATUS_UNSUPPORTED;
@@ -100,12 +158,14 @@ enum status node_factor_plan(struct node *node, const struct op *op, bool is_emp
                                                                               : STATUS_MISMATCH;
 }
 
-void node_factor_others(struct node *node, struct slice ns, struct result *result)
+void node_factor_others(struct node *node, const struct op *op, struct result *result)
 {
+    struct slice ns = op->ns;
     struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX);
     uint32_t records = place_spaces_count(node->spaces), count = 0;
     struct result_space *rows = effects_alloc(node->fx, OTHERS_MAX * sizeof(*rows));
-    unsigned class = factor_class(node, ns);
+    unsigned class = space_is_together(&op->space.settings) ? place_class_together(node->place)
+                                                            : factor_class(node, ns);
     struct reader sizes;
 
     if (class == 0)

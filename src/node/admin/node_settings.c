@@ -73,12 +73,12 @@ static void space_list(struct node *node, struct result *result)
 {
     uint32_t count = place_spaces_count(node->spaces);
     struct result_space *rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
-    const struct space_record *hidden =
-        place_spaces_find(node->spaces, slice_text(CERTS_NAMESPACE));
+    const struct space_record *certs = place_spaces_find(node->spaces, slice_text(CERTS_NAMESPACE));
+    const struct space_record *log = place_spaces_find(node->spaces, slice_text(LOG_NAMESPACE));
 
     for (uint32_t i = 0; i < count; i++)
         if (space_is_there(place_spaces_at(node->spaces, i)) &&
-            place_spaces_at(node->spaces, i) != hidden)
+            place_spaces_at(node->spaces, i) != certs && place_spaces_at(node->spaces, i) != log)
             space_show(node, place_spaces_at(node->spaces, i), &rows[result->spaces.count++]);
     result->spaces.items = rows;
 }
@@ -238,7 +238,7 @@ static struct space_settings space_merged(const struct node *node, const struct 
     struct space_settings own = op->space.settings;
     unsigned kept = known.set & SPACE_ALL & ~(op->space.changes | SPACE_REPLICAS);
 
-    if (known.set & SPACE_STRONG)
+    if (known.set & SPACE_STRONG || space_is_together(&own))
         kept &= ~SPACE_CONFLICT;
     own.consistency = kept & SPACE_CONSISTENCY ? known.consistency : own.consistency;
     own.conflict = kept & SPACE_CONFLICT ? known.conflict : own.conflict;
@@ -318,8 +318,9 @@ void node_space_query(struct node *node, const struct op *op, struct result *res
 
 static bool space_is_ordered(const struct op *op)
 {
-    return op->space.settings.set & SPACE_CONFLICT &&
-           op->space.settings.conflict == CONFLICT_STRONG;
+    return space_is_together(&op->space.settings) ||
+           (op->space.settings.set & SPACE_CONFLICT &&
+            op->space.settings.conflict == CONFLICT_STRONG);
 }
 
 static void space_reply_stored(struct node *node, const struct node_task *task,
@@ -346,7 +347,7 @@ void node_space_reply(struct node *node, struct node_task *task, enum status sta
         if (status == STATUS_OK)
             space_reply_stored(node, task, result);
         else
-            node_factor_others(node, task->op.ns, result);
+            node_factor_others(node, &task->op, result);
         node_task_end(node, task);
         return;
     }

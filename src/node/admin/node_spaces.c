@@ -109,6 +109,7 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task, boo
             if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(SESSIONS_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(RESP_NAMESPACE)) ||
+                slice_equal(row.name, slice_text(LOG_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(CERTS_NAMESPACE)))
                 continue;
             if (rows)

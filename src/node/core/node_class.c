@@ -8,7 +8,7 @@
  * leaves that class its partitions have no owners, so the remaining rows move to class 0. */
 static unsigned class_of_records(const struct node *node, uint8_t replicas)
 {
-    unsigned class = place_class(node->place, replicas);
+    unsigned class = place_has_classes(node->place) ? replicas : 0;
     uint32_t first = place_class_first(node->place, class);
 
     return class > 0 && place_partition_next(node->place, first - 1) == first &&
@@ -23,29 +23,28 @@ unsigned node_class(const struct node *node, struct slice ns)
         return 0;
     if (txn_record_replicas(ns) > 0)
         return class_of_records(node, txn_record_replicas(ns));
-    return place_class(node->place, place_spaces_replicas(node->spaces, ns));
+    return place_spaces_class(node->spaces, node->place, ns);
 }
 
 bool node_space_is_together(const struct node *node, struct slice ns)
 {
-    return node->classes != 0 && node_class(node, ns) == node->founding.replicas &&
-           !slice_equal(ns, slice_text(LOG_NAMESPACE));
+    return node->classes != 0 && place_spaces_is_together(node->spaces, ns) && ns.data[0] != '_';
 }
 
 void node_space_partitions(const struct node *node, struct slice ns, uint32_t *first,
                            uint32_t *count)
 {
-    *first = place_class_first(node->place, node_class(node, ns));
-    *count = place_class_count(node->place, node_class(node, ns));
+    struct prefix_cut cut = node_cut(node);
+
+    *first = prefix_group_first(&cut, node->founding.hash_seed, ns);
+    *count = prefix_group_size(&cut, cut.together);
 }
 
 uint64_t node_key_prefix(const struct node *node, struct slice ns, struct slice key)
 {
-    struct hash16 hash = hash_key(node->founding.hash_seed, ns, key);
+    struct prefix_cut cut = node_cut(node);
 
-    if (!node->place)
-        return hash_key_prefix(&hash);
-    return place_prefix(node->place, hash_key_prefix(&hash), node_class(node, ns));
+    return prefix_of_key(&cut, node->founding.hash_seed, node_class(node, ns), ns, key);
 }
 
 bool node_row_is_misplaced(const struct node *node, struct slice row_key)

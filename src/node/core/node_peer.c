@@ -85,6 +85,8 @@ bool node_is_too_old(const struct node *node, uint32_t features)
 {
     return (!(features & FEATURE_REPLICAS) && node->place && place_factors(node->place) != 0) ||
            (!(features & FEATURE_HISTORY) && node->history.on_count > 0) ||
+           (!(features & FEATURE_TOGETHER) && node->spaces &&
+            place_spaces_had_together(node->spaces)) ||
            (!(features & FEATURE_CERTS) && node->has_certs);
 }
 

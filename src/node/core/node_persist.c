@@ -96,6 +96,8 @@ static uint32_t persist_spaces(struct node *node, struct store_row *rows)
         if (wire_space_encode(space, &out) == STATUS_OK)
             node_persist_row(node, &rows[count++], writer_done(&key), writer_done(&out));
     }
+    if (node->spaces && place_spaces_had_together(node->spaces))
+        persist_number(node, &rows[count++], STORE_TOGETHER_KEY, 1);
     return count;
 }
 
@@ -184,7 +186,7 @@ static struct node_write *persist_due(struct node *node)
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))
         return NULL;
-    rows = effects_alloc(node->fx, (lists + 11) * sizeof(*rows));
+    rows = effects_alloc(node->fx, (lists + 12) * sizeof(*rows));
     if (is_clock_due) {
         node->hlc_limit_ms = persist_hlc_limit(node);
         persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));

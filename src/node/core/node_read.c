@@ -60,7 +60,8 @@ uint64_t node_count_pause(const struct node *node, instant began, const struct e
 
 struct prefix_cut node_cut(const struct node *node)
 {
-    return (struct prefix_cut){.bits = node->founding.partition_bits};
+    return (struct prefix_cut){.bits = node->founding.partition_bits,
+                               .together = node->founding.replicas};
 }
 
 void node_read_page(struct node *node, struct node_read *read, const struct store_range *range)

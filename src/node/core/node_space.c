@@ -16,7 +16,8 @@ void node_space_settings(const struct node *node, struct slice ns, struct space_
                                         .consistency = CONSISTENCY_QUORUM,
                                         .conflict = CONFLICT_SIBLINGS,
                                         .balance = (uint8_t)node->config.balance,
-                                        .sloppy = SLOPPY_NO};
+                                        .sloppy = SLOPPY_NO,
+                                        .placement = PLACEMENT_SPREAD};
     if (node->spaces)
         place_spaces_apply(node->spaces, ns, settings);
     if (settings->consistency == CONSISTENCY_ONE && node_is_ordered(node, ns)) {
@@ -27,7 +28,9 @@ void node_space_settings(const struct node *node, struct slice ns, struct space_
     }
     if (node->place) /* the stored number only names the class */
         settings->replicas =
-            place_replicas(node->place, place_class(node->place, settings->replicas));
+            place_replicas(node->place, space_is_together(settings)
+                                            ? place_class_together(node->place)
+                                            : place_class(node->place, settings->replicas));
 }
 
 static bool space_is_plain(const struct node *node)
@@ -196,9 +199,14 @@ void node_space_received(struct node *node, struct slice bytes)
 bool node_space_moves(const struct node *node, struct slice name,
                       const struct space_settings *settings, bool is_deleted)
 {
+    bool was_together = place_spaces_is_together(node->spaces, name);
+
     if (slice_equal(name, slice_text(SPACE_DEFAULT)))
         return false;
-    return ((is_deleted || settings->set & SPACE_REPLICAS) &&
+    if ((is_deleted || settings->placement != PLACEMENT_UNSET) &&
+        space_is_together(settings) != was_together)
+        return true;
+    return ((is_deleted || settings->set & SPACE_REPLICAS) && !was_together &&
             place_class(node->place, settings->replicas) != node_class(node, name)) ||
            ((is_deleted || settings->set & SPACE_CONFLICT) &&
             (settings->conflict == CONFLICT_STRONG) != place_spaces_is_strong(node->spaces, name));
@@ -206,7 +214,8 @@ bool node_space_moves(const struct node *node, struct slice name,
 
 /* Spells whether a namespace is strong as records do; what says where rows lie and what they are
  * stays as it is known unless it is named. */
-static void space_keep(struct space_record *record, const struct space_record *known)
+static void space_keep(struct space_record *record, const struct space_record *known,
+                       uint8_t placement)
 {
     struct space_settings *own = &record->settings;
 
@@ -219,6 +228,11 @@ static void space_keep(struct space_record *record, const struct space_record *k
     if (known && !(own->set & SPACE_REPLICAS)) {
         own->set |= known->settings.set & SPACE_REPLICAS;
         own->replicas = known->settings.replicas;
+    }
+    if (own->set & SPACE_STRONG) {
+        if (known && placement == PLACEMENT_UNSET)
+            placement = known->settings.placement;
+        own->placement = placement == PLACEMENT_SPREAD ? PLACEMENT_UNSET : placement;
     }
 }
 
@@ -233,6 +247,8 @@ static struct space_record space_record_new(struct node *node, struct slice name
 
     ensure(name.size <= NS_SIZE_MAX);
     memcpy(record.name, name.data, name.size);
+    record.settings.placement = PLACEMENT_UNSET;
+    record.settings.is_moving = false;
     record.stamp = crdt_clock_next(&node->clock, node->wall_ms, known ? known->stamp : 0);
     if (node_space_moves(node, name, settings, is_deleted))
         record.replicas_stamp = record.stamp;
@@ -240,7 +256,7 @@ static struct space_record space_record_new(struct node *node, struct slice name
         record.replicas_stamp = known->replicas_stamp; /* said again */
     /* A merge keeps `replicas` by itself only if the namespace has ever moved. */
     if (!is_deleted && (record.replicas_stamp || (known && !known->replicas_stamp)))
-        space_keep(&record, known);
+        space_keep(&record, known, settings->placement);
     return record;
 }
 

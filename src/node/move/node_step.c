@@ -141,9 +141,9 @@ static bool step_next(struct node *node, struct place_cell *next)
     next->depth++;
     if (node_cell_depth(node) >= step_wanted_depth(node))
         return false; /* a split would undo the merge that another cell waits for */
-    return max > 0 && place_factors(node->place) == 0 && are_there && count[0] + count[1] >= max &&
-           count[0] >= max / 4 && count[1] >= max / 4 && place_cell_fits(node->place, next) &&
-           step_has_hosts(node, 0) && step_has_hosts(node, 1);
+    return max > 0 && place_factors(node->place) == 0 && !place_spaces_has_together(node->spaces) &&
+           are_there && count[0] + count[1] >= max && count[0] >= max / 4 && count[1] >= max / 4 &&
+           place_cell_fits(node->place, next) && step_has_hosts(node, 0) && step_has_hosts(node, 1);
 }
 
 /* --- seeing to it */

@@ -165,13 +165,6 @@ void node_batch_row(struct node *node, struct node_task *task, enum status statu
     batch_settle(node, batch);
 }
 
-static uint64_t batch_hash(const struct node *node, const struct op *op)
-{
-    struct hash16 hash = hash_key(node->founding.hash_seed, op->ns, op->key);
-
-    return hash_key_prefix(&hash);
-}
-
 /* A row that is not kept in this partition any more goes to where it is. */
 static bool batch_carry(struct node *node, struct node_batch *batch, struct slice row_key,
                         struct slice object)
@@ -187,6 +180,7 @@ static bool batch_carry(struct node *node, struct node_batch *batch, struct slic
 static bool batch_start(struct node *node, struct node_batch *batch, struct slice row_key,
                         struct slice object)
 {
+    struct prefix_cut cut = node_cut(node);
     struct op op = {0};
     uint64_t prefix;
     struct node_task *task;
@@ -194,7 +188,7 @@ static bool batch_start(struct node *node, struct node_batch *batch, struct slic
     ensure(batch->is_active && !batch->is_filled);
     if (store_key_split(row_key, &prefix, &op.ns, &op.key) != STATUS_OK)
         return false;
-    if (place_prefix(node->place, batch_hash(node, &op), place_prefix_class(node->place, prefix)) !=
+    if (prefix_of_key(&cut, node->founding.hash_seed, prefix_class(&cut, prefix), op.ns, op.key) !=
         prefix)
         return false;
     if (!batch->is_give && node_row_is_misplaced(node, row_key))

@@ -170,6 +170,8 @@ uint64_t node_audit_keys(const struct node *node)
 
     size = map_get(&node->sizes->by_name, slice_text(RESP_NAMESPACE)); /* hidden in the same way */
     keys += size && size->keys > 0 ? (uint64_t)size->keys : 0;
+    size = map_get(&node->sizes->by_name, slice_text(LOG_NAMESPACE));
+    keys += size && size->keys > 0 ? (uint64_t)size->keys : 0;
     return keys < node->keys ? keys : node->keys;
 }
 

@@ -205,10 +205,10 @@ static void page_build(struct work *work, const struct store *store)
 
 static struct slice page_row_key(const struct index_page *page, struct slice name, uint8_t *into)
 {
-    struct hash16 hash = hash_key(page->space.seed, page->space.ns, name);
+    const struct sql_space *space = &page->space;
 
-    return store_key_obj(prefix_of(&page->space.cut, hash_key_prefix(&hash), page->space.class),
-                         page->space.ns, name, into);
+    return store_key_obj(prefix_of_key(&space->cut, space->seed, space->class, space->ns, name),
+                         space->ns, name, into);
 }
 
 static bool page_prune_entry(void *context, const struct store_row *row)

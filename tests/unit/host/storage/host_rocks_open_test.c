@@ -280,6 +280,15 @@ TEST(test_a_changed_replication_factor_changes_the_format_for_good)
     assert_false(is_recovering);
     assert_int_equal(put(rocks, "a", "two"), STATUS_OK);
     assert_int_equal(seal_format(rocks), STORE_FORMAT_RESIZED);
+    store = host_rocks_ports(rocks);
+    struct store_row both[] = {mark, mark};
+
+    both[0].key = slice_text(STORE_TOGETHER_KEY);
+    assert_int_equal(store.apply(store.context, both, 2), STATUS_OK);
+    host_rocks_close(rocks);
+    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+    assert_int_equal(put(rocks, "a", "three"), STATUS_OK);
+    assert_int_equal(seal_format(rocks), STORE_FORMAT_TOGETHER);
     host_rocks_close(rocks);
     scratch_remove(directory);
 }
@@ -288,7 +297,7 @@ TEST(test_a_changed_replication_factor_changes_the_format_for_good)
 TEST(test_another_format_is_refused)
 {
     static const char seals[][SEAL_SIZE] = {{0, 0, 0, 0, 0, 0, 0, 7},
-                                            {0, 0, 0, 0, 0, 0, 0, 7, STORE_FORMAT_RESIZED + 1}};
+                                            {0, 0, 0, 0, 0, 0, 0, 7, STORE_FORMAT_TOGETHER + 1}};
 
     for (size_t i = 0; i < 2; i++) {
         char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE], *error = NULL;

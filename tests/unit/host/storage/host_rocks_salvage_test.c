@@ -37,7 +37,8 @@ static void put(const struct store *store, unsigned class, unsigned first, unsig
     assert_true(count <= BATCH);
     for (unsigned i = 0; i < count; i++) {
         unsigned number = first + i;
-        uint64_t prefix = prefix_of(&(struct prefix_cut){14}, number * 0x9e3779b97f4a7c15u, class);
+        uint64_t prefix =
+            prefix_of(&(struct prefix_cut){.bits = 14}, number * 0x9e3779b97f4a7c15u, class);
 
         snprintf(name, sizeof name, "key-%u", number);
         for (size_t at = 0; at < sizeof body; at++)
