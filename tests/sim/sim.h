@@ -188,6 +188,9 @@ struct sim_profile {
                   const struct result *result);
     /* Called when a peer is about to crash: its open requests will not be answered. */
     void (*lost)(struct sim *sim, const struct sim_node *peer);
+    /* Called when a peer writes a live row of a `together` namespace. */
+    void (*stored)(struct sim *sim, struct slice ns, struct slice key,
+                   const struct crdt_object *row);
     /* Checks invariants, at least once per simulated second. */
     void (*sample)(struct sim *sim);
     /* Checks invariants after the heal phase, unless the run has already failed. */
@@ -212,6 +215,7 @@ struct sim_plan {
     bool keeps_disks;                        /* a crash never wipes the disk */
     bool has_rollbacks;                      /* all peers write under the same actor */
     bool has_full_disks;                     /* profile `all` */
+    bool is_together;                        /* strong namespaces have placement=together */
     bool has_rot;                            /* sim_rot.c */
     bool has_group_commit;                   /* batches that wait for the disk share a sync */
     bool has_stale_reads;   /* writes may commit between a read and the delivery of its result */
@@ -358,6 +362,7 @@ struct sim {
     void *states[SIM_PARTS_MAX]; /* sim_all.c: of the parts, except for the current one */
     uint32_t part;               /* 0: no profile is running as a part */
     struct sim_dots *dots;
+    struct sim_drops *drops;       /* sim_together.c */
     struct sim_ttl *ttl;           /* profile ttl */
     struct sim_tally *tally;       /* profile ttl */
     struct sim_watch *watch;       /* profile watch */

@@ -101,6 +101,7 @@ static void all_draw(uint64_t seed, struct sim_plan *plan)
     plan->has_services = !plan->skew;
     plan->has_rollbacks = true;
     plan->has_full_disks = seed % 3 == 0;
+    plan->is_together = seed % 7 >= 3;
 }
 
 static void all_configure(const struct sim_node *peer, struct node_config *config)
@@ -225,10 +226,8 @@ static void all_heal(struct sim *sim)
         sim_fail(sim, "M10: views, layouts or readiness still differ after heal");
 }
 
-/* A peer dies and is forgotten. When it starts again, it joins with its outdated disk. */
-static void all_forget(struct sim *sim)
+void sim_all_forget(struct sim *sim, struct sim_node *peer)
 {
-    struct sim_node *peer = &sim->nodes[prng_between(&sim->rng, 1, sim->node_count - 1)];
     struct event forget = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
     instant end = sim->now + SETTLE_US;
 
@@ -265,7 +264,7 @@ static void all_play_season(struct sim *sim)
     sim_swarm_faults(sim);
     all_recover(sim);
     if (!sim->failure[0] && !sim->plan.has_keys && prng_chance(&sim->rng, 1, 3)) {
-        all_forget(sim);
+        sim_all_forget(sim, &sim->nodes[prng_between(&sim->rng, 1, sim->node_count - 1)]);
         all_recover(sim);
     }
 }

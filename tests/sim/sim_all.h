@@ -16,4 +16,8 @@
 extern const struct front_workload ALL_OPERATORS[ALL_OPERATOR_COUNT], ALL_TWINS;
 extern const struct sim_profile ALL_RESTORES;
 
+/* Crashes a peer other than peer-0 and forgets it. When it starts again, it joins with its outdated
+ * disk. */
+void sim_all_forget(struct sim *sim, struct sim_node *peer);
+
 #endif

@@ -3,7 +3,7 @@
  * host_commit.c does; deleted rows free their space at once. */
 #include <stdlib.h>
 
-#include "sim.h"
+#include "sim_together.h"
 #include "wal.h"
 
 #define MIN_FREE (64ull << 20) /* storage.min_free: far more than a run writes */
@@ -93,6 +93,7 @@ static void disk_check(struct sim_node *peer, const struct effect *effect)
     sim_check_write(peer->sim, effect->write.rows, effect->write.count);
     sim_gc_write(peer->sim, peer, effect);
     sim_hints_write(peer->sim, peer, effect);
+    sim_together_write(peer->sim, peer, effect);
 }
 
 /* A store that waits for nothing: what is queued beside it comes later. */

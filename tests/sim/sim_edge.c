@@ -101,6 +101,8 @@ void front_make_strong(struct front *front)
             (struct op){.kind = OP_SPACE_PUT,
                         .ns = slice_text(*ns),
                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+        if (!strcmp(*ns, "db9")) /* so that FRONT_MOVE can cross from one placement to the other */
+            event.request.op.space.settings.placement = PLACEMENT_SPREAD;
         sim_step(sim, &sim->nodes[0], &event);
     }
     if (!front_wait(front, front_is_strong, INSTANT_S(20)))
@@ -366,6 +368,16 @@ void front_lost(struct sim *sim, const struct sim_node *peer)
         front_net_lost(sim->state, peer);
 }
 
+void front_stored(struct sim *sim, struct slice ns, struct slice key, const struct crdt_object *row)
+{
+    struct front *front = sim->state;
+
+    for (uint16_t i = 0; front && slice_equal(ns, slice_text(FRONT_NS)) && i < row->value_count;
+         i++)
+        if (row->values[i].kind == CRDT_VALUE)
+            front_history_stored(front->history, key, row->values[i].body);
+}
+
 void front_close(struct sim *sim)
 {
     struct front *front = sim->state;
@@ -391,6 +403,7 @@ const struct sim_profile SIM_FRONTEND = {.name = "frontend",
                                          .act = front_act,
                                          .reply = front_reply,
                                          .lost = front_lost,
+                                         .stored = front_stored,
                                          .close = front_close};
 
 /* --- the profile `query`, with the workload of sim_edge_query.c */

@@ -10,7 +10,7 @@
  *   sim_dialog        the profile `dialogs` (sim_dialog.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
  *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole, _notify, _order
- *   sim_edge_counter, _pubsub, _expiry, _query, _tracking
+ *   sim_edge_counter, _pubsub, _expiry, _query, _tracking, _move
  *                     the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
@@ -32,6 +32,7 @@
 #define FRONT_KEYS_NS "names" /* the strong namespace of FRONT_KEYS */
 #define FRONT_QUERY_NS "rows" /* and of FRONT_QUERY */
 #define FRONT_FLUSH_NS "db1", "db2", "db3", "db4", "db5", "db6", "db7" /* also flushed */
+#define FRONT_MOVE_NS "db8", "db9"                                     /* of FRONT_MOVE */
 #define FRONT_COUNT(array) ((uint32_t)(sizeof(array) / sizeof(*(array))))
 
 enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD, FRONT_S3, FRONT_SITE };
@@ -129,7 +130,7 @@ struct front {
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
     FRONT_FLUSH, FRONT_PIPELINE, FRONT_COUNTER, FRONT_TREE, FRONT_PUBSUB, FRONT_EXPIRY,
-    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY, FRONT_TRACKING;
+    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY, FRONT_TRACKING, FRONT_MOVE;
 
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */
@@ -149,6 +150,8 @@ void front_act(struct sim *sim, const struct sim_event *event);
 void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                  const struct result *result);
 void front_lost(struct sim *sim, const struct sim_node *peer);
+void front_stored(struct sim *sim, struct slice ns, struct slice key,
+                  const struct crdt_object *row);
 void front_close(struct sim *sim);
 
 /* --- sim_edge_conn.c */

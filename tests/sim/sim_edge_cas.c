@@ -182,6 +182,34 @@ static void cas_send_snapshot(struct front_client *client)
              json_pack("{s:o}", "then", gets));
 }
 
+/* --- listing. A barrier makes the listing of a `together` namespace as current as a read. */
+
+static void cas_on_listing(struct front_client *client, uint32_t id,
+                           const struct front_reply *reply)
+{
+    struct front_txn *txn = front_txn_find(client, id);
+    json_t *name = cas_name(client, txn->ops[0].key);
+    json_t *first = json_array_get(json_object_get(reply->value, "items"), 0);
+    bool is_listed = json_equal(json_object_get(first, "key"), name);
+    bool is_cut_short = !first && json_is_string(json_object_get(reply->value, "next"));
+
+    if (reply->outcome == FRONT_DONE && !is_cut_short)
+        front_txn_observe(client, &txn->ops[0], is_listed ? json_object_get(first, "data") : NULL);
+    front_txn_end(client, txn, is_cut_short ? FRONT_REFUSED : reply->outcome);
+    json_decref(name);
+}
+
+static void cas_send_listing(struct front_client *client)
+{
+    struct front_txn *txn = front_txn_begin(client);
+    uint32_t key;
+
+    front_history_keys(client->front->history, FRONT_STRINGS, &key, 1);
+    (void)front_txn_add(txn, key, false);
+    front_http(client, FRONT_ON(cas_on_listing, txn->id), "",
+               "GET /v1/kv/" FRONT_NS "?prefix=k%u&limit=1&values=true", key);
+}
+
 /* --- writing */
 
 static void cas_on_write(struct front_client *client, uint32_t id, const struct front_reply *reply)
@@ -295,6 +323,9 @@ static void cas_next(struct front_client *client)
     }
     if (client->workload->protocol == FRONT_HTTP && prng_chance(rng, 1, 3))
         cas_send_snapshot(client);
+    if (client->workload->protocol == FRONT_HTTP && client->front->sim->plan.is_together &&
+        prng_chance(rng, 1, 2))
+        cas_send_listing(client);
     cas->count = (uint32_t)prng_between(rng, 1, CAS_KEYS_MAX);
     front_history_keys(client->front->history, cas_store(client), keys, cas->count);
     for (uint32_t i = 0; i < cas->count; i++) {

@@ -19,6 +19,7 @@ struct history_key {
     enum front_store store;
     bool is_final; /* `order` is complete */
     uint32_t draws, length;
+    size_t stored_size;                /* of the longest value on any disk */
     uint32_t order[FRONT_APPENDS_MAX]; /* the longest value that was read */
 };
 
@@ -179,6 +180,29 @@ void front_txn_end(struct front_client *client, struct front_txn *txn, enum fron
     history->completed[history->completed_count++] = txn->id;
     for (uint32_t i = 0; i < txn->count; i++)
         client->successes += txn->ops[i].is_append;
+}
+
+void front_history_stored(struct front_history *history, struct slice name, struct slice value)
+{
+    char text[FRONT_VALUE_SIZE], *end;
+    unsigned long key;
+    uint32_t id;
+
+    (void)snprintf(text, sizeof(text), "%.*s", (int)name.size, name.data);
+    key = strtoul(text + 1, &end, 10);
+    if (text[0] != 'k' || *end || key == 0 || key > history->key_count ||
+        history->keys[key].store != FRONT_STRINGS || value.size <= history->keys[key].stored_size)
+        return;
+    history->keys[key].stored_size = value.size;
+    id = ++history->txn_count;
+    ensure(id < FRONT_IDS_MAX);
+    history->txns[id] = (struct front_txn){.id = id, .outcome = FRONT_DONE};
+    (void)snprintf(text, sizeof(text), "%.*s", (int)value.size, value.data);
+    front_txn_observe_text(&history->front->clients[0],
+                           front_txn_add(&history->txns[id], (uint32_t)key, false), text);
+    history->completed[history->completed_count++] = id;
+    if (history->front->sim->is_verbose)
+        fprintf(stderr, "           transaction %u: k%lu is stored as %s\n", id, key, text);
 }
 
 void front_history_audit(struct front_client *client, enum front_store store,

@@ -51,6 +51,8 @@ struct front_op *front_txn_add(struct front_txn *txn, uint32_t key, bool is_appe
 void front_txn_observe(struct front_client *client, struct front_op *op, const json_t *value);
 void front_txn_observe_text(struct front_client *client, struct front_op *op, const char *text);
 void front_txn_end(struct front_client *client, struct front_txn *txn, enum front_outcome outcome);
+/* L14: records the stored value of a string key as a read that completes now. */
+void front_history_stored(struct front_history *history, struct slice name, struct slice value);
 /* Calls `read` for each key of a store that has had no final read yet. It returns the value. */
 void front_history_audit(struct front_client *client, enum front_store store,
                          json_t *(*read)(struct front_client *client, uint32_t key));

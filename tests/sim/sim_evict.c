@@ -86,7 +86,7 @@ static void evict_start(struct sim *sim)
     prng_init(&evict->rng, sim->seed ^ 0xe71c72ull);
     evict->settings = (struct space_settings){
         .set = SPACE_CONFLICT | SPACE_QUOTA,
-        .conflict = (uint8_t)(sim->seed % 3 + 1),
+        .conflict = sim->plan.is_together ? CONFLICT_STRONG : (uint8_t)(sim->seed % 3 + 1),
         .quota = EVICT_QUOTA,
         .eviction = sim->seed / 3 % 4 == 3 ? EVICTION_ANY_KEY : EVICTION_TTL_ONLY};
     for (unsigned tries = 0; !evict->is_set && tries < 10; tries++) {

@@ -6,6 +6,7 @@
 #include "sim_day.h"
 #include "sim_replace.h"
 #include "sim_services.h"
+#include "sim_together.h"
 
 #define OVERDUE_MAX 500u       /* timer events in a row that leave a timer due */
 #define STORM_MAX 200000000ull /* steps of one run: more is a livelock */
@@ -304,6 +305,8 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
     ensure(peer->node && fx->count == 0);
     event->now = sim_mono(sim, peer);
     event->wall_ms = sim_wall_ms(sim, peer);
+    if (event->kind == EVENT_REQUEST)
+        sim_together_request(sim, &event->request.op);
     node_step(peer->node, event, fx);
     node_flush(peer->node, fx);
     if (event->kind == EVENT_TIMER)

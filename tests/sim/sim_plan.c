@@ -5,6 +5,7 @@
 #include "sim_services.h"
 #include "sim_hot.h"
 #include "sim_strong.h"
+#include "sim_together.h"
 #include "sim_upkeep.h"
 #include "sim_replace.h"
 
@@ -21,11 +22,11 @@ extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
-    &SIM_FRONTEND,  &SIM_UPKEEP,   &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,   &SIM_RESIZE,
-    &SIM_REGAIN,    &SIM_TRIPS,    &SIM_QUERY,    &SIM_FILES,   &SIM_SITES,  &SIM_AUDIT,
-    &SIM_HISTORY,   &SIM_ROLLBACK, &SIM_VERSIONS, &SIM_CERTS,   &SIM_LOCKS,  &SIM_EVICT,
-    &SIM_SCRIPTS,   &SIM_TRACKING, &SIM_ALL,      &SIM_DIALOGS, &SIM_CLOCKS, &SIM_TORN,
-    &SIM_DISCOVERY, NULL,
+    &SIM_FRONTEND,  &SIM_UPKEEP,    &SIM_FULL,     &SIM_REGIONS, &SIM_BULK,   &SIM_RESIZE,
+    &SIM_REGAIN,    &SIM_TRIPS,     &SIM_QUERY,    &SIM_FILES,   &SIM_SITES,  &SIM_AUDIT,
+    &SIM_HISTORY,   &SIM_ROLLBACK,  &SIM_VERSIONS, &SIM_CERTS,   &SIM_LOCKS,  &SIM_EVICT,
+    &SIM_SCRIPTS,   &SIM_TRACKING,  &SIM_ALL,      &SIM_DIALOGS, &SIM_CLOCKS, &SIM_TORN,
+    &SIM_DISCOVERY, &SIM_SEQUENCER, NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */
@@ -147,9 +148,12 @@ uint64_t sim_plan_era(uint64_t era)
 
 void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
 {
+    const char *scenario = profile ? sim_together_scenario(seed, profile) : NULL;
     struct prng rng;
 
     prng_init(&rng, seed ^ 0x5eedull);
+    if (scenario)
+        profile = scenario;
     if (!profile)
         profile = plan_profiles[prng_chance(&rng, 1, 2) ? 0 : 1 + prng_below(&rng, 3)];
     *plan = (struct sim_plan){.profile = profile,
@@ -211,5 +215,8 @@ void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
     plan_draw_hints(seed, plan);
     plan_draw_hooks(seed, plan);
     sim_types_draw(plan);
+    plan->is_together |= scenario != NULL;
+    if (plan->is_together && plan->partition_bits < 4)
+        plan->partition_bits += 2; /* so that a namespace has several partitions */
     plan->has_stale_reads |= seed > STALE_READS_FROM && seed % 3 != 0;
 }

@@ -168,6 +168,10 @@ void sim_quota_act(struct sim *sim, uint32_t index)
         request.request.op.ns = slice_text("full");
         request.request.op.space.settings =
             (struct space_settings){.set = SPACE_QUOTA, .quota = QUOTA};
+        if (sim->plan.is_together) {
+            request.request.op.space.settings.set |= SPACE_CONFLICT;
+            request.request.op.space.settings.conflict = CONFLICT_STRONG;
+        }
     } else if (quota_choose(sim, client)) {
         quota_ask(client, index, &request.request.op, room);
     } else {

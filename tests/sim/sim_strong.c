@@ -304,6 +304,29 @@ static void strong_read(struct sim *sim, const struct strong_client *client, uin
     }
 }
 
+void sim_strong_stored(struct sim *sim, struct slice ns, struct slice key,
+                       const struct crdt_object *row)
+{
+    uint64_t revision = crdt_order_revision(row);
+    char name[16] = "", text[16] = "", *end;
+    struct strong_key *known;
+    unsigned long number;
+
+    if (!sim->strong || !slice_equal(ns, slice_text(SIM_STRONG_SPACE)) || key.size >= sizeof(name))
+        return;
+    memcpy(name, key.data, key.size);
+    number = strtoul(name + 1, &end, 10);
+    if (name[0] != 'k' || *end || end == name + 1)
+        return;
+    known = &sim->strong->keys[number];
+    known->told = revision > known->told ? revision : known->told;
+    for (const struct crdt_value *value = row->values; value < row->values + row->value_count;
+         value++)
+        if (value->kind == CRDT_VALUE && value->body.size < sizeof(text))
+            memcpy(text, value->body.data, value->body.size);
+    strong_note(sim, (uint32_t)strtoul(text, NULL, 10), revision);
+}
+
 /* L4: nobody else can have changed what was named. */
 static bool strong_is_alone(const struct sim *sim, const struct strong_client *client)
 {

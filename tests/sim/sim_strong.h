@@ -20,6 +20,9 @@ void sim_strong_act(struct sim *sim, uint32_t client);
 void sim_strong_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                       const struct result *result);
 void sim_strong_lost(struct sim *sim, const struct sim_node *peer);
+/* L14: a stored row of a `together` namespace counts as read. */
+void sim_strong_stored(struct sim *sim, struct slice ns, struct slice key,
+                       const struct crdt_object *row);
 void sim_strong_final(struct sim *sim, void (*samples)(struct sim *sim, instant until));
 void sim_strong_close(struct sim *sim);
 

@@ -46,12 +46,32 @@ struct sim_watch {
     uint64_t events, resets;
 };
 
+/* Makes the namespace strong, and thereby `together`, before the faults begin. */
+static void watch_set_together(struct sim *sim)
+{
+    struct event event = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
+    bool is_faulty = sim->is_faulty;
+
+    event.request.op =
+        (struct op){.kind = OP_SPACE_PUT,
+                    .ns = slice_text("seen"),
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    sim->is_faulty = false;
+    sim_step(sim, &sim->nodes[0], &event);
+    sim_run(sim, sim->now + INSTANT_S(5));
+    sim->is_faulty = is_faulty;
+    if (!node_is_together(sim->nodes[0].node, event.request.op.ns))
+        sim_fail(sim, "E1: the namespace does not become `together`");
+}
+
 void sim_watch_start(struct sim *sim)
 {
     struct sim_watch *watch;
 
     if (!sim->plan.has_watchers)
         return;
+    if (sim->plan.is_together)
+        watch_set_together(sim);
     watch = sim->watch = calloc(1, sizeof(*sim->watch));
     ensure(watch != NULL);
     prng_init(&watch->rng, sim->seed ^ 0x3a7c4e5ull);

@@ -9,6 +9,7 @@
 #include "sim_services.h"
 #include "sim_hot.h"
 #include "sim_strong.h"
+#include "sim_together.h"
 #include "sim_replace.h"
 
 #define QUEUE_MAX (1u << 20) /* events waiting */
@@ -320,6 +321,7 @@ void sim_close(struct sim *sim)
     }
     sim_net_close(sim);
     sim_check_close(sim);
+    sim_together_close(sim);
     sim_rot_close(sim);
     sim_ttl_close(sim);
     sim_tally_close(sim);
