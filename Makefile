@@ -159,7 +159,7 @@ core_sources = $(foreach r,$(ROOMS),$(wildcard src/$(r)/*.c src/$(r)/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/$(1)/obj/%.o,$(2))
 CORE_SOURCES := $(core_sources)
 LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(LLHTTP_FILES))
-UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S src/edge/resp/programs.S)
+UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S) $(if $(filter redis,$(ROOMS)),src/redis/builtins.S)
 HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
 CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
@@ -205,7 +205,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 		$$(if $$(filter $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -MF $$@.dep -c $$< -o $$@ $$(SAVE_WARNINGS)
 	@mv $$@.dep $$(@:.o=.d)
 
-$(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1)/flags.list
+$(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/redis/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  AS    $(1) $$<"
 	@$$(CC_$(1)) -c $$< -o $$@

@@ -187,6 +187,7 @@ struct edge_config {
     edge_tally_at *tally;       /* same */
     edge_distance_to *distance; /* NULL: all peers are equally far */
     edge_ns_test *ordered;      /* the namespace is strong; NULL: none is */
+    edge_ns_test *together;     /* it has placement=together; NULL: none has */
     edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
     edge_ns_test *full;         /* its quota has no space for another key; NULL: never */

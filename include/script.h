@@ -102,6 +102,8 @@ enum script_state script_resume(struct script *script, struct slice reply);
 /* Charges the script for the work that the caller did to execute its last command. The work limit
  * is checked after the script resumes. */
 void script_spend(struct script *script, uint64_t work);
+/* Returns the work that the script has done, including that of script_spend. */
+uint64_t script_spent(const struct script *script);
 /* Raises the script's work limit by `work`. The instruction limit does not change. */
 void script_allow(struct script *script, uint64_t work);
 /* Returns the command that the script is waiting for, as an array of the name and the arguments,

@@ -493,6 +493,13 @@ static bool host_is_ordered(void *context, struct slice ns)
     return node_is_ordered(host->node, ns);
 }
 
+static bool host_is_together(void *context, struct slice ns)
+{
+    const struct host *host = context;
+
+    return node_is_together(host->node, ns);
+}
+
 static bool host_takes_batches(void *context, struct slice ns)
 {
     const struct host *host = context;
@@ -564,6 +571,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .id8 = id_prefix(&host->directory.identity.id),
         .distance = host_distance_to,
         .ordered = host_is_ordered,
+        .together = host_is_together,
         .batches = host_takes_batches,
         .full = host_is_out_of_quota,
         .quota = host_quota_of,

@@ -1,5 +1,5 @@
 /* redis_aside.c: values beside that of the key. A command about several keys is made of commands
- * about one (edge/resp/programs.lua): they read the others with DUMP and hand the bytes to one that
+ * about one (builtins.lua): they read the others with DUMP and hand the bytes to one that
  * does the work here, and RESTORE stores what it has made. */
 #include "redis_room.h"
 

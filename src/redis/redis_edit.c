@@ -124,6 +124,7 @@ static void edit_call(struct edit_work *work, const struct edit_step *step)
 {
     enum key_event event =
         (uint64_t)step->number < KEY_EVENT_COUNT ? (enum key_event)step->number : KEY_EVENT_LOST;
+    uint64_t spent;
 
     if (step->flags & EDIT_EVENT)
         work->call.reported = &event;
@@ -131,7 +132,9 @@ static void edit_call(struct edit_work *work, const struct edit_step *step)
         work->edit.seed = (uint64_t)step->number;
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
-    redis_call_make(&work->call);
+    spent = redis_call_measure(&work->call);
+    if (work->edit.work)
+        *work->edit.work += spent;
     work->call.reported = NULL;
     work->answer = (struct edit_answer){.kind = ANSWER_TEXT,
                                         .text = slice_of(work->reply.data, work->reply.size)};
@@ -296,6 +299,8 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     if (work.status != STATUS_OK)
         return work.status;
     redis_shut(&work.call);
+    if (edit->work && work.value.is_changed)
+        *edit->work += work.value.body.size / 256; /* it may have been copied */
     if (edit->events)
         edit->events->count = work.value.event_count;
     if (edit->was_absent)

@@ -434,7 +434,7 @@ static void geo_find(struct redis_call *call, struct geo_search *search)
     geo_tell(call, search);
 }
 
-/* GEOSEARCHOF is what GEOSEARCHSTORE is made of, and so on (edge/resp/programs.lua). */
+/* GEOSEARCHOF is what GEOSEARCHSTORE is made of, and so on (builtins.lua). */
 static unsigned geo_keeps(const struct redis_call *call)
 {
     struct slice name = call->args[0];

@@ -42,6 +42,12 @@ void redis_call_make(struct redis_call *call);
 void redis_command_count(struct slice name, uint32_t counts[RESP_COMMANDS_MAX]);
 /* redis_call_measure is redis_call_make for scripts: it returns the work (script.h). */
 uint64_t redis_call_measure(struct redis_call *call);
+#define ARITY_ERROR "-ERR wrong number of arguments\r\n" /* of redis_call_make */
+/* The limits of a script that runs at an owner, where it cannot pause. */
+#define OWNER_SCRIPT_STEPS 1000000u /* instructions, and units of work: 10 ms */
+#define OWNER_SCRIPT_MEMORY (32u << 20)
+/* Writes the reply of TIME. */
+void redis_reply_time(struct redis_call *call);
 /* redis_script runs a script about this key: args are its text, the key, and its arguments. False:
  * it asks for something else, and has changed nothing. */
 bool redis_script(struct redis_call *call);

@@ -6,29 +6,21 @@
 #include "redis_room.h"
 #include "script.h"
 
-#define STEPS_MAX 1000000u /* instructions, and units of work: 10 ms */
 /* The entry peer has no fast way for many writes to a very large value, or for SPOP
  * (resp_run_copy.c). Each such write lets a script stay here for longer. */
 #define LARGE_WEIGHT (4u << 20)
 #define WRITE_WORK 1000u
 #define WRITES_MAX 30000u
 #define HLL_WORK 3000u /* of reading all registers of a HyperLogLog */
-#define ARITY_ERROR "-ERR wrong number of arguments\r\n" /* of redis_call_make */
-#define MEMORY_MAX (32u << 20)
 
-/* What a script may ask without a key. */
-static bool script_here(struct redis_call *call)
+void redis_reply_time(struct redis_call *call)
 {
     uint8_t room[REDIS_NUMBER_ROOM];
-    uint64_t now;
-
-    if (!redis_word(call->args[0], "time"))
-        return false;
-    now = call->edit->clock ? date_clock_next(call->edit->clock) : call->edit->wall_ms * 1000;
+    uint64_t now =
+        call->edit->clock ? date_clock_next(call->edit->clock) : call->edit->wall_ms * 1000;
     reply_list(call, 2);
     reply_bulk(call, redis_digits((int64_t)(now / 1000000), room));
     reply_bulk(call, redis_digits((int64_t)(now % 1000000), room));
-    return true;
 }
 
 /* Tells whether a command names keys behind its first one. */
@@ -81,7 +73,7 @@ static void script_count(const struct redis_edit *edit, const uint32_t counts[RE
 
 bool redis_script(struct redis_call *call)
 {
-    static const struct script_limits bounds = {STEPS_MAX, MEMORY_MAX};
+    static const struct script_limits bounds = {OWNER_SCRIPT_STEPS, OWNER_SCRIPT_MEMORY};
     struct slice key = call->args[1];
     struct script_input input = {.text = call->args[0],
                                  .keys = &key,
@@ -116,8 +108,8 @@ bool redis_script(struct redis_call *call)
         else if (at > 0 && at < call->count && slice_equal(call->args[at], key) &&
                  !script_names_more(call))
             script_spend(script, redis_call_measure(call));
-        else
-            is_alone = script_here(call);
+        else if ((is_alone = redis_word(call->args[0], "time")))
+            redis_reply_time(call);
         if (slice_equal(slice_of(call->reply->data, call->reply->size), slice_text(ARITY_ERROR))) {
             call->reply->size = 0;
             reply_error(call, "ERR Wrong number of args calling Redis command from script");

@@ -2,7 +2,7 @@
  *
  *   SORTED key letters offset count weight ...
  *
- * (edge/resp/programs.lua). The letters are options:
+ * (builtins.lua). The letters are options:
  *
  *   a  by text, not by number       n  as they lie
  *   d  the other way round          s  they are to be stored

@@ -1,5 +1,5 @@
 /* redis_text.c: BITOP and LCS, which are made of commands whose arguments are the texts of all keys
- * (edge/resp/programs.lua). The key lends its owner, and nothing else. */
+ * (builtins.lua). The key lends its owner, and nothing else. */
 #include "redis_room.h"
 
 /* --- BITJOINED key word text ... */

@@ -1,6 +1,5 @@
 /* redis_type.c: Redis values as a value type of strong keys (value_type.h). */
-#include "redis.h"
-#include "script.h"
+#include "redis_run.h"
 
 static struct redis_edit type_edit(const struct value_call *call)
 {
@@ -22,10 +21,10 @@ static enum status type_apply(struct crdt_object *object, const struct dot *dot,
                               const struct value_call *call, struct buffer *answers)
 {
     struct redis_edit edit = type_edit(call);
+    struct redis_cache *cache = redis_cache_of(call);
 
-    if (!*call->cache)
-        *call->cache = script_code_cache_new(RESP_SCRIPT_TEXTS);
-    edit.texts = *call->cache;
+    edit.texts = cache ? cache->code : NULL;
+    edit.work = cache ? &cache->work : NULL;
     return redis_edit(object, dot, &edit, answers);
 }
 
@@ -90,19 +89,15 @@ static bool type_import(struct crdt_object *object, const struct dot *dot,
     return is_restored;
 }
 
-static void type_free_cache(void *cache)
-{
-    script_code_cache_delete(cache);
-}
-
 const struct value_ops redis_value_type = {.kind = CRDT_REDIS,
                                            .is_valid = redis_steps_are_valid,
                                            .is_read_only = redis_steps_only_read,
                                            .apply = type_apply,
+                                           .run = redis_run,
                                            .weight = redis_weight,
                                            .has_chunks = redis_has_chunks,
                                            .list_chunks = redis_list_chunks,
                                            .inline_chunks = type_inline_chunks,
                                            .put_export = type_put_export,
                                            .import = type_import,
-                                           .free_cache = type_free_cache};
+                                           .free_cache = redis_cache_delete};

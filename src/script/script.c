@@ -86,6 +86,11 @@ void script_spend(struct script *script, uint64_t work)
     script->work += work;
 }
 
+uint64_t script_spent(const struct script *script)
+{
+    return script->work;
+}
+
 /* The function that is the script has been pushed. */
 static void life_run(struct script *script)
 {

@@ -46,6 +46,13 @@ static bool conn_is_ordered(void *context, struct slice ns)
     return node_is_ordered(peer->node, ns);
 }
 
+static bool conn_is_together(void *context, struct slice ns)
+{
+    const struct sim_node *peer = context;
+
+    return node_is_together(peer->node, ns);
+}
+
 static bool conn_takes_batches(void *context, struct slice ns)
 {
     const struct sim_node *peer = context;
@@ -133,6 +140,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .id8 = id_prefix(&peer->identity.id),
                                      .pipeline_max = PIPELINE_MAX,
                                      .ordered = conn_is_ordered,
+                                     .together = conn_is_together,
                                      .batches = conn_takes_batches,
                                      .awaited = conn_is_awaited,
                                      .joined = conn_is_joined,

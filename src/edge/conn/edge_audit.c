@@ -24,7 +24,6 @@
 #define ENTRIES_MAX 4096u /* in memory: more than all actions together can have in an hour */
 #define TEXT_SIZE 256u    /* bytes of a name or target, including the terminator */
 #define FOLDERS_MAX 8u    /* recent entries of a client for the folders of one bucket */
-#define BULK_KEYS 10u     /* a request that deletes this many named keys is audited */
 #define VARIOUS "*"
 
 /* Unused bytes are zero, so that two clients can be compared as memory. */
@@ -185,7 +184,7 @@ void edge_audit_folder(struct edge_conn *conn, struct slice bucket, struct slice
 void edge_audit_keys(struct edge_conn *conn, uint64_t token, struct slice ns, uint32_t count)
 {
     conn->deleted_keys += count;
-    if (conn->deleted_keys < BULK_KEYS || conn->audit)
+    if (conn->deleted_keys < AUDIT_BULK_KEYS || conn->audit)
         return;
     edge_audit_begin(conn, "keys.delete", token, SLICE_NONE);
     edge_audit_target(conn, ns);

@@ -260,6 +260,7 @@ void edge_audit_next_target(struct edge_conn *conn, const char *action, uint64_t
 void edge_audit_folder(struct edge_conn *conn, struct slice bucket, struct slice path);
 /* edge_audit_common_folder returns the longest common prefix that ends with a slash. */
 struct slice edge_audit_common_folder(struct slice a, struct slice b);
+#define AUDIT_BULK_KEYS 10u /* a request that deletes this many named keys is audited */
 /* edge_audit_keys counts keys that the request deletes by name. It begins an entry if there are
  * many and the request has none yet. */
 void edge_audit_keys(struct edge_conn *conn, uint64_t token, struct slice ns, uint32_t count);

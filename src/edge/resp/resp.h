@@ -159,6 +159,7 @@ struct resp_slot {
     unsigned part;          /* its distance from the slot of its command; 0: it is the command */
     bool is_patient;        /* it blocks, so it is never logged as slow */
     bool is_tracked;        /* CLIENT TRACKING covers what it reads */
+    bool must_restart;      /* its program has not run, so it is planned again */
     bool is_silent;         /* CLIENT REPLY SKIP discards its reply */
     bool has_counted_error; /* the last command of its script failed, and INFO has counted that */
     instant asked;          /* when it began */
@@ -176,15 +177,17 @@ struct resp {
     bool is_admin;           /* AUTH showed the token of the file */
     uint64_t token;          /* or one of these, 0: none */
     enum resp_multi multi;
-    struct resp_queue *queue;  /* owned; NULL: nothing is queued or watched */
-    struct resp_run *runs;     /* owned; commands that are made of others */
-    struct resp_group *group;  /* owned; NULL, or the commands that the op in flight runs */
-    struct resp_batch *batch;  /* owned; NULL unless those are pipelined commands */
-    struct resp_atomic atomic; /* of the command in flight */
-    uint32_t unbatched;        /* commands that run one by one, because their batch failed */
-    uint32_t txn_pause;        /* commands that pass before one may begin a batch over keys */
-    uint32_t local_pause;      /* the same for a local batch */
-    uint32_t txn_backoff;      /* what the next failed transaction adds to txn_pause */
+    struct resp_queue *queue;     /* owned; NULL: nothing is queued or watched */
+    struct resp_run *runs;        /* owned; commands that are made of others */
+    struct resp_group *group;     /* owned; NULL, or the commands that the op in flight runs */
+    struct resp_batch *batch;     /* owned; NULL unless those are pipelined commands */
+    struct resp_program *program; /* owned; NULL unless the commands in flight are a program */
+    bool is_declined;             /* the next command cannot run in a program */
+    struct resp_atomic atomic;    /* of the command in flight */
+    uint32_t unbatched;           /* commands that run one by one, because their batch failed */
+    uint32_t txn_pause;           /* commands that pass before one may begin a batch over keys */
+    uint32_t local_pause;         /* the same for a local batch */
+    uint32_t txn_backoff;         /* what the next failed transaction adds to txn_pause */
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
     bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
     bool is_held;                    /* its next command waits for a move, or for the clock */
@@ -290,6 +293,18 @@ void resp_batch_split(struct resp_call *first);
 enum resp_verdict resp_batch_ask(struct resp_call *call);
 /* resp_batched writes the replies of all of them, or has them run one by one. */
 enum resp_verdict resp_batched(struct resp_call *call, const struct result *result);
+
+/* --- resp_program.c */
+/* Sets resp->program and returns true if a command is to run as a program, together with those that
+ * follow it in the input. */
+bool resp_program_open(struct resp_call *first);
+void resp_program_close(struct resp *resp);
+/* Builds the next op of the program. */
+enum resp_verdict resp_program_ask(struct resp_call *call);
+/* Writes the replies of the commands that have run, and consumes their input. */
+enum resp_verdict resp_program_done(struct resp_call *call, const struct result *result);
+/* Returns whether a program is in flight that may write. */
+bool resp_program_writes(const struct resp *resp);
 
 /* --- resp_group.c */
 /* resp_group_open creates resp->group for up to `capacity` commands in the namespace `ns`, which is
@@ -404,6 +419,12 @@ bool resp_lets_go(struct edge_conn *conn, size_t coming);
 /* resp_args loads the arguments once more, for a further step or for the answer. Of a part: what
  * stands before the first part, and its own. */
 void resp_args(struct resp_call *call);
+/* Parses the command at offset `*at` of the unread input into `next`, and advances `*at`. Returns
+ * false if it is incomplete, unknown or very long. It overwrites the arguments of all other calls.
+ */
+bool resp_read_ahead(struct resp_call *next, size_t *at);
+/* Returns whether a command has a valid number of arguments. */
+bool resp_has_arity(const struct resp_call *call);
 /* resp_op_reset initializes call->op to the state from which a command builds its request. */
 void resp_op_reset(struct resp_call *call);
 /* resp_args_part has a new part take the next arguments of its command, which resp_keep copied. */
@@ -438,6 +459,9 @@ bool resp_is_delete(struct slice name);
 void resp_audit_deletes(const struct resp_call *call, uint32_t count);
 /* resp_covers returns whether the client may access a key of the selected database. */
 bool resp_covers(const struct resp_call *call, struct slice key);
+/* Sets `prefix` to that of the row names which the client may access in the selected database.
+ * Returns false if it may access none. */
+bool resp_key_prefix(const struct resp_call *call, struct slice *prefix);
 /* resp_reaches tells whether its token is for the keys of call->op; false: call->fault. */
 bool resp_reaches(struct resp_call *call);
 
@@ -493,6 +517,8 @@ enum resp_verdict resp_select_in_script(struct resp_call *call);
 bool resp_is_in_multi(const struct resp_call *call);
 bool resp_queue(struct resp_call *call);
 void resp_refuse(struct resp *resp);
+/* Returns whether a watched key has expired. Its revision shows that only after its next write. */
+bool resp_watch_has_expired(const struct resp_call *call);
 /* resp_watch_mark makes call->op give its key a revision for a minute, if it has none. */
 enum resp_verdict resp_watch_mark(struct resp_call *call);
 
@@ -512,6 +538,8 @@ bool resp_queue_watches_elsewhere(
     const struct resp *resp); /* in a namespace that is not selected */
 bool resp_queue_watched(const struct resp *resp, uint32_t *at, struct slice *name,
                         uint64_t *revision);
+/* Reads the queued command at offset `*at` into `next`, like resp_read_ahead. False: the end. */
+bool resp_queue_read(struct resp_call *next, size_t *at);
 /* resp_queue_prepare calls resp_shared_prepare for the queued scripts; true: it has built an op. */
 bool resp_queue_prepare(struct resp_call *call);
 /* resp_queue_ask makes call->op of all; false: call->fault. */
@@ -531,10 +559,9 @@ bool resp_script_has_flag(struct slice text, const char *flag);
 /* resp_script_input says what an EVAL runs, and with what; false: call->fault. */
 bool resp_script_input(struct resp_call *call, struct script_input *input);
 
-/* resp_program_find returns the script of a command; resp_program_input does the same for commands
- * that are made of others; input->is_resp3 is said. `names` are kept until the script has begun. */
-struct slice resp_program_find(struct slice name);
-bool resp_program_input(const struct resp_call *call, struct slice names[2],
+/* resp_builtin_input does the same for a command that a built-in script implements, and otherwise
+ * returns false. It reads input->is_resp3. `names` must remain valid until the script has begun. */
+bool resp_builtin_input(const struct resp_call *call, struct slice names[2],
                         struct script_input *input);
 
 /* --- resp_run.c */

@@ -63,6 +63,34 @@ static void resp_args_again(struct resp_call *call)
     resp_args_at(call, parser.count);
 }
 
+bool resp_read_ahead(struct resp_call *next, size_t *at)
+{
+    struct edge *edge = next->conn->edge;
+    const struct resp_bounds bounds = {edge->config.args_max, RESP_COMMAND_MAX, RESP_COMMAND_MAX};
+    struct slice bytes = edge_conn_unread(next->conn);
+    struct resp_parser parser = {0};
+
+    if (*at == bytes.size ||
+        resp_parse(&parser, slice_of(bytes.data + *at, bytes.size - *at), &bounds,
+                   resp_peer(edge)->args) != STATUS_OK ||
+        parser.count == 0 || parser.at > edge->config.value_max)
+        return false;
+    if (!resp_is_word(resp_peer(edge)->args[0], next->command->name))
+        next->command = resp_peer(edge)->find_command(resp_peer(edge)->args[0]);
+    if (!next->command)
+        return false;
+    resp_args_at(next, parser.count);
+    *at += parser.at;
+    return true;
+}
+
+bool resp_has_arity(const struct resp_call *call)
+{
+    int arity = call->command->arity;
+
+    return arity > 0 ? call->count == (uint32_t)arity : call->count >= (uint32_t)-arity;
+}
+
 /* Reads `count` arguments out of a copy, to stand from place `at` on. */
 static void args_take(struct edge *edge, struct reader *in, uint32_t at, uint32_t count)
 {

@@ -131,7 +131,7 @@ bool resp_may(struct resp_call *call)
 
 bool resp_may_in_script(struct resp_call *call)
 {
-    if (!call->command) /* perhaps one of the internal commands of programs.lua */
+    if (!call->command) /* perhaps one of the internal commands of builtins.lua */
         return resp_may_also(call, redis_writes(call->args[0]) ? SCOPE_WRITE : SCOPE_READ);
     return resp_may(call);
 }
@@ -176,6 +176,18 @@ bool resp_covers(const struct resp_call *call, struct slice key)
            (!token || token_covers(token, slice_of(call->resp->ns, call->resp->ns_size), key));
 }
 
+bool resp_key_prefix(const struct resp_call *call, struct slice *prefix)
+{
+    size_t skipped = call->resp->ns_size + 1u; /* "ns/" */
+    const struct token *token;
+
+    (void)resp_scopes(call->conn, &token);
+    *prefix = token && token->prefix_size > skipped
+                  ? slice_of(token->prefix + skipped, token->prefix_size - skipped)
+                  : SLICE_NONE;
+    return resp_covers(call, *prefix);
+}
+
 bool resp_reaches(struct resp_call *call)
 {
     const struct op *op = call->op;
@@ -183,10 +195,12 @@ bool resp_reaches(struct resp_call *call)
 
     if (!call->resp->token)
         return true; /* what its rights come from names no keys */
-    if (op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COMMITTED)
+    if (op->kind == OP_PUBLISH && (op->publish.mode == PUBLISH_COMMITTED || call->resp->program))
         return true; /* it was authorized when the script ran, and the script is committed */
     if (resp_scopes(call->conn, &token) == 0 && strcmp(call->command->name, "reset") != 0)
         return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
+    if (op_is_update(op, UPDATE_PROGRAM))
+        return true; /* it contains the token's prefix, which the sequencer enforces */
     /* Any client with a token needs the addresses of the peers to fail over.
      * FLUSHALL also lists the databases that the token does not cover, but shows no key of them. */
     if (op->kind == OP_PAUSE || op->kind == OP_MEMBERS ||

@@ -55,13 +55,6 @@ static bool batch_is_short(const struct resp_call *call)
     return is_short;
 }
 
-static bool batch_has_arity(const struct resp_call *call)
-{
-    int arity = call->command->arity;
-
-    return arity > 0 ? call->count == (uint32_t)arity : call->count >= (uint32_t)-arity;
-}
-
 /* Returns whether the client may run the command on a key. It leaves that key in call->op. */
 static bool batch_may_use(struct resp_call *call, struct slice key)
 {
@@ -75,34 +68,12 @@ static bool batch_takes(struct resp_call *call, struct slice *key)
     const struct resp_command *command = call->command;
     unsigned at = redis_key_at(slice_text(command->name));
 
-    if (at == 0 || at >= call->count || !batch_has_arity(call) ||
+    if (at == 0 || at >= call->count || !resp_has_arity(call) ||
         (command->render != resp_value && !resp_is_edit(call)) ||
         (command->scope != SCOPE_READ && !batch_is_short(call)))
         return false;
     *key = call->args[at];
     return batch_may_use(call, *key);
-}
-
-/* Parses the command at `*at` of the unread input, and advances `*at`. False: there is none. */
-static bool batch_read(struct resp_call *next, size_t *at)
-{
-    struct edge *edge = next->conn->edge;
-    const struct resp_bounds bounds = {edge->config.args_max, RESP_COMMAND_MAX, RESP_COMMAND_MAX};
-    struct slice bytes = edge_conn_unread(next->conn);
-    struct resp_parser parser = {0};
-
-    if (*at == bytes.size ||
-        resp_parse(&parser, slice_of(bytes.data + *at, bytes.size - *at), &bounds,
-                   resp_peer(edge)->args) != STATUS_OK ||
-        parser.count == 0 || parser.at > edge->config.value_max)
-        return false;
-    if (!resp_is_word(resp_peer(edge)->args[0], next->command->name))
-        next->command = resp_command_find(resp_peer(edge)->args[0]);
-    if (!next->command)
-        return false;
-    resp_args_at(next, parser.count);
-    *at += parser.at;
-    return true;
 }
 
 /* Returns how many consecutive commands on `key` can run as one op, the first included. */
@@ -113,7 +84,7 @@ static uint32_t batch_length(const struct resp_call *first, struct slice key)
     struct slice other;
     size_t at = 0;
 
-    while (count < BATCH_COMMANDS_MAX && at < BATCH_SIZE_MOST && batch_read(&next, &at) &&
+    while (count < BATCH_COMMANDS_MAX && at < BATCH_SIZE_MOST && resp_read_ahead(&next, &at) &&
            batch_takes(&next, &other) && slice_equal(other, key))
         count++;
     return count;
@@ -128,7 +99,7 @@ static uint32_t batch_txn_length(const struct resp_call *first, struct slice key
     struct slice other;
     size_t at = 0;
 
-    while (count < BATCH_COMMANDS_MAX && batch_read(&next, &at) && at < BATCH_SIZE_MOST &&
+    while (count < BATCH_COMMANDS_MAX && resp_read_ahead(&next, &at) && at < BATCH_SIZE_MOST &&
            next.command->scope == first->command->scope && batch_takes(&next, &other)) {
         ops += !slice_equal(other, key);
         key = other;
@@ -150,7 +121,7 @@ static bool batch_fill(const struct resp_call *first, uint32_t count)
         return false;
     resp_args(&next);
     for (; batch->count < count; batch->count++) {
-        if ((batch->count > 0 && !batch_read(&next, &at)) ||
+        if ((batch->count > 0 && !resp_read_ahead(&next, &at)) ||
             !resp_group_add(&next, next.args, next.count))
             return false;
         batch->is_write |= next.command->scope != SCOPE_READ;
@@ -169,7 +140,7 @@ static bool batch_gets(struct resp_call *first, struct slice key)
     bool is_one_key = true;
     size_t at = 0;
 
-    while (batch.count < BATCH_COMMANDS_MAX && batch_read(&next, &at) &&
+    while (batch.count < BATCH_COMMANDS_MAX && resp_read_ahead(&next, &at) &&
            next.command == first->command && batch_takes(&next, &args[1 + batch.count])) {
         is_one_key &= slice_equal(args[1 + batch.count], key);
         batch.members[batch.count].command = next.command;
@@ -228,7 +199,7 @@ static bool batch_add_set(struct resp_call *call)
     const struct op *op = call->op;
     uint8_t expiry[16];
 
-    if (call->command->build != resp_set || !batch_has_arity(call) || !batch_is_short(call) ||
+    if (call->command->build != resp_set || !resp_has_arity(call) || !batch_is_short(call) ||
         !batch_may_use(call, call->args[1]) || resp_set(call) != RESP_OP || op->kind != OP_PUT ||
         op->condition != 0)
         return false;
@@ -297,7 +268,8 @@ static bool batch_open_local(struct resp_call *first)
     while (first->slot->resp.is_edit ? batch_add_edit(&next, &last) : batch_add_set(&next)) {
         batch.members[batch.count].command = next.command;
         batch.members[batch.count++].end = at;
-        if (batch.count == BATCH_COMMANDS_MAX || !batch_read(&next, &at) || at >= BATCH_SIZE_MOST)
+        if (batch.count == BATCH_COMMANDS_MAX || !resp_read_ahead(&next, &at) ||
+            at >= BATCH_SIZE_MOST)
             break;
     }
     buffer_close(&last.steps);

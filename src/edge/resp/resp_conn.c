@@ -3,7 +3,7 @@
  *
  * Pipelined commands must take effect in the order in which they were sent, across keys too. So a
  * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
- * commands can run as one op (resp_batch.c, resp_run_batch.c). */
+ * commands can run as one op (resp_program.c, resp_batch.c, resp_run_batch.c). */
 #include "ensure.h"
 #include "hash.h"
 #include "resp_run.h"
@@ -50,7 +50,8 @@ void resp_again(struct resp_call *call)
 /* The owner of a key replies to all of a command. */
 static enum resp_join resp_join(const struct resp_call *call)
 {
-    return call->slot->resp.is_edit || call->resp->batch || call->resp->atomic.way == WAY_TXN
+    return call->slot->resp.is_edit || call->resp->batch || call->resp->program ||
+                   call->resp->atomic.way == WAY_TXN
                ? JOIN_ONE
                : call->command->join;
 }
@@ -106,12 +107,13 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
                         enum resp_verdict verdict, const struct result *result)
 {
     enum resp_join join = resp_join(call);
-    bool is_batch = call->resp->batch;
+    bool is_batch = call->resp->batch || call->resp->program;
 
     resp_slow_note(call);
     if (call->conn->audit)
         edge_audit_end(call->conn, verdict == RESP_FAULT ? AUDIT_FAILED : AUDIT_OK);
     resp_batch_close(call->resp);
+    resp_program_close(call->resp);
     if (verdict == RESP_FAULT && call->resp->multi == MULTI_MADE)
         resp_forget_all(call->resp);
     if (call->resp->runs)
@@ -164,7 +166,9 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
     }
     if (resp_join(call) == JOIN_LIST && !call->slot->part)
         resp_put_count(call->out, 1);
-    if (verdict != RESP_FAULT && call->resp->batch && !call->slot->part)
+    if (verdict != RESP_FAULT && call->resp->program)
+        verdict = resp_program_done(call, result);
+    else if (verdict != RESP_FAULT && call->resp->batch && !call->slot->part)
         verdict = resp_batched(call, result);
     else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_SIZES)
         verdict = resp_atomic_size_done(call, result);
@@ -176,7 +180,7 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         verdict = resp_no_reply(call);
     else if (verdict != RESP_FAULT)
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
-    if (verdict == RESP_OP && resp_is_alone(conn))
+    if (verdict == RESP_OP && !call->resp->program && resp_is_alone(conn))
         verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
     if (verdict == RESP_DONE && call->resp->runs && !answer.out.is_full)
         verdict = resp_wait_leave(call, resp_reply_text(&answer));
@@ -231,7 +235,8 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
         resp_again(&call);
         return;
     }
-    if (!resp_of(conn)->group && resp_of(conn)->atomic.way != WAY_SIZES &&
+    if (!resp_of(conn)->group && !resp_of(conn)->program &&
+        resp_of(conn)->atomic.way != WAY_SIZES &&
         (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
         resp_hear(&call, result);
     else
@@ -291,6 +296,8 @@ enum edge_step resp_build(struct resp_call *call)
     resp_op_reset(call);
     if (call->slot->resp.hollow == HOLLOW_ASKED || call->slot->resp.hollow == HOLLOW_CLEARED)
         verdict = resp_hollow_build(call);
+    else if (call->resp->program)
+        verdict = resp_program_ask(call);
     else if (call->resp->batch && !call->slot->part)
         verdict = resp_batch_ask(call);
     else if (call->resp->atomic.way == WAY_SIZES)
@@ -322,6 +329,30 @@ enum edge_step resp_build(struct resp_call *call)
     return STEP_OUT;
 }
 
+/* Chooses how a valid command runs, and takes its first step. */
+static enum edge_step resp_plan(struct resp_call *call)
+{
+    const struct resp_command *command = call->command;
+    uint32_t parts = 1;
+
+    call->slot->must_restart = false;
+    if (resp_program_open(call))
+        return resp_build(call);
+    call->slot->resp.is_edit = resp_is_edit(call);
+    if (command->join != JOIN_ONE && !call->slot->resp.is_edit)
+        parts = (call->count - command->first) / command->width;
+    if (parts > 1 && call->slot->resp.count == 0 && !resp_keep(call)) {
+        resp_render(call, RESP_FAULT, NULL);
+        return STEP_AGAIN;
+    }
+    call->slot->resp.parts = parts > 1 ? parts : 0;
+    resp_batch_open(call);
+    if (call->slot->resp.parts == 0 || resp_atomic_begin(call))
+        return resp_build(call);
+    resp_render(call, RESP_FAULT, NULL);
+    return STEP_AGAIN;
+}
+
 /* A slot whose last result was not the end. */
 static enum edge_step resp_step_due(struct edge_conn *conn)
 {
@@ -340,7 +371,7 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
         resp_count(conn->edge, call.command, "");
     call.slot->resp.place = 0;
     resp_args(&call);
-    step = resp_build(&call);
+    step = call.slot->must_restart ? resp_plan(&call) : resp_build(&call);
     if (step == STEP_WAIT)
         resp_again(&call);
     return step;
@@ -519,7 +550,6 @@ static enum edge_step resp_begin(struct resp_call *call)
 {
     const struct resp_command *command = call->command;
     bool is_in_multi = resp_is_in_multi(call);
-    uint32_t parts = 1;
 
     if (!resp_is_sound(call) || (is_in_multi && !resp_queue(call))) {
         if (call->resp->multi == MULTI_EMPTY || call->resp->multi == MULTI_QUEUED)
@@ -534,19 +564,7 @@ static enum edge_step resp_begin(struct resp_call *call)
         return STEP_AGAIN;
     }
     resp_audit_deletes(call, resp_deleted_keys(call));
-    call->slot->resp.is_edit = resp_is_edit(call);
-    if (command->join != JOIN_ONE && !call->slot->resp.is_edit)
-        parts = (call->count - command->first) / command->width;
-    if (parts > 1 && !resp_keep(call)) {
-        resp_render(call, RESP_FAULT, NULL);
-        return STEP_AGAIN;
-    }
-    call->slot->resp.parts = parts > 1 ? parts : 0;
-    resp_batch_open(call);
-    if (call->slot->resp.parts == 0 || resp_atomic_begin(call))
-        return resp_build(call);
-    resp_render(call, RESP_FAULT, NULL);
-    return STEP_AGAIN;
+    return resp_plan(call);
 }
 
 /* Answers an error to what has not been read as a command. */
@@ -704,6 +722,7 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
                 resp_forget_all(resp);
             resp_run_close(resp);
             resp_batch_close(resp);
+            resp_program_close(resp);
             if (conn->ring.capacity > RING_KEEP || resp->is_heavy)
                 resp_free_slots(&conn->ring);
             resp->is_heavy = false;
@@ -720,7 +739,7 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
         else if (resp->parts)
             step = resp_step_part(conn);
         else if (conn->phase != PHASE_CLOSED && edge_conn_has_capacity(conn) &&
-                 resp->multi != MULTI_MADE && !resp->batch)
+                 resp->multi != MULTI_MADE && !resp->batch && !resp->program)
             step = resp->parser.is_long ? resp_step_long(conn) : resp_step_command(conn);
         else
             return false;
@@ -782,7 +801,7 @@ static size_t resp_held(const struct edge_conn *conn)
 static bool resp_only_reads(const struct edge_conn *conn, uint32_t number)
 {
     return resp_slot_at(&conn->ring, number)->resp.command->scope == SCOPE_READ &&
-           !resp_batch_writes(resp_of(conn));
+           !resp_batch_writes(resp_of(conn)) && !resp_program_writes(resp_of(conn));
 }
 
 static void resp_close(struct edge_conn *conn)
@@ -792,6 +811,7 @@ static void resp_close(struct edge_conn *conn)
     resp_forget_all(resp);
     resp_run_close(resp);
     resp_batch_close(resp);
+    resp_program_close(resp);
     resp_track_close(resp);
     list_remove(&resp->in_redis);
     free(resp->name);

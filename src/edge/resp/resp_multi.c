@@ -140,8 +140,7 @@ RESP_RENDER(resp_unwatch)
 
 /* --- carrying it out */
 
-/* Returns whether a watched key has expired. Its revision shows that only after its next write. */
-static bool multi_has_expired(const struct resp_call *call)
+bool resp_watch_has_expired(const struct resp_call *call)
 {
     struct slice name;
     uint64_t revision;
@@ -167,7 +166,7 @@ RESP_BUILD(resp_exec_build)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "-EXECABORT Transaction discarded because of: " RESP_OOM);
     }
-    if (multi_has_expired(call))
+    if (resp_watch_has_expired(call))
         return RESP_DONE;
     if (call->resp->multi != MULTI_QUEUED &&
         (call->resp->multi != MULTI_EMPTY ||
@@ -214,7 +213,7 @@ RESP_RENDER(resp_exec)
         verdict = multi_hear(call, result);
     else if (multi == MULTI_NONE)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "EXEC without MULTI");
-    else if (multi_has_expired(call))
+    else if (resp_watch_has_expired(call))
         multi_put_none(call);
     else if (multi == MULTI_EMPTY)
         resp_put_count(call->out, 0);

@@ -36,7 +36,7 @@ struct resp_queue {
     size_t key_bytes;      /* of memory for the keys, without their steps */
     bool is_mixed;         /* some are made of others: all are carried out by resp_run.c */
     struct buffer words;   /* for that: arguments u32 | command, as redis.h packs it */
-    struct slice *args;    /* and what `exec` in programs.lua gets of them */
+    struct slice *args;    /* and what `exec` in builtins.lua gets of them */
     struct slice names[3]; /* and its KEYS */
     uint8_t spelled[KEY_SIZE_MAX];
 };
@@ -262,6 +262,25 @@ bool resp_queue_input(struct resp_call *call, struct script_input *input)
     input->args = queue->args;
     input->arg_count = (uint32_t)count;
     return queue->args != NULL;
+}
+
+bool resp_queue_read(struct resp_call *next, size_t *at)
+{
+    const struct buffer *words = &next->resp->queue->words;
+    struct resp_peer *peer = resp_peer(next->conn->edge);
+    struct reader in = reader_over(slice_of(words->data, words->size));
+    uint32_t count;
+
+    if (*at == words->size)
+        return false;
+    in.at = *at;
+    count = read_u32(&in);
+    for (uint32_t i = 0; i < count; i++)
+        peer->args[i] = read_slice(&in, read_u32(&in));
+    next->command = peer->find_command(peer->args[0]);
+    resp_args_at(next, count);
+    *at = in.at;
+    return true;
 }
 
 bool resp_queue_prepare(struct resp_call *call)

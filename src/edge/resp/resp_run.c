@@ -1,5 +1,5 @@
 /* resp_run.c: commands that are made of others: scripts, and what touches several keys (RPOPLPUSH,
- * SUNION, RENAME), which are small scripts of ours (programs.lua).
+ * SUNION, RENAME), which are small scripts of ours (builtins.lua).
  *
  *   redis.call("LPUSH", b, x) --> owner of b: all changes of b so far, and LPUSH b x, and forget
  *                             <-- the reply, and the revision of b
@@ -73,13 +73,13 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
     run->wall_ms = call->conn->edge->wall_ms;
     run->is_ours = call->command->build != resp_eval && call->command->render != resp_exec;
     if (run->is_ours) {
-        (void)resp_program_input(call, names, &input);
+        (void)resp_builtin_input(call, names, &input);
     } else if (call->command->build == resp_eval) {
         if (!resp_script_input(call, &input))
             return false;
         run->named = input.key_count;
     } else { /* EXEC: errors stand among the replies */
-        input.text = resp_program_find(slice_text("exec"));
+        input.text = redis_builtin_text(slice_text("exec"));
         input.is_builtin = true;
         has_memory = resp_queue_input(call, &input) && run_watch(call, run);
     }
@@ -101,7 +101,7 @@ static bool run_begin(struct resp_call *call, struct resp_run *run)
 bool resp_run_takes(const struct resp_command *command)
 {
     return (command->width > 0 && redis_key_at(slice_text(command->name)) > 0) ||
-           command->build == resp_eval || resp_program_find(slice_text(command->name)).size > 0 ||
+           command->build == resp_eval || redis_builtin_text(slice_text(command->name)).size > 0 ||
            command->render == resp_ping || command->render == resp_echo ||
            command->render == resp_time || command->render == resp_published;
 }
@@ -222,7 +222,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
             *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }
-    if (resp_program_input(&here, names, &input)) {
+    if (resp_builtin_input(&here, names, &input)) {
         *reply = SLICE_NONE;
         if (!run_push(call, run, &input))
             *reply = run_say(run, "-ERR not enough memory for this script\r\n");

@@ -5,6 +5,7 @@
 
 #include "blob.h"
 #include "redis.h"
+#include "redis_program.h"
 #include "resp.h"
 #include "script.h"
 #include "txn.h"
@@ -165,6 +166,13 @@ bool resp_run_fetched(struct resp_run *run, struct slice reply);
 void resp_run_compact(struct resp_run *run);
 
 /* --- resp_run_publish.c */
+#define PUBLISH_NO_MAJORITY "a message must reach a majority of the peers\r\n"
+/* Replaces the reply of a script if one of its messages has failed. */
+#define PUBLISH_UNCONFIRMED "-NOQUORUM unknown 0/0 the script has run, but " PUBLISH_NO_MAJORITY
+#define PUBLISH_REPLY_SIZE 96u
+/* Builds the op of a PUBLISH or SPUBLISH; writes its reply within that of EXEC. */
+void resp_publish_ask(const struct resp_call *call, const struct slice args[3]);
+void resp_publish_reply(const struct result *result, char text[PUBLISH_REPLY_SIZE]);
 /* resp_run_defer keeps the PUBLISH of `call` until after the commit. `is_exec`: it is a command of
  * a MULTI. DONE: `reply` answers it for now. OP: run->asked is RUN_COUNT. */
 enum resp_verdict resp_run_defer(const struct resp_call *call, struct resp_run *run, bool is_exec,

@@ -13,7 +13,6 @@
 
 #define IN_SCRIPT UINT64_MAX
 #define PROVISIONAL ":0\r\n"
-#define NO_MAJORITY "a message must reach a majority of the peers\r\n"
 
 /* Keeps a message. Returns an error reply, or NULL. */
 static const char *publish_keep(const struct resp_call *call, struct resp_run *run, bool is_exec)
@@ -46,7 +45,7 @@ enum resp_verdict resp_run_defer(const struct resp_call *call, struct resp_run *
     return RESP_OP;
 }
 
-static void publish_ask(const struct resp_call *call, const struct slice args[3])
+void resp_publish_ask(const struct resp_call *call, const struct slice args[3])
 {
     *call->op = (struct op){.kind = OP_PUBLISH,
                             .is_brief = true,
@@ -60,7 +59,7 @@ enum resp_verdict resp_run_count(struct resp_call *call, const struct resp_run *
 {
     uint32_t count;
 
-    publish_ask(call, script_call(run->stack[run->depth - 1], &count));
+    resp_publish_ask(call, script_call(run->stack[run->depth - 1], &count));
     call->op->publish.mode =
         script_call_is_ignored(run->stack[run->depth - 1]) ? PUBLISH_CHECK : PUBLISH_COUNT;
     call->op->publish.message = SLICE_NONE;
@@ -92,27 +91,34 @@ enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
     run->count_at = read_u64(&in);
     run->said_size = in.at;
     run->asked = RUN_SAY;
-    publish_ask(call, args);
+    resp_publish_ask(call, args);
     call->op->publish.mode = run->count_at == IN_SCRIPT ? PUBLISH_COMMITTED : PUBLISH_SEND;
     return RESP_OP;
+}
+
+void resp_publish_reply(const struct result *result, char text[PUBLISH_REPLY_SIZE])
+{
+    if (result->status == STATUS_OK)
+        (void)snprintf(text, PUBLISH_REPLY_SIZE, ":%lld\r\n", (long long)result->publish.receivers);
+    else if (result->status == STATUS_UNREACHABLE || result->status == STATUS_DEADLINE)
+        (void)snprintf(text, PUBLISH_REPLY_SIZE, "-NOQUORUM %s %u/%u " PUBLISH_NO_MAJORITY,
+                       result->outcome == OUTCOME_UNKNOWN ? "unknown" : "not-stored", result->acks,
+                       result->required);
+    else
+        (void)snprintf(text, PUBLISH_REPLY_SIZE, "-OVERLOADED the message was not published\r\n");
 }
 
 void resp_run_published(struct resp_run *run, const struct result *result)
 {
     struct slice reply = script_reply(run->stack[0]);
-    char text[96] = "-OVERLOADED the message was not published\r\n";
+    char text[PUBLISH_REPLY_SIZE];
     size_t at, before = run->reply.size;
 
     run->is_unconfirmed |= run->count_at == IN_SCRIPT && result->status != STATUS_OK;
     if (run->count_at == IN_SCRIPT || reply.data[0] != '*' || run->fed - run->count_at > reply.size)
         return;
     at = reply.size - (run->fed - run->count_at);
-    if (result->status == STATUS_OK)
-        (void)snprintf(text, sizeof text, ":%lld\r\n", (long long)result->publish.receivers);
-    else if (result->status == STATUS_UNREACHABLE || result->status == STATUS_DEADLINE)
-        (void)snprintf(text, sizeof text, "-NOQUORUM %s %u/%u " NO_MAJORITY,
-                       result->outcome == OUTCOME_UNKNOWN ? "unknown" : "not-stored", result->acks,
-                       result->required);
+    resp_publish_reply(result, text);
     if (buffer_append(&run->reply, reply.data + run->counted, at - run->counted) &&
         buffer_append(&run->reply, text, strlen(text)))
         run->counted = at + strlen(PROVISIONAL);
@@ -123,7 +129,7 @@ void resp_run_published(struct resp_run *run, const struct result *result)
 void resp_run_put_reply(const struct resp_run *run, struct slice reply, struct edge_out *out)
 {
     if (run->is_unconfirmed) {
-        EDGE_PUT(out, "-NOQUORUM unknown 0/0 the script has run, but " NO_MAJORITY);
+        EDGE_PUT(out, PUBLISH_UNCONFIRMED);
         return;
     }
     if (run->counted > 0)

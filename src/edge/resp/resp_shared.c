@@ -238,6 +238,19 @@ bool resp_shared_is_due(const struct resp_call *call, struct slice text)
                              USE_EVAL);
 }
 
+struct shared_script *resp_shared_ready(const struct resp_call *call, struct slice word,
+                                        enum shared_use use)
+{
+    struct edge *edge = call->conn->edge;
+    struct shared_script *known =
+        use == USE_EVAL ? shared_find_text(shared_of(edge), word) : resp_shared_find(edge, word);
+
+    if (!known || shared_is_flushed(edge) ||
+        (use != USE_EVAL && call->conn->now >= shared_of(edge)->check_at))
+        return NULL;
+    return shared_must_store(call, known, known->text->size, use) ? NULL : known;
+}
+
 static uint64_t shared_script_id(const struct shared_script *script)
 {
     return hash_xxh64(0, script->sha, sizeof script->sha);

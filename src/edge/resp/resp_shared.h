@@ -15,6 +15,7 @@ struct shared_script {
     char sha[2 * SHA1_SIZE + 1]; /* in hex */
     struct blob *text;           /* NULL: the entry is free */
     bool is_stored;              /* other peers can find it */
+    bool is_sent;                /* a program has carried its text to a sequencer */
     instant store_at;            /* its next use after this time stores it again */
 };
 
@@ -84,6 +85,10 @@ bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice wo
                          enum shared_use use);
 /* Returns whether resp_shared_prepare would have to follow a flush, or store this text. */
 bool resp_shared_is_due(const struct resp_call *call, struct slice text);
+/* Returns the cached script that EVAL or EVALSHA names by `word`, or NULL if it is unknown or
+ * resp_shared_prepare would have to build an op first. */
+struct shared_script *resp_shared_ready(const struct resp_call *call, struct slice word,
+                                        enum shared_use use);
 /* Makes all peers forget their scripts. When it returns false, the command's `status` says whether
  * that has succeeded. */
 bool resp_shared_flush(struct resp_call *call);

@@ -1,5 +1,5 @@
 /* resp_stream.c: XREAD and XREADGROUP. Of one stream its owner is asked at once, and again when the
- * stream has changed; several are a script (programs.lua), which says what is wrong with the words,
+ * stream has changed; several are a script (builtins.lua), which says what is wrong with the words,
  * too. `$` is what was there when the command came, however often it is woken: the last id takes
  * its place among the arguments first. */
 #include "ensure.h"

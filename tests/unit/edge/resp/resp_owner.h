@@ -18,11 +18,13 @@ struct owner {
         struct crdt_object object;
     } * keys[OWNER_KEYS]; /* by hash */
     uint64_t stamp;
-    instant now;      /* when it answers */
-    unsigned ops;     /* that commands have cost */
-    unsigned pauses;  /* of scripts; they do not count as ops */
-    bool is_upgraded; /* no peer runs 0.1.0 */
-    bool was_absent;  /* the latest steps have created their key, or created it again */
+    instant now;       /* when it answers */
+    unsigned ops;      /* that commands have cost */
+    unsigned pauses;   /* of scripts; they do not count as ops */
+    bool is_upgraded;  /* no peer runs 0.1.0 */
+    bool was_absent;   /* the latest steps have created their key, or created it again */
+    unsigned programs; /* that were run; they count as ops too */
+    void *cache;       /* of the value type */
     size_t used;
     uint8_t room[64u << 20]; /* what values point into */
 };
@@ -46,9 +48,19 @@ static inline struct owner *owner_open(void)
     return owner;
 }
 
+/* The same, with placement=together. */
+static inline struct owner *owner_open_together(void)
+{
+    struct owner *owner = owner_open();
+
+    owner->client.edge->config.together = client_is_ordered;
+    return owner;
+}
+
 static inline void owner_close(struct owner *owner)
 {
     client_close(&owner->client);
+    redis_value_type.free_cache(owner->cache);
     for (unsigned i = 0; i < OWNER_KEYS; i++)
         free(owner->keys[i]);
     free(owner);
@@ -156,6 +168,89 @@ static inline struct slice owner_script(struct owner *owner, struct slice reques
     return answers;
 }
 
+/* The keys of a program. It changes them in place, and logs their earlier states. */
+struct owner_keys {
+    struct owner *owner;
+    struct value_call call;
+    struct owner_undo {
+        struct owner_undo *previous;
+        struct crdt_object *object, before;
+    } * last, *mark;
+};
+
+static inline enum status owner_keys_apply(void *context, struct slice key, struct slice steps,
+                                           struct buffer *answers)
+{
+    struct owner_keys *keys = context;
+    struct owner_undo *undo = malloc(sizeof *undo);
+    struct dot dot = {CRDT_SHOWN_ACTOR, ++keys->owner->stamp};
+    struct value_call call = keys->call;
+
+    assert_true(undo && redis_steps_are_valid(steps));
+    undo->previous = keys->last;
+    undo->object = owner_object(keys->owner, key);
+    crdt_object_copy(&undo->before, undo->object);
+    keys->last = undo;
+    call.steps = steps;
+    return redis_value_type.apply(undo->object, &dot, &call, answers);
+}
+
+static inline void owner_keys_expect(void *context, struct slice key)
+{
+    (void)owner_object(((struct owner_keys *)context)->owner, key);
+}
+
+static inline void owner_keys_mark(void *context)
+{
+    ((struct owner_keys *)context)->mark = ((struct owner_keys *)context)->last;
+}
+
+static inline void owner_keys_unwind(struct owner_keys *keys, const struct owner_undo *until,
+                                     bool restores)
+{
+    while (keys->last != until) {
+        struct owner_undo *undo = keys->last;
+
+        if (restores)
+            crdt_object_copy(undo->object, &undo->before);
+        keys->last = undo->previous;
+        free(undo);
+    }
+}
+
+static inline void owner_keys_undo(void *context)
+{
+    owner_keys_unwind(context, ((struct owner_keys *)context)->mark, true);
+}
+
+/* Runs a program as the sequencer does. */
+static inline enum status owner_program(struct owner *owner, struct slice program,
+                                        struct slice *reply)
+{
+    struct owner_keys keys = {.owner = owner,
+                              .call = {.steps = program,
+                                       .wall_ms = owner->client.conn->edge->wall_ms,
+                                       .seed = owner->stamp,
+                                       .cache = &owner->cache,
+                                       .has_checksums = owner->is_upgraded,
+                                       .alloc = owner_room,
+                                       .context = owner}};
+    const struct value_keys access = {owner_keys_apply, owner_keys_expect, owner_keys_mark,
+                                      owner_keys_undo, &keys};
+    struct buffer out;
+    enum status status;
+
+    owner->programs++;
+    buffer_init(&out, VALUE_SIZE_MAX);
+    status = redis_value_type.run(&keys.call, &access, &out);
+    owner_keys_unwind(&keys, NULL, status != STATUS_OK);
+    *reply = SLICE_NONE;
+    if (status == STATUS_OK && out.size > 0)
+        *reply = slice_of(memcpy(owner_room(owner, out.size), out.data, out.size), out.size);
+    buffer_close(&out);
+    return status;
+}
+
 /* Answers the op at hand. True: another one came of it. */
 static inline bool owner_answer(struct owner *owner)
 {
@@ -171,7 +266,10 @@ static inline bool owner_answer(struct owner *owner)
     }
     owner->ops++;
     result.types = 1u << TYPE_VALUE;
-    if (op.kv.txn.script == SCRIPT_QUERY || op.kv.txn.script == SCRIPT_FIRST_QUERY) {
+    if (op_is_update(&op, UPDATE_PROGRAM)) {
+        result.status = owner_program(owner, op.kv.body, &value.body);
+        result.outcome = result.status == STATUS_OK ? OUTCOME_NONE : OUTCOME_NOT_STORED;
+    } else if (op.kv.txn.script == SCRIPT_QUERY || op.kv.txn.script == SCRIPT_FIRST_QUERY) {
         value.body = owner_script(owner, op.kv.body, &result.revision);
     } else if (op.kind == OP_UPDATE && op.kv.is_multi_row) {
         value.body = op.wait_ms ? SLICE_NONE : owner_txn(owner, op.kv.body);
@@ -182,6 +280,7 @@ static inline bool owner_answer(struct owner *owner)
         result.value_count = 0;
     } else {
         value.body = object->values[0].body;
+        result.types = 1u << (object->values[0].kind == CRDT_REDIS ? TYPE_REDIS : TYPE_VALUE);
     }
     if (object)
         result.revision = crdt_object_stamp_max(object);

@@ -1,118 +1,384 @@
-/* resp_program_test.c: commands that are scripts reply as redis-server 7.0 does. */
+/* resp_program_test.c: programs in a `together` namespace, from the client's bytes to the value
+ * type's `run` and back. */
+#include "redis_program.h"
 #include "resp_owner.h"
 
-static void assert_replies(const char *const (*rows)[2])
-{
-    struct owner *owner = owner_open();
+#define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define INCR_KEYS "return~redis.call('incr',KEYS[1])+redis.call('incr',KEYS[2])"
 
-    for (; (*rows)[0]; rows++)
-        owner_says(owner, (*rows)[0], (*rows)[1]);
+/* Sends commands at once, and checks their replies and the number of ops that they take. */
+static void assert_pipeline(struct owner *owner, const char *lines, const char *replies,
+                            unsigned ops)
+{
+    unsigned before = owner->ops;
+
+    assert_string_equal(owner_ask_all(owner, lines), replies);
+    assert_int_equal(owner->ops - before, ops);
+}
+
+static bool fail_op(struct owner *owner, enum status status, enum outcome outcome)
+{
+    assert_true(op_is_update(&owner->client.op, UPDATE_PROGRAM));
+    return redis_reply(
+        &owner->client,
+        &(struct result){.kind = OP_UPDATE, .status = status, .outcome = outcome, .required = 2});
+}
+
+static const struct resp_command_stats *stats_of(struct owner *owner, const char *name)
+{
+    return resp_stats_of(owner->client.edge, resp_command_find(slice_text(name)), "");
+}
+
+TEST(test_a_pipeline_of_commands_scripts_and_blocks_is_one_op)
+{
+    struct owner *owner = owner_open_together();
+
+    assert_pipeline(owner, "EVAL " INCR_KEYS " 2 a b", ":2\r\n", 1);
+    assert_pipeline(owner,
+                    "SET k v;MGET k none a;EVAL " INCR_KEYS " 2 a b;MULTI;RPUSH l x;INCR k;"
+                    "RPOPLPUSH l m;EXEC;LPOP m;DEL a b c",
+                    "+OK\r\n*3\r\n$1\r\nv\r\n$-1\r\n$1\r\n1\r\n:4\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n"
+                    "+QUEUED\r\n*3\r\n:1\r\n-ERR value is not an integer or out of range\r\n"
+                    "$1\r\nx\r\n$1\r\nx\r\n:2\r\n",
+                    1);
+    assert_int_equal(stats_of(owner, "incr")->received, 5);
+    assert_int_equal(stats_of(owner, "exec")->received, 1);
+    assert_int_equal(owner->programs, 2);
+    assert_pipeline(owner, "GET k", "$1\r\nv\r\n", 1);
+    assert_int_equal(owner->programs, 2);
     owner_close(owner);
 }
 
-TEST(test_sorted_sets)
-{
-    static const char *const rows[][2] = {
-        {"ZADD a 1 x 2 y", ":2\r\n"},
-        {"ZADD b 3 y", ":1\r\n"},
-        {"ZUNION 2 a b WITHSCORES", "*4\r\n$1\r\nx\r\n$1\r\n1\r\n$1\r\ny\r\n$1\r\n5\r\n"},
-        {"ZINTERSTORE c 2 a b WEIGHTS 2 1", ":1\r\n"},
-        {"ZSCORE c y", "$1\r\n7\r\n"},
-        {"ZDIFFSTORE c 2 b a", ":0\r\n"},
-        {"EXISTS c", ":0\r\n"},
-        {"ZINTERCARD 2 a b LIMIT 5", ":1\r\n"},
-        {"ZUNION 0 a", "-ERR at least 1 input key is needed for 'zunion' command\r\n"},
-        {"ZUNION x a", "-ERR value is not an integer or out of range\r\n"},
-        {"ZUNION 3 a b", "-ERR syntax error\r\n"},
-        {"ZINTERCARD 3 a b", "-ERR syntax error\r\n"},
-        {"SINTERCARD 3 a b", "-ERR Number of keys can't be greater than number of args\r\n"},
-        {"SINTERCARD 1 a LIMIT", "-ERR syntax error\r\n"},
-        {"ZRANGESTORE c a 0 0", ":1\r\n"},
-        {"ZRANGE c 0 -1", "*1\r\n$1\r\nx\r\n"},
-        {"GEOADD g 13.361389 38.115556 Palermo", ":1\r\n"},
-        {"GEORADIUS g 15 37 200 km STORE c", ":1\r\n"},
-        {"ZCARD c", ":1\r\n"},
-        {"GEORADIUS g 15 37 200 km", "*1\r\n$7\r\nPalermo\r\n"},
-        {"GEOSEARCHSTORE c none FROMLONLAT 15 37 BYRADIUS 200 km", ":0\r\n"},
-        {"EXISTS c", ":0\r\n"},
-        {NULL, NULL},
-    };
+static const char *const RANDOM_COMMANDS[] = {
+    "SET %c 1",
+    "GET %c",
+    "INCR %c",
+    "RPUSH %c x y",
+    "LPOP %c",
+    "SADD %c m%c",
+    "ZADD %c 1.5 m",
+    "HSET %c f",
+    "ZSCORE %c m",
+    "DEL %c %c",
+    "EXISTS %c %c",
+    "MGET %c %c",
+    "MSET %c 2 %c 3",
+    "MSETNX %c 4 %c",
+    "RENAME %c %c",
+    "LMOVE %c %c LEFT RIGHT",
+    "SMOVE %c %c ma",
+    "SUNION %c %c",
+    "PFCOUNT %c %c",
+    "OBJECT HELP",
+    "OBJECT ENCODING %c",
+    "GET",
+    "NOSUCH",
+    "PING",
+    "MULTI",
+    "MULTI",
+    "EXEC",
+    "EXEC",
+    "EXEC",
+    "DISCARD",
+    "WATCH %c",
+    "SET \1%c 1",
+    "MGET \1%c %c",
+    "EVAL " INCR_KEYS " 2 %c %c",
+    "EVAL_RO " INCR_KEYS " 2 %c %c",
+    "EVAL " INCR_KEYS " 3 %c",
+    "EVALSHA 0123456789012345678901234567890123456789 0",
+    "EVAL return~{redis.pcall('rpoplpush',KEYS[1],ARGV[1]),redis.call('type',KEYS[1])} 1 %c %c",
+    "EVAL redis.setresp(3)~return~redis.call('mget',ARGV[1],ARGV[2]) 0 %c %c",
+    "EVAL redis.call('del',ARGV[1])~return~redis.call('ping') 0 %c",
+    "EVAL return~redis.pcall('get',ARGV[1],'more') 0 %c",
+    "EVAL return~redis.pcall('blpop',ARGV[1],0) 0 %c",
+    "EVAL return~( 0",
+};
 
-    assert_replies(rows);
+TEST(test_random_pipelines_reply_as_in_a_spread_namespace)
+{
+    struct owner *spread = owner_open(), *together = owner_open_together();
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (unsigned round = 0; round < 600; round++) {
+        char lines[2048], expected[8192];
+        const char *replies;
+        size_t size = round == 300 ? (size_t)sprintf(lines, "RESET;SELECT strong;") : 0;
+
+        for (uint64_t left = prng_between(&prng, 1, 12); left > 0; left--) {
+            const char *format = RANDOM_COMMANDS[prng_below(&prng, sizeof RANDOM_COMMANDS /
+                                                                       sizeof *RANDOM_COMMANDS)];
+
+            for (; *format; format += *format == '%' ? 2 : 1)
+                lines[size++] = *format == '%' ? (char)('a' + prng_below(&prng, 4)) : *format;
+            lines[size++] = ';';
+        }
+        lines[size] = 0;
+        resp_of(spread->client.conn)->is_resp3 = round > 300;
+        resp_of(together->client.conn)->is_resp3 = round > 300;
+        (void)snprintf(expected, sizeof expected, "%s", owner_ask_all(spread, lines));
+        replies = owner_ask_all(together, lines);
+        if (strcmp(expected, replies) != 0)
+            fail_msg("%s\nspread: %s\ntogether: %s", lines, expected, replies);
+    }
+    assert_true(together->programs > 600 && together->ops < spread->ops);
+    owner_close(spread);
+    owner_close(together);
 }
 
-TEST(test_texts)
+TEST(test_a_source_is_sent_once_and_again_to_a_new_sequencer)
 {
-    static const char *const rows[][2] = {
-        {"SET a foof", "+OK\r\n"},
-        {"SET b f", "+OK\r\n"},
-        {"BITOP AND c a b", ":4\r\n"},
-        {"BITOP XOR c b b none", ":1\r\n"},
-        {"BITOP OR c none", ":0\r\n"},
-        {"EXISTS c", ":0\r\n"},
-        {"BITOP NOT c a b", "-ERR BITOP NOT must be called with a single source key.\r\n"},
-        {"BITOP NOR c a b", "-ERR syntax error\r\n"},
-        {"LCS a b", "$1\r\nf\r\n"},
-        {"LCS a b LEN", ":1\r\n"},
-        {"RPUSH l 1", ":1\r\n"},
-        {"LCS a l", "-ERR The specified keys must contain string values\r\n"},
-        {"PFADD h 1 2", ":1\r\n"},
-        {"PFADD i 2 3", ":1\r\n"},
-        {"PFCOUNT h i", ":3\r\n"},
-        {"PFMERGE j h i", "+OK\r\n"},
-        {"PFCOUNT j", ":3\r\n"},
-        {"PFCOUNT a l", "-WRONGTYPE Key is not a valid HyperLogLog string value.\r\n"},
-        {NULL, NULL},
-    };
+    struct owner *owner = owner_open_together();
+    const struct op *op = &owner->client.op;
 
-    assert_replies(rows);
+    assert_pipeline(owner, "EVAL " INCR_KEYS " 2 a b", ":2\r\n", 1);
+    assert_true(redis_ask(&owner->client, "EVAL " INCR_KEYS " 2 a b"));
+    assert_null(memmem(op->kv.body.data, op->kv.body.size, "redis.call", 10));
+    assert_false(owner_answer(owner));
+    redis_hears(&owner->client, ":4\r\n");
+    for (unsigned i = 0; i < 2; i++) {
+        redis_value_type.free_cache(owner->cache);
+        owner->cache = NULL;
+        if (i == 0)
+            assert_pipeline(owner, "EVAL " INCR_KEYS " 2 a b", ":6\r\n", 2);
+        else
+            assert_pipeline(owner, "INCR c;MULTI;INCR c;EVAL " INCR_KEYS " 2 a b;EXEC",
+                            ":1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:2\r\n:8\r\n", 2);
+    }
+    owner_close(owner);
 }
 
-TEST(test_sort)
+TEST(test_a_flushed_script_is_unknown_although_the_sequencer_has_it)
 {
-    static const char *const rows[][2] = {
-        {"RPUSH l 3 1 2", ":3\r\n"},
-        {"SET w1 9", "+OK\r\n"},
-        {"SET w2 8", "+OK\r\n"},
-        {"SET w3 7", "+OK\r\n"},
-        {"HSET h1 name one", ":1\r\n"},
-        {"SORT l", "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n"},
-        {"SORT l DESC LIMIT 0 1", "*1\r\n$1\r\n3\r\n"},
-        {"SORT l DESC ASC LIMIT 0 1", "*1\r\n$1\r\n1\r\n"},
-        {"SORT l BY w* LIMIT 1 2 GET # GET h*->name",
-         "*4\r\n$1\r\n2\r\n$-1\r\n$1\r\n1\r\n$3\r\none\r\n"},
-        {"SORT l BY none GET w* STORE m", ":3\r\n"},
-        {"LRANGE m 0 -1", "*3\r\n$1\r\n7\r\n$1\r\n9\r\n$1\r\n8\r\n"},
-        {"SORT l STORE m", ":3\r\n"},
-        {"LINDEX m 0", "$1\r\n1\r\n"},
-        {"SORT none STORE m", ":0\r\n"},
-        {"EXISTS m", ":0\r\n"},
-        {"SORT_RO l STORE m", "-ERR syntax error\r\n"},
-        {"SORT l LIMIT 0 x", "-ERR value is not an integer or out of range\r\n"},
-        {NULL, NULL},
-    };
+    struct owner *owner = owner_open_together();
 
-    assert_replies(rows);
+    assert_string_equal(
+        owner_ask_all(owner, "EVAL return~1 0;EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0;"
+                             "SCRIPT FLUSH;INCR k;"
+                             "EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"),
+        ":1\r\n:1\r\n+OK\r\n:1\r\n-NOSCRIPT No matching script. Please use EVAL.\r\n");
+    owner_close(owner);
 }
 
-TEST(test_no_list_is_not_no_string)
+TEST(test_only_a_slow_script_runs_at_the_entry_peer)
 {
-    static const char *const rows[][2] = {
-        {"LMPOP 2 a b LEFT", "*-1\r\n"},
-        {"ZMPOP 2 a b MIN", "*-1\r\n"},
-        {"XREAD STREAMS a b 0 0", "*-1\r\n"},
-        {"XGROUP CREATE x g 0 MKSTREAM", "+OK\r\n"},
-        {"XGROUP CREATE y g 0 MKSTREAM", "+OK\r\n"},
-        {"XREADGROUP GROUP g c STREAMS x y > >", "*-1\r\n"},
-        {"LMOVE a b LEFT LEFT", "$-1\r\n"},
-        {"EVAL return~redis.call('lmpop',2,'a','b','left') 0", "$-1\r\n"},
-        {"MULTI", "+OK\r\n"},
-        {"BLPOP a b 0", "+QUEUED\r\n"},
-        {"BZPOPMIN a b 0", "+QUEUED\r\n"},
-        {"BLMOVE a b LEFT LEFT 0", "+QUEUED\r\n"},
-        {"EXEC", "*3\r\n*-1\r\n*-1\r\n$-1\r\n"},
-        {NULL, NULL},
-    };
+    struct owner *owner = owner_open_together();
 
-    assert_replies(rows);
+    for (unsigned i = 0; i < 2; i++) {
+        (void)owner_ask(owner, "DEL a b");
+        assert_string_equal(owner_ask_all(owner, "INCR a;EVAL redis.call('incr','b')~for~i=1,2e6~"
+                                                 "do~end~return~redis.call('incr','a') 0;"
+                                                 "MGET a b"),
+                            ":1\r\n:2\r\n*2\r\n$1\r\n2\r\n$1\r\n1\r\n");
+    }
+    assert_true(owner->pauses > 0);
+    owner_close(owner);
+}
+
+TEST(test_expensive_commands_count_towards_the_limit_of_a_script)
+{
+    struct owner *owner = owner_open_together();
+    struct slice reply;
+
+    owner_says(owner, "SETBIT k 8000000 1", ":0\r\n");
+    assert_true(redis_ask(&owner->client,
+                          "EVAL redis.call('incr','n')~for~i=1,40~do~redis.call('bitcount','k')~"
+                          "end 0"));
+    assert_int_equal(owner_program(owner, owner->client.op.kv.body, &reply), STATUS_UNSUPPORTED);
+    owner_close(owner);
+}
+
+TEST(test_a_long_reply_ends_a_program_before_its_next_write)
+{
+    struct owner *owner = owner_open_together();
+
+    owner_says(owner, "SETRANGE k 40000 x", ":40001\r\n");
+    assert_true(redis_ask_all(&owner->client, "GET k;STRLEN k;INCR n;INCR n"));
+    assert_true(owner_answer(owner));
+    assert_int_equal(owner_object(owner, slice_text("n"))->value_count, 0);
+    assert_false(owner_answer(owner));
+    assert_int_equal(owner->programs, 2);
+    owner_close(owner);
+}
+
+TEST(test_EXEC_checks_watched_keys)
+{
+    struct owner *owner = owner_open_together();
+
+    owner_says(owner, "WATCH k", "+OK\r\n");
+    assert_pipeline(owner, "MULTI;INCR a;EXEC", "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n", 1);
+    owner_says(owner, "WATCH k", "+OK\r\n");
+    owner_other(owner, "SET k 1");
+    assert_pipeline(owner, "MULTI;INCR a;EXEC", "+OK\r\n+QUEUED\r\n*-1\r\n", 1);
+    assert_int_equal(owner->programs, 2);
+    owner_close(owner);
+}
+
+TEST(test_messages_are_published_after_the_commit)
+{
+    struct owner *owner = owner_open_together();
+    const struct op *op = &owner->client.op;
+    struct result result = {.kind = OP_PUBLISH, .publish.receivers = 7};
+
+    for (int fails = 0; fails < 2; fails++) {
+        assert_true(redis_ask_all(&owner->client,
+                                  "EVAL redis.call('publish','c','first')~return~1 0;"
+                                  "MULTI;PUBLISH c second;SET k v;EXEC"));
+        assert_true(owner_answer(owner));
+        assert_true(op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COMMITTED);
+        assert_true(slice_equal(op->publish.message, slice_text("first")));
+        result.status = fails ? STATUS_UNREACHABLE : STATUS_OK;
+        assert_true(redis_reply(&owner->client, &result));
+        assert_true(slice_equal(op->publish.message, slice_text("second")));
+        result.status = STATUS_OK;
+        assert_false(redis_reply(&owner->client, &result));
+        redis_hears(&owner->client,
+                    fails ? "-NOQUORUM unknown 0/0 the script has run, but a message must reach a "
+                            "majority of the peers\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:7\r\n"
+                            "+OK\r\n"
+                          : ":1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:7\r\n+OK\r\n");
+    }
+    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('publish','c','m') 0"));
+    assert_true(owner_answer(owner));
+    assert_true(op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COUNT);
+    owner_close(owner);
+}
+
+TEST(test_after_an_unknown_outcome_no_command_runs_again)
+{
+    struct owner *owner = owner_open_together();
+    const char *replies;
+
+    assert_true(redis_ask_all(&owner->client, "GET a;MULTI;INCR a;EXEC;PING"));
+    assert_false(fail_op(owner, STATUS_DEADLINE, OUTCOME_UNKNOWN));
+    replies = client_take(&owner->client);
+    assert_memory_equal(replies, "-NOQUORUM unknown", 17);
+    assert_non_null(replies = strstr(replies, "\r\n+OK\r\n+QUEUED\r\n-NOQUORUM unknown"));
+    assert_string_equal(strchr(replies + 20, '\r'), "\r\n+PONG\r\n");
+    owner_close(owner);
+}
+
+TEST(test_after_a_refusal_the_commands_run_one_by_one)
+{
+    struct owner *owner = owner_open_together();
+
+    assert_true(redis_ask_all(&owner->client, "INCR a;MSET b 1 c 2;INCR a"));
+    assert_true(fail_op(owner, STATUS_QUOTA, OUTCOME_NOT_STORED));
+    assert_true(op_is_update(&owner->client.op, UPDATE_EDIT) && owner_answer(owner));
+    assert_true(fail_op(owner, STATUS_QUOTA, OUTCOME_NOT_STORED));
+    assert_true(op_is_update(&owner->client.op, UPDATE_TXN) && owner_answer(owner));
+    assert_false(owner_answer(owner));
+    redis_hears(&owner->client, ":1\r\n+OK\r\n:2\r\n");
+    assert_pipeline(owner, "GET b;GET c", "$1\r\n1\r\n$1\r\n2\r\n", 1);
+    owner_close(owner);
+}
+
+static void use_token(struct owner *owner, struct tokens *tokens, struct token token)
+{
+    token_hash(slice_text(SECRET), token.hash);
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    owner->client.edge->config.tokens = tokens;
+    owner_says(owner, "AUTH " SECRET, "+OK\r\n");
+}
+
+TEST(test_a_program_stays_within_the_prefix_of_its_token)
+{
+    static const char *const forbidden[] = {
+        "EVAL redis.call('incr','a1')~return~redis.call('get','b') 0", "MSET a1 5 b 5",
+        "RENAME a1 b", "EVAL redis.call('publish','c','m') 0"};
+    struct owner *owner = owner_open_together();
+    struct tokens *tokens = tokens_new();
+
+    use_token(
+        owner, tokens,
+        (struct token){.scopes = TOKEN_READ | TOKEN_WRITE, .prefix_size = 8, .prefix = "strong/a"});
+    assert_pipeline(owner, "EVAL " INCR_KEYS " 2 a1 a2;GET a1", ":2\r\n$1\r\n1\r\n", 1);
+    for (size_t i = 0; i < sizeof forbidden / sizeof *forbidden; i++)
+        assert_memory_equal(owner_ask(owner, forbidden[i]), "-NOPERM ", 8);
+    assert_string_equal(owner_ask_all(owner, "GET a1;SET b 1;GET a2"),
+                        "$1\r\n1\r\n-NOPERM this token does not allow access to these keys\r\n"
+                        "$1\r\n1\r\n");
+    owner_close(owner);
+    tokens_delete(tokens);
+}
+
+TEST(test_a_program_needs_the_scopes_of_its_commands)
+{
+    for (int writes = 0; writes < 2; writes++) {
+        struct owner *owner = owner_open_together();
+        struct tokens *tokens = tokens_new();
+
+        use_token(owner, tokens, (struct token){.scopes = writes ? TOKEN_WRITE : TOKEN_READ});
+        assert_memory_equal(owner_ask(owner, writes ? "EVAL return~redis.call('get','k') 0"
+                                                    : "EVAL_RO return~redis.call('incr','k') 0"),
+                            "-NOPERM ", 8);
+        assert_non_null(
+            strstr(owner_ask_all(owner, writes ? "INCR k;GET k" : "GET k;INCR k"), "\n-NOPERM "));
+        owner_close(owner);
+        tokens_delete(tokens);
+    }
+}
+
+TEST(test_deleting_many_keys_is_audited)
+{
+    struct owner *owner = owner_open_together();
+    static const char *const lines[] = {"GET k;DEL 0 1 2 3 4 5 6 7 8 9;GET k",
+                                        "GET k;MULTI;DEL 0 1 2 3 4;UNLINK 5 6 7 8 9;EXEC",
+                                        "EVAL for~i=0,9~do~redis.call('del',i)~end 0"};
+
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        bool is_audited = false;
+
+        for (bool is_open = redis_ask_all(&owner->client, lines[i]); is_open;
+             is_open = owner_answer(owner))
+            is_audited |= owner->client.conn->audit != NULL;
+        assert_true(is_audited);
+    }
+    owner_close(owner);
+}
+
+TEST(test_each_random_command_gets_another_seed)
+{
+    struct owner *owner = owner_open_together();
+
+    owner_says(owner, "SADD s a b c d e f g h", ":8\r\n");
+    assert_pipeline(owner,
+                    "EVAL local~seen={}~for~i=1,200~do~seen[redis.call('srandmember','s'):byte()"
+                    "-96]=1~end~return~#seen 0",
+                    ":8\r\n", 1);
+    owner_close(owner);
+}
+
+TEST(test_the_errors_of_scripts_are_counted_once)
+{
+    struct owner *owner = owner_open_together();
+
+    owner_says(owner, "SET k v", "+OK\r\n");
+    (void)owner_ask_all(owner, "EVAL redis.call('lpop','k') 0;EVAL redis.call('lpop','k') 0;"
+                               "LPOP k");
+    assert_int_equal(owner->programs, 1);
+    assert_int_equal(stats_of(owner, "lpop")->received, 3);
+    assert_int_equal(stats_of(owner, "lpop")->errors, 3);
+    assert_int_equal(stats_of(owner, "eval")->errors, 2);
+    assert_int_equal(resp_peer(owner->client.edge)->stats.errors, 3);
+    owner_close(owner);
+}
+
+TEST(test_a_truncated_program_is_rejected_or_ends_after_a_unit)
+{
+    struct owner *owner = owner_open_together();
+    struct slice program, reply;
+    unsigned accepted = 0;
+
+    assert_true(redis_ask_all(&owner->client, "EVAL return~1 0;MULTI;GET a;GET b;EXEC"));
+    program = owner->client.op.kv.body;
+    for (size_t size = 0; size < program.size; size++) {
+        enum status status = owner_program(owner, slice_of(program.data, size), &reply);
+
+        assert_true(status == STATUS_OK || status == STATUS_BAD);
+        accepted += status == STATUS_OK;
+    }
+    assert_int_equal(accepted, 2);
+    owner_close(owner);
 }

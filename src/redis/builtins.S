@@ -1,0 +1,8 @@
+/* builtins.S: embeds builtins.lua, for redis_builtin.c. */
+    .section .rodata
+    .global redis_builtins, redis_builtins_end
+    .hidden redis_builtins, redis_builtins_end
+redis_builtins:
+    .incbin "src/redis/builtins.lua"
+redis_builtins_end:
+    .section .note.GNU-stack,"",@progbits

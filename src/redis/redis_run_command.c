@@ -1,0 +1,327 @@
+/* redis_run_command.c: runs one command or script of a program (redis_run.c). */
+#include <stdlib.h>
+
+#include "files.h"
+#include "keyname.h"
+#include "redis_run.h"
+
+#define STEP_WORK 50u /* units (script.h) of a step, besides its command */
+
+enum { SCOPE_NONE, SCOPE_READ, SCOPE_WRITE, SCOPE_ADMIN };
+
+static const struct run_command RUN_COMMANDS[] = {
+#define COMMAND(name, arity, scope, join, first, width, ...)                                       \
+    {name, arity, scope == SCOPE_WRITE, join, first, width},
+#include "redis_commands.def"
+};
+#define RUN_COMMAND_COUNT (sizeof RUN_COMMANDS / sizeof *RUN_COMMANDS)
+
+const struct run_command *run_command_at(size_t index)
+{
+    return index < RUN_COMMAND_COUNT ? &RUN_COMMANDS[index] : NULL;
+}
+
+static int run_compare(const void *name, const void *command)
+{
+    return redis_word_compare(*(const struct slice *)name,
+                              ((const struct run_command *)command)->name);
+}
+
+const struct run_command *run_command_find(struct slice name)
+{
+    return bsearch(&name, RUN_COMMANDS, RUN_COMMAND_COUNT, sizeof *RUN_COMMANDS, run_compare);
+}
+
+/* Returns whether a command repeats one operation for each of its keys, like DEL or MSET. */
+static bool run_has_parts(const struct run_command *command, uint32_t count)
+{
+    return command && command->join != JOIN_ONE && command->first == 1 && count > 1 &&
+           (count - 1) % command->width == 0 && strcmp(command->name, "watch") != 0;
+}
+
+/* --- keys */
+
+/* Sets `name` to the row name of a key. Returns false if a program may not use that key. */
+static bool run_name(const struct redis_run *run, struct slice key, struct slice *name)
+{
+    uint8_t *buffer =
+        keyname_is_key(key) ? NULL : run->call->alloc(run->call->context, KEY_SIZE_MAX);
+
+    return keyname_of(key, buffer, name) && slice_has_prefix(*name, run->prefix) &&
+           !(buffer && file_key_is_internal(*name));
+}
+
+void run_expect_key(struct redis_run *run, struct slice key)
+{
+    struct slice name;
+
+    if (run_name(run, key, &name))
+        run->keys->expect(run->keys->context, name);
+}
+
+void run_expect(struct redis_run *run, const struct slice *args, uint32_t count)
+{
+    const struct run_command *command = run_command_find(args[0]);
+    unsigned at = redis_key_at(args[0]);
+
+    if (run_has_parts(command, count))
+        for (uint32_t i = 1; i < count; i += command->width)
+            run_expect_key(run, args[i]);
+    else if (at > 0 && at < count)
+        run_expect_key(run, args[at]);
+}
+
+bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
+               struct edit_answer *answer)
+{
+    uint64_t work = run->cache->work;
+    enum status status;
+    struct reader in;
+
+    if (run->work > run->work_max || !slice_has_prefix(name, run->prefix))
+        return false;
+    run->answers.size = 0;
+    status = run->keys->apply(run->keys->context, name, steps, &run->answers);
+    if (status != STATUS_OK && status != STATUS_NOT_MODIFIED) {
+        run->status = status;
+        return false;
+    }
+    run->writes += status == STATUS_OK;
+    run->work += STEP_WORK + run->cache->work - work + (steps.size + run->answers.size) / 256;
+    in = reader_over(slice_of(run->answers.data, run->answers.size));
+    *answer = reader_left(&in) > 0 ? edit_take_answer(&in) : (struct edit_answer){0};
+    return true;
+}
+
+static uint64_t run_seed(struct redis_run *run)
+{
+    return (run->call->seed + ++run->steps * UINT64_C(0x9E3779B97F4A7C15)) | 1;
+}
+
+/* Runs a command whose only key is args[at]. */
+static bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
+                       struct slice *reply)
+{
+    struct edit_step step = {.kind = EDIT_CALL,
+                             .flags = call->is_resp3 ? EDIT_RESP3 : 0,
+                             .number = (int64_t)run_seed(run)};
+    bool writes = (call->is_read_only || call->builtin) && redis_writes(call->args[0]);
+    struct edit_answer answer;
+    struct slice name;
+    struct writer out;
+    uint8_t *bytes;
+
+    run->deletes += redis_word(call->args[0], "del") || redis_word(call->args[0], "unlink");
+    if (at >= call->count || !run_name(run, call->args[at], &name) ||
+        (writes && call->is_read_only) ||
+        (run->deletes_limit > 0 && run->deletes >= run->deletes_limit))
+        return false;
+    for (uint32_t i = 0; i < call->count; i++)
+        step.text.size += REDIS_ARG_SIZE + call->args[i].size;
+    if (step.text.size > VALUE_SIZE_MAX - EDIT_STEP_SIZE)
+        return false;
+    /* A new value may point into the step, so that must live as long as the value. */
+    bytes = run->call->alloc(run->call->context, EDIT_STEP_SIZE + step.text.size);
+    step.text.data = bytes + EDIT_STEP_SIZE;
+    out = writer_over(bytes, EDIT_STEP_SIZE);
+    edit_put(&out, &step); /* only the fixed fields fit */
+    out = writer_over(bytes + EDIT_STEP_SIZE, step.text.size);
+    redis_call_put(&out, call->args, call->count);
+    if (writes)
+        redis_step_within(bytes, call->args[0], slice_text(call->builtin));
+    if (!run_apply(run, name, slice_of(bytes, EDIT_STEP_SIZE + step.text.size), &answer))
+        return false;
+    *reply = answer.text;
+    return reply->size > 0 && !slice_equal(*reply, slice_text(ARITY_ERROR));
+}
+
+/* --- commands with several keys */
+
+/* Runs MGET, MSET, DEL and the like. They are too frequent to start a built-in script. */
+static bool run_parts(struct redis_run *run, const struct run_call *call,
+                      const struct run_command *command, struct slice *reply)
+{
+    struct slice args[3] = {slice_text(command->name + (command->join != JOIN_SUM))}; /* m|get */
+    struct redis_call out = {.reply = &run->text, .is_resp3 = call->is_resp3};
+    struct run_call part = *call;
+    int64_t sum = 0;
+
+    part.args = args;
+    part.count = 1u + command->width;
+    run_expect(run, call->args, call->count);
+    run->text.size = 0;
+    if (command->join == JOIN_LIST)
+        reply_list(&out, call->count - 1);
+    for (uint32_t i = 1; i < call->count; i += command->width) {
+        memcpy(args + 1, call->args + i, command->width * sizeof *args);
+        if (!run_on_key(run, &part, 1, reply) ||
+            (command->join != JOIN_LIST && reply->data[0] == '-'))
+            return false;
+        sum += slice_equal(*reply, slice_text(":1\r\n"));
+        if (command->join == JOIN_LIST && reply->data[0] == '-')
+            reply_null(&out); /* not a string */
+        else if (command->join == JOIN_LIST && !buffer_append(&run->text, reply->data, reply->size))
+            return false;
+    }
+    if (command->join == JOIN_SUM)
+        reply_number(&out, sum);
+    if (command->join == JOIN_OK)
+        reply_text(&out, "+OK\r\n");
+    *reply = slice_of(run->text.data, run->text.size);
+    return !out.is_too_long;
+}
+
+/* --- scripts */
+
+bool run_is_publish(struct slice name)
+{
+    return redis_word(name, "publish") || redis_word(name, "spublish");
+}
+
+bool run_publish(struct redis_run *run, const struct run_call *call, enum program_kind kind)
+{
+    return call->count == 3 && call->args[1].size <= CHANNEL_SIZE_MAX && !call->is_read_only &&
+           !(run->flags & PROGRAM_NO_PUBLISH) &&
+           program_put_command(run->out, kind, 0, call->args, call->count);
+}
+
+/* Runs a command of a client's script, and records it for INFO. */
+static bool run_script_call(struct redis_run *run, const struct script *script,
+                            const struct run_call *call, struct slice *reply)
+{
+    const struct run_command *command = run_command_find(call->args[0]);
+
+    *reply = slice_text(":0\r\n");
+    if (run_is_publish(call->args[0])
+            ? !script_call_is_ignored(script) || !run_publish(run, call, PROGRAM_MESSAGE)
+            : !run_command(run, call, reply))
+        return false;
+    if (command)
+        run->unit_calls[command - RUN_COMMANDS]++;
+    run->has_unit_calls = true;
+    return reply->data[0] != '-' || program_put_command(run->out, PROGRAM_FAILED_CALL, 0,
+                                                        (struct slice[]){call->args[0], *reply}, 2);
+}
+
+/* Runs a script, which is a client's if `builtin` is NULL, and leaves its reply in run->text.
+ * `has_failed_call` is set to whether its last command has replied with an error. */
+static bool run_script(struct redis_run *run, struct script_input *input, const char *builtin,
+                       bool *has_failed_call)
+{
+    static const struct script_limits limits = {OWNER_SCRIPT_STEPS, OWNER_SCRIPT_MEMORY};
+    struct slice reply = SLICE_NONE;
+    uint64_t charged = 0;
+    struct script *script;
+    enum script_state state;
+    bool is_done;
+
+    input->seed = run_seed(run);
+    input->wall_ms = run->call->wall_ms;
+    input->is_builtin = builtin;
+    input->code_cache = builtin ? run->cache->builtin_code : run->cache->code;
+    script = run->work <= run->work_max ? script_new(input, &limits) : NULL;
+    if (!script)
+        return false;
+    for (;;) {
+        struct run_call call = {.builtin = builtin};
+
+        state = script_resume(script, reply);
+        run->work += script_spent(script) - charged;
+        charged = script_spent(script);
+        if (state != SCRIPT_CALLING)
+            break;
+        call.args = script_call(script, &call.count);
+        call.is_resp3 = script_call_is_resp3(script);
+        call.is_read_only = script_is_read_only(script);
+        if (builtin ? !run_command(run, &call, &reply)
+                    : !run_script_call(run, script, &call, &reply))
+            break;
+        *has_failed_call = reply.data[0] == '-';
+    }
+    run->text.size = 0;
+    reply = script_reply(script);
+    is_done = state == SCRIPT_DONE && buffer_append(&run->text, reply.data, reply.size);
+    script_delete(script);
+    return is_done;
+}
+
+bool run_eval(struct redis_run *run, struct script_input *input)
+{
+    bool has_failed_call = false;
+
+    return run_script(run, input, NULL, &has_failed_call) &&
+           program_put(run->out, PROGRAM_REPLY, has_failed_call,
+                       slice_of(run->text.data, run->text.size));
+}
+
+/* Returns whether a built-in command lists keys or may block. */
+static bool run_needs_front_end(const struct run_command *command, const struct run_call *call)
+{
+    const char *name = command->name;
+
+    for (uint32_t i = 1; name[0] == 'x' && i < call->count; i++)
+        if (redis_word(call->args[i], "block"))
+            return true;
+    return (name[0] == 'b' && strchr("lrz", name[1])) || strcmp(name, "keys") == 0 ||
+           strcmp(name, "scan") == 0 || strcmp(name, "exec") == 0;
+}
+
+/* Runs a command by its built-in script. It changes nothing if it replies with an error. */
+static bool run_builtin(struct redis_run *run, const struct run_call *call,
+                        const struct run_command *command, struct slice *reply)
+{
+    const struct slice names[] = {slice_text(command->name),
+                                  slice_text(call->is_resp3 ? "3" : "2")};
+    struct script_input input = {.text = redis_builtin_text(names[0]),
+                                 .keys = names,
+                                 .key_count = 2,
+                                 .args = call->args + 1,
+                                 .arg_count = call->count - 1,
+                                 .is_resp3 = call->is_resp3};
+    uint32_t writes = run->writes;
+    bool has_failed_call;
+
+    if (input.text.size == 0 || call->builtin || run_needs_front_end(command, call))
+        return false;
+    run->keys->mark(run->keys->context);
+    if (!run_script(run, &input, command->name, &has_failed_call))
+        return false;
+    *reply = slice_of(run->text.data, run->text.size);
+    if (reply->data[0] == '-') {
+        run->keys->undo(run->keys->context);
+        run->writes = writes;
+    }
+    return true;
+}
+
+static bool run_time(struct redis_run *run, struct slice *reply)
+{
+    const struct redis_edit edit = {.wall_ms = run->call->wall_ms, .clock = run->call->clock};
+    struct redis_call out = {.edit = &edit, .reply = &run->text};
+
+    run->text.size = 0;
+    redis_reply_time(&out);
+    *reply = slice_of(run->text.data, run->text.size);
+    return !out.is_too_long;
+}
+
+bool run_command(struct redis_run *run, const struct run_call *call, struct slice *reply)
+{
+    const struct run_command *command = run_command_find(call->args[0]);
+    unsigned at = redis_key_at(call->args[0]);
+
+    if (!command) /* perhaps an internal command */
+        return at > 0 && run_on_key(run, call, at, reply);
+    if ((command->arity > 0 ? call->count != (uint32_t)command->arity
+                            : call->count < (uint32_t)-command->arity) ||
+        (call->is_read_only && command->writes))
+        return false;
+    if (run_has_parts(command, call->count) && (at == 0 || call->count > 2))
+        return run_parts(run, call, command, reply);
+    if (at == 2 || (at == 1 && command->width > 0 &&
+                    (call->count == 2 || strcmp(command->name, "pfcount") != 0)))
+        return run_on_key(run, call, at, reply);
+    if (strcmp(command->name, "time") == 0)
+        return run_time(run, reply);
+    return run_builtin(run, call, command, reply);
+}
