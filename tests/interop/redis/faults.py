@@ -52,14 +52,17 @@ class Client:
 
 
 @contextmanager
-def killing(victims: list[int]) -> Iterator[None]:
-    """Kills and restarts these peers in turn, one every KILL_S seconds, while the block runs."""
+def killing(victims: list[int]) -> Iterator[list[int]]:
+    """Kills and restarts these peers in turn, one every KILL_S seconds, while the block runs.
+    Yields the growing list of the peers that were killed."""
     over = threading.Event()
+    killed: list[int] = []
 
     def kill_peers() -> None:
         for peer in itertools.cycle(victims):
             if over.wait(KILL_S - DOWN_S):
                 return
+            killed.append(peer)
             for script, seconds in (("kill", DOWN_S), ("restart", 0)):
                 subprocess.run([f"{ROOT}/cluster-scripts/{script}", str(peer)], check=True,
                                capture_output=True)
@@ -68,7 +71,7 @@ def killing(victims: list[int]) -> Iterator[None]:
     with ThreadPoolExecutor(1) as pool:
         killer = pool.submit(kill_peers)
         try:
-            yield
+            yield killed
         finally:
             over.set()
             killer.result()

@@ -25,7 +25,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 BUILD = Path(os.environ.get("BUILD", "build"))
 BUILD = BUILD if BUILD.is_absolute() else ROOT / BUILD
-ROOM = BUILD / "interop" / "redis"
+ROOM = ROOT / os.environ.get("REDIS_ROOM", BUILD / "interop" / "redis")
 PATIENCE_S = 60
 PEERS = 3
 

@@ -1,31 +1,46 @@
 #!/usr/bin/env python3
 """Unmodified job queues with the producer and the workers at different peers.
 
-    queues.py [bull] [bullmq] [sidekiq] [celery]     QUEUE_JOBS=50000
+    queues.py [bull] [bullmq] [sidekiq] [celery] [healthy] [kills] [worker-kills]
 
-Each runs twice, on a new cluster of three peers. Without faults, every job must run exactly once.
-While a peer is killed every ten seconds, every job must run at least once.
+    QUEUE_JOBS=50000      jobs in each run
+    PLACEMENT=spread      or together; without it, the database has the default of a new cluster
 
-Sidekiq and Celery take jobs with BRPOP, so a job is lost with any server that dies between the pop
-and its reply. Their workers therefore connect to a peer that is not killed. KILL_WORKERS_PEER=1
-kills that one too, to measure the loss.
+Each library runs in these scenarios, each time on a new cluster of three peers:
+
+healthy        Every job must run exactly once.
+kills          Every ten seconds a peer is killed and restarted, beginning with the database's first
+               owner (its sequencer). Every job must run at least once.
+worker-kills   Only for Sidekiq and Celery; see below.
+
+A producer repeats a call until it is acknowledged, so a job can run twice after a kill. Bull and
+BullMQ keep a job in the store until it is finished, so their workers' peers are killed too.
+
+Sidekiq and Celery take jobs with BRPOP. If the connection breaks between the pop and its reply, the
+job is lost, with Redis too. Celery's acks_late does not help, because the worker records the job
+only after the pop. In `kills`, their workers therefore connect to one peer that is never killed and
+is not the sequencer, so that any loss is the store's fault. `worker-kills` kills their peers too,
+and allows one lost job for each BRPOP that can have been in flight at a killed peer.
 """
 
+import json
 import os
 import signal
 import subprocess
 import sys
 import threading
 import time
+import urllib.request
 from collections import Counter
 from contextlib import ExitStack, nullcontext, suppress
 from pathlib import Path
 
 from faults import killing
-from programs import HERE, PYTHON, ROOM, cluster
+from programs import BUILD, HERE, PEERS, PYTHON, ROOM, cluster
 
 JOBS = int(os.environ.get("QUEUE_JOBS", "50000"))
 STALL_S = 150  # without a new job; longer than Celery takes to deliver an unacknowledged one again
+FAULTS_S = 35  # the producer takes at least this long, so that each peer is killed
 SETTLE_S = 3  # after the last job, for duplicates to show
 
 QUEUES = {
@@ -34,7 +49,8 @@ QUEUES = {
     "sidekiq": ["ruby", f"{HERE}/ruby/sidekiq_jobs.rb"],
     "celery": [*PYTHON, f"{HERE}/python/celery_jobs.py"],
 }
-USES_BRPOP = {"sidekiq", "celery"}
+POPS_IN_FLIGHT = {"sidekiq": 8, "celery": 1}  # at most, for each worker that uses BRPOP
+SCENARIOS = ["healthy", "kills", "worker-kills"]
 
 Process = subprocess.Popen[bytes]
 
@@ -66,47 +82,87 @@ def kill_group(leader: int) -> None:
         os.killpg(leader, signal.SIGKILL)
 
 
-def wait_for_jobs(done: list[int]) -> None:
-    count, progress_at = 0, time.monotonic()
+def wait_for_jobs(done: list[int], killed: list[int]) -> tuple[float, list[int]]:
+    """Returns the time of the last new job, and the peers that had been killed by then."""
+    count, progress_at, kills = 0, time.monotonic(), []
     while count < JOBS and time.monotonic() < progress_at + STALL_S:
         time.sleep(0.5)
         if (now := len(set(done[:]))) > count:
-            count, progress_at = now, time.monotonic()
+            count, progress_at, kills = now, time.monotonic(), killed[:]
+    return progress_at, kills
 
 
-def run(name: str, has_faults: bool) -> bool:
-    spares = has_faults and name in USES_BRPOP and not os.environ.get("KILL_WORKERS_PEER")
-    label = f"{name}-{'faults' if has_faults else 'healthy'}"
+def prepare() -> tuple[list[int], str]:
+    """Applies PLACEMENT. Returns the numbers of the database's owners, and its placement."""
+    address = f"http://127.0.0.1:{int(os.environ['GOSSAMER_PORT_BASE']) + 1}"
+
+    def get(path: str) -> dict:
+        with urllib.request.urlopen(address + path, timeout=30) as reply:
+            return json.load(reply)
+
+    def is_ready() -> bool:
+        summary = get("/v1/cluster")
+        return (summary["members"]["active"] == PEERS and not summary["partitions"]["moving"]
+                and get("/v1/namespaces/redis")["conflict"] == "strong")
+
+    deadline = time.monotonic() + STALL_S
+    while not is_ready():  # until then, the owners can still change
+        if time.monotonic() > deadline:
+            sys.exit("the cluster's Redis database does not become ready")
+        time.sleep(0.2)
+    if placement := os.environ.get("PLACEMENT"):
+        subprocess.run([BUILD / "gossamer", "--addr", address, "namespaces", "set", "redis",
+                        "conflict=strong", f"placement={placement}"], check=True,
+                       stdout=subprocess.DEVNULL)
+    owners = get("/v1/ring/lookup?ns=redis&key=jobs")["owners"]
+    return ([int(owner["peer"].removeprefix("peer-")) for owner in owners],
+            get("/v1/namespaces/redis").get("placement", "spread"))
+
+
+def run(name: str, scenario: str) -> bool:
+    label = f"{name}-{scenario}"
     log = ROOM / "log" / f"{label}.log"
     log.parent.mkdir(parents=True, exist_ok=True)
     log.write_text("")
     done: list[int] = []
+    has_faults = scenario != "healthy"
     with cluster() as peers, ExitStack() as stack:
-        ports = [peer.rpartition(":")[2] for peer in peers]
+        ports = {number: peer.rpartition(":")[2] for number, peer in enumerate(peers, 1)}
+        (first, second, third), placement = prepare()
+        victims, workers = [first, second, third], [first, third]
+        if scenario == "kills" and name in POPS_IN_FLIGHT:
+            victims, workers = [first, second], [third, third]
+        rate = JOBS / FAULTS_S if has_faults else 1e9
         begun = time.monotonic()
-        with killing([1, 2] if spares else [1, 2, 3]) if has_faults else nullcontext():
-            for port in [ports[2]] * 2 if spares else ports[1:]:
-                start([*QUEUES[name], "work", port], log, done, stack)
-            producer = start([*QUEUES[name], "produce", ports[0], str(JOBS)], log, done, stack)
-            wait_for_jobs(done)
-            seconds = time.monotonic() - begun
+        with killing(victims) if has_faults else nullcontext([]) as killed:
+            for peer in workers:
+                start([*QUEUES[name], "work", ports[peer]], log, done, stack)
+            producer = start([*QUEUES[name], "produce", ports[second], str(JOBS), str(rate)], log,
+                             done, stack)
+            ended, kills = wait_for_jobs(done, killed)
         time.sleep(SETTLE_S)
-        if producer.poll():
-            print(f"{label}: the producer exited with {producer.returncode}; {log}", flush=True)
+        if producer.poll() != 0:
+            print(f"{label}: the producer failed or did not finish; {log}", flush=True)
             return False
     runs = Counter(done)
-    lost, doubled = JOBS - len(runs), sum(times > 1 for times in runs.values())
-    print(f"{label}: {JOBS} jobs in {seconds:.0f} s, {lost} lost, {doubled} doubled; {log}",
-          flush=True)
-    return lost == 0 and (has_faults or doubled == 0)
+    lost, doubled = len(set(range(JOBS)) - set(runs)), sum(times > 1 for times in runs.values())
+    allowed = POPS_IN_FLIGHT.get(name, 0) * sum(map(workers.count, kills))
+    is_right = lost <= allowed and (bool(kills) if has_faults else doubled == 0)
+    print(f"{label}: {'passed' if is_right else 'FAILED'}: placement={placement}, {JOBS} jobs in "
+          f"{ended - begun:.0f} s, {len(kills)} kills, {lost} lost ({allowed} allowed), "
+          f"{doubled} ran more than once; {log}", flush=True)
+    return is_right
 
 
 def main() -> int:
-    names = sys.argv[1:] or list(QUEUES)
-    if set(names) - set(QUEUES):
+    words = set(sys.argv[1:])
+    if words - {*QUEUES, *SCENARIOS}:
         sys.exit(__doc__)
-    results = [run(name, has_faults) for name in names for has_faults in (False, True)]
-    return 0 if all(results) else 1
+    names = [name for name in QUEUES if name in words] or list(QUEUES)
+    scenarios = [scenario for scenario in SCENARIOS if scenario in words] or SCENARIOS
+    results = [run(name, scenario) for name in names for scenario in scenarios
+               if scenario != "worker-kills" or name in POPS_IN_FLIGHT]
+    return 0 if results and all(results) else 1
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # `make interop-redis`: programs that sit on Redis, at a redis-server and at peers. What they need comes
 # from the registry of each language, into $(REDIS_ROOM); versions stand beside the programs.
 REDIS_HERE := tests/interop/redis
-REDIS_ROOM := $(BUILD)/interop/redis
+REDIS_ROOM ?= $(BUILD)/interop/redis
 REDIS_NEEDS := $(addprefix $(REDIS_ROOM)/,python/done node/done go/done java/done rust/done hiredis)
 
 $(REDIS_ROOM)/python/done: $(REDIS_HERE)/python/requirements.txt
@@ -47,6 +47,11 @@ interop-redis-faults: all $(REDIS_ROOM)/python/done $(REDIS_ROOM)/node/done ## l
 	@.ci/deps ruby-sidekiq
 	@BUILD=$(BUILD) $(REDIS_HERE)/faults.py
 	@BUILD=$(BUILD) $(REDIS_HERE)/queues.py
+
+.PHONY: interop-queues
+interop-queues: all $(REDIS_ROOM)/python/done $(REDIS_ROOM)/node/done ## BullMQ, Sidekiq and Celery lose no job while peers are killed; QUEUE_JOBS, PLACEMENT, ONLY
+	@.ci/deps ruby-sidekiq
+	@BUILD=$(BUILD) $(REDIS_HERE)/queues.py $(or $(ONLY),bullmq sidekiq celery)
 
 interop-redis-py: all $(REDIS_ROOM)/python/done ## redis-py's own tests at a peer; PEER=127.0.0.1:19001: at that one
 	@.ci/deps redis-tools

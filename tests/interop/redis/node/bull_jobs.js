@@ -1,9 +1,9 @@
 // Bull or BullMQ as a producer or a worker for queues.py. A worker prints the number of each job.
-// Usage: bull_jobs.js bull|bullmq produce PORT COUNT, or bull_jobs.js bull|bullmq work PORT
+// Usage: bull_jobs.js bull|bullmq produce PORT COUNT RATE, or bull_jobs.js bull|bullmq work PORT
 const { writeSync } = require('node:fs');
 const { setTimeout: pause } = require('node:timers/promises');
 
-const [library, role, port, count] = process.argv.slice(2);
+const [library, role, port, count, rate] = process.argv.slice(2);
 const redis = { host: '127.0.0.1', port: Number(port), maxRetriesPerRequest: null };
 const CONCURRENCY = 16;
 const AHEAD = 2000; // jobs that wait, at most
@@ -29,7 +29,9 @@ function open() {
 }
 
 async function produce(queue) {
+  const start = Date.now();
   for (let first = 0; first < count;) {
+    await pause(Math.max(0, start + 1000 * first / rate - Date.now()));
     const size = Math.min(50, count - first);
     const jobs = Array.from({ length: size }, (_, i) => ({
       ...(library === 'bullmq' && { name: 'job' }),

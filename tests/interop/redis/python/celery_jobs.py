@@ -1,5 +1,5 @@
 """Celery as a producer or a worker for queues.py. A worker prints the number of each job.
-Usage: celery_jobs.py produce PORT COUNT, or celery_jobs.py work PORT"""
+Usage: celery_jobs.py produce PORT COUNT RATE, or celery_jobs.py work PORT"""
 
 import os
 import sys
@@ -28,10 +28,11 @@ def job(number):
 if sys.argv[1] == "work":
     app.worker_main(["--quiet", "worker", "--pool=solo", "--without-mingle", "--without-gossip"])
 else:
-    sent = 0
+    sent, start = 0, time.monotonic()
     broker = redis.Redis(port=int(sys.argv[2]))
     connection = app.connection_for_write()
     while sent < int(sys.argv[3]):
+        time.sleep(max(0, start + sent / float(sys.argv[4]) - time.monotonic()))
         try:
             if sent % 50 == 0 and broker.llen("celery") > AHEAD:
                 time.sleep(0.2)
