@@ -1,16 +1,18 @@
 """A cluster of peers in memory for a benchmark, with its own ports and directories.
 
-    with cluster.Cluster("build", 5) as peers:      # dicts: process; ports http, mesh, proxy, s3
+    with cluster.Cluster("build", 5) as peers:      # dicts: name, process, and the PORTS
         ...
 
-It is there when every peer counts all of them and nothing moves any more. In a setting, {s3} stands
-for that port.
+The block starts when every peer sees all the others and no data is moving. In a setting, {s3} and
+{resp} are replaced with those ports.
 """
 import json
 import os
+import random
 import resource
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -18,6 +20,8 @@ import threading
 import time
 import urllib.request
 from typing import Any
+
+PORTS = ("http", "mesh", "proxy", "s3", "resp")
 
 
 def pinned(core, command):
@@ -30,10 +34,23 @@ def free_ports(build, count):
                           capture_output=True, text=True).stdout.split()
 
 
+def port_range(count):
+    """Consecutive unused ports, below the kernel's range of ephemeral ports."""
+    while True:
+        first = random.randrange(20000, 32000 - count)
+        try:
+            for port in range(first, first + count):
+                socket.create_server(("127.0.0.1", port)).close()
+            return list(range(first, first + count))
+        except OSError:
+            continue
+
+
 class Cluster(list[dict[str, Any]]):
     def __init__(self, build, size, *settings):
         super().__init__()
         self.build, self.size, self.settings = build, size, settings
+        self.token = ""
         self.work = tempfile.mkdtemp(prefix="bench.", dir=os.environ.get("BENCH_DIR", "/tmp"))
 
     def __enter__(self):
@@ -53,23 +70,42 @@ class Cluster(list[dict[str, Any]]):
     def start(self):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # servers and load inherit it
-        ports = free_ports(self.build, 4 * self.size)
+        ports = iter(port_range(len(PORTS) * self.size))
         subprocess.run([f"{self.build}/gossamerd", "keygen", f"{self.work}/key"], check=True,
                        stdout=subprocess.DEVNULL)
         for i in range(self.size):
-            http, mesh, proxy, s3 = ports[4 * i:4 * i + 4]
-            args = [f"{self.build}/gossamerd", "--data", f"{self.work}/{i}", "--name",
-                    f"peer-{i + 1}", "--http", f"127.0.0.1:{http}", "--mesh", f"127.0.0.1:{mesh}"]
+            peer = {"name": f"peer-{i + 1}"} | {name: str(next(ports)) for name in PORTS}
+            args = [f"{self.build}/gossamerd", "--data", f"{self.work}/{i}", "--name", peer["name"],
+                    "--http", f"127.0.0.1:{peer['http']}", "--mesh", f"127.0.0.1:{peer['mesh']}"]
             for setting in (f"node.host=host-{i + 1}", f"mesh.secret_file={self.work}/key",
                             "mesh.profile=local", "storage.engine=memory",
-                            f"proxy.listen=127.0.0.1:{proxy}", *self.settings):
-                args += ["--set", setting.replace("{s3}", s3)]
+                            f"proxy.listen=127.0.0.1:{peer['proxy']}", *self.settings):
+                setting = setting.replace("{s3}", peer["s3"]).replace("{resp}", peer["resp"])
+                args += ["--set", setting]
             if self:
                 args += ["--join", f"127.0.0.1:{self[0]['mesh']}"]
-            with open(f"{self.work}/{i}.log", "w", encoding="utf-8") as log:
-                self.append({"http": http, "mesh": mesh, "proxy": proxy, "s3": s3, "process":
-                             subprocess.Popen(pinned(0, args), stdout=log, stderr=log)})
+            peer |= {"command": self.wrap(args), "log": f"{self.work}/{i}.log"}
+            self.launch(peer)
+            self.append(peer)
             time.sleep(0.2)
+        self.settle()
+
+    def wrap(self, command):
+        return pinned(0, command)
+
+    def launch(self, peer):
+        """Starts a peer, or restarts one that has exited."""
+        with open(peer["log"], "a", encoding="utf-8") as log:
+            peer["process"] = subprocess.Popen(peer["command"], stdout=log, stderr=log)
+
+    def get(self, peer, path):
+        request = urllib.request.Request(f"http://127.0.0.1:{peer['http']}{path}")
+        if self.token:
+            request.add_header("Authorization", f"Bearer {self.token}")
+        with urllib.request.urlopen(request, timeout=30) as reply:
+            return json.load(reply)
+
+    def settle(self):
         end = time.time() + 60
         while not self.is_settled():
             if time.time() > end:
@@ -79,11 +115,13 @@ class Cluster(list[dict[str, Any]]):
     def is_settled(self):
         for peer in self:
             try:
-                with urllib.request.urlopen(f"http://127.0.0.1:{peer['http']}/v1/cluster") as reply:
-                    summary = json.load(reply)
+                summary = self.get(peer, "/v1/cluster")
             except OSError:
                 return False
-            if summary["members"]["active"] != self.size or summary["partitions"]["moving"]:
+            members = summary["members"]
+            if min(members["active"], members["alive"]) != self.size:
+                return False
+            if summary["partitions"]["moving"]:
                 return False
         return True
 

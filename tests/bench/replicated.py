@@ -25,6 +25,8 @@ import tempfile
 import time
 from contextlib import closing
 
+from cluster import port_range
+
 BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
 ROUNDS, SECONDS = int(os.environ.get("ROUNDS", "3")), int(os.environ.get("SECONDS", "2"))
 CONNECTIONS = os.environ.get("CONNECTIONS", "50")
@@ -50,18 +52,6 @@ def spell(*words: str) -> bytes:
     parts = [f"*{len(words)}\r\n".encode()]
     parts += [f"${len(word.encode())}\r\n{word}\r\n".encode() for word in words]
     return b"".join(parts)
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports that nobody listens at, below those that the kernel lends."""
-    while True:
-        first = random.randrange(20000, 32000 - count)
-        try:
-            for port in range(first, first + count):
-                socket.create_server(("127.0.0.1", port)).close()
-            return list(range(first, first + count))
-        except OSError:
-            continue
 
 
 class Side:
@@ -130,7 +120,7 @@ def compare(ours: Side, theirs: Side, commands: list[list[str]], *options: str) 
 
 
 def peers(work: str, store: str) -> Side:
-    ports = free_ports(9)
+    ports = port_range(9)
     work = tempfile.mkdtemp(dir=work)
     subprocess.run([f"{BUILD}/gossamerd", "keygen", f"{work}/key"], check=True, capture_output=True)
     commands = [[f"{BUILD}/gossamerd", "--name", f"peer-{i + 1}", "--data", f"{work}/peer-{i}",
@@ -149,7 +139,7 @@ def peers(work: str, store: str) -> Side:
 
 
 def redis(work: str) -> Side:
-    ports = free_ports(2)
+    ports = port_range(2)
     common = ["--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", work]
     side = Side(work, [["redis-server", "--port", str(ports[0]), *common],
                        ["redis-server", "--port", str(ports[1]), *common, "--replicaof",

@@ -50,6 +50,20 @@ bench-replicated: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/load ## co
 	@.ci/deps redis-server
 	@tests/bench/replicated.py $(BUILD)
 
+$(BUILD)/bench/slow_sync.so: tests/bench/queues/slow_sync.c
+	@mkdir -p $(@D)
+	@echo "  CC    $@"
+	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ $(SAVE_WARNINGS)
+
+# The client libraries are those of `make interop-redis`.
+REDIS_ROOM ?= $(BUILD)/interop/redis
+QUEUE_CLIENTS := $(REDIS_ROOM)/python/done $(REDIS_ROOM)/node/done
+PROVIDES += bench-queues
+.PHONY: bench-queues
+bench-queues: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/slow_sync.so $(QUEUE_CLIENTS) ## job queues and commands on many keys, compared with a durable, replicated redis-server
+	@.ci/deps redis-server ruby-sidekiq
+	@REDIS_ROOM=$(REDIS_ROOM) SLOW_SYNC=$(BUILD)/bench/slow_sync.so tests/bench/queues.py $(BUILD)
+
 PROVIDES += bench-eviction
 .PHONY: bench-eviction
 bench-eviction: $(BUILD)/gossamerd $(BUILD)/bench/load ## the hit rate of a cache that evicts, compared with redis-server

@@ -1,0 +1,106 @@
+"""Runs the programs in queues/ for queues.py, and measures their progress."""
+import os
+import signal
+import subprocess
+import tempfile
+import time
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from queue_servers import Target
+
+HERE = Path(__file__).resolve().parent / "queues"
+STALL_S = 120  # a client that makes no progress for this long has failed
+WARM_S = 0.3
+POLL_S = 0.005
+
+
+class ClientError(Exception):
+    pass
+
+
+@dataclass
+class Rate:
+    per_second: float
+    cpu_us: float  # of all servers together, for each unit
+
+
+@dataclass
+class Request:
+    start: float
+    end: float
+    is_done: bool
+
+
+class Client:
+    """A client program that runs during a `with` block."""
+
+    def __init__(self, libraries: Path, kind: str, subject: object, concurrency: int,
+                 target: Target) -> None:
+        library, _, role = kind.partition("-")
+        program = {"bullmq": ["node", HERE / "bullmq_client.js", role],
+                   "sidekiq": ["ruby", HERE / "sidekiq_client.rb", role]}.get(
+            library, [libraries / "python/bin/python", "-B", HERE / "python_client.py", kind])
+        self.kind, self.target = kind, target
+        self.directory = tempfile.TemporaryDirectory(prefix="bench.")
+        self.progress, self.output, self.errors = (
+            Path(self.directory.name, name) for name in ("progress", "output", "errors"))
+        self.progress.touch()
+        environment = os.environ | {"PROGRESS": str(self.progress), "C_FORCE_ROOT": "1",
+                                    "NODE_PATH": str(libraries / "node/node_modules")}
+        with self.output.open("ab") as output, self.errors.open("ab") as errors:
+            self.process = subprocess.Popen(
+                [*program, str(subject), str(concurrency), *target.urls], env=environment,
+                stdin=subprocess.DEVNULL, stdout=output, stderr=errors, start_new_session=True)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        with suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+        self.directory.cleanup()
+
+    def done(self) -> int:
+        return self.progress.stat().st_size
+
+    def advance(self) -> int:
+        """Waits until the client finishes another unit, and returns the total."""
+        return self.exceed(self.done())
+
+    def exceed(self, units: int) -> int:
+        """Waits until the client has finished more than this many units, and returns the total."""
+        deadline = time.monotonic() + STALL_S
+        while True:
+            time.sleep(POLL_S)
+            code, done = self.process.poll(), self.done()
+            if done > units and not code:
+                return done
+            if code is not None or time.monotonic() > deadline:
+                state = "stalled" if code is None else f"exited with {code}"
+                errors = self.errors.read_text(errors="replace")[-1500:]
+                raise ClientError(f"{self.kind} {state} after {done} units\n{errors}")
+
+    def run(self, done: int, seconds: float, limit: float) -> int:
+        """Waits for this many seconds or `limit` units, and returns just after a unit finishes."""
+        end = time.monotonic() + seconds
+        while done < limit and time.monotonic() < end:
+            done = self.exceed(done)
+        return done
+
+    def rate(self, seconds: float, backlog: float = float("inf")) -> Rate:
+        """Measures after a warm-up. A worker's measurement ends early if its backlog is empty."""
+        first = self.run(self.exceed(0), WARM_S, backlog / 5)
+        start, cpu = time.monotonic(), self.target.cpu_seconds()
+        units = self.run(first, seconds, backlog) - first
+        if not units:
+            raise ClientError(f"{self.kind} emptied its queue during the warm-up; raise SECONDS")
+        return Rate(units / (time.monotonic() - start),
+                    (self.target.cpu_seconds() - cpu) * 1e6 / units)
+
+    def requests(self) -> list[Request]:
+        """The requests so far of a client that prints their times."""
+        lines = map(str.split, self.output.read_text().split("\n")[:-1])
+        return [Request(float(start), float(end), done == "1") for start, end, done in lines]
