@@ -67,8 +67,14 @@ struct script_code_cache *script_code_cache_new(size_t max);
 /* Frees a code cache, which may be NULL. Scripts that were started with it can continue to run. */
 void script_code_cache_delete(struct script_code_cache *cache);
 
-/* Describes the script to run. Except for `slice_work`, nothing that this structure points to needs
- * to remain valid after script_new has returned. */
+struct script;
+
+/* Executes the command that script_call returns, on the script's own stack. Returns true and sets
+ * `reply`, or returns false to suspend the script with SCRIPT_CALLING. */
+typedef bool script_execute(void *context, struct script *script, struct slice *reply);
+
+/* Describes the script to run. Except for `slice_work` and `context`, nothing that this structure
+ * points to needs to remain valid after script_new has returned. */
 struct script_input {
     struct slice text;               /* This is the Lua source code. */
     const struct slice *keys, *args; /* These become the Lua arrays KEYS and ARGV. */
@@ -87,9 +93,11 @@ struct script_input {
      * pause. The script adds its work to the counter and pauses when the counter exceeds
      * SCRIPT_SLICE. The counter must outlive the script; reset it in each loop iteration. */
     uint64_t *slice_work;
+    /* If this is set, commands go here first. That saves two switches of the stack, each of which
+     * is a system call. */
+    script_execute *execute;
+    void *context;
 };
-
-struct script;
 
 /* Creates a script and compiles its text, but does not run it. Returns NULL if memory runs out. If
  * compilation fails, script_reply returns the error immediately and the first script_resume

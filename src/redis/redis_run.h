@@ -75,7 +75,7 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
 /* Runs a command other than EVAL and PUBLISH. */
 bool run_command(struct redis_run *run, const struct run_call *call, struct slice *reply);
 /* Runs a client's script, and appends its records to the reply of the program. */
-bool run_eval(struct redis_run *run, struct script_input *input);
+bool run_eval(struct redis_run *run, const struct script_input *input);
 /* Appends a PUBLISH to the reply of the program, as a record of this kind. */
 bool run_publish(struct redis_run *run, const struct run_call *call, enum program_kind kind);
 bool run_is_publish(struct slice name);

@@ -203,55 +203,68 @@ static bool run_script_call(struct redis_run *run, const struct script *script,
                                                         (struct slice[]){call->args[0], *reply}, 2);
 }
 
-/* Runs a script, which is a client's if `builtin` is NULL, and leaves its reply in run->text.
- * `has_failed_call` is set to whether its last command has replied with an error. */
-static bool run_script(struct redis_run *run, struct script_input *input, const char *builtin,
-                       bool *has_failed_call)
+/* A script that is running. */
+struct run_frame {
+    struct redis_run *run;
+    const char *builtin;  /* its name; NULL: it is a client's */
+    uint64_t charged;     /* of its own work, what run->work includes */
+    bool has_failed_call; /* its last command has replied with an error */
+};
+
+static void run_charge(struct run_frame *frame, const struct script *script)
+{
+    frame->run->work += script_spent(script) - frame->charged;
+    frame->charged = script_spent(script);
+}
+
+static bool run_execute(void *context, struct script *script, struct slice *reply)
+{
+    struct run_frame *frame = context;
+    struct run_call call = {.is_resp3 = script_call_is_resp3(script),
+                            .is_read_only = script_is_read_only(script),
+                            .builtin = frame->builtin};
+
+    run_charge(frame, script);
+    call.args = script_call(script, &call.count);
+    if (frame->builtin ? !run_command(frame->run, &call, reply)
+                       : !run_script_call(frame->run, script, &call, reply))
+        return false;
+    frame->has_failed_call = reply->data[0] == '-';
+    return true;
+}
+
+/* Runs a script, and leaves its reply in run->text. */
+static bool run_script(struct run_frame *frame, struct script_input input)
 {
     static const struct script_limits limits = {OWNER_SCRIPT_STEPS, OWNER_SCRIPT_MEMORY};
-    struct slice reply = SLICE_NONE;
-    uint64_t charged = 0;
+    struct redis_run *run = frame->run;
     struct script *script;
-    enum script_state state;
     bool is_done;
 
-    input->seed = run_seed(run);
-    input->wall_ms = run->call->wall_ms;
-    input->is_builtin = builtin;
-    input->code_cache = builtin ? run->cache->builtin_code : run->cache->code;
-    script = run->work <= run->work_max ? script_new(input, &limits) : NULL;
+    input.seed = run_seed(run);
+    input.wall_ms = run->call->wall_ms;
+    input.is_builtin = frame->builtin;
+    input.code_cache = frame->builtin ? run->cache->builtin_code : run->cache->code;
+    input.execute = run_execute;
+    input.context = frame;
+    script = run->work <= run->work_max ? script_new(&input, &limits) : NULL;
     if (!script)
         return false;
-    for (;;) {
-        struct run_call call = {.builtin = builtin};
-
-        state = script_resume(script, reply);
-        run->work += script_spent(script) - charged;
-        charged = script_spent(script);
-        if (state != SCRIPT_CALLING)
-            break;
-        call.args = script_call(script, &call.count);
-        call.is_resp3 = script_call_is_resp3(script);
-        call.is_read_only = script_is_read_only(script);
-        if (builtin ? !run_command(run, &call, &reply)
-                    : !run_script_call(run, script, &call, &reply))
-            break;
-        *has_failed_call = reply.data[0] == '-';
-    }
+    is_done = script_resume(script, SLICE_NONE) == SCRIPT_DONE;
+    run_charge(frame, script);
     run->text.size = 0;
-    reply = script_reply(script);
-    is_done = state == SCRIPT_DONE && buffer_append(&run->text, reply.data, reply.size);
+    is_done =
+        is_done && buffer_append(&run->text, script_reply(script).data, script_reply(script).size);
     script_delete(script);
     return is_done;
 }
 
-bool run_eval(struct redis_run *run, struct script_input *input)
+bool run_eval(struct redis_run *run, const struct script_input *input)
 {
-    bool has_failed_call = false;
+    struct run_frame frame = {.run = run};
 
-    return run_script(run, input, NULL, &has_failed_call) &&
-           program_put(run->out, PROGRAM_REPLY, has_failed_call,
-                       slice_of(run->text.data, run->text.size));
+    return run_script(&frame, *input) && program_put(run->out, PROGRAM_REPLY, frame.has_failed_call,
+                                                     slice_of(run->text.data, run->text.size));
 }
 
 /* Returns whether a built-in command lists keys or may block. */
@@ -279,12 +292,11 @@ static bool run_builtin(struct redis_run *run, const struct run_call *call,
                                  .arg_count = call->count - 1,
                                  .is_resp3 = call->is_resp3};
     uint32_t writes = run->writes;
-    bool has_failed_call;
 
     if (input.text.size == 0 || call->builtin || run_needs_front_end(command, call))
         return false;
     run->keys->mark(run->keys->context);
-    if (!run_script(run, &input, command->name, &has_failed_call))
+    if (!run_script(&(struct run_frame){.run = run, .builtin = command->name}, input))
         return false;
     *reply = slice_of(run->text.data, run->text.size);
     if (reply->data[0] == '-') {

@@ -146,6 +146,8 @@ struct script *script_new(const struct script_input *input, const struct script_
     script->is_read_only = input->is_read_only;
     script->is_resp3 = input->is_resp3;
     script->is_ours = input->is_builtin;
+    script->execute = input->execute;
+    script->context = input->context;
     script_stack_enter(&script->stack);
     return script;
 }
@@ -160,6 +162,16 @@ static void life_take_reply(struct script *script, struct slice reply)
     script->is_borrowing = reply.size > 0 && !script->heard_copy;
     if (script->heard_copy)
         script->heard.data = memcpy(script->heard_copy, reply.data, reply.size);
+}
+
+void script_wait_for_reply(struct script *script)
+{
+    struct slice reply;
+
+    if (script->execute && script->execute(script->context, script, &reply))
+        life_take_reply(script, reply);
+    else
+        script_wait(script, SCRIPT_CALLING);
 }
 
 enum script_state script_resume(struct script *script, struct slice reply)

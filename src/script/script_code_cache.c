@@ -58,12 +58,17 @@ static struct texts_place *texts_place_of(const struct script *script)
 bool script_code_cache_load(struct script *script, uint8_t sha[SHA1_SIZE])
 {
     const struct texts_place *kept = texts_place_of(script);
+    bool is_loaded;
 
     if (!kept || !kept->code ||
         !slice_equal(script->input->text, slice_of(kept->code + kept->size, kept->text_size)))
         return false;
     memcpy(sha, kept->sha, SHA1_SIZE);
-    return luaL_loadbuffer(script->lua, (const char *)kept->code, kept->size, "=text") == 0;
+    script_ready_extend(script);
+    script->memory.is_opening = true; /* unlike the compiler, the loader leaves little garbage */
+    is_loaded = luaL_loadbuffer(script->lua, (const char *)kept->code, kept->size, "=text") == 0;
+    script->memory.is_opening = false;
+    return is_loaded;
 }
 
 static int texts_write(lua_State *lua, const void *data, size_t size, void *text)

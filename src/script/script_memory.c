@@ -19,7 +19,7 @@ struct script_block {
 /* Tells whether a large block lies in the region that the script began with. */
 static bool memory_began_with(const struct script_memory *memory, const void *block)
 {
-    return (uintptr_t)block - (uintptr_t)memory->region < SCRIPT_REGION_SIZE;
+    return (uintptr_t)block - (uintptr_t)memory->region < memory->region_size;
 }
 
 static void block_link(struct script_memory *memory, struct script_block *block)

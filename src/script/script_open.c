@@ -7,6 +7,7 @@
  * count coroutine.create   takes a step, for each coroutine begins to count anew math.random is as
  * random as the input */
 #include "script_lua.h"
+#include <stdio.h>
 #include <limits.h>
 #include <lualib.h>
 
@@ -423,6 +424,23 @@ static void open_machine(struct script *script)
     script_ready_keep(script, SLICE_NONE);
 }
 
+/* Opens the libraries that a script appears to use, so that its snapshot includes them. */
+static void open_named(struct script *script, struct slice text)
+{
+    script->memory.is_opening = true;
+    for (unsigned i = 0; i < LIBRARY_COUNT; i++) {
+        char use[16];
+        int size = snprintf(use, sizeof use, "%s.", LIBRARIES[i].name);
+
+        if (!LIBRARIES[i].is_late || text.size == 0 ||
+            !memmem(text.data, text.size, use, (size_t)size))
+            continue;
+        open_library(script->lua, &LIBRARIES[i]);
+        open_protect_global(script->lua, LIBRARIES[i].name, true);
+    }
+    script->memory.is_opening = false;
+}
+
 bool script_open(struct script *script)
 {
     const struct script_input *input = script->input;
@@ -431,6 +449,7 @@ bool script_open(struct script *script)
     if (is_empty || !script_ready_load(script, input->text)) {
         if (!script_ready_load(script, SLICE_NONE))
             open_machine(script);
+        open_named(script, input->text);
         if (!script_compile(script))
             return false;
         if (!is_empty)

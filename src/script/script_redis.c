@@ -114,7 +114,7 @@ static bool call_send(lua_State *lua)
     script->call = words;
     script->call_size = (uint32_t)count;
     script->is_call_ignored = vm_thread_of(lua)->frame->results == 0;
-    script_wait(script, SCRIPT_CALLING);
+    script_wait_for_reply(script);
     lua_settop(lua, 0);
     return true;
 }

@@ -20,6 +20,7 @@ struct script_ready;
 /* Memory that is freed all at once. */
 struct script_memory {
     const uint8_t *region;       /* what it began with (script_ready.c) */
+    size_t region_size;          /* bytes of it that count in `size` */
     bool is_opening;             /* large blocks come from there, too */
     size_t size, max;            /* bytes taken of the system, and how many may be */
     struct script_block *blocks; /* all of them */
@@ -85,6 +86,8 @@ struct script {
     const struct slice *call; /* the command it wants */
     uint32_t call_size;
     bool is_call_ignored;
+    script_execute *execute; /* script_input */
+    void *context;
     struct slice heard;         /* the reply to it */
     struct script_text said;    /* its own reply, while it is written */
     struct slice reply;         /* the same, when it has ended */
@@ -98,6 +101,8 @@ struct script {
 struct script *script_of(lua_State *lua);
 /* script_wait gives the word to the caller of script_resume; it returns when that calls again. */
 void script_wait(struct script *script, enum script_state state);
+/* Has the command in script->call executed, and sets script->heard. */
+void script_wait_for_reply(struct script *script);
 /* script_stop ends the script for good, where it stands: it was beyond `bound`, so many of `unit`.
  */
 _Noreturn void script_stop(struct script *script, uint64_t bound, const char *unit);
@@ -183,6 +188,8 @@ bool script_ready_take(struct script *script, struct script_ready **kept);
  * false: there is none. script_ready_begin gives it the memory for a new one. */
 bool script_ready_load(struct script *script, struct slice text);
 void script_ready_begin(struct script *script);
+/* Lets the state grow beyond SCRIPT_REGION_SIZE, if that could make a snapshot possible. */
+void script_ready_extend(struct script *script);
 /* script_ready_keep copies the machine, if there is nothing of it beyond its region. */
 void script_ready_keep(struct script *script, struct slice text);
 /* script_ready_give is for the end of the script; script_ready_drop for that of who keeps one. */

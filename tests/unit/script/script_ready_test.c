@@ -78,3 +78,29 @@ TEST(test_a_text_that_only_reads_stays_so)
     }
     script_code_cache_delete(texts);
 }
+
+/* The first run compiles the text, the second loads its bytecode, and the others use a snapshot. */
+TEST(test_a_large_script_with_libraries_gets_a_snapshot)
+{
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
+    char text[20000];
+    size_t size = (size_t)sprintf(text, "local t = {}\n");
+    uint64_t work[4];
+
+    for (unsigned i = 0; i < 300; i++)
+        size += (size_t)sprintf(text + size, "t[%u] = function(x) return x .. 'a%u' end\n", i, i);
+    (void)sprintf(text + size, "local s = cjson.encode(1 / 3) cjson.encode_number_precision(2) "
+                               "return {s, pcall(function() cjson.x = t[7]('') end) or 0}");
+    for (unsigned i = 0; i < 4; i++) {
+        struct script *script = begin(texts, text);
+
+        work[i] = script_spent(script);
+        assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
+        assert_true(slice_equal(script_reply(script),
+                                slice_text("*2\r\n$16\r\n0.33333333333333\r\n:0\r\n")));
+        script_delete(script);
+        assert_run(texts, "return 1", ":1\r\n");
+    }
+    assert_true(work[2] == work[3] && work[3] < work[1] / 20);
+    script_code_cache_delete(texts);
+}
