@@ -31,6 +31,9 @@ enum program_kind {
     PROGRAM_BLOCK = 6,
     /* The block runs only if the row named `text` has the revision `number`. */
     PROGRAM_WATCH = 7,
+    /* `text` is a blocking pop or move. It is declined unless it gets an element at once, without
+     * overtaking a waiting client. */
+    PROGRAM_TAKE = 8,
 
     /* The records of a reply. Each command that has run has one REPLY or PUBLISH. */
 

@@ -13,6 +13,16 @@
 #define WRITE_REPLY_SIZE (32u << 10)
 #define READ_REPLY_SIZE (1u << 20)
 
+static bool run_is_script(enum program_kind kind)
+{
+    return kind == PROGRAM_EVAL || kind == PROGRAM_EVAL_RO;
+}
+
+static bool run_is_command(enum program_kind kind)
+{
+    return kind == PROGRAM_CALL || kind == PROGRAM_TAKE || run_is_script(kind);
+}
+
 /* Decodes the command of a record. Returns false if it is malformed. */
 static bool run_decode(const struct redis_run *run, const struct program_record *record,
                        struct run_call *call)
@@ -21,16 +31,13 @@ static bool run_decode(const struct redis_run *run, const struct program_record 
     struct redis_call decoded = {.edit = &edit};
 
     redis_call_read(&decoded, record->text);
-    *call = (struct run_call){
-        .args = decoded.args, .count = decoded.count, .is_resp3 = run->flags & PROGRAM_RESP3};
+    *call = (struct run_call){.args = decoded.args,
+                              .count = decoded.count,
+                              .is_resp3 = run->flags & PROGRAM_RESP3,
+                              .is_taking = record->kind == PROGRAM_TAKE};
     return call->count > 0 &&
-           (record->kind == PROGRAM_CALL ||
+           (!run_is_script(record->kind) ||
             (call->args[0].size == PROGRAM_SHA_SIZE && record->number < call->count));
-}
-
-static bool run_is_command(enum program_kind kind)
-{
-    return kind == PROGRAM_CALL || kind == PROGRAM_EVAL || kind == PROGRAM_EVAL_RO;
 }
 
 /* Validates the records, learns the sources and announces the keys. */
@@ -48,7 +55,7 @@ static enum status run_prepare(struct redis_run *run, struct reader in)
             continue;
         else if (!run_is_command(record.kind) || !run_decode(run, &record, &call))
             return STATUS_BAD;
-        else if (record.kind == PROGRAM_CALL)
+        else if (!run_is_script(record.kind))
             run_expect(run, call.args, call.count);
         else
             for (uint32_t i = 1; i <= record.number; i++)
@@ -62,7 +69,7 @@ struct run_unit {
     struct reader records;
     bool is_block;
     bool lacks_source;
-    bool may_write;
+    bool may_write; /* determined only if the reply is long */
 };
 
 /* Takes the next unit out of a valid program. Returns false if it is incomplete. */
@@ -81,12 +88,12 @@ static bool run_take_unit(const struct redis_run *run, struct reader *in, struct
         if (record.kind == PROGRAM_BLOCK) {
             unit->is_block = true;
             left = record.number;
-        } else if (record.kind == PROGRAM_CALL) {
-            command = run->out->size > WRITE_REPLY_SIZE ? run_command_find(name) : NULL;
-            unit->may_write |= !command || command->writes;
-        } else if (run_is_command(record.kind)) {
+        } else if (run_is_script(record.kind)) {
             unit->lacks_source |= !redis_cache_find(run->cache, name, &source);
             unit->may_write = true;
+        } else if (run_is_command(record.kind) && run->out->size > WRITE_REPLY_SIZE) {
+            command = run_command_find(name);
+            unit->may_write |= !command || command->writes;
         }
         left -= run_is_command(record.kind);
     }
@@ -117,7 +124,7 @@ static bool run_record(struct redis_run *run, const struct program_record *recor
     (void)run_decode(run, record, &call);
     if (record->kind == PROGRAM_CALL && run_is_publish(call.args[0]))
         return is_block && run_publish(run, &call, PROGRAM_PUBLISH);
-    if (record->kind == PROGRAM_CALL)
+    if (!run_is_script(record->kind))
         return run_command(run, &call, &reply) && program_put(run->out, PROGRAM_REPLY, 0, reply);
     input.is_resp3 = call.is_resp3;
     input.keys = call.args + 1;

@@ -31,6 +31,7 @@ struct run_call {
     uint32_t count;
     bool is_resp3;
     bool is_read_only;
+    bool is_taking;      /* it is a PROGRAM_TAKE, or a part of one */
     const char *builtin; /* the name of the built-in script that has called it, or NULL */
 };
 

@@ -4,6 +4,7 @@
 #include "files.h"
 #include "keyname.h"
 #include "redis_run.h"
+#include "txn.h"
 
 #define STEP_WORK 50u /* units (script.h) of a step, besides its command */
 
@@ -98,41 +99,53 @@ static uint64_t run_seed(struct redis_run *run)
     return (run->call->seed + ++run->steps * UINT64_C(0x9E3779B97F4A7C15)) | 1;
 }
 
-/* Runs a command whose only key is args[at]. */
-static bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
-                       struct slice *reply)
+/* Encodes the steps of a command on one key. They live as long as the value, which may point into
+ * them. Returns an empty slice if they are too large. */
+static struct slice run_encode(struct redis_run *run, const struct run_call *call)
 {
     struct edit_step step = {.kind = EDIT_CALL,
                              .flags = call->is_resp3 ? EDIT_RESP3 : 0,
                              .number = (int64_t)run_seed(run)};
-    bool writes = (call->is_read_only || call->builtin) && redis_writes(call->args[0]);
-    struct edit_answer answer;
-    struct slice name;
+    struct slice name = call->args[0];
+    bool defers = call->is_taking && !redis_word(name, "lpush") && !redis_word(name, "rpush");
+    size_t head = (defers ? TXN_TICKET_SIZE : 0) + EDIT_STEP_SIZE;
     struct writer out;
     uint8_t *bytes;
 
-    run->deletes += redis_word(call->args[0], "del") || redis_word(call->args[0], "unlink");
-    if (at >= call->count || !run_name(run, call->args[at], &name) ||
-        (writes && call->is_read_only) ||
-        (run->deletes_limit > 0 && run->deletes >= run->deletes_limit))
-        return false;
     for (uint32_t i = 0; i < call->count; i++)
         step.text.size += REDIS_ARG_SIZE + call->args[i].size;
-    if (step.text.size > VALUE_SIZE_MAX - EDIT_STEP_SIZE)
-        return false;
-    /* A new value may point into the step, so that must live as long as the value. */
-    bytes = run->call->alloc(run->call->context, EDIT_STEP_SIZE + step.text.size);
-    step.text.data = bytes + EDIT_STEP_SIZE;
-    out = writer_over(bytes, EDIT_STEP_SIZE);
+    if (head + step.text.size > VALUE_SIZE_MAX)
+        return SLICE_NONE;
+    bytes = run->call->alloc(run->call->context, head + step.text.size);
+    step.text.data = bytes + head;
+    out = writer_over(bytes, head);
+    if (defers)
+        txn_ticket_put(&out, (struct txn_ticket){TICKET_NEW, TICKET_DEFERS});
     edit_put(&out, &step); /* only the fixed fields fit */
-    out = writer_over(bytes + EDIT_STEP_SIZE, step.text.size);
+    out = writer_over(bytes + head, step.text.size);
     redis_call_put(&out, call->args, call->count);
-    if (writes)
-        redis_step_within(bytes, call->args[0], slice_text(call->builtin));
-    if (!run_apply(run, name, slice_of(bytes, EDIT_STEP_SIZE + step.text.size), &answer))
+    if (call->builtin && redis_writes(name))
+        redis_step_within(bytes + head - EDIT_STEP_SIZE, name, slice_text(call->builtin));
+    return slice_of(bytes, head + step.text.size);
+}
+
+/* Runs a command whose only key is args[at]. */
+static bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
+                       struct slice *reply)
+{
+    struct edit_answer answer;
+    struct slice name, steps;
+
+    run->deletes += redis_word(call->args[0], "del") || redis_word(call->args[0], "unlink");
+    if (at >= call->count || !run_name(run, call->args[at], &name) ||
+        (call->is_read_only && redis_writes(call->args[0])) ||
+        (run->deletes_limit > 0 && run->deletes >= run->deletes_limit))
+        return false;
+    steps = run_encode(run, call);
+    if (steps.size == 0 || !run_apply(run, name, steps, &answer))
         return false;
     *reply = answer.text;
-    return reply->size > 0 && !slice_equal(*reply, slice_text(ARITY_ERROR));
+    return answer.kind == ANSWER_TEXT && !slice_equal(*reply, slice_text(ARITY_ERROR));
 }
 
 /* --- commands with several keys */
@@ -208,6 +221,7 @@ struct run_frame {
     struct redis_run *run;
     const char *builtin;  /* its name; NULL: it is a client's */
     uint64_t charged;     /* of its own work, what run->work includes */
+    bool is_taking;       /* as in struct run_call */
     bool has_failed_call; /* its last command has replied with an error */
 };
 
@@ -222,6 +236,7 @@ static bool run_execute(void *context, struct script *script, struct slice *repl
     struct run_frame *frame = context;
     struct run_call call = {.is_resp3 = script_call_is_resp3(script),
                             .is_read_only = script_is_read_only(script),
+                            .is_taking = frame->is_taking,
                             .builtin = frame->builtin};
 
     run_charge(frame, script);
@@ -275,8 +290,8 @@ static bool run_needs_front_end(const struct run_command *command, const struct 
     for (uint32_t i = 1; name[0] == 'x' && i < call->count; i++)
         if (redis_word(call->args[i], "block"))
             return true;
-    return (name[0] == 'b' && strchr("lrz", name[1])) || strcmp(name, "keys") == 0 ||
-           strcmp(name, "scan") == 0 || strcmp(name, "exec") == 0;
+    return (name[0] == 'b' && strchr("lrz", name[1]) && !call->is_taking) ||
+           strcmp(name, "keys") == 0 || strcmp(name, "scan") == 0 || strcmp(name, "exec") == 0;
 }
 
 /* Runs a command by its built-in script. It changes nothing if it replies with an error. */
@@ -291,19 +306,20 @@ static bool run_builtin(struct redis_run *run, const struct run_call *call,
                                  .args = call->args + 1,
                                  .arg_count = call->count - 1,
                                  .is_resp3 = call->is_resp3};
+    struct run_frame frame = {.run = run, .builtin = command->name, .is_taking = call->is_taking};
     uint32_t writes = run->writes;
 
     if (input.text.size == 0 || call->builtin || run_needs_front_end(command, call))
         return false;
     run->keys->mark(run->keys->context);
-    if (!run_script(&(struct run_frame){.run = run, .builtin = command->name}, input))
+    if (!run_script(&frame, input))
         return false;
     *reply = slice_of(run->text.data, run->text.size);
     if (reply->data[0] == '-') {
         run->keys->undo(run->keys->context);
         run->writes = writes;
     }
-    return true;
+    return !call->is_taking || run->writes != writes;
 }
 
 static bool run_time(struct redis_run *run, struct slice *reply)

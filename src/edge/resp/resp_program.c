@@ -34,7 +34,7 @@ static bool program_may_begin(const struct resp_call *first, bool is_alone)
                !resp_queue_watches_elsewhere(resp);
     if (command->render == resp_multi)
         return resp->multi == MULTI_NONE && !is_alone;
-    return resp_program_takes(first) &&
+    return (resp_program_takes(first) || resp_program_takes_blocking(first)) &&
            !(is_alone && (command->render == resp_value || resp_is_edit(first)));
 }
 
@@ -309,8 +309,9 @@ static enum resp_verdict program_failed(struct resp_call *call, const struct res
 
     if (!program->is_write || (result->status == STATUS_TYPE && result->outcome == OUTCOME_NONE))
         failure.outcome = OUTCOME_NOT_STORED;
-    if (failure.outcome == OUTCOME_NOT_STORED && result->status != STATUS_DEADLINE &&
-        result->status != STATUS_UNREACHABLE)
+    if (failure.outcome == OUTCOME_NOT_STORED &&
+        (program->is_blocking ||
+         (result->status != STATUS_DEADLINE && result->status != STATUS_UNREACHABLE)))
         return program_restart(call, program->units == 1);
     (void)resp_refused(call, &failure);
     if (program->count == 1)

@@ -9,6 +9,7 @@
 struct resp_program {
     bool is_alone;        /* the commands after the first one are not to be added */
     bool is_write;        /* a command may write */
+    bool is_blocking;     /* it is the first attempt of a blocking command */
     bool sends_sources;   /* the sequencer lacks a script of the first unit */
     uint32_t units;       /* 0: the program has not been encoded yet */
     uint32_t count;       /* of `members` */
@@ -27,5 +28,7 @@ struct resp_program {
 bool resp_program_encode(struct resp_call *first);
 /* Returns whether a command with a valid number of arguments can be in a program. */
 bool resp_program_takes(const struct resp_call *call);
+/* Returns whether a blocking command first tries to get an element by a program of its own. */
+bool resp_program_takes_blocking(const struct resp_call *call);
 
 #endif

@@ -31,6 +31,19 @@ bool resp_program_takes(const struct resp_call *call)
            (command->build == resp_mset && call->count % 2 == 1);
 }
 
+bool resp_program_takes_blocking(const struct resp_call *call)
+{
+    const struct resp_command *command = call->command;
+    uint64_t us;
+
+    /* The first op of BLPOP pops from its first key anyway. */
+    if (command->build == resp_take ? call->count == 3
+                                    : command->build != resp_run || resp_program_takes(call))
+        return false;
+    return call->count <= ARGS_MAX && !call->resp->is_ended &&
+           resp_seconds(call->args[strstr(command->name, "mpop") ? 1 : call->count - 1], &us);
+}
+
 /* Returns the script of an EVAL or EVALSHA, or NULL. */
 static struct shared_script *encode_find_script(const struct encoder *encoder)
 {
@@ -136,6 +149,10 @@ static bool encode_unit(struct encoder *encoder)
         return is_first && encode_queue(encoder);
     if (call->command->render == resp_multi) /* watched keys would apply to it */
         return !call->resp->queue && encode_block(encoder);
+    if (is_first && resp_program_takes_blocking(call)) {
+        encoder->program->is_write = encoder->program->is_blocking = true;
+        return program_put_command(encoder->out, PROGRAM_TAKE, 0, call->args, call->count);
+    }
     if (!is_first && call->count > AUDIT_BULK_KEYS && resp_is_delete(call->args[0]))
         return false;
     return encode_command(encoder, false);
@@ -174,8 +191,8 @@ bool resp_program_encode(struct resp_call *first)
             program->units++;
             count = program->count;
             size = encoder.out->size;
-            if (program->is_alone || is_exec || is_audited || encoder.at >= INPUT_SIZE_MOST ||
-                !encode_read(&encoder))
+            if (program->is_alone || program->is_blocking || is_exec || is_audited ||
+                encoder.at >= INPUT_SIZE_MOST || !encode_read(&encoder))
                 break;
         }
     program->count = count;

@@ -24,6 +24,7 @@ struct owner {
     bool is_upgraded;  /* no peer runs 0.1.0 */
     bool was_absent;   /* the latest steps have created their key, or created it again */
     unsigned programs; /* that were run; they count as ops too */
+    bool has_waiters;  /* at all keys, for the steps of programs */
     void *cache;       /* of the value type */
     size_t used;
     uint8_t room[64u << 20]; /* what values point into */
@@ -192,6 +193,9 @@ static inline enum status owner_keys_apply(void *context, struct slice key, stru
     crdt_object_copy(&undo->before, undo->object);
     keys->last = undo;
     call.steps = steps;
+    if (keys->owner->has_waiters && txn_ticket_find(steps).flags & TICKET_DEFERS)
+        return buffer_append(answers, &(uint8_t){ANSWER_STOP}, 1) ? STATUS_NOT_MODIFIED
+                                                                  : STATUS_MEMORY;
     return redis_value_type.apply(undo->object, &dot, &call, answers);
 }
 

@@ -215,6 +215,27 @@ TEST(test_EXEC_checks_watched_keys)
     owner_close(owner);
 }
 
+TEST(test_a_blocking_command_that_finds_an_element_is_one_op)
+{
+    struct owner *owner = owner_open_together();
+
+    owner_says(owner, "RPUSH b x y z", ":3\r\n");
+    assert_pipeline(owner, "BRPOP a b 0", "*2\r\n$1\r\nb\r\n$1\r\nz\r\n", 1);
+    assert_pipeline(owner, "BLMOVE b c LEFT LEFT 0", "$1\r\nx\r\n", 1);
+    assert_pipeline(owner, "BLMOVE b c LEFT LEFT -1", "-ERR timeout is negative\r\n", 0);
+    owner->has_waiters = true;
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(redis_ask(&owner->client, i == 0 ? "BRPOPLPUSH b c 0" : "BRPOPLPUSH a c 0"));
+        assert_true(owner_answer(owner));
+        assert_true(owner->client.op.wait_ms > 0);
+        client_connect(&owner->client, LISTENER_RESP);
+        owner_says(owner, "SELECT strong", "+OK\r\n");
+        owner->has_waiters = false;
+    }
+    owner_says(owner, "LLEN b", ":1\r\n");
+    owner_close(owner);
+}
+
 TEST(test_messages_are_published_after_the_commit)
 {
     struct owner *owner = owner_open_together();
