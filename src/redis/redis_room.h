@@ -59,6 +59,8 @@ void redis_event_add(struct redis_call *call, enum key_event event);
 void redis_event_run(struct redis_call *call, const char *name,
                      void (*handler)(struct redis_call *call));
 
+enum { SCOPE_NONE, SCOPE_READ, SCOPE_WRITE, SCOPE_ADMIN }; /* of redis_commands.def */
+
 /* Declares the handler of every command. */
 #define HANDLER(name, arity, scope, form, handler) void handler(struct redis_call *call);
 #include "redis_commands.def"

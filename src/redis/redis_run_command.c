@@ -8,8 +8,6 @@
 
 #define STEP_WORK 50u /* units (script.h) of a step, besides its command */
 
-enum { SCOPE_NONE, SCOPE_READ, SCOPE_WRITE, SCOPE_ADMIN };
-
 static const struct run_command RUN_COMMANDS[] = {
 #define COMMAND(name, arity, scope, join, first, width, ...)                                       \
     {name, arity, scope == SCOPE_WRITE, join, first, width},

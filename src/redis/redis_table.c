@@ -6,7 +6,6 @@
 #define ARGS_MAX 1048576u
 
 /* The words of redis_commands.def that matter here. */
-enum { SCOPE_READ, SCOPE_WRITE };
 enum { KEY_1, KEY_2, EACH_KEY, READ_PART };
 
 /* A command that the owner of its key executes. */
