@@ -79,6 +79,9 @@ void redis_step_within(uint8_t *step, struct slice command, struct slice whole);
 /* redis_key_at returns the index of a command's key argument, or 0 if this module does not
  * implement the command. */
 unsigned redis_key_at(struct slice name);
+/* Returns the Lua script (builtins.lua) that implements a command with several keys, or an empty
+ * slice. `name` is in lower case. */
+struct slice redis_builtin_text(struct slice name);
 /* redis_command_name returns the name of a command by its number, or NULL after the last one. */
 const char *redis_command_name(unsigned number);
 /* redis_writes returns whether a command may change its key. */

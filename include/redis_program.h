@@ -79,8 +79,4 @@ bool program_put_source(struct buffer *out, const char *sha, struct slice source
 /* Reads the next record. Returns false at the end, or if the bytes are malformed. */
 bool program_take(struct reader *in, struct program_record *record);
 
-/* Returns the Lua script (builtins.lua) that implements a command with several keys, or an empty
- * slice. `name` is in lower case. */
-struct slice redis_builtin_text(struct slice name);
-
 #endif

@@ -1,6 +1,6 @@
 /* redis_builtin.c: finds the Lua scripts that implement commands with several keys. In
  * builtins.lua, each script is between a line `--- name name ...` and the next such line. */
-#include "redis_program.h"
+#include "redis.h"
 
 extern const char redis_builtins[], redis_builtins_end[];
 

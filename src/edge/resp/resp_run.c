@@ -148,13 +148,23 @@ static struct slice run_here(struct resp_call *here, struct resp_run *run)
     return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size) : SLICE_NONE;
 }
 
+/* A random command is evaluated once for its reply and again at the commit, so it needs a seed. */
+static void run_seed(struct edge *edge, struct buffer *step, struct slice name)
+{
+    static const char *const names[] = {"hrandfield", "spop", "srandmember", "zrandmember"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (resp_is_word(name, names[i]))
+            bytes_store_u64(step->data + EDIT_NUMBER_AT, prng_next(&edge->prng) | 1);
+}
+
 /* Gives the step of `command` its random seed, or the keyspace event of the built-in program that
  * has called it. */
 static void run_mark_step(const struct resp_call *call, struct resp_run *run, struct slice command)
 {
     uint32_t count;
 
-    resp_random_seed(call->conn->edge, &run->step, command);
+    run_seed(call->conn->edge, &run->step, command);
     if (run->is_writing && run->are_ours[run->depth - 1])
         redis_step_within(run->step.data, command,
                           run->depth > 1 ? script_call(run->stack[run->depth - 2], &count)[0]

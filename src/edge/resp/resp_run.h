@@ -256,12 +256,6 @@ bool resp_wait_has_failed(const struct resp_run *run, const struct result *resul
  * were faster, so that of many who want one key somebody gets on. */
 enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *run);
 
-/* --- resp_random.c; `step` holds one command */
-/* resp_random_seed gives the step of a random command a fresh seed. */
-void resp_random_seed(struct edge *edge, struct buffer *step, struct slice name);
-/* resp_random_fix replaces an SPOP by the SREM of what it has replied; false: no memory. */
-bool resp_random_fix(struct buffer *step, struct slice reply);
-
 /* --- resp_stream.c */
 /* resp_stream_waits returns whether XREAD or XREADGROUP blocks, for how long (0: for ever), and its
  * consumer group, whose data is NULL for XREAD. */

@@ -4,12 +4,60 @@
  *
  * The copy is only a cache: `key->steps` still lists every write, and is what the transaction
  * commits. If that list is long, a write of the final value replaces it. */
+#include <stdlib.h>
+
 #include "resp_run.h"
 
 #define COPY_CHANGES 256u
 #define COPY_STEPS_SIZE (2u << 20) /* bytes of fewer, large writes that have the same effect */
 #define RESTORE_CHANGES 4096u      /* an owner applies this many in about 10 ms */
 #define RESTORE_MAX (7u << 20)     /* bytes */
+
+/* Reads a line such as "$3" or "*2", and returns its number. */
+static int64_t copy_length(struct reader *in)
+{
+    const uint8_t *end = reader_left(in) ? memchr(in->data + in->at, '\n', reader_left(in)) : NULL;
+    struct slice line = read_slice(in, end ? (size_t)(end - in->data) + 1 - in->at : 0);
+    int64_t number;
+
+    return line.size > 3 && resp_integer(slice_of(line.data + 1, line.size - 3), &number) ? number
+                                                                                          : -1;
+}
+
+/* Replaces an SPOP by the SREM of the members that it has returned. False: out of memory. */
+static bool copy_fix_spop(struct buffer *step, struct slice reply)
+{
+    struct reader in = reader_over(slice_of(step->data, step->size));
+    struct reader words = reader_over(edit_take(&in).text);
+    struct buffer fixed;
+    struct slice *args;
+    int64_t count;
+    bool is_good;
+
+    if (!resp_is_word(read_slice(&words, read_u32(&words)), "spop"))
+        return true;
+    in = reader_over(reply);
+    count = reply.data[0] == '$' ? reply.size > 1 && reply.data[1] != '-' : copy_length(&in);
+    if (count <= 0 || (uint64_t)count > reply.size)
+        return true; /* nothing was popped */
+    args = calloc((size_t)count + 2, sizeof *args);
+    if (!args)
+        return false;
+    args[0] = slice_text("srem");
+    args[1] = read_slice(&words, read_u32(&words));
+    for (int64_t i = 0; i < count; i++) {
+        args[2 + i] = read_slice(&in, (size_t)copy_length(&in));
+        (void)read_slice(&in, 2);
+    }
+    buffer_init(&fixed, VALUE_SIZE_MAX);
+    is_good = redis_step_put(&fixed, EDIT_CALL, false, args, (uint32_t)count + 2);
+    if (is_good)
+        redis_step_report(fixed.data, KEY_EVENT_SPOP);
+    free(args);
+    buffer_close(step);
+    *step = fixed;
+    return is_good;
+}
 
 static void copy_make_quiet(struct buffer *steps, size_t from)
 {
@@ -30,7 +78,7 @@ bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply
         key->kept = key->changes;
         key->kept_size = key->steps.size;
     }
-    if (!resp_random_fix(&run->step, reply) ||
+    if (!copy_fix_spop(&run->step, reply) ||
         !buffer_append(&key->steps, run->step.data, run->step.size))
         return false;
     key->changes++;

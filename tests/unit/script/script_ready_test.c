@@ -1,4 +1,6 @@
 /* script_ready_test.c: a machine that is used again is a new one to every script. */
+#include <stdio.h>
+
 #include "test.h"
 #include "script_room.h"
 
@@ -84,12 +86,12 @@ TEST(test_a_large_script_with_libraries_gets_a_snapshot)
 {
     struct script_code_cache *texts = script_code_cache_new(1u << 20);
     char text[20000];
-    size_t size = (size_t)sprintf(text, "local t = {}\n");
+    size_t size = (size_t)snprintf(text, sizeof text, "local t = {}\n");
     uint64_t work[4];
 
     for (unsigned i = 0; i < 300; i++)
-        size += (size_t)sprintf(text + size, "t[%u] = function(x) return x .. 'a%u' end\n", i, i);
-    (void)sprintf(text + size, "local s = cjson.encode(1 / 3) cjson.encode_number_precision(2) "
+        size += (size_t)snprintf(text + size, sizeof text - size, "t[%u] = function(x) return x .. 'a%u' end\n", i, i);
+    (void)snprintf(text + size, sizeof text - size, "local s = cjson.encode(1 / 3) cjson.encode_number_precision(2) "
                                "return {s, pcall(function() cjson.x = t[7]('') end) or 0}");
     for (unsigned i = 0; i < 4; i++) {
         struct script *script = begin(texts, text);
