@@ -17,6 +17,7 @@
     (VALUE_SIZE_MAX + 4096u)          /* bytes of an edit's answers: a value, framed               \
                                        */
 #define VALUE_SIZE_DEFAULT (1u << 20) /* bytes; http.value_max */
+#define LOG_TAIL_SIZE_MAX (VALUE_SIZE_MAX + (1u << 20)) /* bytes: any row, and replies */
 #define META_SIZE_MAX 4096     /* bytes of encoded metadata: 2 KiB of the user's, types, framing */
 #define META_GIVEN_MAX 3840    /* of those in a write; the core adds locks and the state of Paxos */
 #define CONTEXT_SIZE_MAX 2048  /* bytes of a context token as text */

@@ -82,5 +82,6 @@ struct label {
 /* Holds the tail of each `together` namespace's log. It is strong, and is not backed up, restored,
  * listed or counted. */
 #define LOG_NAMESPACE "_log"
+#define LOG_ANY_KEY "-" /* routes a request that concerns a whole `together` namespace */
 
 #endif

@@ -324,10 +324,12 @@ static bool value_finish(struct crdt_value *value, bool is_head)
     if (value->kind == CRDT_REGISTER && value->expires == CRDT_REMOVAL_EXPIRES &&
         value->body_size > 0 && value->meta.size == 0)
         value->kind = CRDT_TOMBSTONE;
-    /* The answers of an edit travel as a value of CRDT_SHOWN_ACTOR, and are never stored. */
+    /* The answers of an edit travel as a value of CRDT_SHOWN_ACTOR, and are never stored.
+     * The tail of a log is a strong key that holds whole rows. */
     return value->stamp > 0 && value->stamp <= CRDT_STAMP_MAX &&
-           value->body_size <=
-               (value->actor == CRDT_SHOWN_ACTOR ? ANSWERS_SIZE_MAX : VALUE_SIZE_MAX);
+           value->body_size <= (value->actor == CRDT_SHOWN_ACTOR   ? ANSWERS_SIZE_MAX
+                                : value->actor == CRDT_ORDER_ACTOR ? LOG_TAIL_SIZE_MAX
+                                                                   : VALUE_SIZE_MAX);
 }
 
 static uint64_t stamp_read(struct reader *in, unsigned width)
@@ -356,7 +358,7 @@ static bool one_read(struct reader *in, struct crdt_object *object, unsigned sha
     if (object->is_head) {
         value->body_size = read_u32(in);
     } else {
-        if (reader_left(in) > ANSWERS_SIZE_MAX)
+        if (reader_left(in) > LOG_TAIL_SIZE_MAX)
             return false;
         value->body = read_slice(in, reader_left(in));
         value->body_size = (uint32_t)value->body.size;

@@ -49,6 +49,7 @@ static void node_second(struct node *node)
     node_available_tick(node);
     node_roots_tick(node);
     node_policies_tick(node);
+    node_logs_tick(node);
     node_erase_next(node);
 }
 
@@ -123,6 +124,9 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
         break;
     case TIMER_SQL:
         node_sql_tick(node);
+        break;
+    case TIMER_LOG:
+        node_logs_expire(node);
         break;
     case TIMER_NSLOCK:
         node_nslock_tick(node, node_ask);

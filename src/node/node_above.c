@@ -37,6 +37,8 @@ static void above_linked(struct node *node, struct node_link *link)
 
 const struct node_above node_above = {.propose = node_strong_propose,
                                       .proposer = node_strong_proposer,
+                                      .logged = node_strong_logged,
+                                      .log_keeps = node_log_keeps,
                                       .take_over = node_strong_take_over,
                                       .prepare_record = node_strong_prepare_record,
                                       .is_txn_live = node_txn_is_live,

@@ -99,6 +99,10 @@ static void ask_write(struct node *node, struct node_task *task)
 
     if (op->kind == OP_DELETE && node_space_is_strong(node, op->ns, op->key))
         op->kv.is_multi_row = false; /* there are no collections */
+    if (node_op_is_direct(op)) {
+        op->key = slice_text(LOG_ANY_KEY);
+        op->kv.is_multi_row = false;
+    }
     if (op->kind == OP_DELETE && op->lock)
         op->kv.time = node_nslock_time(node, op->lock);
     if ((slice_equal(op->ns, slice_text(FILES_NAMESPACE)) ||

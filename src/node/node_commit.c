@@ -56,7 +56,8 @@ static void write_finish(struct node *node, struct node_write *write, const stru
         node_gc_anew_stored(node, status);
     if (done.is_index)
         node_index_stored(node, status);
-    node_task_stored(node, done.task, status);
+    if (!node_log_tail_stored(node, done.task, status))
+        node_task_stored(node, done.task, status);
     if (event->stored.status != STATUS_OK && event->stored.status != STATUS_NO_SPACE)
         write_unknown(node);
     else if (node->is_read_only && !node->is_reopening)

@@ -161,6 +161,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_sql_message(node, peer, frame, message);
     else if (message->kind == MESSAGE_HISTORY)
         node_policies_message(node, peer, &message->history);
+    else if (message->kind == MESSAGE_LOG_DIGESTS)
+        node_log_digests(node, peer, &message->log_digests);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
     else

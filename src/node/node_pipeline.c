@@ -15,7 +15,8 @@
 bool node_takes_batches(struct node *node, struct slice ns)
 {
     return node->phase == NODE_OPEN && node->is_founded && place_count(node->place) == 1 &&
-           node_cell_depth(node) == 0 && !node->is_full && node_local_may_write(node, ns);
+           node_cell_depth(node) == 0 && !node->is_full && !node_space_is_together(node, ns) &&
+           node_local_may_write(node, ns);
 }
 
 bool node_is_out_of_quota(const struct node *node, struct slice ns)

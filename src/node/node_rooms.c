@@ -89,7 +89,7 @@ static bool rooms_pools(struct node *node)
            pool_init(&node->quarantine->pool, sizeof(struct node_quarantined),
                      NODE_QUARANTINED_MAX) == STATUS_OK &&
            pool_init(&node->peers, sizeof(struct node_peer), peers) == STATUS_OK &&
-           heap_init(&node->timers, tasks + config->links_max + 25) == STATUS_OK;
+           heap_init(&node->timers, tasks + config->links_max + 26) == STATUS_OK;
 }
 
 /* The rooms that exist before the cluster is known. */
@@ -287,6 +287,7 @@ enum status node_new(struct node **made, const struct node_config *config,
     list_init(&node->atomic_waiters);
     list_init(&node->packed);
     list_init(&node->open_names);
+    list_init(&node->open_directs);
     node_watches_init(node);
     node->join_timer.kind = TIMER_JOIN;
     node->persist_timer.kind = TIMER_PERSIST;
@@ -383,6 +384,7 @@ void node_delete(struct node *node)
     map_close(&node->read_by_key);
     map_close(&node->peer_by_id);
     map_close(&node->quarantined);
+    node_logs_close(node);
     node_strong_close(node);
     node_leases_close(node);
     node_txns_close(node);

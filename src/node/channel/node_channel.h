@@ -71,6 +71,9 @@ void node_notes_tick(struct node *node);
 unsigned node_notify_classes(struct node *node, struct slice ns);
 /* Keeps the events of the steps that a task has just applied to a strong key. */
 void node_notify_keep(struct node *node, struct node_task *task, struct slice events);
+/* Sends the events of a committed revision of op->key. */
+void node_notify_send(struct node *node, const struct op *op, struct slice events,
+                      uint64_t revision);
 /* Completes the events of a task whose verdict a proposer has just computed. `expired` is the
  * revision that the task has found, if that may be an expiry, or else 0. */
 void node_notify_applied(struct node *node, struct node_task *task, bool is_changed,

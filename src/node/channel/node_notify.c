@@ -88,6 +88,12 @@ static void notify_send(struct node *node, const struct op *op, struct slice eve
     }
 }
 
+void node_notify_send(struct node *node, const struct op *op, struct slice events,
+                      uint64_t revision)
+{
+    notify_send(node, op, events, revision, EXPIRY_CHOSEN);
+}
+
 static void notify_send_lost(struct node *node, const struct op *op)
 {
     notify_send(node, op, slice_of(&(uint8_t){KEY_EVENT_LOST}, 1), 0, EXPIRY_CHOSEN);

@@ -406,11 +406,21 @@ static void chunks_checked(struct node *node, struct node_task *child,
 void node_chunks_check(struct node *node, const struct op *suspects, uint64_t hash_prefix)
 {
     struct op op = *suspects;
+    struct node_task *child;
 
     op.kind = OP_GET;
     op.consistency = CONSISTENCY_QUORUM;
     op.is_brief = true;
-    (void)chunk_start(node, &op, hash_prefix, chunks_checked); /* or a later GC round retries */
+    if (!node_space_is_together(node, op.ns)) {
+        (void)chunk_start(node, &op, hash_prefix, chunks_checked); /* or a later GC round retries */
+        return;
+    }
+    /* Only a client's task is forwarded to the sequencer. Closing the key returns its root. */
+    op.kv.closes = HISTORY_ANY_TIME;
+    if ((child = node_own_task(node, &op, node->now + CHUNK_TIMEOUT_US))) {
+        node_task_child(child, chunks_checked, 0, 0);
+        node_task_begin(node, child);
+    }
 }
 
 /* --- fetching and writing */
@@ -437,6 +447,17 @@ void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, c
     op.key = chunk_row(key, name, row);
     op.kv.body = slice_of(name, CHUNK_NAME_SIZE);
     (void)chunk_start(node, &op, node_key_prefix(node, ns, key), chunk_prefetched);
+}
+
+void node_chunks_prefetch(struct node *node, const struct node_task *round)
+{
+    const struct round_chunks *chunks = round->round.chunks;
+
+    for (uint32_t i = 0, count = 0; chunks && i < chunks->count && count < CHUNKS_IN_FLIGHT; i++)
+        if (chunks->all[i].state == CHUNK_MISSING) {
+            node_chunk_prefetch(node, round->op.ns, round->op.key, chunks->all[i].name);
+            count++;
+        }
 }
 
 static bool chunk_request(struct node *node, struct node_task *round, struct chunk_entry *chunk)
@@ -587,6 +608,26 @@ void node_chunks_compare(struct node *node, struct node_task *round,
         if (chunks->all[i].state == CHUNK_NEW && !*names_slot(&change.now, chunks->all[i].name))
             chunks->all[i].state = CHUNK_LOADED; /* a later change in the batch has replaced it */
     node->value_type->list_chunks(node_value_body(node, before), change_note_replaced, &change);
+}
+
+bool node_chunks_detach(struct node *node, struct node_task *round, struct node_task **holder)
+{
+    struct round_chunks *chunks = round->round.chunks;
+    bool is_changed = false;
+
+    for (uint32_t i = 0; chunks && i < chunks->count; i++)
+        is_changed |= chunks->all[i].state == CHUNK_NEW || chunks->all[i].state == CHUNK_REPLACED;
+    *holder = is_changed ? node_task_for(node, TASK_ROUND,
+                                         &(struct op){.ns = round->op.ns, .key = round->op.key})
+                         : NULL;
+    if (*holder) {
+        (*holder)->hash_prefix = round->hash_prefix;
+        (*holder)->may_use_reserve = round->may_use_reserve;
+        (*holder)->round.chunks = chunks;
+        chunks->status = STATUS_OK;
+        round->round.chunks = NULL;
+    }
+    return *holder || !is_changed;
 }
 
 bool node_chunks_are_old(const struct node *node, const struct node_task *round)

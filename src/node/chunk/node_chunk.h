@@ -53,6 +53,11 @@ bool node_chunks_are_missing(const struct node_task *round);
 bool node_chunks_are_old(const struct node *node, const struct node_task *round);
 /* Ends an attempt of the round, and deletes the chunks that are certain to be unused. */
 void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_outcome outcome);
+/* Moves the round's new and replaced chunks to a task of their own, which stands for the round in
+ * the functions above. `holder` is NULL if there are none. False: no task is free. */
+bool node_chunks_detach(struct node *node, struct node_task *round, struct node_task **holder);
+/* Starts to read the chunks that the value type has missed, as node_chunk_prefetch does. */
+void node_chunks_prefetch(struct node *node, const struct node_task *round);
 void node_chunks_free(struct node_task *round);
 
 /* --- node_chunk.c: outside a round */

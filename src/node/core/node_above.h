@@ -10,6 +10,7 @@
 
 struct node;
 struct node_link;
+struct node_outcome;
 struct node_task;
 struct node_write;
 
@@ -24,6 +25,11 @@ struct node_above {
     /* The owner that made a change lets this peer continue from that version. */
     void (*take_over)(struct node *node, const struct node_task *task, uint64_t version,
                       uint64_t layout);
+
+    /* A task that has waited for the log of a `together` namespace continues: log/node_log.h */
+    void (*logged)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
+    /* Returns whether garbage collection must keep a version of a key in such a namespace. */
+    bool (*log_keeps)(struct node *node, struct slice ns, uint64_t version);
 
     /* A transaction that has just started will write its record through this peer. */
     void (*prepare_record)(struct node *node, struct slice ns, struct slice key);

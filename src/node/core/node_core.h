@@ -244,6 +244,12 @@ bool node_op_is_eventual_write(const struct op *op);
 /* Tells whether it is steps that change a string (edit.h) or a request to a table (table.h): only
  * keys with one order take them, and the answer is one of its own. */
 bool node_op_is_edit(const struct op *op);
+/* Returns whether a request concerns a whole `together` namespace, and runs at its sequencer. */
+bool node_op_is_direct(const struct op *op);
+/* Returns whether a request must go through the sequencer of a `together` namespace. */
+bool node_op_needs_log(const struct node *node, const struct op *op);
+/* Returns whether a request or a task concerns the register that holds the tail of a log. */
+bool node_op_is_of_log(const struct op *op);
 /* Returns whether an operation on a strong key needs every replica. Edits and purges need only a
  * majority, even at consistency=all. */
 bool node_op_needs_all(const struct op *op);

@@ -154,9 +154,28 @@ bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 
 bool node_op_is_edit(const struct op *op)
 {
-    return op->kind == OP_UPDATE &&
-           (op->kv.update == UPDATE_EDIT || op->kv.update == UPDATE_TABLE ||
-            op->kv.update == UPDATE_TXN || op->kv.update == UPDATE_RESTORE);
+    return op->kind == OP_UPDATE && (op->kv.update == UPDATE_EDIT ||
+                                     op->kv.update == UPDATE_TABLE || op->kv.update == UPDATE_TXN ||
+                                     op->kv.update == UPDATE_RESTORE || node_op_is_direct(op));
+}
+
+bool node_op_is_direct(const struct op *op)
+{
+    return op->kind == OP_UPDATE && op->kv.update >= UPDATE_PROGRAM &&
+           op->kv.update <= UPDATE_BARRIER;
+}
+
+/* A read with consistency=one may be stale, unless it belongs to a session. */
+bool node_op_needs_log(const struct node *node, const struct op *op)
+{
+    return (op->kind == OP_GET ? op->consistency != CONSISTENCY_ONE || op->session.size > 0
+                               : node_op_is_write(op)) &&
+           node_space_is_together(node, op->ns) && !store_name_is_element(op->key);
+}
+
+bool node_op_is_of_log(const struct op *op)
+{
+    return slice_equal(op->ns, slice_text(LOG_NAMESPACE));
 }
 
 bool node_op_needs_all(const struct op *op)

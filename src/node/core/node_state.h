@@ -211,8 +211,9 @@ struct node {
     struct chunk_deletions *chunk_deletions; /* owned; NULL until it is used */
     struct chunk_cache *chunk_cache;         /* owned; NULL until it is used */
     struct strong_absent *absent;            /* owned; NULL: none was promised yet */
-    uint64_t named;         /* stamp of the latest name that we gave a change with one order */
-    struct list open_names; /* tasks that have such a name, the oldest first */
+    uint64_t named;           /* stamp of the latest name that we gave a change with one order */
+    struct list open_names;   /* tasks that have such a name, the oldest first */
+    struct list open_directs; /* the same for requests whose names are kept in a log */
     instant older_at;   /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */
     instant names_kept; /* until then others may ask for a change under a name of ours */
     uint64_t incarnation_kept; /* persisted: a start goes above it */
@@ -329,6 +330,7 @@ struct node {
     const struct value_ops *value_type; /* the state machine of strong keys */
     void *value_cache;                  /* owned: value_call.cache */
     struct node_strong *strong; /* owned: rounds on keys with one order; NULL: there was none */
+    struct node_logs *logs;     /* owned; NULL until there is a `together` namespace */
     struct node_txns *txns;     /* owned: changes of several keys as one; NULL: there was none */
     struct node_leases *leases; /* owned: of tables we own; NULL: there was none */
     instant lease_ended;        /* when we last had one end; 0: never */

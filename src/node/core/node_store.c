@@ -82,7 +82,9 @@ static void write_reserve(const struct node_task *task, const struct crdt_object
 
     for (unsigned i = 0; i < object->value_count; i++)
         has_value |= object->values[i].kind != CRDT_TOMBSTONE;
-    if (!has_value || write_is_promise(task)) {
+    /* A log cannot continue, even with a delete, before its chosen entry is installed. */
+    if (!has_value || write_is_promise(task) || task->kind == TASK_LOG ||
+        (task->may_use_reserve && node_op_is_of_log(&task->op))) {
         row->may_use_reserve = true;
         return;
     }
@@ -135,7 +137,8 @@ static bool write_is_quiet(const struct node_task *task, const struct crdt_objec
 {
     if (write_is_promise(task))
         return true;
-    return !is_queued && (task->kind == TASK_ROUND || task->kind == TASK_PUT) &&
+    return !is_queued &&
+           (task->kind == TASK_ROUND || task->kind == TASK_PUT || task->kind == TASK_LOG) &&
            crdt_order_is_closed(object) && crdt_order_revision(object) == task->old.revision;
 }
 

@@ -28,6 +28,7 @@ enum node_task_kind {
     TASK_SETTLE,     /* a row loses what all owners agreed to; `object` is the marks */
     TASK_ROUND,      /* a Paxos round on a strong key, at its proposer */
     TASK_PROMISE,    /* the prepare phase of such a round, at an acceptor */
+    TASK_LOG,        /* reads or installs a row for the log of a `together` namespace */
 };
 enum node_task_step {
     STEP_START,       /* nothing has happened */
@@ -205,6 +206,13 @@ struct task_idempotency {
     struct blob *done;           /* the outcome to tell, while the record is written or read */
 };
 
+/* What a TASK_LOG is for (log/node_log_task.c). */
+struct task_log {
+    enum { LOG_LOAD_ROW, LOG_INSTALL_ROW, LOG_LOAD_TAIL } purpose;
+    uint64_t parent;        /* the sequencer's term, or the task that writes the tail */
+    uint64_t version, base; /* LOG_INSTALL_ROW: as in the entry */
+};
+
 struct node;
 struct node_task;
 struct quorum_output;
@@ -351,6 +359,7 @@ struct node_task {
             struct sequenced sequenced;
         };
         struct task_round round;
+        struct task_log log;
         uint64_t ballot; /* TASK_PROMISE */
     };
 };

@@ -50,6 +50,7 @@ static const uint16_t task_steps[] = {
     [TASK_ROUND] =
         STEPS_ROW | STEP(STEP_READ) | STEP(STEP_WRITE) | STEP(STEP_COMMIT) | STEP(STEP_PAUSE),
     [TASK_PROMISE] = STEPS_ROW | STEP(STEP_WRITE),
+    [TASK_LOG] = STEPS_ROW | STEP(STEP_READ) | STEP(STEP_WRITE),
     [TASK_PUT] = STEPS_ROW | STEP(STEP_WRITE),
     [TASK_MERGE] = STEPS_MERGE,
     [TASK_REPAIR] = STEPS_MERGE,
@@ -266,6 +267,7 @@ bool node_task_merges(const struct node_task *task)
     case TASK_SETTLE:
     case TASK_ROUND:
     case TASK_PROMISE:
+    case TASK_LOG:
         return true;
     case TASK_GET:
     case TASK_GIVE:

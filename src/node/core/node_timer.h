@@ -28,6 +28,7 @@ enum node_timer_kind {
     TIMER_NSLOCK,
     TIMER_NOTIFY,
     TIMER_SQL,
+    TIMER_LOG,
 };
 struct node_timer {
     struct heap_node in_timers;

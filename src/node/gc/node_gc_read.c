@@ -147,7 +147,7 @@ static bool gc_is_queued(struct node *node, const struct gc_round *round,
 }
 
 /* Returns whether a Paxos round must delete the value in object_a when it expires. Dropping the row
- * would orphan its chunks, or lose the keyspace event that a subscriber waits for. */
+ * would orphan its chunks, lose the keyspace event that a subscriber waits for, or bypass a log. */
 static bool gc_needs_round(struct node *node, const struct store_row *row)
 {
     const struct crdt_object *object = &node->object_a;
@@ -156,9 +156,19 @@ static bool gc_needs_round(struct node *node, const struct store_row *row)
 
     return !crdt_object_is_dead(object, 0) &&
            store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
-           (node_value_has_chunks(node, object) ||
+           (node_value_has_chunks(node, object) || node_space_is_together(node, ns) ||
             (node_notify_classes(node, ns) & NOTIFY_EXPIRED && crdt_order_version(object) > 0)) &&
            node_space_is_strong(node, ns, key);
+}
+
+/* Returns whether a log could still install the row in object_a, or an older version of it. */
+static bool gc_is_in_log(struct node *node, const struct store_row *row)
+{
+    uint64_t prefix, version = crdt_order_version(&node->object_a);
+    struct slice ns, key;
+
+    return version > 1 && store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
+           node_space_is_together(node, ns) && node->above->log_keeps(node, ns, version);
 }
 
 /* Nothing live or needed as history, no chunks, no transaction that is about to write, and nothing
@@ -172,7 +182,7 @@ static bool gc_is_done_with(struct node *node, const struct gc_round *round,
     return need != HISTORY_NEEDED &&
            (need == HISTORY_OVER || crdt_object_is_dead(&node->object_a, node->wall_ms)) &&
            !gc_needs_round(node, row) && !crdt_order_is_locked(&node->object_a) &&
-           !gc_is_queued(node, round, row);
+           !gc_is_queued(node, round, row) && !gc_is_in_log(node, row);
 }
 
 /* Returns whether the row is the tombstone that WATCH has given an absent key, and its time is not

@@ -173,7 +173,7 @@ bool node_away_answered(struct node *node, struct node_task *task, uint64_t peer
 instant node_away_patience(const struct node *node, const struct node_task *task)
 {
     ensure(task->away.to != 0);
-    if (task->op.kind != OP_GET || task->away.too)
+    if (task->op.kind != OP_GET || task->away.too || node_op_needs_log(node, &task->op))
         return task->away.turn_end;
     return instant_min(task->away.turn_end,
                        task->away.sent + balance_hedge_after(node->balance, BALANCE_READ));

@@ -18,7 +18,7 @@ static const struct node_outcome OUTCOME_CONTESTED = {
 static bool coord_may_misdate(struct node *node, const struct node_task *task)
 {
     bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
-                    node_op_is_write(&task->op);
+                    node_op_is_write(&task->op) && !node_op_is_direct(&task->op);
 
     return !task->coord.is_written && (is_dated || task->op.kv.ttl_ms > 0) &&
            !node_clock_is_known(node) &&
@@ -40,19 +40,21 @@ static bool coord_reads_replaced(const struct node *node, const struct op *op)
 
 void node_coord_begin(struct node *node, struct node_task *task)
 {
+    bool needs_log = node_op_needs_log(node, &task->op);
+
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
         return;
     task->idempotency.has_default_ttl |= task->op.kind == OP_PUT && task->op.kv.ttl_ms == 0;
     node_space_complete(node, &task->op);
     if (task->op.session.size > 0 && store_name_is_element(task->op.key))
         node_space_require_quorum(node, &task->op); /* as the session's reads of all elements do */
-    if (task->kind != TASK_RECORD)
+    if (task->kind != TASK_RECORD && !node_op_is_direct(&task->op))
         node_evict_note_use(node, &task->op);
     if (coord_may_misdate(node, task)) {
         node_task_fail(node, task, STATUS_UNREACHABLE);
         return;
     }
-    if (task->op.kv.once.stamp > 0) {
+    if (task->op.kv.once.stamp > 0 || (needs_log && task->op.kind == OP_GET)) {
         node->above->propose(node, task);
         return;
     }

@@ -20,7 +20,8 @@
 #define DELETE_US_MAX INSTANT_S(4) /* the deletes of a flush have a minute, and a client waits */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
-#define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
+#define SEQUENCER_US INSTANT_S(2) /* for a busy sequencer, since a failover delays all keys */
+#define MARGIN 8                  /* of a turn: for the way there, and clocks that run apart */
 #define FEATURE_SEQUENCER FEATURE_WITNESS /* same release */
 
 /* Tells whether an owner that was silent must be done before the next is asked. */
@@ -30,10 +31,16 @@ static bool forward_takes_turns(const struct op *op)
            node_idempotency_may_repeat(op);
 }
 
+/* Returns whether a request runs in a round, at the key's proposer or sequencer. */
+static bool forward_is_strong(const struct node *node, const struct op *op)
+{
+    return op->kv.once.stamp != 0 || node_op_needs_log(node, op);
+}
+
 /* Returns whether all peers send such a request to the same owner. */
 static bool forward_is_ordered(const struct node *node, const struct op *op)
 {
-    return op->kv.once.stamp != 0 || node_is_sequenced(node, op);
+    return forward_is_strong(node, op) || node_is_sequenced(node, op);
 }
 
 /* Tells whether an owner that is silent may be one where others stand in line before this. */
@@ -46,7 +53,7 @@ static bool forward_queues(const struct op *op)
 /* How long an owner gets of the time that is left, in microseconds. All changes of a key with one
  * order go to its first owner; when that stands still they need not wait for long, because the next
  * one knows what was made (docs/internals/order.md#repeated-changes). */
-static uint64_t forward_turn(const struct node_task *task, uint64_t left)
+static uint64_t forward_turn(const struct node *node, const struct node_task *task, uint64_t left)
 {
     const struct op *op = &task->op;
     uint64_t third = left / 3 > TRY_US_MIN ? left / 3 : TRY_US_MIN;
@@ -56,7 +63,7 @@ static uint64_t forward_turn(const struct node_task *task, uint64_t left)
         return left > 2 * TRY_US_MIN ? left / 2 : left;
     if (op->kv.once.stamp != 0 && transfer > 0) /* to the owner, and from there to the replicas */
         return instant_min(ORDER_US + 2 * transfer, left - left / 4);
-    if (op->kv.once.stamp != 0 && task->away.tries == 0 && third > ORDER_US)
+    if (forward_is_strong(node, op) && task->away.tries == 0 && third > ORDER_US)
         return ORDER_US;
     if (op->kind == OP_DELETE && op->kv.once.stamp == 0)
         third = instant_min(third, DELETE_US_MAX);
@@ -75,7 +82,8 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, boo
 {
     const struct op *op = &task->op;
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
-    uint64_t usual = forward_turn(task, left), least = left < LAST_US_MAX ? left : LAST_US_MAX;
+    uint64_t usual = forward_turn(node, task, left),
+             least = left < LAST_US_MAX ? left : LAST_US_MAX;
     uint64_t turn = is_last && usual < least ? least : usual;
     instant until = forward_takes_turns(op) ? node->now + turn - turn / MARGIN : task->deadline;
 
@@ -107,7 +115,8 @@ bool node_forward_all_own(const struct node *node, const struct place_owners *ow
 static uint64_t forward_writer(struct node *node, const struct node_task *task,
                                const struct place_owners *owners)
 {
-    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0)
+    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
+        node_space_is_together(node, task->op.ns))
         return 0;
     if (task->op.kv.is_exclusive)
         return node->self;
@@ -207,8 +216,9 @@ bool node_forward_returns(struct node *node, const struct node_task *task)
     /* A forwarded request that waits for a lock would keep outbidding the first owner. */
     if (task->kind == TASK_OP)
         return rank > 0 && forward_queues(&task->op) && !task->coord.is_sent &&
-               node_forward_all_own(node, &owners) &&
-               node->above->proposer(node, task) != node->self &&
+               (node_space_is_together(node, task->op.ns) ||
+                (node_forward_all_own(node, &owners) &&
+                 node->above->proposer(node, task) != node->self)) &&
                node_peer_is_reachable(node, owners.peers[0].id8) &&
                !node_peer_is_silent(node, owners.peers[0].id8) && task->started < node->now;
     return rank >= 0 && node_forward_is_first(node, task, &owners, (uint8_t)rank);
@@ -258,9 +268,10 @@ static bool forward_stays(struct node *node, struct node_task *task)
     const struct swim_view *view = swim_find(node->swim, task->away.to);
     const struct node_peer *peer = node_peer(node, task->away.to);
 
-    if (task->op.kv.once.stamp == 0 || !view || !peer ||
+    if (!forward_is_strong(node, &task->op) || !view || !peer || node->now >= task->deadline ||
         node->now >= peer->heard_at + ORDER_US / 2 + QUIET_RTTS * (uint64_t)view->rtt_us ||
-        node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us)
+        node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us +
+                         (node_op_needs_log(node, &task->op) ? SEQUENCER_US : 0))
         return false;
     task->away.turn_end = instant_min(node->now + ORDER_US / 2, task->deadline);
     heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);
@@ -290,7 +301,7 @@ void node_forward_expired(struct node *node, struct node_task *task)
     for (uint32_t i = 0; is_news && i < node->tasks.capacity; i++) {
         struct node_task *other = pool_at(&node->tasks, i);
 
-        if (other->id != 0 && other->step == STEP_AWAY && other->op.kv.once.stamp != 0 &&
+        if (other->id != 0 && other->step == STEP_AWAY && forward_is_strong(node, &other->op) &&
             other->away.to == id8 && other->away.sent < node->now)
             forward_again(node, other);
     }
@@ -419,9 +430,11 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     if (reply->given)
         node->above->take_over(node, task, reply->given, reply->given_in);
     forward_outcome(node, reply, &outcome);
+    task->coord.is_decided = node_op_is_direct(&task->op); /* the log also keeps its refusals */
     /* A silent owner or a failed round of this peer may have stored the write, unless a later round
      * has found its condition false. */
     if (outcome.outcome == OUTCOME_NOT_STORED && (task->away.tries > 1 || task->coord.is_sent) &&
+        !task->coord.is_decided &&
         !(outcome.status == STATUS_PRECONDITION && task->op.kv.once.stamp != 0))
         outcome.outcome = OUTCOME_UNKNOWN;
     task->away.tries--; /* this one answered, those before it did not */

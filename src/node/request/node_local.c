@@ -67,8 +67,9 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
 bool node_local_get(struct node *node, const struct op *op, ticket asker)
 {
     if (op->kind != OP_GET || op->session.size > 0 || op->at != 0 || op->kv.past != PAST_AT ||
-        op->kv.field_check != FIELD_UNCHECKED || !node_space_needs_one(node, op) ||
-        !node_clock_is_known(node) || !local_get(node, op, asker))
+        op->kv.field_check != FIELD_UNCHECKED || node_op_needs_log(node, op) ||
+        !node_space_needs_one(node, op) || !node_clock_is_known(node) ||
+        !local_get(node, op, asker))
         return false;
     node_evict_note_use(node, op);
     return true;
@@ -99,9 +100,9 @@ bool node_local_is_free(struct node *node, struct node_task *task, struct slice 
     SCRATCH struct place_owners owners;
 
     if (!node_key_is_in_cell(node, task->hash_prefix) || node_history_is_on(node, task->op.ns) ||
-        node_lacks_prefix(node, task->hash_prefix) || node_gc_is_purging(node, task->hash_prefix) ||
-        local_is_queued(node, task, row_key) || node_row_read(node, row_key) ||
-        node_row_is_quarantined(node, row_key))
+        node_space_is_together(node, task->op.ns) || node_lacks_prefix(node, task->hash_prefix) ||
+        node_gc_is_purging(node, task->hash_prefix) || local_is_queued(node, task, row_key) ||
+        node_row_read(node, row_key) || node_row_is_quarantined(node, row_key))
         return false;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     node_local_owners(node, task, &owners);

@@ -17,6 +17,8 @@ static bool order_admits(const struct op *op)
  * an Idempotency-Key may be asked for again all the same, through any peer. */
 static uint64_t order_over(struct node *node, const struct node_task *task)
 {
+    if (node_op_is_direct(&task->op))
+        return list_entry(node->open_directs.next, struct node_task, in_named)->op.kv.once.stamp;
     if (task->op.idempotency.size > 0)
         node->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
     if (node->now < node->names_kept || txn_is_record(task->op.ns)) /* that keeps other names */
@@ -34,7 +36,8 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
     node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
     task->op.kv.once = (struct dot){node->actor, node->named};
     list_remove(&task->in_named);
-    list_push_back(&node->open_names, &task->in_named);
+    list_push_back(node_op_is_direct(&task->op) ? &node->open_directs : &node->open_names,
+                   &task->in_named);
     task->op.kv.over = order_over(node, task);
 }
 

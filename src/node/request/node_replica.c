@@ -302,9 +302,17 @@ void node_replica_merge(struct node *node, struct node_task *task, enum status s
                         struct slice row)
 {
     bool is_strong = node_space_is_strong(node, task->op.ns, task->op.key);
+    bool is_logged = is_strong && node_space_is_together(node, task->op.ns);
 
+    /* The rows of a log are all committed, so they merge like any others. But only a quorum shows
+     * which version a damaged one had. */
+    if (is_logged && task->kind != TASK_QUARANTINE &&
+        (status == STATUS_CORRUPT || node_task_is_quarantined(node, task))) {
+        node_replica_stored(node, task, STATUS_CORRUPT);
+        return;
+    }
     if (!is_strong || !replica_is_before(node, task)) {
-        if (is_strong)
+        if (is_strong && !is_logged)
             node->above->accept(node, task, status, row);
         else
             replica_merge(node, task, status, row);

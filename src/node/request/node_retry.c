@@ -83,7 +83,7 @@ bool node_retry(struct node *node, struct node_task *task, const struct node_out
     quorum_cancel(node->quorum, task->id);
     node_away_failed(node, task);
     task->coord.is_sent |= node_op_is_write(&task->op) && outcome->outcome != OUTCOME_NOT_STORED;
-    task->coord.is_read_done = false;
+    task->coord.is_read_done = task->coord.is_decided = false;
     task->away.tries = task->away.declines = 0;
     node_task_pause_for(node, task, pause);
     return true;

@@ -210,7 +210,8 @@ void node_request_finish(struct node *node, struct node_task *task,
     /* An owner has not replied to an earlier attempt of this eventual write. */
     bool was_forwarded =
         task->away.tries > task->away.declines && node_op_is_eventual_write(&task->op);
-    bool has_tried = task->coord.was_sent || was_forwarded;
+    bool has_tried = (task->coord.was_sent || was_forwarded) &&
+                     !(node_op_is_direct(&task->op) && task->coord.is_decided);
 
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */

@@ -52,7 +52,7 @@ bool node_update_is_sound(const struct node *node, const struct op *op)
         return true;
     if (op->kv.update == UPDATE_TXN)
         return !store_name_is_element(op->key) && update_is_asked(node, op->kv.body);
-    if (op->kv.update == UPDATE_RESTORE)
+    if (op->kv.update == UPDATE_RESTORE || node_op_is_direct(op))
         return !store_name_is_element(op->key);
     if (op->kv.update == UPDATE_EDIT)
         return !store_name_is_element(op->key) && node->value_type->is_valid(op->kv.body);

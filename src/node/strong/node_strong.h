@@ -13,11 +13,13 @@
  *   name       The unique id of a change. The row remembers recent names, to detect retries.
  *
  * This module calls node/chunk for the chunks of large values, and node/txn to recover transactions
- * that have left a key locked. Neither of them calls it. */
+ * that have left a key locked. Neither of them calls it. In a `together` namespace, node/log
+ * replaces the two phases. */
 #ifndef GOSSAMER_NODE_STRONG_H
 #define GOSSAMER_NODE_STRONG_H
 
 #include "chunk/node_chunk.h"
+#include "log/node_log.h"
 #include "txn/node_txn.h"
 
 /* --- node_strong_round.c */
@@ -40,6 +42,12 @@ void node_proposer_stored(struct node *node, struct node_task *round, enum statu
 /* Continues a round whose quorum read or write has finished. */
 void node_strong_quorum_done(struct node *node, struct node_task *round,
                              const struct quorum_output *done);
+
+/* --- node_strong_together.c */
+
+/* Continues a round or a direct request that has waited for a log. */
+void node_strong_logged(struct node *node, struct node_task *task,
+                        const struct node_outcome *outcome);
 
 /* --- node_strong_all.c */
 

@@ -8,9 +8,19 @@
  * promises takes part in neither phase. */
 #include "node_strong_impl.h"
 
-uint64_t node_strong_collected(const struct node *node, const struct node_task *task)
+/* A sequencer that is recovering may not know that timestamp. But nothing is collected without its
+ * vote, so the time of its takeover is a bound. */
+uint64_t node_strong_collected(struct node *node, const struct node_task *task)
 {
-    return sync_ballot(node->sync, place_partition(node->place, task->hash_prefix))->stamp;
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
+    uint64_t stamp = sync_ballot(node->sync, partition)->stamp;
+    const struct node_log *log =
+        (node_lacks(node, partition) || sync_is_outdated(node->sync, partition)) &&
+                node_space_is_together(node, task->op.ns)
+            ? node_log_of(node, task->op.ns)
+            : NULL;
+
+    return log && node_log_since(log) > stamp ? node_log_since(log) : stamp;
 }
 
 uint64_t node_strong_promised(struct node *node, const struct node_task *task)
@@ -164,6 +174,17 @@ static enum status acceptor_may_accept(struct node *node, struct node_task *task
                : STATUS_OK;
 }
 
+enum status node_strong_accept(struct node *node, struct node_task *task, struct slice bytes,
+                               const struct hash16 *before)
+{
+    struct slice body = node->object_b.value_count > 0 ? node->object_b.values[0].body : SLICE_NONE;
+    enum status status = node_write_object(node, task, bytes, &node->object_b, before);
+
+    if (status == STATUS_OK && node_op_is_of_log(&task->op))
+        node_log_install(node, task, body);
+    return status;
+}
+
 static void acceptor_accept(struct node *node, struct node_task *task, enum status status,
                             struct slice row)
 {
@@ -190,7 +211,7 @@ static void acceptor_accept(struct node *node, struct node_task *task, enum stat
     if (status == STATUS_OK) {
         node_task_go(task, STEP_WRITE);
         node_strong_note_proposer(node, task, task->origin);
-        status = node_write_object(node, task, object, theirs, &before);
+        status = node_strong_accept(node, task, object, &before);
     }
     if (!task->memory) /* these slices are valid only during this event */
         task->op.ns = task->op.key = task->op.kv.body = SLICE_NONE;

@@ -13,7 +13,8 @@ bool node_strong_lacks_replica(struct node *node, struct node_task *task)
     struct quorum_owner owners[SET_MAX];
     struct quorum_request request;
 
-    if (!all_is_needed(task))
+    if (!node_op_needs_all(&task->op) ||
+        !(node_op_is_write(&task->op) || node_space_is_together(node, task->op.ns)))
         return false;
     node_coord_request(node, task, &request, owners);
     return !quorum_is_possible(&request);

@@ -70,8 +70,7 @@ static enum status apply_change(struct node *node, struct node_task *task,
     return status;
 }
 
-/* Returns whether another peer may also have received the change, or a version that includes it. */
-static bool apply_may_be_duplicated(const struct node_task *task)
+bool node_strong_may_be_duplicated(const struct node_task *task)
 {
     return task->coord.is_sent || task->op.kv.is_again || task->away.tries > task->away.declines;
 }
@@ -123,16 +122,13 @@ static void apply_replay(struct node_task *task, const struct crdt_once *known)
     task->object = node_object_blob(&shown);
 }
 
-/* Returns whether a change whose name is not in the row is certain not to have been applied. If the
- * row may have evicted the name, the change gets a new one, unless another peer may have received
- * it. STALE leaves that to the entry peer, or to the idempotency claim. */
-static bool apply_is_new(struct node *node, struct node_task *task, const struct crdt_order *order)
+/* If the name may have been evicted, the change gets a new one, unless another peer may have
+ * received it. STALE leaves that to the entry peer, or to the idempotency claim. */
+bool node_strong_is_new(struct node *node, struct node_task *task, uint64_t forgot)
 {
-    uint64_t forgot = crdt_order_forgot(order, task->op.kv.once.actor);
-
     if (task->op.kv.once.stamp > forgot)
         return true;
-    if (apply_may_be_duplicated(task) || node_idempotency_may_be_taken(node, task)) {
+    if (node_strong_may_be_duplicated(task) || node_idempotency_may_be_taken(node, task)) {
         task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
         return false;
     }
@@ -191,7 +187,7 @@ static bool apply_remember_refusal(struct node_task *task, struct crdt_order *or
                              .is_created = task->coord.is_created};
 
     /* A late abort cannot take effect either, and its retry needs the record as its answer. */
-    if (!apply_may_be_duplicated(task) || node_op_is_step(&task->op, TXN_ABORT))
+    if (!node_strong_may_be_duplicated(task) || node_op_is_step(&task->op, TXN_ABORT))
         return false;
     if (node_op_is_edit(&task->op) && task->coord.verdict == STATUS_OK)
         once.answers = node_strong_short_answers(task);
@@ -239,7 +235,8 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
             apply_replay(task, known);
         return false;
     }
-    if (!is_read && !apply_is_new(node, task, order))
+    if (!is_read &&
+        !node_strong_is_new(node, task, crdt_order_forgot(order, task->op.kv.once.actor)))
         return false;
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
     blob_drop(&task->events);
@@ -429,6 +426,23 @@ static void apply_encode(struct node *node, struct node_task *round, struct crdt
     blob_drop(&old);
 }
 
+/* Replaces the tail of a log, which may be larger than a client's value. */
+static bool apply_tail(struct node *node, struct node_task *round, struct node_task *task,
+                       struct crdt_order *order)
+{
+    struct crdt_object *object = &node->object_b;
+    struct slice tail = node_log_propose(
+        node, round, task, object->value_count > 0 ? object->values[0].body : SLICE_NONE);
+
+    if (tail.size == 0)
+        return false;
+    order->revision = ++round->round.version;
+    object->values[0] =
+        (struct crdt_value){.kind = CRDT_VALUE, .body = tail, .body_size = (uint32_t)tail.size};
+    object->value_count = 1;
+    return true;
+}
+
 /* Applies one task of the batch. Returns whether the row must be written. `shown` is the encoded
  * row, as long as nothing has changed it. */
 static bool apply_task(struct node *node, struct node_task *round, struct node_task *task,
@@ -441,6 +455,8 @@ static bool apply_task(struct node *node, struct node_task *round, struct node_t
 
     if (!node_task_runs(task))
         return true; /* a repair rewrites the row */
+    if (op_is_update(&task->op, UPDATE_LOG))
+        return apply_tail(node, round, task, order);
     if (node_queue_holds(node, round, task, object))
         return false;
     if (node_participant_waits(node, task, object)) {
@@ -533,7 +549,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
     }
     is_new |= apply_batch(node, round, &base, &order, shown);
     apply_note_lock(node, round, &order.lock);
-    if (base.is_changed)
+    if (base.is_changed && !node_op_is_of_log(&round->op))
         node_strong_date(node, round, &base, &order);
     if (!is_new)
         return false;
@@ -592,13 +608,12 @@ void node_strong_reply_to(struct node *node, struct node_task *task,
     node_finish(node, task, &outcome);
 }
 
-void node_strong_reply(struct node *node, struct node_task *round, const struct quorum_output *done)
+void node_strong_reply(struct node *node, struct node_task *round,
+                       const struct node_outcome *outcome, const struct quorum_output *done)
 {
-    struct node_outcome outcome = {0};
     struct list batch, *link;
 
     node_notify_round(node, round, KEY_EVENT_EXPIRED);
-    node_quorum_outcome(node, done, &outcome);
     list_take_all(&batch, &round->round.batch);
     while ((link = list_pop_front(&batch))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
@@ -609,7 +624,7 @@ void node_strong_reply(struct node *node, struct node_task *round, const struct 
         }
         if (!node_task_runs(task))
             node_replica_stored(node, task, STATUS_OK);
-        else if (!node_strong_awaits_all(node, task, done))
-            node_strong_reply_to(node, task, &outcome);
+        else if (!done || !node_strong_awaits_all(node, task, done))
+            node_strong_reply_to(node, task, outcome);
     }
 }

@@ -32,7 +32,8 @@ static bool edit_may_answer_long(const struct node *node, const struct node_task
 }
 
 enum status node_strong_run_steps(struct node *node, struct node_task *task,
-                                  struct crdt_object *object, struct strong_answers *answers)
+                                  struct node_task *round, struct crdt_object *object,
+                                  struct strong_answers *answers)
 {
     struct value_call call =
         node_value_call(node, task->coord.wall_ms ? task->coord.wall_ms : node_wall_ms(node));
@@ -47,7 +48,7 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     call.seed = edit_seed(task);
     call.default_expiry = node_value_expiry(node, task->op.ns, call.wall_ms);
     call.clock = &node->script_clock;
-    call.chunks = node_chunks_store(node, node_strong_round(node, task));
+    call.chunks = node_chunks_store(node, round);
     call.events = node_notify_classes(node, task->op.ns) ? &events : NULL;
     call.script_calls = task->coord.is_dry_run ? NULL : node->metrics.script_calls;
     events.count = 0;
@@ -76,7 +77,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
 
     if (edit_may_answer_long(node, task, object))
         answers.bytes.max += ANSWERS_SIZE_MAX - VALUE_SIZE_MAX;
-    status = node_strong_run_steps(node, task, object, &answers);
+    status = node_strong_run_steps(node, task, node_strong_round(node, task), object, &answers);
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)
         node_task_answer(task, slice_of(answers.bytes.data, answers.bytes.size), answers.revision);
     buffer_close(&answers.bytes);

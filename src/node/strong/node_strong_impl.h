@@ -31,12 +31,39 @@ bool node_round_take(struct node *node, struct node_task *round, round_filter *f
 /* Returns forwarded changes that another owner should propose by now. False: there are none. */
 bool node_round_hand_back(struct node *node, struct node_task *round);
 
+/* --- node_strong_proposer.c */
+
+/* An unconfirmed clock could delete a live value, or give a new one a wrong expiry time. Returns
+ * true if the attempt has ended for that reason. */
+bool node_proposer_lacks_time(struct node *node, struct node_task *round);
+/* Fetches the chunks that the waiting tasks have missed, if any, and starts the next attempt. */
+void node_proposer_fetch(struct node *node, struct node_task *round);
+/* Replies to the batch of a successful attempt, and starts the next. `done` is the result of the
+ * accept phase, or NULL. */
+void node_proposer_finish(struct node *node, struct node_task *round,
+                          const struct node_outcome *outcome, const struct quorum_output *done);
+
+/* --- node_strong_together.c, node_strong_direct.c */
+
+/* Runs one attempt of a round in a `together` namespace. */
+void node_together_attempt(struct node *node, struct node_task *round);
+/* Returns the next version for the task's key, which is above `floor`. */
+uint64_t node_together_version(struct node *node, struct node_log *log,
+                               const struct node_task *task, uint64_t floor);
+/* Runs a request with node_op_is_direct, and continues it after it has waited for the log. */
+void node_direct_begin(struct node *node, struct node_task *task);
+void node_direct_logged(struct node *node, struct node_task *task,
+                        const struct node_outcome *outcome);
+
 /* --- node_strong_acceptor.c */
 
 /* Returns a ballot that is at least as high as any promised for the row in node->object_a. */
 uint64_t node_strong_promised(struct node *node, const struct node_task *task);
 /* Returns a timestamp above all that were garbage collected from the task's partition. */
-uint64_t node_strong_collected(const struct node *node, const struct node_task *task);
+uint64_t node_strong_collected(struct node *node, const struct node_task *task);
+/* Stores a proposed version, which is decoded in node->object_b. */
+enum status node_strong_accept(struct node *node, struct node_task *task, struct slice bytes,
+                               const struct hash16 *before);
 /* Handles the failure of a round that was to repair this peer's row. */
 void node_strong_copy_failed(struct node *node, struct node_task *task, enum status status);
 
@@ -69,7 +96,12 @@ bool node_strong_awaits_all(struct node *node, struct node_task *task,
 bool node_strong_apply(struct node *node, struct node_task *round);
 /* Replies to the tasks of the batch, after a quorum has accepted or confirmed their version. */
 void node_strong_reply(struct node *node, struct node_task *round,
-                       const struct quorum_output *done);
+                       const struct node_outcome *outcome, const struct quorum_output *done);
+/* Returns whether another peer may also have received a change, or a version that includes it. */
+bool node_strong_may_be_duplicated(const struct node_task *task);
+/* Returns whether a change whose name is not listed is certain not to have been applied, if the
+ * names up to `forgot` may be missing. Otherwise it sets the task's verdict. */
+bool node_strong_is_new(struct node *node, struct node_task *task, uint64_t forgot);
 /* Replies to one such task. `common` has the counts of the replicas. */
 void node_strong_reply_to(struct node *node, struct node_task *task,
                           const struct node_outcome *common);
@@ -85,9 +117,11 @@ struct strong_answers {
     struct buffer bytes;
     uint64_t revision;
 };
-/* Like node_strong_edit, but appends the answers to the buffer of the caller. */
+/* Like node_strong_edit, but appends the answers to the buffer of the caller. `round` holds the
+ * chunks, and may be NULL. */
 enum status node_strong_run_steps(struct node *node, struct node_task *task,
-                                  struct crdt_object *object, struct strong_answers *answers);
+                                  struct node_task *round, struct crdt_object *object,
+                                  struct strong_answers *answers);
 
 /* Each of these applies one kind of change to `object`, and sets the task's answer. OK: the row
  * must be written. NOT_MODIFIED: there is only an answer. */

@@ -110,7 +110,7 @@ static bool immediate_run(struct node *node, struct node_task *task, struct stro
     if (order.version <= 1 && node_strong_collected(node, task) > order.forgotten)
         order.forgotten = node_strong_collected(node, task);
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
-    status = node_strong_run_steps(node, task, object, answers);
+    status = node_strong_run_steps(node, task, NULL, object, answers);
     if (status == STATUS_OK) {
         immediate_close(node, task, &order, meta);
         status = node_local_commit(node, task, row_key, &before);

@@ -244,9 +244,7 @@ static void round_query(struct node *node, struct node_task *round, enum round_p
 
 /* --- apply and accept */
 
-/* An unconfirmed clock could delete a live value, or give a new one a wrong expiry time. Returns
- * true if the attempt has ended for that reason. */
-static bool round_lacks_time(struct node *node, struct node_task *round)
+bool node_proposer_lacks_time(struct node *node, struct node_task *round)
 {
     if (node->clocks.is_known ||
         crdt_object_decode(blob_slice(round->object), &node->object_a) != STATUS_OK ||
@@ -256,6 +254,18 @@ static bool round_lacks_time(struct node *node, struct node_task *round)
     return true;
 }
 
+void node_proposer_fetch(struct node *node, struct node_task *round)
+{
+    enum chunks_progress progress;
+
+    round->round.phase = ROUND_FETCH_CHUNKS;
+    progress = node_chunks_fetch(node, round, round_chunk_done);
+    if (progress == CHUNKS_DONE)
+        round_chunks_ready(node, round);
+    else if (progress == CHUNKS_NONE)
+        node_round_start(node, round);
+}
+
 /* Applies the waiting changes to `round->object`. Missing chunks are fetched, and new ones are
  * stored, before the version is sent. */
 static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before)
@@ -263,10 +273,10 @@ static void round_apply(struct node *node, struct node_task *round, const struct
     enum chunks_progress progress;
     bool is_new;
 
-    if (round_lacks_time(node, round))
+    if (node_proposer_lacks_time(node, round))
         return;
     is_new = node_strong_apply(node, round);
-    if (is_new && round_lacks_time(node, round))
+    if (is_new && node_proposer_lacks_time(node, round))
         return;
     if (!is_new && !list_is_empty(&round->round.batch)) {
         round_query(node, round, ROUND_CONFIRM);
@@ -281,17 +291,18 @@ static void round_apply(struct node *node, struct node_task *round, const struct
     if (list_is_empty(&round->round.batch) && node_chunks_are_missing(round) &&
         !node_strong_may_vote(node, round))
         is_new = false;
-    round->round.phase = is_new ? ROUND_STORE_CHUNKS : ROUND_FETCH_CHUNKS;
+    if (!is_new) {
+        node_proposer_fetch(node, round);
+        return;
+    }
+    round->round.phase = ROUND_STORE_CHUNKS;
     round->round.batch_size = round_batch_size(round);
     round->may_use_reserve = node_strong_may_use_reserve(round);
-    progress = is_new ? node_chunks_write(node, round, round_chunk_done)
-                      : node_chunks_fetch(node, round, round_chunk_done);
+    progress = node_chunks_write(node, round, round_chunk_done);
     if (progress == CHUNKS_DONE)
         round_chunks_ready(node, round);
-    else if (progress == CHUNKS_NONE && is_new)
-        round_accept(node, round, before);
     else if (progress == CHUNKS_NONE)
-        node_round_start(node, round);
+        round_accept(node, round, before);
 }
 
 /* Continues after the round's chunks have been fetched or stored, or one of them has failed. */
@@ -345,7 +356,7 @@ static void round_accept(struct node *node, struct node_task *round, const struc
     list_for_each (&round->round.batch, link)
         if (node_task_runs(list_entry(link, struct node_task, in_load)))
             list_entry(link, struct node_task, in_load)->coord.is_sent = true;
-    status = node_write_object(node, round, blob_slice(round->object), &node->object_b, before);
+    status = node_strong_accept(node, round, blob_slice(round->object), before);
     if (status != STATUS_OK)
         quorum_stored(node->quorum, node->now, round->id, status);
 }
@@ -411,6 +422,16 @@ static bool round_is_early(struct node *node, const struct node_task *round,
            crdt_order_version(&node->object_a) <= 1 && !crdt_order_is_before(&node->object_a);
 }
 
+void node_proposer_finish(struct node *node, struct node_task *round,
+                          const struct node_outcome *outcome, const struct quorum_output *done)
+{
+    node_chunks_finish(node, round, CHUNKS_CHOSEN);
+    round->round.tries = 0;
+    round->round.is_full = false;
+    node_strong_reply(node, round, outcome, done);
+    node_round_start(node, round);
+}
+
 void node_strong_quorum_done(struct node *node, struct node_task *round,
                              const struct quorum_output *done)
 {
@@ -437,15 +458,14 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
         round->round.phase = ROUND_PREPARED;
         node_task_load(node, round);
     } else {
-        if (round->round.phase == ROUND_ACCEPT) {
+        struct node_outcome outcome = {0};
+
+        if (round->round.phase == ROUND_ACCEPT && !node_space_is_together(node, round->op.ns)) {
             *chosen = (struct strong_chosen){row, round->round.version, round->round.layout};
             if (node_strong_hand_over(node, round))
                 chosen->row = 0;
         }
-        node_chunks_finish(node, round, CHUNKS_CHOSEN);
-        round->round.tries = 0;
-        round->round.is_full = false;
-        node_strong_reply(node, round, done);
-        node_round_start(node, round);
+        node_quorum_outcome(node, done, &outcome);
+        node_proposer_finish(node, round, &outcome, done);
     }
 }

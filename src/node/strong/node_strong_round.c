@@ -65,6 +65,8 @@ void node_strong_propose(struct node *node, struct node_task *task)
 {
     if (node_strong_lacks_replica(node, task))
         node_task_fail(node, task, STATUS_UNREACHABLE);
+    else if (node_op_is_direct(&task->op))
+        node_direct_begin(node, task);
     else
         node_strong_enqueue(node, task, 0);
 }
@@ -133,7 +135,10 @@ static void round_load(struct node *node, struct node_task *round)
     round->round.phase = ROUND_LOAD;
     round->round.is_unpromised = round->round.is_read_only = false;
     node_task_go(round, STEP_START);
-    node_task_load(node, round);
+    if (node_space_is_together(node, round->op.ns))
+        node_together_attempt(node, round);
+    else
+        node_task_load(node, round);
 }
 
 void node_strong_resume(struct node *node, struct node_task *round)
@@ -218,6 +223,12 @@ static bool round_is_unsent(struct node *node, const struct node_task *task)
     return !node_task_runs(task) || !task->coord.is_sent;
 }
 
+static bool round_is_of_sequencer(struct node *node, const struct node_task *task)
+{
+    (void)node;
+    return op_is_update(&task->op, UPDATE_LOG);
+}
+
 /* An attempt has failed, and some acceptors may have its version. After TRIES_MAX retries, changes
  * that were never sent fail. The others are retried until they time out; their names keep them from
  * being applied twice. */
@@ -243,6 +254,10 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
                              node_round_deadline(node, round) - node->now);
     if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT && status != STATUS_LAYOUT)
         (void)node_round_take(node, round, round_is_unsent, &failed);
+    /* A deposed sequencer backs off by itself. One without space must refuse some requests. */
+    if (status == STATUS_NO_SPACE ||
+        (status == STATUS_CONFLICT && round->round.phase != ROUND_PREPARE))
+        (void)node_round_take(node, round, round_is_of_sequencer, &failed);
     if (list_is_empty(&round->round.waiting))
         round->round.tries = 0; /* tasks that come later get attempts of their own */
     round->deadline = node->now + pause + ATTEMPT_US;

@@ -80,19 +80,24 @@ static bool space_lacks_quorum(struct node *node, const struct node_task *task)
 
 bool node_strong_lacks_space(struct node *node, const struct node_task *task)
 {
-    return node_strong_round(node, task)->round.is_full || space_lacks_quorum(node, task);
+    const struct node_log *log =
+        node_space_is_together(node, task->op.ns) ? node_log_of(node, task->op.ns) : NULL;
+
+    return (log ? node_log_is_full(node, log) : node_strong_round(node, task)->round.is_full) ||
+           space_lacks_quorum(node, task);
 }
 
 enum status node_strong_admits(struct node *node, struct node_task *task,
                                const struct crdt_object *before, const struct crdt_object *after)
 {
-    const struct task_round *round = &node_strong_round(node, task)->round;
+    const struct node_task *round = node_strong_round(node, task);
     bool adds_data = space_adds_data(node, before, after) && !space_is_exempt(&task->op);
     bool is_retained = node_history_is_set(node, task->op.ns) && !node_op_is_purge(&task->op) &&
                        !crdt_object_is_dead(before, 0);
     enum status status = STATUS_OK;
 
-    if (round->is_read_only || ((adds_data || is_retained) && node_strong_lacks_space(node, task)))
+    if ((round && round->round.is_read_only) ||
+        ((adds_data || is_retained) && node_strong_lacks_space(node, task)))
         return STATUS_NO_SPACE;
     /* Removing an element of a large collection makes its root longer. That is not growth. */
     if (node->quotas)

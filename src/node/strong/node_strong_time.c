@@ -23,6 +23,8 @@ uint64_t node_strong_next_time(struct node *node, struct node_task *round,
 
 bool node_strong_is_dated(const struct node *node, const struct node_task *task)
 {
+    if (node_op_is_of_log(&task->op)) /* barriers take the place of the floor */
+        return task->dated != 0 || !node_history_is_on(node, task->op.key);
     return !node_history_is_on(node, task->op.ns) || task->dated == DATED_NOTHING ||
            task->dated > node_history_floor(node, task->op.ns);
 }

@@ -96,6 +96,8 @@ void node_txn_begin(struct node *node, struct node_task *task)
         error = STATUS_FOREIGN;
     else if (node_txn_has_capacity(node))
         txn = node_txn_new(node, node_txn_with_idempotency(node, task), &error);
+    if (txn && node_txn_send_direct(node, task, txn))
+        return;
     if (txn && task->op.kv.txn.is_optional && !node_txn_is_worthwhile(node, txn)) {
         node_txn_free(node, txn);
         txn = NULL;

@@ -184,6 +184,11 @@ node_task_done node_txn_responded;
 /* Continues a transaction with the given phase. */
 void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phase);
 
+/* --- node_txn_direct.c */
+
+/* Returns true if a sequencer runs the client's transaction. `txn` is then freed. */
+bool node_txn_send_direct(struct node *node, struct node_task *task, struct node_txn *txn);
+
 /* --- node_txn_send.c */
 
 /* Adjusts a large deletion's window to the latency of a response. The coordinator does not know

@@ -1,0 +1,718 @@
+/* node_log.c: the sequencer. It collects changes into entries, and runs one round at a time on the
+ * register that holds the tail.
+ *
+ *   FOLLOWING --propose the found tail again--> RECOVERING --propose an empty entry--> LEADING
+ *       ^-------------- another tail is found, the layout changes, or a round fails ------'
+ *
+ * The round is an ordinary one (node/strong), whose only request is the `driver` task. Rounds start
+ * from the timer, so that all requests of a loop iteration share an entry. */
+#include <stdlib.h>
+
+#include "node_log_impl.h"
+
+#define ENTRY_SIZE_MAX (1u << 20)  /* bytes, unless one request has more */
+#define QUEUE_SIZE_MAX (32u << 20) /* bytes of entries, above which requests wait */
+#define CHUNKED_KEYS_MAX 4u        /* whose chunks are written at once */
+#define FLUSH_US INSTANT_MS(20)    /* an idle log installs its last entry after this time */
+#define DRIVER_US INSTANT_S(10)
+#define FULL_US INSTANT_S(1)
+#define CONFLICT_US INSTANT_S(2) /* for which a conflict lengthens the backoff */
+#define BACKOFF_DOUBLINGS 9u
+#define LOGS_MAX (4 * NAMESPACES_MAX)
+
+static node_task_done log_round_done, log_chunk_done;
+
+/* --- the logs of this peer */
+
+struct node_log *node_log_find(const struct node *node, struct slice ns)
+{
+    return node->logs ? map_get(&node->logs->by_name, ns) : NULL;
+}
+
+struct node_log *node_log_of(struct node *node, struct slice ns)
+{
+    struct node_log *log = node_log_find(node, ns);
+
+    if (log)
+        return log;
+    if (!node->logs && (node->logs = calloc(1, sizeof(*node->logs)))) {
+        map_init(&node->logs->by_name, LOGS_MAX, node->founding.hash_seed);
+        list_init(&node->logs->all);
+        list_init(&node->logs->installs);
+        node->logs->timer.kind = TIMER_LOG;
+    }
+    log = node->logs ? calloc(1, sizeof(*log) + ns.size) : NULL;
+    if (!log || map_put(&node->logs->by_name, ns, log) != STATUS_OK) {
+        free(log);
+        return NULL;
+    }
+    log->ns = slice_of(memcpy(log->name, ns.data, ns.size), ns.size);
+    log->flush_at = log->compare_at = INSTANT_NEVER;
+    list_push_back(&node->logs->all, &log->in_logs);
+    list_init(&log->queue);
+    list_init(&log->installed);
+    list_init(&log->waiters);
+    list_init(&log->cached);
+    map_init(&log->rows, UINT32_MAX, node->founding.hash_seed);
+    map_init(&log->replies, UINT32_MAX, node->founding.hash_seed);
+    return log;
+}
+
+void node_logs_wake(struct node *node, instant when)
+{
+    if (when < node->logs->due || node->logs->due == 0) {
+        node->logs->due = when;
+        heap_set(&node->timers, &node->logs->timer.in_timers, when);
+    }
+}
+
+static void tasks_move(struct list *to, struct list *from)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(from)))
+        list_push_back(to, link);
+}
+
+void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome)
+{
+    struct list taken, *link;
+
+    list_take_all(&taken, tasks);
+    while ((link = list_pop_front(&taken)))
+        node->above->logged(node, list_entry(link, struct node_task, in_load), outcome);
+}
+
+/* --- entries */
+
+static struct log_entry *entry_at(const struct list *list, struct list *link)
+{
+    return link == list ? NULL : list_entry(link, struct log_entry, in_log);
+}
+
+static struct log_entry *entry_new(struct node_log *log)
+{
+    struct log_entry *entry = calloc(1, sizeof(*entry));
+
+    ensure(entry);
+    entry->number = ++log->entry_count;
+    entry->keys = log->keys;
+    entry->version = log->version;
+    buffer_init(&entry->changes, SIZE_MAX);
+    list_init(&entry->in_log);
+    list_init(&entry->waiters);
+    list_init(&entry->barriers);
+    list_init(&entry->chunks_new);
+    list_init(&entry->chunks_writing);
+    list_init(&entry->chunks_stored);
+    return entry;
+}
+
+/* Returns the entry that takes `size` more bytes. */
+static struct log_entry *entry_open(struct node *node, struct node_log *log, size_t size)
+{
+    struct log_entry *entry = entry_at(&log->queue, log->queue.prev);
+
+    ensure(log->state == LOG_LEADING);
+    if (!entry || (size > 0 && entry->size > 0 && entry->size + size > ENTRY_SIZE_MAX)) {
+        entry = entry_new(log);
+        list_push_back(&log->queue, &entry->in_log);
+    }
+    if (log->driver == 0)
+        node_logs_wake(node, node->now);
+    return entry;
+}
+
+static void entry_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(holders))) {
+        struct node_task *holder = list_entry(link, struct node_task, in_load);
+
+        if (node->fx)
+            node_chunks_finish(node, holder, outcome);
+        node_chunks_free(holder);
+        if (node->fx)
+            node_task_end(node, holder);
+    }
+}
+
+/* Frees an entry, which may be NULL, and moves its tasks to `waiters`. */
+static void entry_free(struct node *node, struct node_log *log, struct log_entry *entry,
+                       struct list *waiters)
+{
+    struct log_change *changes = entry ? (void *)entry->changes.data : NULL;
+
+    if (!entry)
+        return;
+    for (size_t i = 0; i < entry->changes.size / sizeof(*changes); i++) {
+        node_log_row_unpin(node, log, changes[i].row);
+        blob_drop(&changes[i].value);
+        blob_drop(&changes[i].base);
+    }
+    tasks_move(waiters, &entry->waiters);
+    tasks_move(waiters, &entry->barriers);
+    entry_end_chunks(node, &entry->chunks_new, CHUNKS_UNKNOWN);
+    entry_end_chunks(node, &entry->chunks_writing, CHUNKS_UNKNOWN);
+    entry_end_chunks(node, &entry->chunks_stored, CHUNKS_UNKNOWN);
+    list_remove(&entry->in_log);
+    buffer_close(&entry->changes);
+    blob_drop(&entry->encoded);
+    free(entry);
+}
+
+static size_t write_size(struct slice key, size_t row_size)
+{
+    return LOG_ROW_OVERHEAD + key.size + row_size;
+}
+
+/* Returns the version of a row, and adds 1 to `keys` if it has a value. */
+static uint64_t write_inspect(struct slice row, uint64_t *keys)
+{
+    SCRATCH struct crdt_object object;
+
+    if (row.size == 0 || crdt_object_decode(row, &object) != STATUS_OK)
+        return 0;
+    *keys += !crdt_object_is_dead(&object, 0) && crdt_order_version(&object) > 1;
+    return object.entry_count == 1 ? crdt_order_version(&object) : 0;
+}
+
+/* History needs every version. Without it, an entry has only the last version of each key. */
+static void entry_add(struct node_log *log, struct log_entry *entry, const struct log_write *write,
+                      bool has_history)
+{
+    struct log_row *row = node_log_row_pin(log, write->key);
+    uint64_t had = 0, has = 0, base = write_inspect(write->before, &had);
+    struct log_change *change;
+
+    if (row->entry == entry->number && !has_history) {
+        change = (struct log_change *)(void *)entry->changes.data + row->position;
+        row->pins--;
+        entry->size -= write_size(write->key, change->value->size);
+        blob_drop(&change->value);
+    } else {
+        bool has_base = !has_history && had && base != 0 && write->before.size >= DELTA_SIZE_MIN &&
+                        write->before.size <= DELTA_SIZE_MAX;
+
+        change = (void *)buffer_reserve(&entry->changes, sizeof(*change));
+        ensure(change);
+        *change = (struct log_change){.row = row, .base_version = base};
+        if (has_base)
+            change->base = row->value ? blob_take(row->value) : blob_keep(write->before);
+        row->entry = entry->number;
+        row->position = (uint32_t)(entry->changes.size / sizeof(*change));
+        entry->changes.size += sizeof(*change);
+    }
+    change->value = blob_take(write->row);
+    change->version = write_inspect(blob_slice(write->row), &has);
+    change->writer = write->writer;
+    blob_drop(&row->value);
+    row->value = blob_take(write->row);
+    entry->size += write_size(write->key, write->row->size);
+    entry->adds_data |= write->adds_data;
+    if (write->chunks)
+        list_push_back(&entry->chunks_new, &write->chunks->in_load);
+    if (change->version > log->version)
+        log->version = change->version;
+    if (log->keys != LOG_KEYS_UNKNOWN) /* it can be too low only after most replicas were lost */
+        log->keys = log->keys + has < had ? LOG_KEYS_UNKNOWN : log->keys + has - had;
+}
+
+void node_log_put(struct node *node, struct node_log *log, const struct log_write *writes,
+                  uint32_t count)
+{
+    bool has_history = node_history_is_on(node, log->ns);
+    struct log_entry *entry;
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        size += write_size(writes[i].key, writes[i].row->size);
+    ensure(size <= LOG_CHANGES_SIZE_MAX);
+    entry = entry_open(node, log, size);
+    log->queued_size -= entry->size;
+    for (uint32_t i = 0; i < count; i++)
+        entry_add(log, entry, &writes[i], has_history);
+    log->queued_size += entry->size;
+    entry->needs_write = true;
+    entry->is_undated |= !has_history;
+    entry->keys = log->keys;
+    entry->version = log->version;
+}
+
+uint64_t node_log_touch(struct node *node, struct node_log *log)
+{
+    struct log_entry *entry = entry_open(node, log, 0);
+
+    entry->needs_write = true;
+    return entry->number;
+}
+
+void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task)
+{
+    list_push_back(&entry_open(node, log, 0)->waiters, &task->in_load);
+}
+
+void node_log_await_install(struct node *node, struct node_log *log, struct node_task *task,
+                            uint64_t time)
+{
+    if (time > log->closed) {
+        struct log_entry *entry = entry_open(node, log, 0);
+
+        log->closed = time;
+        entry->version = log->version = time > log->version ? time : log->version;
+        entry->needs_write = true;
+    }
+    node_history_raise(node, time);
+    list_push_back(&entry_open(node, log, 0)->barriers, &task->in_load);
+}
+
+/* --- the sequencer's state */
+
+bool node_log_is_leading(struct node *node, const struct node_log *log)
+{
+    return log->state == LOG_LEADING && log->layout == place_layout(node->place);
+}
+
+enum status node_log_admit(struct node *node, struct node_log *log, struct node_task *task)
+{
+    struct quorum_owner owners[SET_MAX];
+    struct quorum_request request;
+
+    if (pool_used(&node->tasks) > node->tasks.capacity / 8 * 7)
+        return STATUS_OVERLOAD; /* the log needs tasks to finish the others */
+    node_coord_request(node, task, &request, owners);
+    request.consistency = CONSISTENCY_QUORUM;
+    if (!quorum_is_possible(&request))
+        return STATUS_UNREACHABLE;
+    if (node_log_is_leading(node, log) && log->queued_size < QUEUE_SIZE_MAX)
+        return STATUS_OK;
+    list_push_back(&log->waiters, &task->in_load);
+    if (log->driver == 0)
+        node_logs_wake(node, node->now);
+    return STATUS_COLD;
+}
+
+/* A version has the form of a ballot and a counter, and its millisecond is that of the change. */
+uint64_t node_log_version(const struct node *node, struct node_log *log, uint64_t floor)
+{
+    uint64_t last = floor > log->version ? floor : log->version, ms = crdt_stamp_ms(last);
+
+    if (ms < node->wall_ms || last + CRDT_ONCE_MAX + 3 >= crdt_stamp_of(ms) + CRDT_BALLOT_VERSIONS)
+        last = crdt_stamp_of(ms < node->wall_ms ? node->wall_ms : ms + 1);
+    return log->version = last + 1;
+}
+
+uint64_t node_log_since(const struct node_log *log)
+{
+    return log->since;
+}
+
+uint64_t node_log_keys(const struct node_log *log)
+{
+    return log->keys;
+}
+
+bool node_log_is_full(const struct node *node, const struct node_log *log)
+{
+    return node->now < log->full_until;
+}
+
+/* Discards all that is not installed, and moves the tasks that depend on it to `waiters`. */
+static void log_clear(struct node *node, struct node_log *log, struct list *waiters)
+{
+    struct log_entry *entry;
+
+    log->state = LOG_FOLLOWING;
+    log->term++;
+    node_log_distrust(node, log);
+    entry_free(node, log, log->chosen, waiters);
+    entry_free(node, log, log->proposed, waiters);
+    while ((entry = entry_at(&log->queue, log->queue.next)))
+        entry_free(node, log, entry, waiters);
+    while ((entry = entry_at(&log->installed, log->installed.next)))
+        entry_free(node, log, entry, waiters);
+    node_log_rows_clear(log, waiters);
+    node_log_replies_clear(log);
+    log->chosen = log->proposed = NULL;
+    log->queued_size = 0;
+    log->flush_at = INSTANT_NEVER;
+    blob_drop(&log->next);
+}
+
+/* Two sequencers depose each other until one is left alone for long enough. */
+static void log_back_off(struct node *node, struct node_log *log)
+{
+    if (node->now >= log->conflict_at + CONFLICT_US)
+        log->conflicts = 0;
+    if (log->conflicts < BACKOFF_DOUBLINGS)
+        log->conflicts++;
+    log->conflict_at = node->now;
+    log->resume_at = node->now + prng_below(&node->prng, INSTANT_MS(1) << log->conflicts);
+}
+
+static void log_fail(struct node *node, struct node_log *log, enum status status)
+{
+    struct list waiters;
+
+    list_init(&waiters);
+    log->driver = 0; /* a round that is still running is ignored */
+    log_clear(node, log, &waiters);
+    blob_drop(&log->found);
+    tasks_move(&waiters, &log->waiters);
+    if (status == STATUS_CONFLICT)
+        log_back_off(node, log);
+    if (status == STATUS_NO_SPACE)
+        log->full_until = node->now + FULL_US;
+    node_log_resume(node, &waiters, &(struct node_outcome){.status = status});
+}
+
+/* --- proposing */
+
+static bool log_has_rows(const struct log_entry *entry)
+{
+    return entry && blob_slice(entry->encoded).size > 0;
+}
+
+/* Writes the new chunks of an entry. Returns whether a quorum has them all. */
+static bool log_store_chunks(struct node *node, struct node_log *log, struct log_entry *entry)
+{
+    enum status status = STATUS_OK;
+    unsigned writing = 0;
+    struct list *link;
+
+    list_for_each_safe (&entry->chunks_writing, at) {
+        struct node_task *holder = list_entry(at, struct node_task, in_load);
+
+        writing += holder->step == STEP_READ;
+        if (holder->step == STEP_READ)
+            continue;
+        status = status == STATUS_OK ? node_chunks_status(holder) : status;
+        list_remove(at);
+        list_push_back(&entry->chunks_stored, at);
+    }
+    while (writing++ < CHUNKED_KEYS_MAX && (link = list_pop_front(&entry->chunks_new))) {
+        struct node_task *holder = list_entry(link, struct node_task, in_load);
+
+        list_push_back(&entry->chunks_writing, link);
+        if (node_chunks_write(node, holder, log_chunk_done) != CHUNKS_PENDING) {
+            node_task_go(holder, STEP_START);
+            node_logs_wake(node, node->now);
+        }
+    }
+    list_for_each (&entry->chunks_stored, at)
+        if (status == STATUS_OK &&
+            node_chunks_are_old(node, list_entry(at, struct node_task, in_load)))
+            status = STATUS_LAYOUT;
+    if (status != STATUS_OK) {
+        log_fail(node, log, status);
+        return false;
+    }
+    return list_is_empty(&entry->chunks_writing);
+}
+
+static void log_chunk_done(struct node *node, struct node_task *child,
+                           const struct node_outcome *outcome)
+{
+    struct node_task *holder = node_chunk_done(node, child, outcome);
+
+    if (holder) {
+        node_task_go(holder, STEP_START);
+        node_logs_wake(node, node->now);
+    }
+}
+
+/* Takes the next entry from the queue, and builds the tail that proposes it. */
+static void log_seal(struct node *node, struct node_log *log, struct log_entry *entry)
+{
+    struct slice chosen = log->chosen ? blob_slice(log->chosen->encoded) : SLICE_NONE;
+    struct log_tail tail = log->last;
+
+    if (entry && entry->size + chosen.size <= LOG_CHANGES_SIZE_MAX) {
+        list_remove(&entry->in_log);
+        log->queued_size -= entry->size;
+        log->proposed = entry;
+        if (!entry->needs_write && node->now < log->flush_at &&
+            (list_is_empty(&entry->barriers) || !log->chosen))
+            return;
+        entry->encoded = node_log_entry_encode(entry);
+        entry->floor = tail.version;
+        tail.version = entry->version > tail.version ? entry->version : tail.version;
+        tail.keys = entry->keys;
+        tail.proposed = blob_slice(entry->encoded);
+    }
+    tail.id = prng_next(&node->prng) | 1;
+    tail.stable = log->chosen              ? log->chosen->floor
+                  : tail.proposed.size > 0 ? log->last.version
+                                           : tail.version;
+    tail.closed = log->closed;
+    tail.chosen = chosen;
+    entry = entry_at(&log->queue, log->queue.next);
+    tail.replies = node_log_replies_encode(node, log, entry ? entry->number - 1 : UINT64_MAX);
+    log->next = node_log_tail_encode(&tail);
+    if (log->chosen)
+        log->chosen->installer = tail.id;
+}
+
+/* Starts a round on the register, if there is a reason to. */
+static void log_drive(struct node *node, struct node_log *log)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_LOG,
+                    .kv.once.stamp = 1, /* only so that it counts as a strong write */
+                    .is_brief = true,
+                    .ns = slice_text(LOG_NAMESPACE),
+                    .key = log->ns};
+    struct log_entry *entry = entry_at(&log->queue, log->queue.next);
+    struct node_task *driver;
+
+    if (log->state != LOG_FOLLOWING && log->layout != place_layout(node->place)) {
+        log_fail(node, log, STATUS_LAYOUT);
+        return;
+    }
+    if (log->state == LOG_FOLLOWING ? list_is_empty(&log->waiters) || node->now < log->resume_at
+                                    : !entry && node->now < log->flush_at)
+        return;
+    if (entry && !log_store_chunks(node, log, entry))
+        return;
+    if (!node_space_is_together(node, log->ns) ||
+        (entry && entry->is_undated && node_history_is_on(node, log->ns))) {
+        log_fail(node, log, STATUS_LAYOUT);
+        return;
+    }
+    driver = node_task_for(node, TASK_RECORD, &op);
+    if (!driver) {
+        log_fail(node, log, STATUS_OVERLOAD);
+        return;
+    }
+    if (log->state != LOG_FOLLOWING)
+        log_seal(node, log, entry);
+    log->driver = driver->id;
+    node_task_hash(node, driver);
+    node_task_child(driver, log_round_done, driver->id, 0);
+    driver->deadline = node->now + DRIVER_US + 4 * node_transfer_us(blob_slice(log->next).size);
+    heap_set(&node->timers, &driver->timer.in_timers, driver->deadline);
+    node->above->propose(node, driver);
+}
+
+struct slice node_log_propose(struct node *node, struct node_task *round, struct node_task *task,
+                              struct slice found)
+{
+    struct node_log *log = node_log_find(node, task->op.key);
+    struct log_tail tail, next = {0};
+    bool is_current;
+
+    round->dated = DATED_NOTHING;
+    task->coord.adds_data = false;
+    task->coord.verdict = !log || log->driver != task->parent                ? STATUS_CONFLICT
+                          : !node_log_tail_open(node, log->ns, found, &tail) ? STATUS_CORRUPT
+                                                                             : STATUS_OK;
+    if (task->coord.verdict != STATUS_OK)
+        return SLICE_NONE;
+    is_current = !log->found && log->state != LOG_FOLLOWING && log->layout == round->round.layout;
+    if (log->next && !node_log_tail_decode(blob_slice(log->next), &next))
+        ensure_unreachable();
+    if (is_current && log->next && tail.id == next.id) /* an earlier attempt has stored it */
+        return blob_slice(log->next);
+    if (is_current && tail.id == log->last.id) {
+        task->coord.adds_data = log->proposed && log->proposed->adds_data;
+        round->dated = log->proposed && log->proposed->is_undated ? 0 : DATED_NOTHING;
+        return blob_slice(log->next);
+    }
+    if (tail.id == 0) { /* the first tail; the rows so far are not from the log */
+        tail.id = prng_next(&node->prng) | 1;
+        tail.stable = tail.version = crdt_clock_next(&node->clock, node->wall_ms, tail.version);
+    }
+    blob_drop(&log->found);
+    log->found = node_log_tail_encode(&tail);
+    log->found_layout = round->round.layout;
+    return blob_slice(log->found);
+}
+
+/* --- a round has succeeded */
+
+/* Frees the entries that are installed on a majority, once this peer has finished with them. */
+static void log_retire(struct node *node, struct node_log *log)
+{
+    struct log_entry *entry;
+
+    while ((entry = entry_at(&log->installed, log->installed.next)) &&
+           !node_log_is_installing(node, log, entry->installer)) {
+        if (!entry->is_in_store)
+            node_log_distrust(node, log);
+        entry_free(node, log, entry, NULL);
+    }
+    node_log_rows_trim(node, log);
+}
+
+void node_log_installed(struct node *node, struct node_log *log, uint64_t tail, bool is_done)
+{
+    if (log->chosen && log->chosen->installer == tail)
+        log->chosen->is_in_store |= is_done;
+    list_for_each (&log->installed, link)
+        if (entry_at(&log->installed, link)->installer == tail)
+            entry_at(&log->installed, link)->is_in_store |= is_done;
+    log_retire(node, log);
+}
+
+static void log_note_tail(struct node *node, struct node_log *log, const struct log_tail *tail)
+{
+    bool is_empty = tail->chosen.size == 0 && tail->proposed.size == 0;
+
+    log->last = *tail;
+    log->last.chosen = log->last.proposed = log->last.replies = SLICE_NONE;
+    log->flush_at = is_empty ? INSTANT_NEVER : node->now + FLUSH_US;
+}
+
+/* Continues from a tail of another sequencer, or from before a failure. */
+static void log_adopt(struct node *node, struct node_log *log, struct list *deposed)
+{
+    struct log_tail tail;
+
+    if (!node_log_tail_decode(blob_slice(log->found), &tail))
+        ensure_unreachable();
+    log_clear(node, log, deposed);
+    log_note_tail(node, log, &tail);
+    log->state = LOG_RECOVERING;
+    log->layout = log->found_layout;
+    log->since = node_stamp(node);
+    log->version = tail.version;
+    log->keys = tail.keys;
+    log->closed = node_history_is_far(node, tail.closed) ? 0 : tail.closed;
+    node_history_raise(node, log->closed);
+    node_log_replies_decode(node, log, tail.replies);
+    if (tail.proposed.size > 0) {
+        log->chosen = entry_new(log);
+        log->chosen->encoded = blob_keep(tail.proposed);
+        log->chosen->floor = tail.stable;
+        log->flush_at = node->now;
+    }
+    blob_drop(&log->found);
+    metric_add(&node->metrics, METRIC_LOG_TAKEOVERS, 1);
+}
+
+/* Advances the entries, and moves the tasks that are finished to `done`. */
+static void log_commit(struct node *node, struct node_log *log, struct list *done)
+{
+    struct log_entry *entry = log->proposed;
+    struct log_tail tail;
+
+    if (log->next && node_log_tail_decode(blob_slice(log->next), &tail))
+        log_note_tail(node, log, &tail);
+    if (log->next && log->chosen) {
+        tasks_move(done, &log->chosen->barriers);
+        list_push_back(&log->installed, &log->chosen->in_log);
+        log->chosen = NULL;
+    }
+    blob_drop(&log->next);
+    log->proposed = NULL;
+    if (log_has_rows(entry)) {
+        log->chosen = entry;
+        tasks_move(done, &entry->waiters);
+        entry_end_chunks(node, &entry->chunks_stored, CHUNKS_CHOSEN);
+        if (!list_is_empty(&entry->barriers))
+            log->flush_at = node->now;
+        metric_add(&node->metrics, METRIC_LOG_ENTRIES, 1);
+    } else {
+        entry_free(node, log, entry, done);
+    }
+    log_retire(node, log);
+}
+
+static void log_round_done(struct node *node, struct node_task *driver,
+                           const struct node_outcome *outcome)
+{
+    struct node_log *log = node_log_find(node, driver->op.key);
+    bool is_current = log && log->driver == driver->parent;
+    struct node_outcome common = {.status = outcome->status};
+    struct list tasks;
+
+    node_task_end(node, driver);
+    if (!is_current)
+        return;
+    if (outcome->status != STATUS_OK) {
+        log_fail(node, log, outcome->status == STATUS_NOT_OWNER ? STATUS_LAYOUT : outcome->status);
+        return;
+    }
+    list_init(&tasks);
+    log->driver = 0;
+    if (log->found) {
+        log_adopt(node, log, &tasks);
+        common.status = STATUS_LAYOUT;
+    } else {
+        log_commit(node, log, &tasks);
+        common = *outcome;
+        common.revision = 0;
+    }
+    if (log->state == LOG_RECOVERING && !log->chosen) {
+        log->state = LOG_LEADING;
+        node_log_distrust(node, log);
+    }
+    node_logs_wake(node, node->now);
+    node_log_resume(node, &tasks, &common);
+    if (log->state == LOG_LEADING)
+        node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
+}
+
+/* --- the timer */
+
+/* Returns when a log needs the timer, apart from the events that wake it. */
+static instant log_deadline(const struct node_log *log)
+{
+    if (log->driver != 0)
+        return log->compare_at;
+    if (log->state == LOG_FOLLOWING)
+        return list_is_empty(&log->waiters) ? INSTANT_NEVER : log->resume_at;
+    return list_is_empty(&log->queue) ? instant_min(log->flush_at, log->compare_at)
+                                      : log->compare_at;
+}
+
+void node_logs_expire(struct node *node)
+{
+    node->logs->due = INSTANT_NEVER;
+    list_for_each (&node->logs->all, link) {
+        struct node_log *log = list_entry(link, struct node_log, in_logs);
+
+        if (log->compare_at <= node->now)
+            node_log_compare(node, log);
+        if (log->driver == 0)
+            log_drive(node, log);
+        node_logs_wake(node, log_deadline(log));
+    }
+}
+
+static void log_free(struct node *node, struct node_log *log)
+{
+    struct list waiters, *link;
+
+    list_init(&waiters);
+    log_clear(node, log, &waiters);
+    while ((link = list_pop_front(&waiters)))
+        ensure(!node->fx); /* only when the node is deleted */
+    (void)map_remove(&node->logs->by_name, log->ns);
+    list_remove(&log->in_logs);
+    blob_drop(&log->found);
+    map_close(&log->rows);
+    map_close(&log->replies);
+    free(log);
+}
+
+void node_log_drop(struct node *node, struct node_log *log)
+{
+    if (log->driver == 0 && log->loads == 0 && !log->is_reading && !log->is_flushing &&
+        !log->chosen && list_is_empty(&log->queue) && list_is_empty(&log->waiters) &&
+        !node_log_is_installing(node, log, 0))
+        log_free(node, log);
+}
+
+void node_logs_close(struct node *node)
+{
+    if (!node->logs)
+        return;
+    node_log_installs_close(node);
+    while (!list_is_empty(&node->logs->all))
+        log_free(node, list_entry(node->logs->all.next, struct node_log, in_logs));
+    map_close(&node->logs->by_name);
+    free(node->logs);
+    node->logs = NULL;
+}

@@ -1,0 +1,119 @@
+/* node_log.h: the replicated log of a `together` namespace (docs/internals/log.md). One owner
+ * executes all requests in order, and commits the changed rows in batches.
+ *
+ *   sequencer   The owner that executes. Any owner becomes the sequencer when it gets a request.
+ *   entry       The rows that were changed while the previous entry was being committed.
+ *   tail        The last two entries. It is the value of a CASPaxos register in LOG_NAMESPACE.
+ *   chosen      The older entry of the tail, which is committed. The other one is `proposed`.
+ *   install     To write the rows of a chosen entry into a replica's store.
+ *   trust       The sequencer's knowledge that its store has all earlier entries of a partition.
+ *
+ * A request runs within one step: node_log_admit, node_log_get for each key, node_log_put for each
+ * change, and node_log_await_commit. What it reads may be uncommitted, so it must reveal nothing
+ * before then. A waiting task continues in node_above.logged, with one of these statuses:
+ *
+ *   OK      the changes are committed, and the reads were current
+ *   COLD    the task has not run, and may try again now
+ *   other   the log has failed; the changes may or may not be committed */
+#ifndef GOSSAMER_NODE_LOG_H
+#define GOSSAMER_NODE_LOG_H
+
+#include "core/node_core.h"
+
+#define LOG_CHANGES_SIZE_MAX (VALUE_SIZE_MAX + 16384u) /* bytes of the rows of one request */
+#define LOG_ROW_OVERHEAD 32u                           /* bytes that count beside key and row */
+#define LOG_KEYS_UNKNOWN UINT64_MAX
+
+struct node_log;
+
+/* --- node_log.c */
+
+/* Returns the log of a `together` namespace, or NULL if memory has run out. */
+struct node_log *node_log_of(struct node *node, struct slice ns);
+/* Returns whether this peer is the sequencer, as far as it knows. */
+bool node_log_is_leading(struct node *node, const struct node_log *log);
+/* OK: the task may run now. COLD: it waits, for example until this peer has taken over. */
+enum status node_log_admit(struct node *node, struct node_log *log, struct node_task *task);
+/* Returns a version above all earlier ones and above `floor`. The caller may use the next
+ * CRDT_ONCE_MAX + 1 versions too. */
+uint64_t node_log_version(const struct node *node, struct node_log *log, uint64_t floor);
+/* Returns a timestamp from before this peer took over. */
+uint64_t node_log_since(const struct node_log *log);
+/* Returns the number of keys with a value, or LOG_KEYS_UNKNOWN. */
+uint64_t node_log_keys(const struct node_log *log);
+/* Returns whether the replicas have just refused an entry for lack of space. */
+bool node_log_is_full(const struct node *node, const struct node_log *log);
+
+struct log_write {
+    struct slice key;
+    struct slice before; /* from node_log_get */
+    struct blob *row;
+    struct node_task *chunks; /* from node_chunks_detach, or NULL; the log takes it over */
+    uint32_t writer;          /* as in struct op */
+    bool adds_data;           /* it needs free disk space */
+};
+/* Adds the changes of one request to one entry. */
+void node_log_put(struct node *node, struct node_log *log, const struct log_write *writes,
+                  uint32_t count);
+/* Makes a task wait until all changes so far are committed. */
+void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task);
+/* Makes a task wait until they are installed on a majority. Later changes are dated after `time`.
+ */
+void node_log_await_install(struct node *node, struct node_log *log, struct node_task *task,
+                            uint64_t time);
+
+/* The change function of the register, for a task with UPDATE_LOG. Returns the value that replaces
+ * `found`, or an empty slice if the round only has to confirm that one. */
+struct slice node_log_propose(struct node *node, struct node_task *round, struct node_task *task,
+                              struct slice found);
+void node_logs_expire(struct node *node);
+void node_logs_close(struct node *node);
+
+/* --- node_log_rows.c */
+
+/* Gets the latest row of a key, which is empty if there is none, and lasts for this step. False:
+ * it is being loaded. */
+bool node_log_get(struct node *node, struct node_log *log, uint64_t hash_prefix, struct slice key,
+                  struct slice *row);
+/* Makes a task wait for the row that node_log_get has last missed. */
+void node_log_await_row(struct node *node, struct node_log *log, struct node_task *task);
+
+/* --- node_log_replies.c: detects the retries of requests that have no row to hold their id */
+
+enum log_request { LOG_REQUEST_NEW, LOG_REQUEST_ANSWERED, LOG_REQUEST_FORGOTTEN };
+struct log_reply {
+    enum status status; /* UNKNOWN_OUTCOME: the reply was too long to keep */
+    struct slice bytes;
+    uint64_t forgotten; /* LOG_REQUEST_FORGOTTEN: the ids up to this timestamp are */
+};
+/* Looks up op->kv.once, and drops the replies that op->kv.over releases. */
+enum log_request node_log_find_reply(struct node *node, struct node_log *log, const struct op *op,
+                                     struct log_reply *reply);
+/* Commits a reply together with the changes that were just put. */
+void node_log_keep_reply(struct node *node, struct node_log *log, struct dot id,
+                         const struct log_reply *reply);
+
+/* --- node_log_install.c */
+
+/* Starts to install the chosen entry of a tail that `task` is writing. */
+void node_log_install(struct node *node, const struct node_task *task, struct slice tail);
+/* Returns true if a finished write is that of a tail. Its task then continues with
+ * node_task_stored when the rows are installed too. */
+bool node_log_tail_stored(struct node *node, uint64_t task, enum status status);
+/* Returns whether garbage collection must keep a version, because it might be installed again. */
+bool node_log_keeps(struct node *node, struct slice ns, uint64_t version);
+/* Reads the stored tails, and has those installed that a sequencer has left behind. */
+void node_logs_tick(struct node *node);
+
+/* --- node_log_task.c: the handlers of TASK_LOG */
+
+void node_log_loaded(struct node *node, struct node_task *task, enum status status,
+                     struct slice row);
+void node_log_answered(struct node *node, struct node_task *task, const struct quorum_output *done);
+void node_log_stored(struct node *node, struct node_task *task, enum status status);
+
+/* --- node_log_trust.c */
+
+void node_log_digests(struct node *node, uint64_t peer, const struct message_log_digests *message);
+
+#endif

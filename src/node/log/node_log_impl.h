@@ -1,0 +1,223 @@
+/* node_log_impl.h: what the files of node/log share. node_log.h defines the terms. */
+#ifndef GOSSAMER_NODE_LOG_IMPL_H
+#define GOSSAMER_NODE_LOG_IMPL_H
+
+#include "node_log.h"
+#include "chunk/node_chunk.h"
+#include "request/node_request.h"
+#include "txn.h"
+
+#define LOG_ACTORS_MAX 256u /* entry peers whose forgotten ids are told apart */
+
+/* A row in the sequencer's memory. It is newer than the stored row, or was expensive to read. */
+struct log_row {
+    struct blob *value;    /* NULL: it is being loaded */
+    struct list waiters;   /* for that load */
+    struct list in_cached; /* while it is in no entry */
+    instant used;
+    uint32_t pins;     /* changes in entries */
+    uint32_t position; /* of its last change, in the entry `entry` */
+    uint64_t entry;
+    uint16_t key_size;
+    uint8_t key[];
+};
+
+struct log_change {
+    struct log_row *row;
+    struct blob *value;
+    struct blob *base; /* the row before this entry; NULL: `value` is sent whole */
+    uint64_t version, base_version;
+    uint32_t writer;
+};
+
+struct log_entry {
+    struct list in_log;    /* in `queue` or `installed` */
+    uint64_t number;       /* counts this peer's entries */
+    struct buffer changes; /* struct log_change */
+    size_t size;           /* an upper bound of `encoded` */
+    struct blob *encoded;  /* the rows, once it is proposed */
+    uint64_t keys;         /* with a value, after this entry */
+    uint64_t floor;        /* its versions are above this, once it is proposed */
+    uint64_t version;      /* the last one in it */
+    uint64_t installer;    /* the id of the tail in which it is the chosen entry */
+    struct list waiters, barriers;
+    struct list chunks_new, chunks_writing, chunks_stored; /* from node_chunks_detach */
+    bool needs_write; /* it changes the tail, even if it has no rows */
+    bool adds_data;
+    bool is_undated;  /* a change was made without history */
+    bool is_in_store; /* this peer has installed it */
+};
+
+/* A decoded tail (node_log_tail.c). */
+struct log_tail {
+    uint64_t id;      /* random */
+    uint64_t origin;  /* when the namespace became `together` */
+    uint64_t stable;  /* the entries with versions up to this have left the tail */
+    uint64_t version; /* the last one that was used */
+    uint64_t closed;  /* later versions are dated after this time */
+    uint64_t keys;
+    struct slice chosen, proposed, replies;
+};
+
+/* One row of an encoded entry. */
+struct log_item {
+    struct slice key;
+    uint64_t version;
+    uint64_t base; /* the version to which `bytes` is the difference; 0: it is the row */
+    uint32_t writer;
+    struct slice bytes;
+};
+
+enum log_state {
+    LOG_FOLLOWING,
+    LOG_RECOVERING, /* it has chosen the tail that it found, and is installing the last entry */
+    LOG_LEADING,
+};
+
+struct node_log {
+    struct list in_logs;
+    struct slice ns;
+    enum log_state state;
+    uint64_t layout;                /* in which it took over */
+    uint64_t since;                 /* a timestamp of that moment */
+    uint64_t term;                  /* changes when the rows in memory are discarded */
+    struct log_tail last;           /* the latest chosen tail, without its slices */
+    uint64_t version, closed, keys; /* as in a tail, but with all queued entries */
+    /* The entries: queued, proposed, chosen, and installed on a majority but not yet here. */
+    struct list queue, installed;
+    struct log_entry *proposed, *chosen;
+    uint64_t entry_count;
+    size_t queued_size;
+    struct list waiters; /* for the takeover, or for capacity */
+    /* The round on the register that is running. */
+    uint64_t driver;    /* its task; 0: there is none */
+    struct blob *next;  /* the tail that it proposes; NULL: it confirms the last one */
+    struct blob *found; /* a tail that this peer did not expect, and proposes again */
+    uint64_t found_layout;
+    instant flush_at;  /* when to propose an empty entry */
+    instant resume_at; /* no takeover begins before this */
+    instant full_until;
+    uint8_t conflicts; /* recent ones */
+    instant conflict_at;
+    /* node_log_rows.c */
+    struct map rows; /* key -> struct log_row */
+    struct list cached;
+    size_t cached_size;
+    struct log_row *missed;
+    uint32_t loads;
+    /* node_log_replies.c */
+    struct map replies; /* id -> struct kept_reply */
+    struct log_actor {
+        uint64_t actor;
+        uint64_t forgotten; /* its ids up to this may have run without being listed */
+        uint64_t released;  /* it retries none up to this */
+        instant used;
+    } actors[LOG_ACTORS_MAX];
+    uint32_t actor_count;
+    uint64_t forgotten; /* of all other actors */
+    /* node_log_trust.c */
+    uint32_t first_partition, partition_count, untrusted;
+    uint16_t *matches; /* for each partition: the owners that have shown this peer's digest */
+    uint64_t epoch;    /* of the comparisons; it changes when trust ends */
+    instant compare_at;
+    uint8_t comparisons;
+    /* node_log_install.c */
+    uint64_t stable;  /* of the stored tail */
+    uint64_t seen_id; /* of that tail at the last tick */
+    uint64_t kept;    /* the highest version that garbage collection has waited for */
+    bool is_reading, is_flushing;
+    uint8_t name[];
+};
+
+struct node_logs {
+    struct map by_name;
+    struct list all;
+    struct list installs; /* struct log_install, the oldest first */
+    struct node_timer timer;
+    instant due; /* of the timer; 0: it was never set */
+};
+
+/* --- node_log.c */
+
+/* Returns a log if it exists. */
+struct node_log *node_log_find(const struct node *node, struct slice ns);
+/* Has node_logs_expire run at `when` or earlier. */
+void node_logs_wake(struct node *node, instant when);
+/* Continues all tasks of a list. */
+void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome);
+/* This peer has finished installing the chosen entry of a tail, or has failed to. */
+void node_log_installed(struct node *node, struct node_log *log, uint64_t tail, bool is_done);
+/* Frees a log if nothing refers to it. */
+void node_log_drop(struct node *node, struct node_log *log);
+
+/* --- node_log_tail.c */
+
+struct blob *node_log_tail_encode(const struct log_tail *tail);
+/* An empty value is the tail before the first entry. False: it is malformed. */
+bool node_log_tail_decode(struct slice bytes, struct log_tail *tail);
+/* Decodes a stored tail. One that an earlier namespace of this name has left counts as empty. */
+bool node_log_tail_open(const struct node *node, struct slice ns, struct slice bytes,
+                        struct log_tail *tail);
+struct blob *node_log_entry_encode(const struct log_entry *entry);
+/* Reads the next row of an encoded entry. False: there is none. */
+bool node_log_item_take(struct reader *in, struct log_item *item);
+
+/* --- node_log_delta.c */
+
+#define DELTA_SIZE_MIN 512u
+#define DELTA_SIZE_MAX (256u << 10)
+/* Appends the difference from `base` to `value`. False: it would not save half of the bytes. */
+bool node_log_delta_put(struct writer *out, struct slice base, struct slice value);
+/* Returns the value, or NULL if the difference is malformed. */
+struct blob *node_log_delta_apply(struct slice base, struct slice delta);
+
+/* --- node_log_rows.c */
+
+/* Returns the row of a key with one more pin. A new one has no value. */
+struct log_row *node_log_row_pin(struct node_log *log, struct slice key);
+void node_log_row_unpin(struct node *node, struct node_log *log, struct log_row *row);
+/* A load has finished. */
+void node_log_row_loaded(struct node *node, struct node_task *task, enum status status,
+                         struct slice value);
+/* Drops the cached rows that are old, or too many. */
+void node_log_rows_trim(struct node *node, struct node_log *log);
+/* Drops all rows, which must have no pins, and moves their waiters to `waiters`. */
+void node_log_rows_clear(struct node_log *log, struct list *waiters);
+
+/* --- node_log_replies.c */
+
+/* Encodes the replies of the entries up to `entry`. The result lasts for this step. */
+struct slice node_log_replies_encode(struct node *node, struct node_log *log, uint64_t entry);
+void node_log_replies_decode(struct node *node, struct node_log *log, struct slice bytes);
+void node_log_replies_clear(struct node_log *log);
+/* Returns the open entry, after marking that it must be written (node_log.c). */
+uint64_t node_log_touch(struct node *node, struct node_log *log);
+
+/* --- node_log_install.c */
+
+bool node_log_is_installing(const struct node *node, const struct node_log *log, uint64_t tail);
+/* Continue the installation of a row with its stored version, and with its outcome. */
+void node_log_item_loaded(struct node *node, struct node_task *task, enum status status,
+                          struct slice row);
+void node_log_item_done(struct node *node, struct node_task *task, enum status status);
+void node_log_tail_loaded(struct node *node, struct node_task *task, enum status status,
+                          struct slice row);
+void node_log_installs_close(struct node *node);
+
+/* --- node_log_task.c */
+
+/* Returns how many tasks one installation, or the loads of one log, may use. */
+uint32_t node_log_window(const struct node *node);
+/* Reads the task's row from a quorum. `status` and `row` are those of the stored row. */
+void node_log_read_quorum(struct node *node, struct node_task *task, enum status status,
+                          struct slice row);
+
+/* --- node_log_trust.c */
+
+bool node_log_trusts(struct node *node, const struct node_log *log, uint64_t hash_prefix);
+/* Ends all trust. A sequencer then compares its partitions again. */
+void node_log_distrust(struct node *node, struct node_log *log);
+/* Asks the other owners for their digests. */
+void node_log_compare(struct node *node, struct node_log *log);
+
+#endif

@@ -1,0 +1,368 @@
+/* node_log_install.c: the work of every replica. An acceptor that stores a tail installs its chosen
+ * entry at the same time, and acknowledges the tail when both are durable. Each row has a task of
+ * its own, and the rows that are in memory share the sync of the tail. */
+#include <stdlib.h>
+
+#include "node_log_impl.h"
+#include "gc/node_gc.h"
+
+#define READ_US INSTANT_S(4)
+#define FLUSH_US INSTANT_S(5)
+
+struct log_install {
+    struct list in_installs;
+    struct node_log *log;
+    uint64_t task; /* that writes the tail */
+    uint64_t layout;
+    uint64_t id, stable; /* of the tail */
+    struct blob *entry;  /* the namespace, and then the rows */
+    struct reader rows;  /* that have no task yet */
+    uint32_t in_flight;
+    enum status status;      /* why a row has failed */
+    enum status tail_status; /* COLD: the tail is being written */
+    bool is_running;
+};
+
+static struct log_install *install_at(struct list *link)
+{
+    return list_entry(link, struct log_install, in_installs);
+}
+
+static struct log_install *install_find(const struct node *node, uint64_t task)
+{
+    list_for_each (&node->logs->installs, link)
+        if (install_at(link)->task == task)
+            return install_at(link);
+    return NULL;
+}
+
+bool node_log_is_installing(const struct node *node, const struct node_log *log, uint64_t tail)
+{
+    list_for_each (&node->logs->installs, link)
+        if (install_at(link)->log == log && (tail == 0 || install_at(link)->id == tail))
+            return true;
+    return false;
+}
+
+static void install_free(struct log_install *install)
+{
+    list_remove(&install->in_installs);
+    blob_drop(&install->entry);
+    free(install);
+}
+
+/* A row that was written under an earlier layout may have been missed by a peer that copied this
+ * one, so it must not count. */
+static void install_finish(struct node *node, struct log_install *install)
+{
+    enum status status = install->tail_status != STATUS_OK ? install->tail_status : install->status;
+    struct node_log *log = install->log;
+    uint64_t task = install->task, id = install->id;
+    struct list *link = node->logs->installs.next;
+
+    if (status == STATUS_OK && install->layout != place_layout(node->place))
+        status = STATUS_LAYOUT;
+    while (install_at(link)->log != log)
+        link = link->next;
+    if (install_at(link) == install && install->tail_status == STATUS_OK)
+        log->stable = install->stable; /* no older entry is still being installed */
+    install_free(install);
+    node_log_installed(node, log, id, status == STATUS_OK);
+    node_task_stored(node, task, status);
+}
+
+static bool install_start_row(struct node *node, struct log_install *install,
+                              const struct log_item *item)
+{
+    struct node_task *task = node_task_new(node, TASK_LOG);
+
+    if (!task)
+        return false;
+    task->memory = blob_take(install->entry);
+    task->op.kind = OP_GET;
+    task->op.ns = slice_of(install->entry->data, install->log->ns.size);
+    task->op.key = item->key;
+    task->op.kv.body = item->bytes;
+    task->op.writer = item->writer;
+    task->deadline = node->now + READ_US;
+    task->may_use_reserve = true;
+    task->log = (struct task_log){LOG_INSTALL_ROW, install->task, item->version, item->base};
+    install->in_flight++;
+    node_task_hash(node, task);
+    node_task_load(node, task);
+    return true;
+}
+
+/* Starts as many rows as allowed. One that finishes at once re-enters this function; the outer loop
+ * then continues. */
+static void install_run(struct node *node, struct log_install *install)
+{
+    struct log_item item;
+
+    if (install->is_running)
+        return;
+    install->is_running = true;
+    while (install->status == STATUS_OK && install->in_flight < node_log_window(node)) {
+        struct reader rest = install->rows;
+
+        if (!node_log_item_take(&rest, &item)) {
+            install->status = rest.is_bad ? STATUS_BAD : STATUS_OK;
+            break;
+        }
+        if (!install_start_row(node, install, &item)) {
+            install->status = install->in_flight > 0 ? STATUS_OK : STATUS_OVERLOAD;
+            break;
+        }
+        install->rows = rest;
+    }
+    install->is_running = false;
+    if (install->in_flight == 0 && install->tail_status != STATUS_COLD)
+        install_finish(node, install);
+}
+
+void node_log_install(struct node *node, const struct node_task *task, struct slice bytes)
+{
+    struct node_log *log = node_log_of(node, task->op.key);
+    struct log_install *install = calloc(1, sizeof(*install));
+    struct log_tail tail;
+
+    ensure(log && install);
+    *install = (struct log_install){.log = log,
+                                    .task = task->id,
+                                    .layout = place_layout(node->place),
+                                    .tail_status = STATUS_COLD};
+    if (!node_log_tail_open(node, log->ns, bytes, &tail))
+        install->status = STATUS_BAD;
+    install->id = tail.id;
+    install->stable = install->status == STATUS_OK ? tail.stable : 0;
+    install->entry = blob_new(log->ns.size + tail.chosen.size);
+    ensure(install->entry);
+    memcpy(install->entry->data, log->ns.data, log->ns.size);
+    if (tail.chosen.size > 0)
+        memcpy(install->entry->data + log->ns.size, tail.chosen.data, tail.chosen.size);
+    install->rows = reader_over(slice_of(install->entry->data + log->ns.size, tail.chosen.size));
+    list_push_back(&node->logs->installs, &install->in_installs);
+    install_run(node, install);
+}
+
+bool node_log_tail_stored(struct node *node, uint64_t task, enum status status)
+{
+    struct log_install *install = node->logs ? install_find(node, task) : NULL;
+
+    if (!install)
+        return false;
+    install->tail_status = status;
+    install_run(node, install);
+    return true;
+}
+
+void node_log_installs_close(struct node *node)
+{
+    while (!list_is_empty(&node->logs->installs))
+        install_free(install_at(node->logs->installs.next));
+}
+
+/* --- one row */
+
+void node_log_item_done(struct node *node, struct node_task *task, enum status status)
+{
+    struct log_install *install = install_find(node, task->log.parent);
+
+    node_retain_stored(node, task, status);
+    node_task_end(node, task);
+    install->in_flight--;
+    if (install->status == STATUS_OK)
+        install->status = status;
+    install_run(node, install);
+}
+
+/* Returns the row that an item makes of `base`, which lasts for this step, or an empty slice. */
+static struct slice item_patch(struct node *node, const struct node_task *task, struct slice base)
+{
+    struct crdt_object *object = &node->object_c;
+    struct blob *bare = NULL, *row;
+
+    /* A row from another namespace or an archive may have brought a promise along. */
+    if (crdt_object_decode(base, object) == STATUS_OK && object->entry_count > 1 &&
+        object->value_count > 0) {
+        object->values[0] = object->values[object->value_count - 1];
+        object->entries[0] = (struct crdt_entry){
+            .actor = CRDT_ORDER_ACTOR, .seen = task->log.base, .value_count = 1};
+        object->entry_count = object->value_count = 1;
+        object->gone_count = 0;
+        base = blob_slice(bare = node_object_blob(object));
+    }
+    row = node_log_delta_apply(base, task->op.kv.body);
+    blob_drop(&bare);
+    if (row)
+        effects_hold_blob(node->fx, row);
+    return blob_slice(row);
+}
+
+/* Returns the row to write, given the one that a quorum has shown. If that is older than the base,
+ * most replicas were lost, and the key continues from the latest version that is left. */
+static struct slice item_from_quorum(struct node *node, const struct node_task *task)
+{
+    struct slice shown = blob_slice(task->object);
+
+    if (crdt_object_decode(shown, &node->object_b) != STATUS_OK)
+        return SLICE_NONE;
+    return crdt_order_version(&node->object_b) == task->log.base ? item_patch(node, task, shown)
+                                                                 : shown;
+}
+
+void node_log_item_loaded(struct node *node, struct node_task *task, enum status status,
+                          struct slice row)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
+    struct slice next = task->op.kv.body;
+    struct hash16 before;
+    uint64_t version;
+
+    (void)node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before);
+    version = crdt_order_version(ours);
+    if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) {
+        node_log_item_done(node, task, status);
+        return;
+    }
+    /* A replica that is recovering the partition may still discard it. */
+    if (node_lacks_prefix(node, task->hash_prefix) || node_gc_is_purging(node, task->hash_prefix)) {
+        node_log_item_done(node, task, STATUS_RECOVERING);
+        return;
+    }
+    if (task->log.base != 0 && version < task->log.version) {
+        if (version != task->log.base && !task->object) {
+            node_log_read_quorum(node, task, status, row);
+            return;
+        }
+        next =
+            version == task->log.base ? item_patch(node, task, row) : item_from_quorum(node, task);
+    } else if (task->log.base != 0) {
+        next = row;
+    }
+    if (crdt_object_decode(next, theirs) != STATUS_OK || (next.size == 0 && !task->object)) {
+        node_log_item_done(node, task, STATUS_BAD);
+        return;
+    }
+    if (version > task->log.version && task->log.base == 0)
+        node_retain_copy(node, task, next, ours);
+    if (version >= crdt_order_version(theirs)) {
+        if (!store_pending_get(node->pending, row_key) || status != STATUS_OK) {
+            node_log_item_done(node, task, STATUS_OK);
+            return;
+        }
+        next = row; /* the queued write may still fail, so this task waits for one of its own */
+    }
+    if (crdt_object_decode(next, theirs) != STATUS_OK)
+        ensure_unreachable();
+    node_task_go(task, STEP_WRITE);
+    status = node_write_object(node, task, next, theirs, &before);
+    if (status != STATUS_OK)
+        node_log_item_done(node, task, status);
+}
+
+/* --- the stored tail */
+
+bool node_log_keeps(struct node *node, struct slice ns, uint64_t version)
+{
+    struct node_log *log = node_log_find(node, ns);
+
+    if (log && version > log->kept && version < crdt_stamp_of(node->wall_ms))
+        log->kept = version;
+    return !log || version > log->stable;
+}
+
+static void tail_flushed(struct node *node, struct node_task *barrier,
+                         const struct node_outcome *outcome)
+{
+    (void)outcome; /* the next tick tries again */
+    node_log_find(node, barrier->op.ns)->is_flushing = false;
+    node_task_end(node, barrier);
+}
+
+/* Has the sequencer install its last entry, or makes some owner take over. The versions up to
+ * `time` then become stable, even those of rows that came from outside the log. */
+static void tail_flush(struct node *node, struct node_log *log, uint64_t time)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_BARRIER,
+                    .kv.closes = time,
+                    .is_brief = true,
+                    .ns = log->ns,
+                    .key = slice_text(LOG_ANY_KEY)};
+    struct node_task *barrier = node_own_task(node, &op, node->now + FLUSH_US);
+
+    if (!barrier)
+        return;
+    log->is_flushing = true;
+    node_task_child(barrier, tail_flushed, 0, 0);
+    node_task_begin(node, barrier);
+}
+
+void node_log_tail_loaded(struct node *node, struct node_task *task, enum status status,
+                          struct slice row)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    SCRATCH struct crdt_order order;
+    struct crdt_object *object = &node->object_a;
+    struct node_log *log = node_log_find(node, task->op.key);
+    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    bool is_busy =
+        store_pending_get(node->pending, row_key) || node_log_is_installing(node, log, 0);
+    struct log_tail tail;
+
+    log->is_reading = false;
+    node_task_end(node, task);
+    if (is_busy || (status != STATUS_OK && status != STATUS_MISSING) ||
+        crdt_object_decode(status == STATUS_OK ? row : SLICE_NONE, object) != STATUS_OK)
+        return;
+    crdt_order_open(object, &order);
+    if (!node_log_tail_open(node, log->ns,
+                            object->value_count > 0 ? object->values[0].body : SLICE_NONE, &tail))
+        return;
+    log->stable = tail.stable;
+    if (tail.id == log->seen_id && !log->is_flushing &&
+        (tail.chosen.size + tail.proposed.size > 0 || log->kept > tail.stable))
+        tail_flush(node, log, log->kept > tail.version ? log->kept : 0);
+    log->kept = 0;
+    log->seen_id = tail.id;
+}
+
+static void tail_load(struct node *node, struct slice ns)
+{
+    struct op op = {.kind = OP_GET, .ns = slice_text(LOG_NAMESPACE), .key = ns};
+    uint64_t prefix = node_key_prefix(node, op.ns, op.key);
+    struct node_log *log = place_owns(node->place, place_partition(node->place, prefix), node->self)
+                               ? node_log_of(node, ns)
+                               : NULL;
+    struct node_task *task = log && !log->is_reading ? node_task_for(node, TASK_LOG, &op) : NULL;
+
+    if (!task)
+        return;
+    log->is_reading = true;
+    task->hash_prefix = prefix;
+    task->log.purpose = LOG_LOAD_TAIL;
+    node_task_load(node, task);
+}
+
+void node_logs_tick(struct node *node)
+{
+    for (uint32_t i = 0; node->classes != 0 && i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *record = place_spaces_at(node->spaces, i);
+        struct slice ns = slice_of(record->name, record->name_size);
+
+        if (node_space_is_together(node, ns))
+            tail_load(node, ns);
+    }
+    if (!node->logs)
+        return;
+    list_for_each_safe (&node->logs->all, link) {
+        struct node_log *log = list_entry(link, struct node_log, in_logs);
+
+        node_log_rows_trim(node, log);
+        if (!node_space_is_together(node, log->ns))
+            node_log_drop(node, log);
+    }
+}
