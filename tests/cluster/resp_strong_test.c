@@ -6,6 +6,9 @@
 
 #include "redis.h"
 
+#ifndef SETTINGS
+#define SETTINGS "\"conflict\":\"strong\""
+#endif
 #define PEERS 3u
 #define CLIENTS 24u
 #define EACH 100u
@@ -31,7 +34,7 @@ static bool is_strong(void *context)
 
 FIXTURE(setup)
 {
-    static const char body[] = "{\"conflict\":\"strong\"}";
+    static const char body[] = "{" SETTINGS "}";
     struct client_request request = {"PUT", "/v1/namespaces/default",
                                      "Content-Type: application/json\r\n", body, sizeof body - 1};
 
@@ -219,7 +222,7 @@ TEST(test_scripts_find_all_of_large_values)
 
 TEST(test_keys_move_between_databases)
 {
-    static const char body[] = "{\"conflict\":\"strong\",\"ttl\":\"1h\"}";
+    static const char body[] = "{" SETTINGS ",\"ttl\":\"1h\"}";
     struct client_request request = {"PUT", "/v1/namespaces/db1",
                                      "Content-Type: application/json\r\n", body, sizeof body - 1};
     static const struct step steps[] = {{"RPUSH moved a b", ":2\r\n"},

@@ -90,9 +90,11 @@ TEST(test_a_large_script_with_libraries_gets_a_snapshot)
     uint64_t work[4];
 
     for (unsigned i = 0; i < 300; i++)
-        size += (size_t)snprintf(text + size, sizeof text - size, "t[%u] = function(x) return x .. 'a%u' end\n", i, i);
-    (void)snprintf(text + size, sizeof text - size, "local s = cjson.encode(1 / 3) cjson.encode_number_precision(2) "
-                               "return {s, pcall(function() cjson.x = t[7]('') end) or 0}");
+        size += (size_t)snprintf(text + size, sizeof text - size,
+                                 "t[%u] = function(x) return x .. 'a%u' end\n", i, i);
+    (void)snprintf(text + size, sizeof text - size,
+                   "local s = cjson.encode(1 / 3) cjson.encode_number_precision(2) "
+                   "return {s, pcall(function() cjson.x = t[7]('') end) or 0}");
     for (unsigned i = 0; i < 4; i++) {
         struct script *script = begin(texts, text);
 

@@ -104,7 +104,8 @@ TEST(test_random_pipelines_reply_as_in_a_spread_namespace)
     for (unsigned round = 0; round < 600; round++) {
         char lines[2048], expected[8192];
         const char *replies;
-        size_t size = round == 300 ? (size_t)snprintf(lines, sizeof lines, "RESET;SELECT strong;") : 0;
+        size_t size =
+            round == 300 ? (size_t)snprintf(lines, sizeof lines, "RESET;SELECT strong;") : 0;
 
         for (uint64_t left = prng_between(&prng, 1, 12); left > 0; left--) {
             const char *format = RANDOM_COMMANDS[prng_below(&prng, sizeof RANDOM_COMMANDS /
