@@ -624,6 +624,7 @@ int cli_space_list(struct cli *cli);
 int cli_space_show(struct cli *cli);
 int cli_space_set(struct cli *cli);
 int cli_space_del(struct cli *cli);
+int cli_space_move(struct cli *cli);
 int cli_space_convert(struct cli *cli);
 int cli_leave(struct cli *cli);
 int cli_forget(struct cli *cli);

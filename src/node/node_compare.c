@@ -1,6 +1,7 @@
 /* node_compare.c: the table of another peer, and who hears what in it is news (core/node_table.c
  * says how two tables are compared). */
 #include "node_room.h"
+#include "bulk/node_bulk.h"
 #include "quota/node_quota.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
@@ -67,4 +68,5 @@ void node_spaces_changed(struct node *node)
 {
     node_classes_changed(node);
     node_quota_follow(node);
+    node_nslock_follow(node);
 }

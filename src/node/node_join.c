@@ -54,6 +54,8 @@ static void join_found(struct node *node)
 {
     static const struct space_settings strong = {.set = SPACE_CONFLICT,
                                                  .conflict = CONFLICT_STRONG};
+    static const struct space_settings together = {
+        .set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG, .placement = PLACEMENT_TOGETHER};
     struct founding_record record = {.stamp = node_stamp(node),
                                      .partition_bits = node->config.partition_bits,
                                      .replicas = node->config.replicas};
@@ -69,6 +71,9 @@ static void join_found(struct node *node)
     if (node->config.defaults.set)
         (void)(node_space_write(node, slice_text("_default"), &node->config.defaults, false) ==
                STATUS_OK); /* the first record: there is room */
+    /* With this record, the cluster refuses older peers, and PLACEMENT_PREFERRED takes effect. */
+    if (node->config.defaults.placement == PLACEMENT_PREFERRED && place_has_classes(node->place))
+        (void)(node_space_write(node, slice_text(LOG_NAMESPACE), &together, false) == STATUS_OK);
     if (node->config.strong_ns)
         (void)(node_space_write(node, slice_text(node->config.strong_ns), &strong, false) ==
                STATUS_OK);

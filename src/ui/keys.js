@@ -146,6 +146,8 @@ function openSpaces(root, isNew) {
               { class: "soft" },
               [
                 space.conflict === "strong" && "strong (linearizable)",
+                space.placement === "together" && "stored together",
+                space.moving && "keys are moving",
                 space.ttl && `TTL ${space.ttl}`,
                 space.history_since && `history ${space.history}`,
                 space.replicas && `${many(space.replicas, "replica")}`,

@@ -50,11 +50,13 @@ CHECK_STEPS += backends
 backends: $(TESTED_PROGRAMS) ## the proxy with HTTPS and HTTP/2 instances
 	@BUILD=$(TESTED) python3 -B tests/clients/backends.py
 
-CHECK_STEPS += apply proxy-cache
+CHECK_STEPS += apply placement proxy-cache
 
-.PHONY: apply proxy-cache
+.PHONY: apply placement proxy-cache
 apply: $(TESTED_PROGRAMS) ## `gossamer apply`, with one peer
 	@BUILD=$(TESTED) python3 -B tests/clients/apply.py
+placement: $(TESTED_PROGRAMS) ## moves and backups of `together` namespaces, with one peer
+	@BUILD=$(TESTED) python3 -B tests/clients/placement.py
 proxy-cache: $(TESTED)/gossamerd ## revalidation in the proxy's cache, with one peer
 	@BUILD=$(TESTED) python3 -B tests/clients/proxy_cache.py
 

@@ -1,7 +1,7 @@
 /* sim_sequencer.c: the profile `sequencer`: the clients and invariants of `frontend`, on `together`
  * namespaces. Most faults are short and hit the peer that is likely to be the sequencer, so that
  * takeovers follow each other and overlap. Depending on the seed, disks also fill up, and an
- * operator changes the number of replicas or forgets the sequencer. */
+ * operator changes the number of replicas or the placement, or forgets the sequencer. */
 #include "sim_all.h"
 #include "sim_together.h"
 #include "sim_upkeep.h"
@@ -85,6 +85,23 @@ static void sequencer_resize(struct sim *sim, struct sim_node *peer)
     sim_step(sim, peer, &event);
 }
 
+/* Q9: moves the keys of a namespace to the other placement. The clients' invariants must hold. */
+static void sequencer_move(struct sim *sim, struct sim_node *peer)
+{
+    struct event event = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
+    struct slice ns = slice_text(prng_chance(&sim->rng, 2, 3) ? FRONT_NS : FRONT_KEYS_NS);
+    uint8_t placement = node_is_together(peer->node, ns) ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER;
+
+    if (!node_is_ordered(peer->node, ns))
+        return;
+    sim_net_heal(sim);
+    event.request.op = (struct op){
+        .kind = OP_SPACE_PUT,
+        .ns = ns,
+        .space = {.is_patch = true, .settings = {.placement = placement, .is_moving = true}}};
+    sim_step(sim, peer, &event);
+}
+
 static bool sequencer_fault(struct sim *sim)
 {
     struct sim_node *peer = sequencer_guess(sim);
@@ -108,6 +125,8 @@ static bool sequencer_fault(struct sim *sim)
         sequencer_cut(sim, peer);
     } else if (draw == 8 && sim->seed % 4 == 2) {
         sequencer_resize(sim, peer);
+    } else if (sim->seed % 4 == 3) {
+        sequencer_move(sim, peer);
     } else {
         sim_net_heal(sim);
     }

@@ -15,6 +15,8 @@ static void namespace_trim(json_t *settings)
         (void)json_object_del(settings, "history");
     if (strcmp(cli_file_text(settings, "eviction"), "noeviction") == 0)
         (void)json_object_del(settings, "eviction");
+    if (strcmp(cli_file_text(settings, "placement"), "spread") == 0)
+        (void)json_object_del(settings, "placement");
     json_object_foreach_safe(settings, next, name, value)
     {
         if (json_is_null(value) || (json_is_integer(value) && json_integer_value(value) == 0))
@@ -30,6 +32,7 @@ static json_t *namespace_own(const struct cli_reply *reply)
 
     (void)json_object_set(own, "history", json_object_get(shown, "history"));
     (void)json_object_set(own, "history_bytes", json_object_get(shown, "history_bytes"));
+    (void)json_object_set(own, "placement", json_object_get(shown, "placement"));
     namespace_trim(own);
     json_decref(shown);
     return own;

@@ -142,6 +142,40 @@ static void doctor_certificates(const struct doctor *doctor)
     json_decref(warnings);
 }
 
+/* Returns whether SELECT names this namespace with a number from 1 to 15. */
+static bool doctor_is_database(const char *name)
+{
+    unsigned long number;
+
+    return strncmp(name, "db", 2) == 0 && name[2] != '0' && cli_number(name + 2, 15, &number);
+}
+
+static void doctor_databases(const struct doctor *doctor)
+{
+    json_t *self = cli_ask_peer(doctor->cli, "", "/v1/self");
+    json_t *list = cli_ask_peer(doctor->cli, "", "/v1/namespaces"), *space;
+    json_t *first = json_object_get(json_object_get(self, "listeners"), "redis");
+    char text[32];
+    size_t at;
+
+    json_array_foreach(json_object_get(list, "namespaces"), at, space)
+    {
+        const char *name = cli_text(space, "namespace", text);
+
+        if ((json_equal(first, json_object_get(space, "namespace")) || doctor_is_database(name)) &&
+            strcmp(cli_text(space, "conflict", text), "strong") == 0 &&
+            strcmp(cli_text(space, "placement", text), "spread") == 0)
+            (void)json_array_append_new(
+                doctor->suggestions,
+                json_sprintf("the Redis database %s is spread over all peers; if it fits on one "
+                             "machine, `gossamer namespaces move %s together` makes scripts, "
+                             "transactions and pipelines faster",
+                             name, name));
+    }
+    json_decref(list);
+    json_decref(self);
+}
+
 /* --- every peer */
 
 static void doctor_peers(const struct doctor *doctor)
@@ -209,15 +243,18 @@ static int doctor_tell(const struct doctor *doctor)
         putchar('\n');
     }
     if (doctor->cli->is_json)
-        (void)cli_put_json(json_pack("{s:O}", "findings", doctor->findings));
+        (void)cli_put_json(json_pack("{s:O, s:O}", "findings", doctor->findings, "suggestions",
+                                     doctor->suggestions));
     else if (count == 0)
         printf("%u peers checked, no problems found\n", doctor_count(doctor->members));
+    for (at = 0; !doctor->cli->is_json && at < json_array_size(doctor->suggestions); at++)
+        fprintf(stderr, "note: %s\n", json_string_value(json_array_get(doctor->suggestions, at)));
     return code;
 }
 
 int cli_doctor(struct cli *cli)
 {
-    struct doctor doctor = {.cli = cli, .findings = json_array()};
+    struct doctor doctor = {.cli = cli, .findings = json_array(), .suggestions = json_array()};
     struct cli_reply reply;
     json_t *json = NULL;
     int code = cli_get_json(cli, "/v1/members", &json, &reply);
@@ -230,11 +267,13 @@ int cli_doctor(struct cli *cli)
     }
     if (code == CLI_DONE) {
         doctor_certificates(&doctor);
+        doctor_databases(&doctor);
         doctor_peers(&doctor);
         doctor_network(&doctor);
         code = doctor_tell(&doctor);
     }
     json_decref(doctor.findings);
+    json_decref(doctor.suggestions);
     json_decref(json);
     return code;
 }

@@ -8,6 +8,7 @@ struct doctor {
     const struct cli *cli;
     const json_t *members; /* as the peer that is asked sees them */
     json_t *findings;
+    json_t *suggestions; /* strings, which do not affect the exit code */
 };
 
 /* doctor_find notes a finding: `level` is "problem" where keys or peers are out of reach, else

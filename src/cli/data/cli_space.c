@@ -182,6 +182,9 @@ static void space_note_change(const json_t *shown)
 {
     char room[2][32];
 
+    if (json_object_get(shown, "moving"))
+        fputs("note: the keys are moving to the new placement, and requests for them wait\n",
+              stderr);
     if (json_object_get(shown, "replicas_next"))
         fprintf(stderr,
                 "note: replicas is changing from %s to %s; `gossamer jobs --watch` shows the "

@@ -6,8 +6,8 @@
  *
  *   SETTINGS block: [{"namespace": NAME, "settings": {what it sets}, "history": {...}}, ...]
  *
- * `history` is optional. It is separate because older programs send all of `settings` to the peer,
- * and older peers refuse unknown settings. */
+ * `history` and `"placement": "together"` are optional. They are separate because older programs
+ * send all of `settings` to the peer, and older peers refuse unknown settings. */
 #include "cli_backup.h"
 
 #include <stdio.h>
@@ -56,15 +56,27 @@ static json_t *settings_history(const json_t *space)
                      json_integer_value(json_object_get(space, "history_bytes")));
 }
 
+/* Takes a namespace as a peer shows it, or an entry of an archive, in which older programs have
+ * left the placement among the settings. */
+static bool settings_are_together(const json_t *space)
+{
+    char text[32];
+
+    return strcmp(cli_text(space, "placement", text), "together") == 0 ||
+           strcmp(cli_text(json_object_get(space, "settings"), "placement", text), "together") == 0;
+}
+
 /* Adds what a namespace sets, if it sets anything. */
 static void settings_keep(json_t *kept, const json_t *space)
 {
     json_t *own = cli_space_own(space), *history = settings_history(space);
 
+    (void)json_object_del(own, "placement");
     if (json_object_size(own) > 0 || history)
-        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*}", "namespace",
+        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*, s:s*}", "namespace",
                                               json_object_get(space, "namespace"), "settings", own,
-                                              "history", history));
+                                              "history", history, "placement",
+                                              settings_are_together(space) ? "together" : NULL));
     json_decref(own);
 }
 
@@ -107,12 +119,11 @@ int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *
 
 /* --- setting them */
 
-/* Sends settings together with those of history. Returns false if the cluster refuses them. */
-static bool settings_send_with_history(const struct cli *cli, const char *path, const json_t *own,
-                                       json_t *history)
+/* Sends the settings `own` and `more`. Returns false if the cluster refuses them. */
+static bool settings_try(const struct cli *cli, const char *path, const json_t *own, json_t *more)
 {
     json_t *all = json_deep_copy(own);
-    char *text = json_object_update(all, history) == 0 ? json_dumps(all, JSON_COMPACT) : NULL;
+    char *text = json_object_update(all, more) == 0 ? json_dumps(all, JSON_COMPACT) : NULL;
     struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     struct cli_reply reply;
     bool is_done = false;
@@ -138,7 +149,7 @@ static int settings_send(const struct cli *cli, const char *name, json_t *own, j
 
     cli_reply_close(reply);
     *reply = (struct cli_reply){0};
-    if (code == CLI_DONE && !(history && settings_send_with_history(cli, path, own, history))) {
+    if (code == CLI_DONE && !(history && settings_try(cli, path, own, history))) {
         request.body = slice_text(text);
         code = cli_ask_patiently(cli, &request, reply);
     }
@@ -191,6 +202,21 @@ static void settings_note_default(const struct cli *cli, const json_t *space)
     json_decref(shown);
 }
 
+/* A namespace that cannot be `together` still gets the other settings and its keys. */
+static void settings_place(const struct cli *cli, const char *name, const json_t *own)
+{
+    char path[CLI_URL_MAX];
+    json_t *placement = json_pack("{s:s}", "placement", "together");
+
+    if (cli_space_path(name, path) == CLI_DONE && !settings_try(cli, path, own, placement))
+        fprintf(
+            stderr,
+            "warning: %s has placement=together in the backup, but not here; after the restore, "
+            "run `gossamer namespaces move %s together`\n",
+            name, name);
+    json_decref(placement);
+}
+
 /* Applies the settings of one namespace, but never changes the replicas of existing keys, or a
  * history, which a shorter one would erase. */
 static int settings_set(const struct cli *cli, const json_t *space)
@@ -208,7 +234,10 @@ static int settings_set(const struct cli *cli, const json_t *space)
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
+    (void)json_object_del(own, "placement");
     code = settings_read(cli, name, own, &has_history, &would_resize);
+    if (code == CLI_DONE && !would_resize && settings_are_together(space))
+        settings_place(cli, name, own);
     if (has_history)
         history = NULL;
     if (code == CLI_DONE && !would_resize)
@@ -274,6 +303,8 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
 
     json_array_foreach(list, at, space) current = settings_are_of(space, name) ? space : current;
     own = cli_space_own(current);
+    if (!json_object_get(saved, "placement"))
+        (void)json_object_del(own, "placement");
     history = settings_history(current);
     has_own = json_object_size(own) > 0;
     has_history = history != NULL;

@@ -48,9 +48,11 @@ enum edge_verdict edge_space_put(struct edge_call *call)
 {
     int force = edge_query_choice(call, "force", "false true");
     int dry_run = edge_query_choice(call, "dry_run", "false true");
+    int move = edge_query_choice(call, "move", "false true");
 
-    if (dry_run == -2)
+    if (dry_run == -2 || move == -2)
         return VERDICT_FAULT;
+    call->op->space.settings.is_moving = move == 1;
     call->op->space.is_dry_run = call->slot->is_dry_run = dry_run == 1;
     call->op->space.is_patch = call->head->method == EDGE_PATCH;
     call->op->space.is_forced = force == 1;
@@ -224,10 +226,11 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
     edge_text_copy(text, sizeof text, slice_text(name));
     if (!space_mark(&call->op->space, name)) {
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
-        edge_fault_hint(call->fault,
-                        "the valid settings are replicas, consistency, conflict, ttl, balance, "
-                        "sloppy, quota_bytes, eviction, history, history_bytes, placement",
-                        NULL);
+        edge_fault_hint(
+            call->fault,
+            "the valid settings are replicas, consistency, conflict, placement, ttl, balance, "
+            "sloppy, quota_bytes, eviction, history, history_bytes",
+            NULL);
         return false;
     }
     if (json_is_null(value))
@@ -257,7 +260,8 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
     bool is_good = json != NULL;
     const char *name;
 
-    call->op->space.settings = (struct space_settings){0};
+    call->op->space.settings =
+        (struct space_settings){.is_moving = call->op->space.settings.is_moving};
     json_object_foreach(json, name, value)
     {
         is_good = is_good && space_field(call, name, value);
@@ -312,6 +316,8 @@ static json_t *space_json(const struct result_space *space)
     edge_json_put(object, "consistency", json_string(space_consistencies[full->consistency - 1]));
     edge_json_put(object, "conflict", json_string(space_conflicts[full->conflict - 1]));
     edge_json_put(object, "placement", json_string(space_placements[space_is_together(full)]));
+    if (full->is_moving)
+        edge_json_put(object, "moving", json_true());
     edge_json_put(object, "ttl", space_duration(full->ttl_ms));
     edge_json_put(object, "balance", json_string(space_policies[full->balance - 1]));
     edge_json_put(object, "sloppy", json_boolean(full->sloppy == SLOPPY_YES));
@@ -415,8 +421,9 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "`conflict=strong` and `placement` can change only while a namespace "
-                              "is empty: use a new namespace, or back up and delete the keys"
+                            ? "`conflict=strong` can change only while a namespace is empty: use a "
+                              "new namespace, or back up and delete the keys. To change the "
+                              "`placement` of a strong one, use `gossamer namespaces move`"
                             : "a PUT with the body `{}` resets the namespace's other settings and "
                               "keeps its keys and replicas",
                         NULL);
@@ -427,6 +434,13 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         "use the number of replicas that `_default` has, or change that one", NULL);
+    } else if (result->status == STATUS_RECOVERING) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "the keys cannot move while a peer is down or has a full disk", NULL);
+        edge_fault_hint(
+            &fault,
+            "start that peer or free its disk, or run `gossamer forget` if it is gone for good",
+            NULL);
     } else if (result->status == STATUS_NOT_OWNER) {
         edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
                        "`placement=together` needs a cluster that has not split into cells, and "
@@ -443,7 +457,8 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         space_refuse_shared(&fault, result);
     } else if (result->status == STATUS_BUSY) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the number of replicas is already changing, or this peer is rebalancing",
+                       "the number of replicas or the placement is already changing, or this peer "
+                       "is rebalancing",
                        NULL);
         edge_fault_hint(&fault, "wait for the job or cancel it; `GET /v1/jobs` shows its progress",
                         NULL);

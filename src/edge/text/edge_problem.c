@@ -263,7 +263,7 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     if (result->is_nslock) {
         edge_fault_set(fault, fault->problem,
                        result->status == STATUS_OVERLOAD
-                           ? "the namespace is locked by a flush, large deletion or listing"
+                           ? "the namespace is locked by a flush, large deletion, listing or move"
                            : "the lock on the namespace was lost: a peer stopped or was too slow",
                        NULL);
         return;

@@ -84,7 +84,8 @@ static enum status factor_check_together(const struct node *node)
 }
 
 /* Completes `own` with the placement that the namespace will have, and with what that implies. A
- * placement that is only a default yields wherever a `spread` namespace would allow more.
+ * placement that is only a default yields wherever a `spread` namespace would allow more, and in a
+ * cluster that older peers could still join.
  *   NOT_OWNER   the cluster has cells, or no classes
  *   FOREIGN     a peer is too old
  *   ONE_ORDER   the namespace would be `together`, but not strong */
@@ -93,6 +94,8 @@ static enum status factor_placement(const struct node *node, struct slice ns, bo
 {
     const struct space_record *known = place_spaces_find(node->spaces, ns);
     bool was_together = node_space_is_together(node, ns);
+    uint8_t usual = place_replicas_planned(node->place, 0);
+    bool is_foreign; /* another namespace has chosen the replicas of the class */
     bool is_eventual = own->set & SPACE_CONFLICT && own->conflict != CONFLICT_STRONG;
     enum status status;
 
@@ -101,8 +104,11 @@ static enum status factor_placement(const struct node *node, struct slice ns, bo
     if (!space_is_together(own) && !was_together)
         return STATUS_OK;
     status = was_together ? STATUS_OK : factor_check_together(node);
+    is_foreign = !was_together && !node_together_inherits(node) &&
+                 place_replicas_planned(node->place, place_class_together(node->place)) != usual;
     if (own->placement == PLACEMENT_PREFERRED &&
-        (status != STATUS_OK || is_eventual ||
+        (status != STATUS_OK || is_eventual || is_foreign ||
+         !place_spaces_had_together(node->spaces) ||
          (is_empty && own->set & SPACE_REPLICAS &&
           !factor_is_settled_at(node, place_class_together(node->place), own->replicas)))) {
         own->placement = PLACEMENT_SPREAD;
@@ -116,6 +122,10 @@ static enum status factor_placement(const struct node *node, struct slice ns, bo
         place_spaces_replicas(node->spaces, ns)) {
         own->set |= SPACE_REPLICAS; /* it keeps its factor in the new class */
         own->replicas = place_replicas_planned(node->place, node_class(node, ns));
+    }
+    if (space_is_together(own) && is_foreign && !(own->set & SPACE_REPLICAS)) {
+        own->set |= SPACE_REPLICAS;
+        own->replicas = usual;
     }
     return space_is_together(own) && is_eventual ? STATUS_ONE_ORDER : status;
 }

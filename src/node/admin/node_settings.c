@@ -254,6 +254,33 @@ static struct space_settings space_merged(const struct node *node, const struct 
     return own;
 }
 
+/* Returns whether a request changes the placement of a strong namespace together with its keys. */
+static bool space_moves_keys(const struct node *node, const struct op *op)
+{
+    const struct space_settings *own = &op->space.settings;
+
+    return own->is_moving && own->placement != PLACEMENT_UNSET &&
+           space_is_together(own) != node_space_is_together(node, op->ns) &&
+           place_spaces_is_strong(node->spaces, op->ns) && !node_history_is_set(node, op->ns) &&
+           !space_will_keep_history(node, op) &&
+           (!(own->set & SPACE_CONFLICT) || own->conflict == CONFLICT_STRONG);
+}
+
+/* A move needs the lock, and it would wait for a peer that is down. */
+static bool space_can_move(struct node *node, const struct op *op)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
+            ((id8 != node->self && !node_peer_is_reachable(node, id8)) ||
+             node_peer_is_full(node, id8)))
+            return false;
+    }
+    return op->lock || op->space.is_dry_run;
+}
+
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
  * the namespace would have to be empty. */
 static enum status space_store(struct node *node, const struct op *request, bool is_empty)
@@ -264,11 +291,15 @@ static enum status space_store(struct node *node, const struct op *request, bool
 
     if (op->space.is_patch)
         op->space.settings = space_merged(node, op);
+    op->space.settings.is_moving = space_moves_keys(node, op);
+    is_empty |= op->space.settings.is_moving;
     status = space_check(node, op);
     if (status == STATUS_OK)
         status = node_factor_plan(node, op, is_empty, &plan);
     if (status != STATUS_OK)
         return status;
+    if (op->space.settings.is_moving && !space_can_move(node, op))
+        return STATUS_RECOVERING;
     if (!is_empty && node_space_moves(node, op->ns, &plan.settings, false))
         return STATUS_CONFLICT;
     if (space_sets_history(op) && (status = space_store_history(node, op)) != STATUS_OK)
@@ -434,11 +465,12 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
 static void space_lock_or_write(struct node *node, struct node_task *task, bool is_empty)
 {
     struct op *op = &task->op;
-    bool needs_lock = is_empty || op->space.is_patch || space_changes_policy(node, op);
+    bool is_move = op->kind == OP_SPACE_PUT && space_moves_keys(node, op);
+    bool needs_lock = is_empty || is_move || op->space.is_patch || space_changes_policy(node, op);
 
     if (needs_lock && !op->lock && !op->space.is_dry_run &&
         node_nslock_check(node, op) == STATUS_OK) {
-        op->space.is_in_place = !is_empty;
+        op->space.is_in_place = !is_empty && !is_move;
         node_nslock_ask(node, op, task->ticket);
         node_task_end(node, task);
     } else {

@@ -100,6 +100,8 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker);
 /* Delays a client's request that a lock blocks, or refuses one whose own lock is lost. False: the
  * request may start. */
 bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker);
+/* Makes the lock delay the requests for namespaces whose keys are moving, and start them after. */
+void node_nslock_follow(struct node *node);
 void node_nslock_cancel(struct node *node, ticket asker);
 /* Handles NSLOCK and NSLOCKED. */
 void node_nslock_message(struct node *node, uint64_t peer, const struct message *message);

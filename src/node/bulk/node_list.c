@@ -115,6 +115,11 @@ void node_list_begin(struct node *node, struct node_task *task)
                            : task->list.seeks_files ? &files
                                                     : &first_key;
 
+    if (node_space_is_moving(node, task->op.ns) &&
+        (task->op.kind == OP_LIST || !task->list.is_set)) {
+        node_task_fail(node, task, task->op.kind == OP_LIST ? STATUS_NOT_READY : STATUS_BUSY);
+        return;
+    }
     if (task->op.lock || task->op.kind != OP_LIST)
         task->op.consistency = CONSISTENCY_QUORUM;
     if (task->op.session.size > 0 || list->with_unsettled)

@@ -88,6 +88,7 @@ struct node_nslocks {
     instant due; /* of the timer */
     struct list holders, leases;
     struct list delayed; /* requests of clients, the oldest first */
+    bool has_moves;      /* the keys of a namespace are moving to another placement */
 };
 
 /* --- node_nslock_lease.c */

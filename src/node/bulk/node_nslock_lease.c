@@ -234,9 +234,34 @@ static bool lease_is_pausable(const struct node *node, const struct op *op)
     return node_op_is_write(op) && !op_is_update(op, UPDATE_TABLE);
 }
 
-/* Returns whether a lease of at least the mode `least` delays a request. */
+void node_nslock_follow(struct node *node)
+{
+    bool has_moves = node_space_is_moving(node, SLICE_NONE);
+
+    if (has_moves ? !node_nslocks(node) : !node->nslocks || !node->nslocks->has_moves)
+        return;
+    node->nslocks->has_moves = has_moves;
+    node_nslock_wake(node, node->now);
+}
+
+/* Returns whether a request uses a namespace whose keys are moving. */
+static bool lease_meets_move(const struct node *node, const struct op *op)
+{
+    for (uint32_t i = 0; node->nslocks->has_moves && i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *record = place_spaces_at(node->spaces, i);
+        struct nslock_scope scope = {.names = slice_of(record->name, record->name_size)};
+
+        if (record->settings.is_moving && scope_has_op(&scope, op))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether a move, or a lease of at least the mode `least`, delays a request. */
 static bool lease_delays(struct node *node, const struct op *op, enum nslock_mode least)
 {
+    if (lease_meets_move(node, op))
+        return true;
     list_for_each (&node->nslocks->leases, link) {
         struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
@@ -270,6 +295,14 @@ static void lease_delayed_free(struct nslock_delayed *delayed)
     free(delayed);
 }
 
+/* Returns for how many milliseconds a request may be delayed. */
+static uint64_t lease_patience(const struct node *node, const struct op *op)
+{
+    return op->timeout_ms > 0 ? op->timeout_ms
+           : op->is_brief     ? LEASE_REDIS_DELAY_MS
+                              : (uint64_t)node->config.request_timeout_ms + op->wait_ms;
+}
+
 bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker)
 {
     struct nslock_delayed *delayed;
@@ -295,15 +328,8 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
     delayed->asker = asker;
     delayed->since = node->now;
     list_push_back(&node->nslocks->delayed, &delayed->link);
+    node_nslock_wake(node, node->now + INSTANT_MS(lease_patience(node, op)));
     return true;
-}
-
-/* Returns for how many milliseconds a request may be delayed. */
-static uint64_t lease_patience(const struct node *node, const struct op *op)
-{
-    return op->timeout_ms > 0 ? op->timeout_ms
-           : op->is_brief     ? LEASE_REDIS_DELAY_MS
-                              : (uint64_t)node->config.request_timeout_ms + op->wait_ms;
 }
 
 /* Starts the delayed requests that may run. When one pause ends, the others do not count, or

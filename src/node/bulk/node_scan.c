@@ -129,6 +129,10 @@ static bool scan_is_known(struct node *node, struct node_task *task)
 {
     uint8_t bounds[16];
 
+    if (node_space_is_moving(node, task->op.ns)) {
+        node_task_fail(node, task, STATUS_NOT_READY);
+        return false;
+    }
     if (task->op.key.size > 0) {
         node_task_hash(node, task);
     } else if (task->op.scan.partition >= place_partition_count(node->place)) {

@@ -31,6 +31,30 @@ bool node_space_is_together(const struct node *node, struct slice ns)
     return node->classes != 0 && place_spaces_is_together(node->spaces, ns) && ns.data[0] != '_';
 }
 
+bool node_space_is_moving(const struct node *node, struct slice ns)
+{
+    const struct space_record *record;
+
+    if (node->classes == 0 || !place_spaces_had_together(node->spaces))
+        return false;
+    for (uint32_t i = 0; ns.size == 0 && i < place_spaces_count(node->spaces); i++)
+        if (place_spaces_at(node->spaces, i)->settings.is_moving)
+            return true;
+    record = place_spaces_find(node->spaces, ns);
+    return record && record->settings.is_moving;
+}
+
+bool node_together_inherits(const struct node *node)
+{
+    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
+        const struct space_settings *own = &place_spaces_at(node->spaces, i)->settings;
+
+        if (space_is_together(own) && own->set & SPACE_REPLICAS)
+            return false;
+    }
+    return true;
+}
+
 void node_space_partitions(const struct node *node, struct slice ns, uint32_t *first,
                            uint32_t *count)
 {

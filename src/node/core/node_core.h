@@ -528,6 +528,14 @@ bool node_space_is_together(const struct node *node, struct slice ns);
 /* Returns the partitions of such a namespace, which are consecutive and have the same owners. */
 void node_space_partitions(const struct node *node, struct slice ns, uint32_t *first,
                            uint32_t *count);
+/* Returns whether the keys of a namespace are moving to another placement. It then serves no
+ * request (docs/internals/namespaces.md#moving-keys). An empty `ns` means any namespace. */
+bool node_space_is_moving(const struct node *node, struct slice ns);
+/* Ends all such moves. Every peer must have carried its misplaced rows. */
+void node_space_moved(struct node *node);
+/* Returns whether the class of `together` namespaces has the default number of replicas, because
+ * none of them sets its own. */
+bool node_together_inherits(const struct node *node);
 /* Tells whether there is a namespace with such keys. */
 bool node_has_strong(const struct node *node);
 /* Applies the namespace's policy to concurrent values. All owners come to the same object, in

@@ -250,10 +250,13 @@ static struct space_record space_record_new(struct node *node, struct slice name
     record.settings.placement = PLACEMENT_UNSET;
     record.settings.is_moving = false;
     record.stamp = crdt_clock_next(&node->clock, node->wall_ms, known ? known->stamp : 0);
-    if (node_space_moves(node, name, settings, is_deleted))
+    if (node_space_moves(node, name, settings, is_deleted)) {
         record.replicas_stamp = record.stamp;
-    else if (known && (settings->set & SPACE_REPLICAS || settings->conflict == CONFLICT_STRONG))
+        record.settings.is_moving = settings->is_moving;
+    } else if (known && (settings->set & SPACE_REPLICAS || settings->conflict == CONFLICT_STRONG)) {
         record.replicas_stamp = known->replicas_stamp; /* said again */
+        record.settings.is_moving = known->settings.is_moving;
+    }
     /* A merge keeps `replicas` by itself only if the namespace has ever moved. */
     if (!is_deleted && (record.replicas_stamp || (known && !known->replicas_stamp)))
         space_keep(&record, known, settings->placement);
@@ -283,6 +286,23 @@ enum status node_space_write(struct node *node, struct slice name,
     node_persist(node);
     node_send_all(node, &message);
     return STATUS_OK;
+}
+
+/* All peers that end a move write the same record, which cannot override a later change. */
+void node_space_moved(struct node *node)
+{
+    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
+        struct space_record record = *place_spaces_at(node->spaces, i);
+        struct message message;
+
+        if (!record.settings.is_moving)
+            continue;
+        record.settings.is_moving = false;
+        record.replicas_stamp++;
+        message = space_message(node, &record);
+        node_space_received(node, message.namespace.record);
+        node_send_all(node, &message);
+    }
 }
 
 /* --- comparing tables with one peer */

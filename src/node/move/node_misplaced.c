@@ -15,7 +15,10 @@
  * has left goes to the owners first, who know by its number whether it is too old (node_handoff.c).
  * Where there are none any more, and with a peer that was away too long to be trusted (in recovery,
  * or forgotten), it may be older than anybody's memory of it: it is deleted and not carried;
- * whatever was acknowledged, others have. */
+ * whatever was acknowledged, others have.
+ *
+ * A namespace that moves to another placement has all its keys in such rows. Each of them is
+ * carried unless this peer was forgotten, and the move ends when all peers have swept. */
 #include "node_move_impl.h"
 #include "txn.h"
 
@@ -24,6 +27,7 @@
 #define AGAIN_US INSTANT_S(1)     /* after a sweep that left something */
 #define CARRY_US INSTANT_S(5)     /* for one row */
 #define PAGE_BYTES_MAX (1u << 20) /* of rows read at once */
+#define MOVING_SHARE 8u           /* a move may use this fraction of all tasks */
 #define CARRIES_MAX 32u           /* rows of a page on their way at once */
 
 /* Tells whether what we hold may be older than what the others have forgotten. */
@@ -57,6 +61,13 @@ void node_misplaced_wake(struct node *node)
     node->misplaced->is_due = true;
     if (node->phase == NODE_OPEN)
         heap_set(&node->timers, &node->misplaced->timer.in_timers, node->now + PAUSE_US);
+}
+
+/* The clients of a moving namespace are waiting, so its sweep does not pause. */
+static void misplaced_continue(struct node *node)
+{
+    heap_set(&node->timers, &node->misplaced->timer.in_timers,
+             node->now + (node_space_is_moving(node, SLICE_NONE) ? 0 : PAUSE_US));
 }
 
 /* --- one row */
@@ -116,7 +127,7 @@ void node_misplaced_ended(struct node *node, struct node_task *child, enum statu
         node_trace(node, TRACE_STRAY_CARRIED, child->row.carried_from, child->hash_prefix, 0);
     }
     if (misplaced->open == 0)
-        heap_set(&node->timers, &misplaced->timer.in_timers, node->now + PAUSE_US);
+        misplaced_continue(node);
 }
 
 /* --- a sweep */
@@ -131,6 +142,31 @@ static bool misplaced_lacks_settings(const struct node *node, struct slice row_k
     return node->is_recovering && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
            (txn_record_replicas(ns) > 0 ? node->is_place_due
                                         : !place_spaces_find(node->spaces, ns));
+}
+
+/* Returns whether a row belongs to a moving namespace, and this peer may have its only copy. */
+static bool misplaced_is_moving(const struct node *node, struct slice row_key)
+{
+    unsigned state = node_place_state(node);
+    struct slice ns, key;
+    uint64_t prefix;
+
+    return state != PLACE_OUT && state != PLACE_GONE &&
+           store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK && ns.size > 0 &&
+           node_space_is_moving(node, ns);
+}
+
+/* A recovering peer first learns which of its rows the others have deleted and collected. */
+static bool misplaced_move(struct node *node, struct slice row_key, struct slice object)
+{
+    uint32_t open = node->misplaced->open;
+
+    if (misplaced_is_old(node)) {
+        node->misplaced->is_failed = true;
+        return true;
+    }
+    return (open < CARRIES_MAX || open < node->tasks.capacity / MOVING_SHARE) &&
+           node_misplaced_carry(node, row_key, object, 0);
 }
 
 /* Handles one row of a page. Returns false if it must be read again later. */
@@ -149,6 +185,8 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
         node->misplaced->is_failed = true; /* a later sweep decides */
         return true;
     }
+    if (misplaced_is_moving(node, row->key))
+        return misplaced_move(node, row->key, body);
     partition = place_partition(node->place, bytes_load_u64(row->key.data));
     place_owners(node->place, partition, &owners);
     is_mine = misplaced_is_mine(node, partition);
@@ -181,7 +219,7 @@ void node_misplaced_loaded(struct node *node, struct node_read *read, const stru
         misplaced->is_at_end = at == event->loaded.count && status != STATUS_OK;
     }
     node_read_end(node, read);
-    heap_set(&node->timers, &misplaced->timer.in_timers, node->now + PAUSE_US);
+    misplaced_continue(node);
 }
 
 static void misplaced_read(struct node *node)
@@ -245,13 +283,26 @@ static void misplaced_finish(struct node *node)
     node_move_wake(node); /* who leaves has waited for it */
 }
 
+static void misplaced_end_moves(struct node *node)
+{
+    if (!node_space_is_moving(node, SLICE_NONE))
+        return;
+    heap_set(&node->timers, &node->misplaced->timer.in_timers, node->now + TICK_US);
+    if (!misplaced_is_old(node) && !node->is_place_due && node_classes_are_settled(node))
+        node_space_moved(node);
+}
+
 void node_misplaced_tick(struct node *node)
 {
     struct node_misplaced *misplaced = node->misplaced;
     instant next = node->now + TICK_US;
 
-    if (node->phase != NODE_OPEN || !node->place || (!misplaced->is_due && !misplaced->is_sweeping))
+    if (node->phase != NODE_OPEN || !node->place)
         return;
+    if (!misplaced->is_due && !misplaced->is_sweeping) {
+        misplaced_end_moves(node);
+        return;
+    }
     if (misplaced_is_old(node)) /* what nobody wants is not offered to anybody either */
         node->handoffs->rest_until = node->now + 4 * TICK_US;
     if (!misplaced->is_reading && misplaced->open == 0 && !node->is_read_only &&
@@ -262,7 +313,7 @@ void node_misplaced_tick(struct node *node)
             misplaced_read(node);
         else
             misplaced_finish(node);
-        next = node->now + (misplaced->is_sweeping ? TICK_US : AGAIN_US);
+        next = node->now + (misplaced->is_due ? AGAIN_US : TICK_US);
     }
     heap_set(&node->timers, &misplaced->timer.in_timers, next);
 }

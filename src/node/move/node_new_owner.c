@@ -160,6 +160,7 @@ void node_new_owner_tick(struct node *node)
         else
             node_trace(node, TRACE_WEIGHED, own->weight_next, 0, 0);
         node_place_set(node, PLACE_ACTIVE);
+        node_resize_inherit(node);
         return;
     }
     node_trace(node, TRACE_FORGET_TAKEN_OVER, subject, 0, 0);

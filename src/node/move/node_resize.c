@@ -74,6 +74,34 @@ void node_resize_cancel(struct node *node)
     node_place_resize(node, (struct place_resize){0});
 }
 
+/* Gives the class of `together` namespaces the default factor, unless one of them sets its own. */
+void node_resize_inherit(struct node *node)
+{
+    struct place_resize resize = {.class = (uint8_t)place_class_together(node->place),
+                                  .replicas = place_replicas(node->place, 0)};
+
+    if (place_replicas_planned(node->place, resize.class) != resize.replicas &&
+        place_replicas_planned(node->place, 0) == resize.replicas &&
+        place_spaces_had_together(node->spaces) && node_together_inherits(node) &&
+        node_resize_check(node, resize) == STATUS_OK) {
+        node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, resize.class),
+                   resize.replicas, 0);
+        node_place_resize(node, resize);
+    }
+}
+
+/* Returns whether this peer has the lowest id of the active peers that are up. */
+static bool resize_is_first(struct node *node)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+
+        if (record->state == PLACE_ACTIVE && resize_is_up(node, id_prefix(&record->id)))
+            return id_prefix(&record->id) == node->self;
+    }
+    return false;
+}
+
 void node_resize_tick(struct node *node)
 {
     const struct place_record *own = place_find(node->place, node->self);
@@ -81,9 +109,14 @@ void node_resize_tick(struct node *node)
 
     /* After a restart or a partition, we must first learn whether we were forgotten ourselves: a
      * new record would override that. */
-    if (!own || own->resize.replicas == 0 || !node->forget->has_majority ||
+    if (!own || place_factors(node->place) == 0 || !node->forget->has_majority ||
         node->now < node->majority_since + 2 * profile_numbers(node->config.profile)->differ_us)
         return;
+    if (own->resize.replicas == 0) {
+        if (resize_is_first(node))
+            node_resize_inherit(node);
+        return;
+    }
     for (uint32_t i = 0; i < place_count(node->place); i++)
         has_gone |= place_at(node->place, i)->state == PLACE_GONE;
     if (place_cell(node->place)->epoch > 0) /* the cluster has split while the change waited */

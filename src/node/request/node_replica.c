@@ -298,12 +298,55 @@ static bool replica_is_before(struct node *node, const struct node_task *task)
            crdt_order_is_before(&node->object_b);
 }
 
+/* Stores the later version of a strong key whose namespace is moving. No Paxos round runs during a
+ * move, so there are no promises to keep. */
+static void replica_take_moved(struct node *node, struct node_task *task, enum status status,
+                               struct slice row)
+{
+    struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct hash16 before;
+
+    (void)node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before);
+    if (status == STATUS_MISSING || status == STATUS_CORRUPT)
+        status = STATUS_OK;
+    if (status == STATUS_OK && crdt_object_decode(replica_object(task), theirs) != STATUS_OK)
+        status = STATUS_BAD;
+    if (status == STATUS_OK && task->kind == TASK_PUT && task->gc != GC_RESTORED)
+        status = STATUS_LAYOUT;
+    if (status == STATUS_OK && crdt_order_version(ours) >= crdt_order_version(theirs)) {
+        if (!store_pending_get(node->pending, row_key)) {
+            node_replica_stored(node, task, STATUS_OK);
+            return;
+        }
+        theirs = ours; /* the acknowledgement waits until it is on disk */
+    }
+    if (status == STATUS_OK && node_gc_is_purging(node, task->hash_prefix))
+        status = STATUS_RECOVERING;
+    if (status == STATUS_OK && node_gc_is_stale(node, task->origin, task->hash_prefix, task->gc))
+        status = STATUS_STALE;
+    if (status == STATUS_OK) {
+        node_task_go(task, STEP_WRITE);
+        status = node_write_object(node, task, theirs == ours ? row : replica_object(task), theirs,
+                                   &before);
+    }
+    if (!task->memory) /* these slices are valid only during this event */
+        task->op.ns = task->op.key = task->op.kv.body = SLICE_NONE;
+    if (status != STATUS_OK)
+        node_replica_stored(node, task, status);
+}
+
 void node_replica_merge(struct node *node, struct node_task *task, enum status status,
                         struct slice row)
 {
     bool is_strong = node_space_is_strong(node, task->op.ns, task->op.key);
     bool is_logged = is_strong && node_space_is_together(node, task->op.ns);
 
+    if (is_strong && node_space_is_moving(node, task->op.ns) && !replica_is_before(node, task)) {
+        replica_take_moved(node, task, status, row);
+        return;
+    }
     /* The rows of a log are all committed, so they merge like any others. But only a quorum shows
      * which version a damaged one had. */
     if (is_logged && task->kind != TASK_QUARANTINE &&

@@ -13,6 +13,15 @@
 
 #define WAKE_US INSTANT_S(1) /* until a peer that stood still has its links again */
 
+/* Returns whether a task would use keys that are moving. New requests of clients wait before they
+ * become tasks (node_nslock_lease.c). */
+static bool request_meets_move(const struct node *node, const struct node_task *task)
+{
+    return task->op.ns.size > 0 && node_space_is_moving(node, task->op.ns) &&
+           task->op.kind != OP_SPACE_PUT && task->op.kind != OP_SPACE_DELETE &&
+           !(task->kind == TASK_ROW && task->row.is_carried);
+}
+
 bool node_request_prepare(struct node *node, struct node_task *task)
 {
     enum status status;
@@ -20,6 +29,10 @@ bool node_request_prepare(struct node *node, struct node_task *task)
     node_task_go(task, STEP_START);
     node_update_reset(task);
     if (node->phase != NODE_OPEN || !node->is_founded || node->is_place_due) {
+        node_task_fail(node, task, STATUS_NOT_READY);
+        return false;
+    }
+    if (request_meets_move(node, task)) {
         node_task_fail(node, task, STATUS_NOT_READY);
         return false;
     }

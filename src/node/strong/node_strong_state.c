@@ -71,5 +71,6 @@ struct node_task *node_strong_round(const struct node *node, const struct node_t
 
 bool node_strong_may_vote(struct node *node, const struct node_task *task)
 {
-    return !node_lacks_prefix(node, task->hash_prefix) && !node_task_is_quarantined(node, task);
+    return !node_lacks_prefix(node, task->hash_prefix) && !node_task_is_quarantined(node, task) &&
+           !node_space_is_moving(node, task->op.ns);
 }

@@ -196,6 +196,8 @@ static const char *setting_meaning(const char *name)
         {"replicas", "The number of copies of each key. A quorum is a majority of them."},
         {"consistency", "The consistency level of requests that do not specify one."},
         {"conflict", "How [concurrent writes](#concurrent-writes) to a key are handled."},
+        {"placement", "Whether the keys of a strong namespace [share their replicas](#placement). "
+                      "Not allowed for `_default`."},
         {"ttl", "The default TTL of new writes. Existing values keep their expiry. A `PUT` with "
                 "`?ttl=none` overrides it."},
         {"balance", "The [policy](./balancing.md) that chooses which replica to contact first."},

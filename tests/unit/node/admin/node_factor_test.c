@@ -137,6 +137,31 @@ TEST(test_a_namespace_keeps_its_replicas_in_either_placement)
     net_delete(net);
 }
 
+TEST(test_together_inherits_the_default_replicas_unless_it_sets_them)
+{
+    struct net *net = net_formed(4, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("_default"),
+                    .space = {.is_forced = true, .settings = REPLICAS(4)}};
+
+    assert_int_equal(set(net, "n", TOGETHER), STATUS_OK);
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    net_run(net, 20000);
+    assert_int_equal(shown(net, "n").replicas, 4);
+    assert_int_equal(set(net, "n", REPLICAS(1)), STATUS_OK);
+    net_run(net, 20000);
+    assert_int_equal(shown(net, "n").replicas, 1);
+    assert_int_equal(set(net, "a", TOGETHER), STATUS_MISMATCH);
+    assert_int_equal(set(net, "a", PREFERRED), STATUS_OK);
+    assert_int_equal(shown(net, "a").replicas, 4);
+    assert_int_equal(set(net, "n", SPREAD), STATUS_OK);
+    assert_int_equal(set(net, "b", TOGETHER), STATUS_OK);
+    net_run(net, 20000);
+    assert_int_equal(shown(net, "n").replicas, 1);
+    assert_int_equal(shown(net, "b").replicas, 4);
+    net_delete(net);
+}
+
 TEST(test_older_peers_and_together_exclude_each_other)
 {
     struct net *net = net_formed(3, 3);
@@ -146,11 +171,11 @@ TEST(test_older_peers_and_together_exclude_each_other)
 
     older->features &= ~FEATURE_TOGETHER;
     assert_int_equal(set(net, "n", TOGETHER), STATUS_FOREIGN);
-    assert_int_equal(set(net, "a", PREFERRED), STATUS_OK);
+    older->features |= FEATURE_TOGETHER;
+    assert_int_equal(set(net, "a", PREFERRED), STATUS_OK); /* a default prevents no downgrade */
     assert_int_equal(shown(net, "a").placement, PLACEMENT_SPREAD);
     assert_int_equal(shown(net, "a").conflict, CONFLICT_STRONG);
-    assert_false(node_is_too_old(node, older->features));
-    older->features |= FEATURE_TOGETHER;
+    assert_false(node_is_too_old(node, older->features & ~FEATURE_TOGETHER));
     assert_int_equal(set(net, "n", TOGETHER), STATUS_OK);
     assert_true(node_is_too_old(node, older->features & ~FEATURE_TOGETHER));
     net_delete(net);

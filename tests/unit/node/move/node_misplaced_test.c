@@ -163,3 +163,95 @@ TEST(test_rows_without_another_replica_outlast_the_loss_of_their_settings)
         net_delete(net);
     }
 }
+
+/* --- moving the keys of a strong namespace to another placement */
+
+#define MOVED_KEYS 80u
+
+static enum status move_to(struct net *net, enum placement placement)
+{
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space = {.is_patch = true,
+                              .settings = {.placement = (uint8_t)placement, .is_moving = true}}};
+
+    return net_do(net, 0, &op)->status;
+}
+
+static bool is_moving(struct net *net, unsigned index)
+{
+    return node_space_is_moving(net->peers[index].node, slice_text("n"));
+}
+
+static struct net *strong_filled(unsigned peers, uint8_t replicas)
+{
+    struct net *net = net_formed(peers, replicas);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_fill(net, peers, MOVED_KEYS);
+    return net;
+}
+
+static void expect_moved(struct net *net, bool is_together)
+{
+    char key[16];
+
+    for (unsigned i = 0; i < net->count; i++) {
+        assert_false(is_moving(net, i));
+        assert_int_equal(node_is_together(net->peers[i].node, slice_text("n")), is_together);
+    }
+    for (unsigned i = 0; i < MOVED_KEYS; i++) {
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        assert_int_equal(net_value(net, i % net->count, key)->status, STATUS_OK);
+    }
+}
+
+/* The restart makes each acceptor refuse all earlier ballots for the rows that it lacks. */
+TEST(test_a_move_survives_a_crash_of_all_peers)
+{
+    for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {
+        struct net *net = strong_filled(4, replicas);
+
+        for (unsigned i = 0; i < 2; i++) {
+            assert_int_equal(move_to(net, i ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER), STATUS_OK);
+            assert_true(is_moving(net, 0));
+            for (unsigned peer = 0; peer < net->count; peer++)
+                net_kill(net, peer);
+            for (unsigned peer = 0; peer < net->count; peer++)
+                net_boot(net, peer);
+            net_run(net, 15000);
+            expect_moved(net, i == 0);
+        }
+        net_delete(net);
+    }
+}
+
+TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
+{
+    struct net *net = strong_filled(4, 3);
+    struct op del = net_op(OP_DELETE, "k0", ""), list = {.kind = OP_LIST, .ns = slice_text("n")};
+    ticket waiting;
+
+    net_kill(net, 3);
+    net_run(net, 20000);
+    assert_int_equal(move_to(net, PLACEMENT_TOGETHER), STATUS_RECOVERING);
+    net_boot(net, 3);
+    net_run(net, 5000);
+    assert_int_equal(move_to(net, PLACEMENT_TOGETHER), STATUS_OK);
+    net_kill(net, 3);
+    assert_int_equal(net_value(net, 1, "k1")->status, STATUS_OVERLOAD);
+    assert_int_equal(net_do(net, 2, &list)->status, STATUS_OVERLOAD);
+    assert_int_equal(move_to(net, PLACEMENT_SPREAD), STATUS_BUSY);
+    del.timeout_ms = 20000;
+    waiting = net_ask(net, 1, &del);
+    net_boot(net, 3);
+    net_run(net, 15000);
+    assert_int_not_equal(net->answered[waiting % NET_ANSWERS], 0);
+    assert_int_equal(net_value(net, 3, "k0")->status, STATUS_MISSING);
+    assert_int_equal(net_put(net, 3, "k0", "again")->status, STATUS_OK);
+    expect_moved(net, true);
+    net_delete(net);
+}

@@ -1,0 +1,93 @@
+/* cli_space_move.c: `gossamer namespaces move` starts a change of placement, and waits for its end.
+ * The peers move the keys by themselves, so the command can be interrupted and repeated. */
+#include <time.h>
+
+#include "cli_room.h"
+#include "transfer/cli_backup.h"
+
+#define POLL_NS 200000000
+
+/* Reads the settings of a namespace, which must be strong. */
+static int move_read(const struct cli *cli, const char *path, json_t **shown)
+{
+    struct cli_request request = {.method = "GET", .path = path, .expected = 404};
+    struct cli_reply reply;
+    int code = cli_ask_patiently(cli, &request, &reply);
+    char text[32];
+
+    json_decref(*shown);
+    *shown = cli_reply_parse(&reply);
+    cli_reply_close(&reply);
+    if (code == CLI_DONE && strcmp(cli_text(*shown, "conflict", text), "strong") != 0)
+        return cli_fail(
+            CLI_CONFLICT,
+            "copy its keys to a new namespace with `gossamer namespaces convert`; an "
+            "empty namespace only needs `gossamer namespaces set NS placement=together`",
+            "%s is not a strong namespace", cli->arguments[0]);
+    if (code == CLI_DONE && !json_object_get(*shown, "placement"))
+        return cli_fail(CLI_CONFLICT, "upgrade every peer first",
+                        "a peer with an older version does not support `placement`");
+    return code;
+}
+
+static int move_wait(const struct cli *cli, const char *path, json_t **shown)
+{
+    int code = move_read(cli, path, shown);
+
+    if (code == CLI_DONE && json_object_get(*shown, "moving"))
+        fputs("note: waiting for all peers to move their keys; they continue if you interrupt this "
+              "command\n",
+              stderr);
+    while (code == CLI_DONE && json_object_get(*shown, "moving")) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+        code = move_read(cli, path, shown);
+    }
+    return code;
+}
+
+static int move_start(const struct cli *cli, const char *path)
+{
+    char url[CLI_URL_MAX + 16];
+    struct cli_reply reply = {0};
+    json_t *patch = json_pack("{s:s}", "placement", cli->arguments[1]);
+    int code = cli_consent(cli,
+                           "Clients cannot use %s until its keys have moved.\nAfterwards, the "
+                           "cluster cannot be downgraded to a version without `placement`.",
+                           cli->arguments[0]);
+
+    (void)snprintf(url, sizeof(url), "%s?move=true", path);
+    if (code == CLI_DONE)
+        code = cli_ask_with_json(cli, "PATCH", url, patch, &reply);
+    if (code == CLI_DONE && reply.status >= 400)
+        code = cli_problem(cli, &reply);
+    cli_reply_close(&reply);
+    json_decref(patch);
+    return code;
+}
+
+int cli_space_move(struct cli *cli)
+{
+    const char *placement = cli->arguments[1];
+    char path[CLI_URL_MAX], text[32];
+    json_t *shown = NULL;
+    int code = cli_space_path(cli->arguments[0], path);
+
+    if (code == CLI_DONE && strcmp(placement, "together") != 0 && strcmp(placement, "spread") != 0)
+        code = cli_fail(CLI_USAGE, cli->command->example,
+                        "expected `together` or `spread`, got \"%s\"", placement);
+    if (code == CLI_DONE)
+        code = move_wait(cli, path, &shown);
+    if (code == CLI_DONE && strcmp(cli_text(shown, "placement", text), placement) != 0)
+        code = move_start(cli, path);
+    if (code == CLI_DONE)
+        code = move_wait(cli, path, &shown);
+    if (code == CLI_DONE && strcmp(cli_text(shown, "placement", text), placement) != 0)
+        code = cli_fail(CLI_CONFLICT, "run the command again", "the placement of %s is still %s",
+                        cli->arguments[0], cli_text(shown, "placement", text));
+    if (code == CLI_DONE && cli->is_json)
+        return cli_put_json(shown);
+    if (code == CLI_DONE)
+        fprintf(stderr, "%s has placement=%s\n", cli->arguments[0], placement);
+    json_decref(shown);
+    return code;
+}
