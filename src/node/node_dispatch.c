@@ -182,7 +182,7 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_RECORD] = {OPERATION, .fail = node_request_fail, .finish = node_request_finish},
     [TASK_SPAN] = {OPERATION, .fail = span_fail, .finish = node_request_finish},
     [TASK_ROW] = {.begin = row_begin, .answered = node_restore_done, .expired = row_expired,
-                  .fail = node_restore_ended},
+                  .loaded = node_misplaced_reloaded, .fail = node_restore_ended},
     [TASK_PUT] = {MERGE},
     [TASK_MERGE] = {MERGE},
     [TASK_REPAIR] = {MERGE},

@@ -227,8 +227,10 @@ void node_restore_ended(struct node *node, struct node_task *child, enum status 
     uint64_t offset = child->request;
 
     quorum_cancel(node->quorum, child->id);
-    if (child->row.is_carried)
+    if (child->row.is_carried) {
         node_misplaced_ended(node, child, status);
+        return;
+    }
     node_task_end(node, child);
     if (!task)
         return; /* told already: its time was up */

@@ -60,7 +60,7 @@ static const uint16_t task_steps[] = {
     [TASK_GIVE] = STEPS_ROW,
     [TASK_HINT] = STEPS_ROW,
     [TASK_ROW] = STEP(STEP_START) | STEP(STEP_LOCATE) | STEP(STEP_READ) | STEP(STEP_WRITE) |
-                 STEP(STEP_PAUSE),
+                 STEP(STEP_PAUSE) | STEP(STEP_LOAD),
     [TASK_SPAN] = STEP(STEP_START) | STEP(STEP_LIST) | STEP(STEP_PAUSE)};
 
 /* What holds for a task in any step, and for some in theirs. */

@@ -27,7 +27,7 @@
 #define AGAIN_US INSTANT_S(1)     /* after a sweep that left something */
 #define CARRY_US INSTANT_S(5)     /* for one row */
 #define PAGE_BYTES_MAX (1u << 20) /* of rows read at once */
-#define MOVING_SHARE 8u           /* a move may use this fraction of all tasks */
+#define MOVING_SHARE 32u          /* a move may use this fraction of all tasks */
 #define CARRIES_MAX 32u           /* rows of a page on their way at once */
 
 /* Tells whether what we hold may be older than what the others have forgotten. */
@@ -96,38 +96,53 @@ bool node_misplaced_carry(struct node *node, struct slice row_key, struct slice 
     return true;
 }
 
-/* Deletes our copy, if it is still what was carried. A cold one waits for the next sweep. */
-static bool misplaced_drop(struct node *node, const struct node_task *child)
+static void misplaced_close(struct node *node, struct node_task *child, bool is_failed)
 {
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice object,
-        key = store_key_obj(child->row.carried_from, child->op.ns, child->op.key, room);
-    enum status status = node_row_get(node, key, true, &object);
+    node->misplaced->is_failed |= is_failed;
+    node_task_end(node, child);
+    ensure(node->misplaced->open > 0);
+    if (--node->misplaced->open == 0)
+        misplaced_continue(node);
+}
 
-    if (status == STATUS_MISSING)
-        return true;
-    return status == STATUS_OK && slice_equal(object, blob_slice(child->object)) &&
-           node_drop_row(node, key, object) == STATUS_OK;
+/* Deletes our copy, if it is still what was carried. */
+void node_misplaced_reloaded(struct node *node, struct node_task *child, enum status status,
+                             struct slice object)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice key = store_key_obj(child->row.carried_from, child->op.ns, child->op.key, buffer);
+    bool is_gone = status == STATUS_MISSING ||
+                   (status == STATUS_OK && child->request == node->misplaced->serial &&
+                    !store_pending_get(node->pending, key) && node_row_is_misplaced(node, key) &&
+                    slice_equal(object, blob_slice(child->object)) &&
+                    node_drop_row(node, key, object) == STATUS_OK);
+
+    if (is_gone)
+        node_trace(node, TRACE_STRAY_CARRIED, child->row.carried_from, child->hash_prefix, 0);
+    misplaced_close(node, child, !is_gone);
 }
 
 void node_misplaced_ended(struct node *node, struct node_task *child, enum status status)
 {
-    struct node_misplaced *misplaced = node->misplaced;
-    bool is_ours = child->row.batch == 0 && child->request == misplaced->serial;
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice object;
+    struct slice key = store_key_obj(child->row.carried_from, child->op.ns, child->op.key, buffer);
 
     ensure(child->kind == TASK_ROW && child->row.is_carried);
-    ensure(misplaced->open > 0);
-    misplaced->open--;
     if (child->row.batch > 0) {
         child->row.batch--;
         node_batch_row(node, child, status, SLICE_NONE);
-    } else if (!is_ours || status != STATUS_OK || !misplaced_drop(node, child)) {
-        misplaced->is_failed = true;
-    } else {
-        node_trace(node, TRACE_STRAY_CARRIED, child->row.carried_from, child->hash_prefix, 0);
+        misplaced_close(node, child, false);
+        return;
     }
-    if (misplaced->open == 0)
-        misplaced_continue(node);
+    if (status != STATUS_OK) {
+        misplaced_close(node, child, true);
+        return;
+    }
+    status = node_row_get(node, key, true, &object);
+    node_task_go(child, STEP_LOAD);
+    if (status != STATUS_COLD || !node_row_wait(node, child, key))
+        node_misplaced_reloaded(node, child, status, object);
 }
 
 /* --- a sweep */
@@ -313,7 +328,9 @@ void node_misplaced_tick(struct node *node)
             misplaced_read(node);
         else
             misplaced_finish(node);
-        next = node->now + (misplaced->is_due ? AGAIN_US : TICK_US);
+        next =
+            node->now +
+            (misplaced->is_sweeping || node_space_is_moving(node, SLICE_NONE) ? TICK_US : AGAIN_US);
     }
     heap_set(&node->timers, &misplaced->timer.in_timers, next);
 }

@@ -200,6 +200,8 @@ void node_sync_fact(struct node *node, const struct sync_output *fact);
 void node_misplaced_wake(struct node *node);
 /* A misplaced row that was carried to its owners is there, or not. */
 void node_misplaced_ended(struct node *node, struct node_task *child, enum status status);
+void node_misplaced_reloaded(struct node *node, struct node_task *child, enum status status,
+                             struct slice object);
 /* A page of rows was read to look for misplaced rows. */
 void node_misplaced_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* Goes on looking for misplaced rows. */

@@ -248,6 +248,7 @@ TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
     del.timeout_ms = 20000;
     waiting = net_ask(net, 1, &del);
     net_boot(net, 3);
+    net->peers[3].is_cold = true;
     net_run(net, 15000);
     assert_int_not_equal(net->answered[waiting % NET_ANSWERS], 0);
     assert_int_equal(net_value(net, 3, "k0")->status, STATUS_MISSING);
