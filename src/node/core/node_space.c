@@ -288,7 +288,8 @@ enum status node_space_write(struct node *node, struct slice name,
     return STATUS_OK;
 }
 
-/* All peers that end a move write the same record, which cannot override a later change. */
+/* All peers that end a move write the same record, which cannot override a later change. Its odd
+ * timestamp shows a new log that the namespace is not empty (node_log_tail_open). */
 void node_space_moved(struct node *node)
 {
     for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
@@ -298,7 +299,7 @@ void node_space_moved(struct node *node)
         if (!record.settings.is_moving)
             continue;
         record.settings.is_moving = false;
-        record.replicas_stamp++;
+        record.replicas_stamp = (record.replicas_stamp + 1) | 1;
         message = space_message(node, &record);
         node_space_received(node, message.namespace.record);
         node_send_all(node, &message);

@@ -543,6 +543,7 @@ static void log_retire(struct node *node, struct node_log *log)
         entry_free(node, log, entry, NULL);
     }
     node_log_rows_trim(node, log);
+    node_log_recount(node, log);
 }
 
 void node_log_installed(struct node *node, struct node_log *log, uint64_t tail, bool is_done)

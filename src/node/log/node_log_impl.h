@@ -214,6 +214,8 @@ void node_log_read_quorum(struct node *node, struct node_task *task, enum status
 
 /* --- node_log_trust.c */
 
+/* Takes an unknown number of keys from this peer's store, if that has exactly the latest rows. */
+void node_log_recount(struct node *node, struct node_log *log);
 bool node_log_trusts(struct node *node, const struct node_log *log, uint64_t hash_prefix);
 /* Ends all trust. A sequencer then compares its partitions again. */
 void node_log_distrust(struct node *node, struct node_log *log);

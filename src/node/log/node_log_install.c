@@ -362,6 +362,7 @@ void node_logs_tick(struct node *node)
         struct node_log *log = list_entry(link, struct node_log, in_logs);
 
         node_log_rows_trim(node, log);
+        node_log_recount(node, log);
         if (!node_space_is_together(node, log->ns))
             node_log_drop(node, log);
     }

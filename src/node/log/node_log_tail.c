@@ -64,8 +64,10 @@ bool node_log_tail_open(const struct node *node, struct slice ns, struct slice b
 
     if (!node_log_tail_decode(bytes, tail))
         return false;
+    /* Timestamps are normally even, but the one that ends a move of keys is odd. */
     if (tail->origin != origin)
-        *tail = (struct log_tail){.origin = origin, .version = tail->version};
+        *tail = (struct log_tail){
+            .origin = origin, .version = tail->version, .keys = origin % 2 ? LOG_KEYS_UNKNOWN : 0};
     return true;
 }
 

@@ -3,6 +3,8 @@
  * everybody has done so. */
 #include "gc_net.h"
 
+#include "log/node_log.h"
+
 static enum status set_replicas(struct net *net, unsigned index, const char *ns, uint8_t replicas)
 {
     struct op op = {.kind = OP_SPACE_PUT,
@@ -233,6 +235,7 @@ TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
 {
     struct net *net = strong_filled(4, 3);
     struct op del = net_op(OP_DELETE, "k0", ""), list = {.kind = OP_LIST, .ns = slice_text("n")};
+    uint64_t keys = 0;
     ticket waiting;
 
     net_kill(net, 3);
@@ -254,5 +257,12 @@ TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
     assert_int_equal(net_value(net, 3, "k0")->status, STATUS_MISSING);
     assert_int_equal(net_put(net, 3, "k0", "again")->status, STATUS_OK);
     expect_moved(net, true);
+    net_run(net, 2000);
+    for (unsigned i = 0; i < net->count; i++) {
+        struct node_log *log = node_log_of(net->peers[i].node, slice_text("n"));
+
+        keys += node_log_is_leading(net->peers[i].node, log) ? node_log_keys(log) : 0;
+    }
+    assert_int_equal(keys, MOVED_KEYS);
     net_delete(net);
 }
