@@ -161,16 +161,6 @@ static bool gc_needs_round(struct node *node, const struct store_row *row)
            node_space_is_strong(node, ns, key);
 }
 
-/* Returns whether a log could still install the row in object_a, or an older version of it. */
-static bool gc_is_in_log(struct node *node, const struct store_row *row)
-{
-    uint64_t prefix, version = crdt_order_version(&node->object_a);
-    struct slice ns, key;
-
-    return version > 1 && store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
-           node_space_is_together(node, ns) && node->above->log_keeps(node, ns, version);
-}
-
 /* Nothing live or needed as history, no chunks, no transaction that is about to write, and nothing
  * on its way to the disk. */
 static bool gc_is_done_with(struct node *node, const struct gc_round *round,
@@ -182,7 +172,7 @@ static bool gc_is_done_with(struct node *node, const struct gc_round *round,
     return need != HISTORY_NEEDED &&
            (need == HISTORY_OVER || crdt_object_is_dead(&node->object_a, node->wall_ms)) &&
            !gc_needs_round(node, row) && !crdt_order_is_locked(&node->object_a) &&
-           !gc_is_queued(node, round, row) && !gc_is_in_log(node, row);
+           !gc_is_queued(node, round, row);
 }
 
 /* Returns whether the row is the tombstone that WATCH has given an absent key, and its time is not
@@ -242,18 +232,29 @@ void node_gc_written(struct node *node, struct slice row_key, const struct crdt_
         *gc_written(node, row_key) = (uint8_t)(node->now / GC_TICK_US);
 }
 
+/* Returns whether a log could still install the row in object_a, or an older version of it. */
+static bool gc_is_in_log(struct node *node, const struct store_row *row)
+{
+    uint64_t prefix, version = crdt_order_version(&node->object_a);
+    struct slice ns, key;
+
+    return version > 1 && store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
+           node_space_is_together(node, ns) && node->above->log_keeps(node, ns, version);
+}
+
 /* Returns whether the row in object_a is a strong key that may have been written in the last two
  * seconds. Reads of several keys rely on such a row being kept (resp_atomic.c), so this uses the
  * monotonic clock. A hash collision or a wrapped tick only delays a collection. */
-static bool gc_is_recent(const struct node *node, const struct store_row *row)
+static bool gc_is_recent(struct node *node, const struct store_row *row)
 {
     uint8_t age = (uint8_t)(node->now / GC_TICK_US - *gc_written(node, row->key));
 
     return crdt_order_version(&node->object_a) > 0 &&
-           (age <= GC_RECENT_TICKS || node->now < node->started + GC_RECENT_TICKS * GC_TICK_US);
+           (age <= GC_RECENT_TICKS || node->now < node->started + GC_RECENT_TICKS * GC_TICK_US ||
+            gc_is_in_log(node, row));
 }
 
-static bool gc_is_young(const struct node *node, const struct store_row *row)
+static bool gc_is_young(struct node *node, const struct store_row *row)
 {
     uint64_t ms = crdt_stamp_ms(crdt_object_stamp_max(&node->object_a));
 
@@ -268,19 +269,21 @@ static bool gc_is_young(const struct node *node, const struct store_row *row)
 static void gc_row_read(struct node *node, struct gc_round *round, const struct store_row *row)
 {
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
-    struct node_task *task = round->helped < GC_HELPS_MAX ? node_task_new(node, TASK_CLIENT) : NULL;
+    struct node_task *task;
+    uint64_t prefix;
+    bool is_logged;
 
-    if (!task)
-        return; /* in a later round */
-    if (store_key_split(row->key, &task->hash_prefix, &op.ns, &op.key) != STATUS_OK ||
-        !node_task_keep(task, &op)) {
-        node_task_end(node, task);
+    if (store_key_split(row->key, &prefix, &op.ns, &op.key) != STATUS_OK)
         return;
-    }
+    /* A log deletes all expired keys in this way, many with one commit. */
+    is_logged = node_space_is_together(node, op.ns);
+    round->young += is_logged;
+    if ((is_logged ? pool_used(&node->tasks) >= node->tasks.capacity / 8 && round->helped > 0
+                   : round->helped >= GC_HELPS_MAX) ||
+        !(task = node_own_task(node, &op, node->now + GC_HELP_US)))
+        return; /* in a later round */
     round->helped++;
     task->is_cancelled = true; /* nobody waits for the answer */
-    task->deadline = node->now + GC_HELP_US;
-    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
     node_task_begin(node, task);
 }
 
