@@ -61,77 +61,49 @@ static void node_save(struct node *node)
     node_sequence_tick(node);
 }
 
+static void node_gc_due(struct node *node)
+{
+    node_gc_expiry_tick(node);
+    node_gc_tick(node);
+}
+
+static void node_nslock_due(struct node *node)
+{
+    node_nslock_tick(node, node_ask);
+}
+
+/* The handlers of the timers that a node has once. */
+static void (*const NODE_TIMERS[])(struct node *node) = {
+    [TIMER_JOIN] = node_join_start,
+    [TIMER_PERSIST] = node_save,
+    [TIMER_SYNC] = node_sync_tick,
+    [TIMER_MOVE] = node_move_tick,
+    [TIMER_HANDOFF] = node_handoff_tick,
+    [TIMER_GC] = node_gc_due,
+    [TIMER_FORGET] = node_second,
+    [TIMER_SCRUB] = node_scrub_tick,
+    [TIMER_QUARANTINE] = node_quarantine_tick,
+    [TIMER_COUNT] = node_recount_tick,
+    [TIMER_HINT] = node_hint_tick,
+    [TIMER_WATCH] = node_watch_tick,
+    [TIMER_NOTIFY] = node_notes_tick,
+    [TIMER_MISPLACED] = node_misplaced_tick,
+    [TIMER_SERVICE] = node_services_tick,
+    [TIMER_QUOTA] = node_quota_tick,
+    [TIMER_LEASE] = node_leases_tick,
+    [TIMER_SQL] = node_sql_tick,
+    [TIMER_LOG] = node_logs_expire,
+    [TIMER_NSLOCK] = node_nslock_due,
+};
+
 static void node_timer_due(struct node *node, struct node_timer *timer)
 {
-    switch (timer->kind) {
-    case TIMER_TASK:
+    if (timer->kind == TIMER_TASK)
         node_task_expired(node, list_entry(timer, struct node_task, timer));
-        break;
-    case TIMER_LINK:
+    else if (timer->kind == TIMER_LINK)
         node_link_expired(node, list_entry(timer, struct node_link, timer));
-        break;
-    case TIMER_JOIN:
-        node_join_start(node);
-        break;
-    case TIMER_PERSIST:
-        node_save(node);
-        break;
-    case TIMER_SYNC:
-        node_sync_tick(node);
-        break;
-    case TIMER_MOVE:
-        node_move_tick(node);
-        break;
-    case TIMER_HANDOFF:
-        node_handoff_tick(node);
-        break;
-    case TIMER_GC:
-        node_gc_expiry_tick(node);
-        node_gc_tick(node);
-        break;
-    case TIMER_FORGET:
-        node_second(node);
-        break;
-    case TIMER_SCRUB:
-        node_scrub_tick(node);
-        break;
-    case TIMER_QUARANTINE:
-        node_quarantine_tick(node);
-        break;
-    case TIMER_COUNT:
-        node_recount_tick(node);
-        break;
-    case TIMER_HINT:
-        node_hint_tick(node);
-        break;
-    case TIMER_WATCH:
-        node_watch_tick(node);
-        break;
-    case TIMER_NOTIFY:
-        node_notes_tick(node);
-        break;
-    case TIMER_MISPLACED:
-        node_misplaced_tick(node);
-        break;
-    case TIMER_SERVICE:
-        node_services_tick(node);
-        break;
-    case TIMER_QUOTA:
-        node_quota_tick(node);
-        break;
-    case TIMER_LEASE:
-        node_leases_tick(node);
-        break;
-    case TIMER_SQL:
-        node_sql_tick(node);
-        break;
-    case TIMER_LOG:
-        node_logs_expire(node);
-        break;
-    case TIMER_NSLOCK:
-        node_nslock_tick(node, node_ask);
-        break;
-    }
+    else
+        NODE_TIMERS[timer->kind](node);
 }
 
 static instant node_first_due(const struct node *node)

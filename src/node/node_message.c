@@ -161,8 +161,6 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_sql_message(node, peer, frame, message);
     else if (message->kind == MESSAGE_HISTORY)
         node_policies_message(node, peer, &message->history);
-    else if (message->kind == MESSAGE_LOG_DIGESTS)
-        node_log_digests(node, peer, &message->log_digests);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
     else
@@ -214,6 +212,9 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
     case MESSAGE_PUT_OBJ:
     case MESSAGE_GET_OBJ:
         node_replica_asked(node, peer, frame, message);
+        break;
+    case MESSAGE_LOG_DIGESTS:
+        node_log_digests(node, peer, &message->log_digests);
         break;
     case MESSAGE_LIST:
         node_list_asked(node, peer, frame, message);

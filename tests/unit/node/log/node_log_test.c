@@ -1,0 +1,160 @@
+/* node_log_test.c: the sequencer commits in batches, and another owner continues its log. */
+#include "log_net.h"
+
+TEST(test_many_keys_cost_one_round)
+{
+    struct log_net log = log_net(5);
+    uint64_t rounds;
+
+    log_increment(log.net, 0, 1);
+    net_run(log.net, 200);
+    for (unsigned peer = 0; peer < 5; peer++) {
+        rounds = counted(log.net, METRIC_ROUNDS_AGREED);
+        log_increment(log.net, peer, 40);
+        assert_int_equal(counted(log.net, METRIC_ROUNDS_AGREED), rounds + 1);
+    }
+    assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
+    assert_int_equal(script_number(log.net, 3, "a39"), 5);
+    assert_int_equal(log_barrier(log.net, 4), 41);
+    net_delete(log.net);
+}
+
+TEST(test_a_read_writes_nothing)
+{
+    struct log_net log = log_net(3);
+    uint64_t commits;
+
+    log_increment(log.net, 0, 1);
+    net_run(log.net, 3000);
+    net_freeze_sequences(log.net);
+    commits = counted(log.net, METRIC_STORE_COMMITS);
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_string_equal(strong_do(log.net, peer, OP_GET, NULL)->bodies[0], "1");
+        assert_int_equal(log_barrier(log.net, peer), 2);
+    }
+    assert_int_equal(counted(log.net, METRIC_STORE_COMMITS), commits);
+    net_delete(log.net);
+}
+
+TEST(test_a_write_that_is_only_in_the_tail_survives_the_sequencer)
+{
+    struct log_net log = log_net(3);
+
+    log_increment(log.net, log.owners[1], 3);
+    assert_int_equal(strong_version(log.net, log.owners[1]), 0);
+    net_kill(log.net, log.owners[0]);
+    assert_int_equal(script_number(log.net, log.owners[2], "a2"), 1);
+    assert_int_equal(log_barrier(log.net, log.owners[2]), 4);
+    net_delete(log.net);
+}
+
+TEST(test_a_retry_takes_effect_once_whenever_the_sequencer_dies)
+{
+    for (unsigned ms = 0; ms < 8; ms++) {
+        struct log_net log = log_net(3);
+        struct op op;
+
+        log_increment(log.net, log.owners[2], 2);
+        op = log_increments(2);
+        log.net->kept.ticket = net_ask(log.net, log.owners[2], &op);
+        net_run(log.net, ms);
+        net_kill(log.net, log.owners[0]);
+        net_run(log.net, 100);
+        assert_int_not_equal(log.net->answered[log.net->kept.ticket % NET_ANSWERS], 0);
+        assert_int_equal(script_number(log.net, log.owners[1], "a0"), 2);
+        assert_int_equal(script_number(log.net, log.owners[1], "k"), 2);
+        net_delete(log.net);
+    }
+}
+
+TEST(test_a_deposed_sequencer_does_not_answer_from_its_memory)
+{
+    struct log_net log = log_net(3);
+
+    assert_int_equal(strong_do(log.net, log.owners[0], OP_PUT, "old")->status, STATUS_OK);
+    log.net->peers[log.owners[0]].sleeps_until = log.net->now + INSTANT_MS(1500);
+    assert_int_equal(strong_do(log.net, log.owners[2], OP_PUT, "new")->status, STATUS_OK);
+    assert_string_equal(strong_do(log.net, log.owners[0], OP_GET, NULL)->bodies[0], "new");
+    net_delete(log.net);
+}
+
+TEST(test_a_sequencer_that_missed_entries_reads_a_quorum)
+{
+    struct log_net log = log_net(3);
+    uint64_t reads;
+
+    log_increment(log.net, log.owners[0], 20);
+    net_run(log.net, 100);
+    net_kill(log.net, log.owners[0]);
+    log_increment(log.net, log.owners[1], 20);
+    net_run(log.net, 100);
+    net_boot(log.net, log.owners[0]);
+    net_run(log.net, 5);
+    log_increment(log.net, log.owners[0], 20);
+    assert_int_equal(script_number(log.net, log.owners[2], "a7"), 3);
+    net_run(log.net, 10000); /* it now trusts its store again */
+    reads = counted(log.net, METRIC_LOG_QUORUM_READS);
+    log_increment(log.net, log.owners[0], 40);
+    assert_int_equal(counted(log.net, METRIC_LOG_QUORUM_READS), reads);
+    net_delete(log.net);
+}
+
+TEST(test_cold_rows_are_loaded_first)
+{
+    struct log_net log = log_net(3);
+
+    log_increment(log.net, 0, 60);
+    net_run(log.net, 3000);
+    for (unsigned peer = 0; peer < 3; peer++) {
+        log.net->peers[peer].is_cold = true;
+        node_set_cache_limit(log.net->peers[peer].node, 0);
+    }
+    log_increment(log.net, 1, 60);
+    assert_int_equal(script_number(log.net, 2, "a59"), 2);
+    net_delete(log.net);
+}
+
+TEST(test_the_largest_values_follow_each_other)
+{
+    struct log_net log = log_net(3);
+    uint8_t *large = malloc(VALUE_SIZE_MAX);
+    struct op op = strong_op(OP_PUT, "");
+
+    op.kv.body = slice_of(large, VALUE_SIZE_MAX);
+    for (uint8_t i = 0; i < 2; i++) {
+        memset(large, 'a' + i, VALUE_SIZE_MAX);
+        assert_int_equal(net_do(log.net, log.owners[0], &op)->status, STATUS_OK);
+    }
+    net_run(log.net, 100);
+    assert_true(slice_equal(strong_row(log.net, log.owners[2])->values[0].body, op.kv.body));
+    free(large);
+    net_delete(log.net);
+}
+
+TEST(test_consistency_all_reaches_every_row)
+{
+    struct log_net log = log_net(3);
+    struct op op = strong_op(OP_PUT, "all");
+
+    op.consistency = CONSISTENCY_ALL;
+    assert_int_equal(net_do(log.net, 1, &op)->status, STATUS_OK);
+    for (unsigned peer = 0; peer < 3; peer++)
+        assert_true(log_stores(log.net, peer, "all"));
+    net_delete(log.net);
+}
+
+TEST(test_full_disks_refuse_new_data_and_take_deletes)
+{
+    struct log_net log = log_net(3);
+    struct op op = log_increments(2);
+
+    assert_int_equal(strong_do(log.net, 0, OP_PUT, "7")->status, STATUS_OK);
+    for (unsigned peer = 0; peer < 3; peer++)
+        log.net->peers[peer].is_full = true;
+    assert_int_equal(net_do(log.net, 1, &op)->status, STATUS_NO_SPACE);
+    assert_int_equal(log.net->reply.outcome, OUTCOME_NOT_STORED);
+    assert_string_equal(strong_do(log.net, 2, OP_GET, NULL)->bodies[0], "7");
+    assert_int_equal(strong_do(log.net, 2, OP_DELETE, NULL)->status, STATUS_OK);
+    assert_int_equal(log_barrier(log.net, 0), 0);
+    net_delete(log.net);
+}
