@@ -61,7 +61,7 @@ static void node_save(struct node *node)
     node_sequence_tick(node);
 }
 
-static void node_gc_due(struct node *node)
+static void node_collect(struct node *node)
 {
     node_gc_expiry_tick(node);
     node_gc_tick(node);
@@ -79,7 +79,7 @@ static void (*const NODE_TIMERS[])(struct node *node) = {
     [TIMER_SYNC] = node_sync_tick,
     [TIMER_MOVE] = node_move_tick,
     [TIMER_HANDOFF] = node_handoff_tick,
-    [TIMER_GC] = node_gc_due,
+    [TIMER_GC] = node_collect,
     [TIMER_FORGET] = node_second,
     [TIMER_SCRUB] = node_scrub_tick,
     [TIMER_QUARANTINE] = node_quarantine_tick,
