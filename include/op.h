@@ -322,6 +322,8 @@ struct op_list {
      * exist at one instant, without their values. TOO_LARGE: there are more than LIST_SNAPSHOT_MAX.
      * NO_ORDER: as for OP_NSLOCK. */
     bool is_snapshot;
+    /* The items may have only their keys. The last one of a truncated page may be a tombstone. */
+    bool is_names_only;
     bool marks_empty; /* a set or map without elements is listed as a tombstone */
     bool is_raw;      /* with op.at: the heads, with `is_apart` for those that must be read */
     bool is_count;    /* a snapshot only counts the keys, and has no limit */

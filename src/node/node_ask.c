@@ -109,6 +109,8 @@ static void ask_write(struct node *node, struct node_task *task)
          slice_equal(op->ns, slice_text(SESSIONS_NAMESPACE))) &&
         !node_all_have(node, FEATURE_FILES))
         node_task_fail(node, task, STATUS_FOREIGN);
+    else if (node_nslock_declines(node, op))
+        node_task_fail(node, task, STATUS_UNSUPPORTED);
     else if (!op->kv.is_multi_row)
         ask_row(node, task);
     else if (op->kv.update != UPDATE_TXN)
@@ -170,7 +172,7 @@ static void ask_erase(struct node *node, const struct op *op, ticket asker)
 static void ask_space(struct node *node, const struct op *op, ticket asker)
 {
     if (node_mesh_asks_all(node, op))
-        ask_task(node, op, asker, node_mesh_begin);
+        ask_task(node, op, asker, node_spaces_begin);
     else
         node_space_query(node, op, ask_reply(node, op, asker));
 }

@@ -93,7 +93,9 @@ static void op_answered(struct node *node, struct node_task *task, const struct 
 
 static void op_expired(struct node *node, struct node_task *task)
 {
-    if (task->leads)
+    if (task->step == STEP_BARRIER)
+        node_request_fail(node, task, STATUS_DEADLINE);
+    else if (task->leads)
         node_group_expired(node, task);
     else if (task->txn)
         node_txn_expired(node, task);

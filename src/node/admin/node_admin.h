@@ -65,6 +65,8 @@ void node_watchers_query(struct node *node, const struct op *op, ticket asker,
 bool node_mesh_asks_all(const struct node *node, const struct op *op);
 /* Sends such a query to all other peers. */
 void node_mesh_begin(struct node *node, struct node_task *task);
+/* The same for a query about namespaces. Their sizes are requested after barriers. */
+void node_spaces_begin(struct node *node, struct node_task *task);
 /* Handles such a query, or the reply to ours. */
 void node_mesh_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message_mesh *mesh);

@@ -5,8 +5,34 @@
 #include <stdlib.h>
 
 #include "node_admin_impl.h"
+#include "bulk/node_bulk.h"
 #include "repair/node_repair.h"
 #include "txn.h"
+
+#define BARRIER_US INSTANT_MS(250) /* the sizes are estimates, so they are reported without it */
+
+static void spaces_barrier_done(struct node *node, struct node_task *child,
+                                const struct node_outcome *outcome)
+{
+    struct node_task *task = node_task_find(node, child->parent);
+
+    if (node_barrier_heard(node, task ? &task->barrier : NULL, child, outcome))
+        node_mesh_begin(node, task);
+}
+
+void node_spaces_begin(struct node *node, struct node_task *task)
+{
+    struct barrier_request request = {
+        .until = BARRIER_ALL,
+        .deadline = node->now + instant_min(BARRIER_US, (task->deadline - node->now) / 2),
+        .done = spaces_barrier_done,
+        .parent = task->id};
+
+    if (task->op.space.with_sizes && node_barrier_send(node, &task->barrier, &request))
+        node_task_go(task, STEP_BARRIER);
+    else
+        node_mesh_begin(node, task);
+}
 
 /* The rows of one class that this peer holds, and those in partitions of which it is a replica. */
 struct spaces_share {

@@ -7,6 +7,28 @@
 #include "node_erase.h"
 #include "node_group.h"
 
+/* --- node_barrier.c */
+
+struct barrier_request {
+    struct slice ns;      /* empty: every `together` namespace with a partition in the range */
+    uint32_t from, until; /* a range of partitions; `until` is exclusive, or BARRIER_ALL */
+    uint64_t closes;      /* later versions are dated after this time; 0: none */
+    instant deadline;
+    node_task_done *done; /* must call node_barrier_heard */
+    uint64_t parent;
+};
+
+/* Sends the barriers that are needed. False: none is in flight, and barrier->status is final. */
+bool node_barrier_send(struct node *node, struct node_barrier *barrier,
+                       const struct barrier_request *request);
+/* Records the outcome of one barrier, and ends its task. `barrier` is NULL if the reader has gone.
+ * True: it was the last one, and barrier->status is final. */
+bool node_barrier_heard(struct node *node, struct node_barrier *barrier, struct node_task *child,
+                        const struct node_outcome *outcome);
+/* Called before a task reads stored rows of its namespace, or of a range of partitions. True: the
+ * task has failed, or begins again after its barriers. */
+bool node_barrier_holds(struct node *node, struct node_task *task, uint32_t from, uint32_t until);
+
 /* --- node_cover.c */
 
 /* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
@@ -102,6 +124,9 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker);
 bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker);
 /* Makes the lock delay the requests for namespaces whose keys are moving, and start them after. */
 void node_nslock_follow(struct node *node);
+/* Returns whether a request is a program that must be declined, because a lazy flush admits only
+ * requests that name their keys. */
+bool node_nslock_declines(const struct node *node, const struct op *op);
 void node_nslock_cancel(struct node *node, ticket asker);
 /* Handles NSLOCK and NSLOCKED. */
 void node_nslock_message(struct node *node, uint64_t peer, const struct message *message);

@@ -125,6 +125,9 @@ void node_list_begin(struct node *node, struct node_task *task)
     if (task->op.session.size > 0 || list->with_unsettled)
         node_space_require_quorum(node, &task->op);
     node_space_complete(node, &task->op);
+    if (task->op.consistency != CONSISTENCY_ONE && !task->list.is_set &&
+        node_barrier_holds(node, task, 0, BARRIER_ALL))
+        return;
     if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
         list->cursor = node_watch_here(node, &task->op);
 

@@ -130,6 +130,8 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
         return scope_has_row(scope, op->restore.rows);
     if (op->kind == OP_SCAN)
         return op->ns.size == 0 || scope_has_name(scope->names, op->ns);
+    if (op_is_update(op, UPDATE_PROGRAM)) /* it may use any key */
+        return !slice_equal(scope->prefix, NSLOCK_NO_KEYS) && scope_has_name(scope->names, op->ns);
     if (op->kind == OP_LIST || op->kind == OP_ERASE)
         return scope_overlaps(scope, &(struct nslock_scope){op->ns, op_key_prefix(op)});
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
@@ -154,6 +156,12 @@ bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope 
     return false;
 }
 
+bool node_nslock_declines(const struct node *node, const struct op *op)
+{
+    return node->nslocks && op_is_update(op, UPDATE_PROGRAM) &&
+           node_nslock_is_flushing(node, &(struct nslock_scope){.names = op->ns});
+}
+
 /* Returns whether a key may be used. If not, it is requested from the holder. */
 static bool lease_wants_key(struct node *node, struct nslock_lease *lease, struct slice ns,
                             struct slice key)
@@ -170,7 +178,8 @@ static bool lease_wants_key(struct node *node, struct nslock_lease *lease, struc
     return false;
 }
 
-/* The same for all keys of a request. One that does not name its keys waits for the end. */
+/* The same for all keys of a request. One that does not name its keys waits for the end, except a
+ * program, which is declined (node_nslock_declines). */
 static bool lease_wants_op(struct node *node, struct nslock_lease *lease, const struct op *op)
 {
     struct txn_part part;
@@ -179,6 +188,8 @@ static bool lease_wants_op(struct node *node, struct nslock_lease *lease, const 
 
     if (!lease_is_for_one_key(op))
         return false;
+    if (op_is_update(op, UPDATE_PROGRAM))
+        return true;
     if (op->kind == OP_GET && op->at == 0 && file_key_is_chunk(op->key))
         return true; /* a download must not have the chunk deleted before its file */
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
@@ -416,6 +427,11 @@ bool node_nslock_fences(const struct node *node, uint64_t peer, const struct mes
                                                          : SLICE_NONE;
     bool reads_all = message->kind == MESSAGE_SCAN && message->scan.is_backup && ns.size == 0;
 
+    if (slice_equal(ns, slice_text(LOG_NAMESPACE))) /* the key names the namespace of the log */
+        ns = message->kind == MESSAGE_GET_OBJ   ? message->get_obj.key
+             : message->kind == MESSAGE_PUT_OBJ ? message->put_obj.key
+             : message->kind == MESSAGE_PREPARE ? message->prepare.key
+                                                : ns;
     list_for_each (&node->nslocks->leases, link) {
         const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 

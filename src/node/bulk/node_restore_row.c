@@ -92,13 +92,15 @@ static bool restore_is_decision(const struct op *op, const struct crdt_object *o
 }
 
 /* Returns whether the archived version itself is offered to the owners, who refuse it if they may
- * have promised a later ballot. An unfinished transaction also needs that for its locked keys. */
+ * have promised a later ballot. An unfinished transaction also needs that for its locked keys.
+ * In a `together` namespace, only the sequencer creates rows. */
 static bool restore_keeps_version(struct node *node, const struct node_task *child)
 {
     const struct crdt_object *saved = restore_archived(node, child);
 
-    return restore_is_decision(&child->op, saved) ||
-           (crdt_order_is_locked(saved) && !child->op.restore.replace_id);
+    return !node_space_is_together(node, child->op.ns) &&
+           (restore_is_decision(&child->op, saved) ||
+            (crdt_order_is_locked(saved) && !child->op.restore.replace_id));
 }
 
 /* Proposes the archived value as the next version of the key. */
@@ -110,7 +112,7 @@ static void restore_propose(struct node *node, struct node_task *child)
     struct node_task *change;
     struct op op;
 
-    if (restore_is_decision(&child->op, saved)) {
+    if (restore_is_decision(&child->op, saved) && !node_space_is_together(node, child->op.ns)) {
         restore_leave(node, child, true);
         return;
     }

@@ -145,6 +145,17 @@ static bool scan_is_known(struct node *node, struct node_task *task)
     return node_rows_located(node, task);
 }
 
+/* Returns whether the scan waits for barriers. A degraded partition has no quorum for them. */
+static bool scan_awaits_barrier(struct node *node, struct node_task *task)
+{
+    if (task->op.scan.is_degraded_only ||
+        (task->op.consistency == CONSISTENCY_ONE && task->op.at == 0))
+        return false;
+    return task->op.key.size > 0
+               ? node_barrier_holds(node, task, 0, BARRIER_ALL)
+               : node_barrier_holds(node, task, task->op.scan.partition, task->scan.last + 1);
+}
+
 void node_scan_begin(struct node *node, struct node_task *task)
 {
     bool is_collection = task->op.key.size > 0;
@@ -160,6 +171,8 @@ void node_scan_begin(struct node *node, struct node_task *task)
         return; /* of another cell: it begins again when its owners are found */
     if (is_collection ? !scan_collection(node, task, &range) : !scan_partition(node, task, &range))
         status = STATUS_BAD;
+    else if (scan_awaits_barrier(node, task))
+        return;
     if (status == STATUS_OK) {
         uint32_t limit = task->op.scan.limit;
 

@@ -3,7 +3,9 @@
  *
  * A replica that does not answer may hold a version that is chosen later, but has an earlier time.
  * So the scan asks all replicas if it can. Otherwise a strong key is final only if a Paxos round
- * has closed it. A backup reads each key once, so a quorum is enough for it. */
+ * has closed it. A backup reads each key once, so a quorum is enough for it.
+ *
+ * In a `together` namespace, every stored row is chosen, and the barrier has closed all keys. */
 #include "node_bulk_impl.h"
 #include "txn.h"
 
@@ -54,11 +56,14 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
     struct crdt_object *head = &node->object_a;
     struct slice ns, name;
     uint64_t prefix;
+    bool is_together;
 
     if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK || store_name_is_element(name) ||
         !(place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)))
         return true;
-    if (is_apart || crdt_object_decode(row, head) != STATUS_OK || !crdt_order_is_closed(head))
+    is_together = node_space_is_together(node, ns);
+    if ((is_apart && !is_together) || crdt_object_decode(row, head) != STATUS_OK ||
+        !crdt_order_is_closed(head))
         return false;
     if (task->op.at == HISTORY_ANY_TIME)
         return !crdt_order_is_locked(head); /* its transaction may have been acknowledged */
@@ -66,7 +71,7 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
         return true;
     /* A round that was prepared before this scan may complete a lock without seeing the floor. */
     return !crdt_order_is_locked(head) &&
-           (task->scan.asks_all ||
+           (is_together || task->scan.asks_all ||
             (task->op.scan.is_backup &&
              crdt_order_promised(head) <= crdt_order_ballot(crdt_order_version(head))));
 }

@@ -28,13 +28,14 @@ struct nslock_snapshot {
     struct buffer after; /* the last key of the walk */
     uint32_t walked;     /* keys in it */
     bool is_walked;
-    struct map doubts;     /* name -> struct snapshot_doubt, owned */
-    struct buffer queued;  /* n x (size u16 | key): to be read after the next poll */
-    struct buffer reading; /* the same: being read */
-    size_t read_at;        /* the next key in `reading` */
-    uint32_t open;         /* children in flight */
-    bool is_polled;        /* a poll has begun since the last child finished */
-    uint64_t wall_ms;      /* when that poll began, which is the instant of the snapshot */
+    struct map doubts;           /* name -> struct snapshot_doubt, owned */
+    struct buffer queued;        /* n x (size u16 | key): to be read after the next poll */
+    struct buffer reading;       /* the same: being read */
+    size_t read_at;              /* the next key in `reading` */
+    uint32_t open;               /* children in flight */
+    struct node_barrier barrier; /* before each poll, so that members have logged all changes */
+    bool is_polled;              /* a poll has begun since the last child finished */
+    uint64_t wall_ms; /* when it or its barrier began, which is the instant of the snapshot */
     instant paused_at;
     enum status status; /* the first error */
 };
@@ -196,7 +197,8 @@ static void snapshot_child_done(struct node *node, struct node_task *child,
         doubt =
             map_get(&holder->snapshot->doubts, snapshot_name(node, holder, child->op.key, &hash));
         doubt->gone = snapshot_gone(node, outcome->object);
-        holder->is_lost |= !snapshot_read_members(node, holder, outcome);
+        holder->is_lost |= !node_space_is_together(node, child->op.ns) &&
+                           !snapshot_read_members(node, holder, outcome);
     }
     if (holder && --holder->snapshot->open <= DOUBT_READS_MAX / 2)
         node_nslock_wake(node, node->now);
@@ -250,6 +252,42 @@ static void snapshot_read(struct node *node, struct nslock_holder *holder)
         snapshot_child(node, holder, key);
     }
     snapshot->read_at = in.at;
+}
+
+static void snapshot_poll(struct node *node, struct nslock_holder *holder)
+{
+    if (holder->snapshot->barrier.status == STATUS_OK)
+        node_nslock_poll(node, holder);
+    else
+        holder->snapshot->status = holder->snapshot->barrier.status;
+}
+
+static void snapshot_barrier_done(struct node *node, struct node_task *child,
+                                  const struct node_outcome *outcome)
+{
+    struct nslock_holder *holder = node_nslock_find(node, child->parent);
+
+    if (!node_barrier_heard(node, holder ? &holder->snapshot->barrier : NULL, child, outcome))
+        return;
+    snapshot_poll(node, holder);
+    node_nslock_wake(node, node->now);
+}
+
+/* Polls the members for all changes up to this instant. */
+static void snapshot_validate(struct node *node, struct nslock_holder *holder)
+{
+    struct nslock_snapshot *snapshot = holder->snapshot;
+    struct barrier_request request = {.ns = holder->op.ns,
+                                      .until = BARRIER_ALL,
+                                      .deadline = node->now + PAUSED_MAX_US,
+                                      .done = snapshot_barrier_done,
+                                      .parent = holder->id};
+
+    snapshot->is_polled = true;
+    snapshot->wall_ms = node_wall_ms(node);
+    snapshot->barrier.reach = 0;
+    if (!node_barrier_send(node, &snapshot->barrier, &request))
+        snapshot_poll(node, holder);
 }
 
 /* --- the result */
@@ -308,7 +346,7 @@ enum status node_snapshot_step(struct node *node, struct nslock_holder *holder)
     if (holder->mode == NSLOCK_PAUSE && node->now >= snapshot->paused_at + PAUSED_MAX_US)
         return STATUS_OVERLOAD;
     snapshot_read(node, holder);
-    if (snapshot->status != STATUS_OK || snapshot->open > 0)
+    if (snapshot->status != STATUS_OK || snapshot->open > 0 || snapshot->barrier.open > 0)
         return snapshot->status == STATUS_OK ? STATUS_INCOMPLETE : snapshot->status;
     if (!snapshot->is_walked) {
         snapshot_child(node, holder, SLICE_NONE);
@@ -318,9 +356,7 @@ enum status node_snapshot_step(struct node *node, struct nslock_holder *holder)
         snapshot->is_polled = true;
         node_nslock_poll(node, holder);
     } else if (!snapshot->is_polled) {
-        snapshot->is_polled = true;
-        snapshot->wall_ms = node_wall_ms(node);
-        node_nslock_poll(node, holder);
+        snapshot_validate(node, holder);
     } else if (node_nslock_is_polled(holder) && snapshot->queued.size > 0) {
         snapshot->reading = snapshot->queued;
         snapshot->queued = spare;

@@ -110,7 +110,7 @@ struct node_write {
 // clang-format off
 enum node_read_kind { READ_ROW, READ_SYS, READ_SCAN, READ_LIST, READ_LEAF, READ_ROWS, READ_DROP,
                       READ_GC, READ_SCRUB, READ_COUNT, READ_HINT, READ_MISPLACED, READ_QUOTA,
-                      READ_EXPIRY };
+                      READ_EXPIRY, READ_NAMES };
 // clang-format on
 struct node_read {
     uint64_t ticket;

@@ -8,6 +8,7 @@
 #include "list.h"
 #include "op.h"
 
+#include "node_barrier.h"
 #include "node_history.h"
 #include "node_outcome.h"
 #include "node_timer.h"
@@ -44,6 +45,7 @@ enum node_task_step {
     STEP_GROUP,       /* children work on its rows */
     STEP_SCAN,        /* quorum reads a page of rows */
     STEP_ROUND,       /* waits for a TASK_ROUND on its key */
+    STEP_BARRIER,     /* waits until earlier writes are in the stored rows */
 };
 
 /* The row of ours that a task replaces or shows, as it was. */
@@ -277,6 +279,7 @@ struct node_task {
             uint64_t parent;      /* for `done`: the number of what the child works for, */
             uint32_t part;        /* and which part of that it does */
             bool may_retry;       /* a child that is retried like a client's task (node_retry.c) */
+            struct node_barrier barrier;
             struct task_away away;
             struct task_coord coord;
             struct task_idempotency idempotency;

@@ -125,6 +125,7 @@ void node_past_child(struct node *node, struct node_task *task, const struct op 
     }
     node_task_child(child, done, task->id, part);
     child->may_retry = true;
+    child->barrier.reach = op->at != 0 ? task->barrier.reach : 0;
     task->past->open++;
     task->past->steps++;
     node_task_begin(node, child);
@@ -138,6 +139,9 @@ struct node_task *node_past_parent(struct node *node, const struct node_task *ch
     if (!task)
         return NULL;
     task->past->open--;
+    /* Later children rely on the barrier of the first one. But a child that reads the present may
+     * have seen a version that is not installed yet. */
+    task->barrier.reach = child->op.at != 0 && outcome->status == STATUS_OK ? BARRIER_ALL : 0;
     if (task->past->status == STATUS_OK)
         task->past->status = outcome->status;
     return task;

@@ -15,6 +15,7 @@
 #define PATIENCE_US INSTANT_S(5) /* for a peer that seems alive; it doubles each time */
 #define CHECK_US INSTANT_MS(100) /* between checks of the failure detector */
 #define PAUSE_US INSTANT_MS(5)
+#define BARRIER_US INSTANT_S(20)
 #define STALLS_MAX 7u
 #define TRIES_MIN 3u
 #define BLOCKS 48u /* of consecutive partitions that prefer the same mapper, to save seeks */
@@ -445,6 +446,40 @@ static void gathering_expire(struct node *node, struct sql_run *run)
                                     &(struct message_sql_mapped){.status = STATUS_DEADLINE});
 }
 
+/* Starts to read, with an index if there is one. */
+static void gathering_start(struct node *node, struct sql_run *run)
+{
+    const struct sql_gather *gather = &run->query->gather;
+    struct slice term = sql_terms_use(gather->terms, gather->ns, run->query->indexes);
+
+    if (run->gathering.barrier.status != STATUS_OK)
+        run->failure.status = run->gathering.barrier.status;
+    else if (term.size > 0 && place_cell(node->place)->epoch == 0)
+        gathering_begin_lookup(node, run, term);
+}
+
+static void gathering_barrier_done(struct node *node, struct node_task *child,
+                                   const struct node_outcome *outcome)
+{
+    struct sql_run *run = node_run_find(node, child->parent);
+
+    if (node_barrier_heard(node, run ? &run->gathering.barrier : NULL, child, outcome))
+        gathering_start(node, run);
+    node_sql_wake(node, node->now);
+}
+
+/* Returns whether the gather waits for a barrier. Reads of the past send their own. */
+static bool gathering_awaits_barrier(struct node *node, struct sql_run *run)
+{
+    struct barrier_request request = {.ns = run->query->gather.ns,
+                                      .until = BARRIER_ALL,
+                                      .deadline = node->now + BARRIER_US,
+                                      .done = gathering_barrier_done,
+                                      .parent = run->gathering.id};
+
+    return node_barrier_send(node, &run->gathering.barrier, &request);
+}
+
 bool node_gathering_step(struct node *node, struct sql_run *run)
 {
     struct sql_gathering *gathering = &run->gathering;
@@ -454,6 +489,8 @@ bool node_gathering_step(struct node *node, struct sql_run *run)
         run->failure.status = STATUS_CONFLICT; /* its partitions are no longer these */
         return false;
     }
+    if (gathering->barrier.open > 0)
+        return false;
     if (node_nslock_blocks_scan(node, run->query->gather.ns)) {
         node_sql_wake(node, node->now + PAUSE_US);
         return false;
@@ -486,7 +523,6 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
     const struct sql_gather *gather = &run->query->gather;
     uint32_t splits = gather->is_whole || !run->op.sql.splits ? 1 : run->op.sql.splits;
     uint32_t split = splits > 1 ? run->op.sql.split : 0, first, count;
-    struct slice term = sql_terms_use(gather->terms, gather->ns, run->query->indexes);
     struct op read = {.ns = gather->ns};
 
     node_gathering_end(node, gathering);
@@ -512,8 +548,8 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
         gathering_only_keys(run);
         for (struct reader in = reader_over(gather->keys); reader_left(&in) > 0;)
             gathering_add_key(node, run, read_slice(&in, read_u16(&in)));
-    } else if (term.size > 0 && run->op.at == 0 && place_cell(node->place)->epoch == 0) {
-        gathering_begin_lookup(node, run, term);
+    } else if (run->op.at == 0 && !gathering_awaits_barrier(node, run)) {
+        gathering_start(node, run);
     }
 }
 

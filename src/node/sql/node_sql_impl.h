@@ -74,6 +74,7 @@ struct sql_gathering {
     uint32_t pending, to_fetch, done;
     uint32_t needed, lost; /* partitions, or the keys of a lookup */
     struct sql_slot *slots;
+    struct node_barrier barrier;
     /* the round */
     enum { STAGE_IDLE, STAGE_INDEX, STAGE_DIGESTS, STAGE_MAPS } stage;
     uint64_t request, layout;

@@ -76,6 +76,23 @@ static const char *archived_refusal(const struct op *op, const struct crdt_value
     return crdt_order_origin(order) > op->kv.archived.revision ? SAVED_KEPT : NULL;
 }
 
+/* The same for a lock, which gets here only in a `together` namespace. Its former holder must not
+ * get it back, so the key must not have changed since, even in a row that was collected. */
+static const char *archived_lock_refusal(const struct node *node, const struct node_task *task,
+                                         const struct crdt_object *object,
+                                         const struct crdt_order *order)
+{
+    uint64_t archived = task->op.kv.archived.revision;
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
+
+    if (crdt_order_origin(order) == archived)
+        return SAVED_SAME;
+    return order->revision < archived && sync_ballot(node->sync, partition)->stamp < archived &&
+                   crdt_object_is_dead(object, 0)
+               ? NULL
+               : SAVED_KEPT;
+}
+
 /* Returns whether a restored table keeps the leases that the key has now. Those of a backup are
  * used only in place of a table that is absent, such as in a new cluster. */
 static bool archived_keeps_leases(const struct op *op, const struct crdt_object *object,
@@ -197,7 +214,9 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
     archived_adopt_lock(node, op, object, &value);
     if (value.meta.size > op->kv.meta.size && value.meta.size > META_GIVEN_MAX)
         return STATUS_BAD;
-    refusal = archived_refusal(op, &value, object, order);
+    refusal = value.kind == CRDT_TABLE && table_is_lock(value.body)
+                  ? archived_lock_refusal(node, task, object, order)
+                  : archived_refusal(op, &value, object, order);
     if (refusal) {
         node_task_answer(task, slice_text(refusal), revision);
         return STATUS_NOT_MODIFIED;

@@ -289,6 +289,7 @@ static void net_family_shown(struct net_reply *reply, const struct result *resul
     case OP_LIST:
         net_items_shown(reply, result->list.items, result->list.item_count);
         reply->cursor = result->list.cursor;
+        reply->number = result->list.counted;
         reply->is_truncated = result->list.is_truncated;
         break;
     case OP_WATCH:

@@ -1,0 +1,340 @@
+/* node_barrier_test.c: readers of stored rows see the writes that are only in the tail of a log. */
+#include "gc_net.h"
+#include "strong/table_net.h"
+#include "together_net.h"
+
+#define HOUR_MS 3600000
+#define NS                                                                                         \
+    {                                                                                              \
+        (const uint8_t *)LOCKS, sizeof(LOCKS) - 1                                                  \
+    }
+
+static const struct op LIST = {.kind = OP_LIST, .ns = NS};
+static const struct op LOCK = {.kind = OP_NSLOCK, .nslock.names = NS};
+static const struct op PROGRAM = {.kind = OP_UPDATE, .ns = NS, .kv.update = UPDATE_PROGRAM};
+
+static const struct net_reply *succeed(struct net *net, unsigned peer, const struct op *op)
+{
+    assert_int_equal(net_do(net, peer, op)->status, STATUS_OK);
+    return &net->reply;
+}
+
+/* Returns the present, and lets it become the past. */
+static uint64_t moment(struct net *net)
+{
+    uint64_t time = op_time_of(net->peers[0].node->wall_ms);
+
+    net_run(net, 1);
+    return time;
+}
+
+static const char *read_at(struct net *net, unsigned peer, uint64_t at)
+{
+    struct op get = strong_op(OP_GET, NULL);
+
+    get.at = at;
+    return succeed(net, peer, &get)->bodies[0];
+}
+
+/* Returns how many rows of LOCKS a scan of all partitions finds. */
+static unsigned scan_all(struct net *net, unsigned peer, uint64_t at)
+{
+    struct op scan = {.kind = OP_SCAN, .at = at, .scan = {.is_onward = true, .is_backup = at != 0}};
+    unsigned count = 0;
+
+    do {
+        struct reader in;
+        struct row row;
+
+        scan.scan.partition = succeed(net, peer, &scan)->partition;
+        in = reader_over(slice_of(net->packed, net->packed_size));
+        while (row_read(&in, &row) == STATUS_OK)
+            count += slice_equal(row.ns, slice_text(LOCKS));
+    } while (net->reply.is_truncated);
+    return count;
+}
+
+TEST(test_a_listing_shows_the_last_write_even_if_the_sequencer_has_died)
+{
+    struct net *net = together_net(5, 0);
+    unsigned sequencer = together_owner(net, 0);
+
+    for (unsigned peer = 0; peer < 5; peer++) {
+        together_write(net, peer, "k", peer % 2 ? NULL : "v");
+        assert_int_equal(succeed(net, (peer + 1) % 5, &LIST)->items, peer % 2 == 0);
+    }
+    together_write(net, sequencer, "last", "v");
+    net_kill(net, sequencer);
+    assert_int_equal(succeed(net, (sequencer + 1) % 5, &LIST)->items, 2);
+    net_delete(net);
+}
+
+TEST(test_a_scan_of_whole_partitions_covers_every_namespace)
+{
+    struct net *net = together_net(3, 0);
+    struct op other = {.kind = OP_SPACE_PUT, .space.settings.placement = PLACEMENT_TOGETHER};
+    struct op scan = {.kind = OP_SCAN, .scan.is_onward = true};
+    static const char *const names[] = {"a", "b", "c", "d", "e", "f"};
+
+    for (unsigned i = 0; i < 6; i++) {
+        other.ns = slice_text(names[i]);
+        (void)succeed(net, 0, &other);
+    }
+    net_run(net, 1000);
+    for (unsigned i = 0; i < 6; i++) {
+        struct op put = net_op(OP_PUT, "k", "v");
+        struct reader in;
+        struct row row;
+        uint32_t count;
+        bool is_found = false;
+
+        put.ns = slice_text(names[i]);
+        node_space_partitions(net->peers[0].node, put.ns, &scan.scan.partition, &count);
+        (void)succeed(net, 0, &put);
+        (void)succeed(net, 1, &scan);
+        in = reader_over(slice_of(net->packed, net->packed_size));
+        while (row_read(&in, &row) == STATUS_OK)
+            is_found |= slice_equal(row.ns, put.ns);
+        assert_true(is_found);
+    }
+    net_delete(net);
+}
+
+TEST(test_queries_and_sizes_count_the_last_write)
+{
+    struct net *net = together_net(3, 0);
+    struct op query = {.kind = OP_SQL,
+                       .sql.body = slice_text("{\"sql\":\"SELECT count(*) FROM " LOCKS "\"}")};
+    struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
+
+    together_write(net, 0, "a", "{}");
+    net_run(net, 100);
+    together_write(net, 0, "b", "{}");
+    assert_string_equal(succeed(net, 1, &query)->bodies[0], "[2]\n");
+    together_write(net, 0, "c", "{}");
+    assert_string_equal(succeed(net, 1, &sizes)->spaces[0].name, LOCKS);
+    assert_int_equal(net->reply.spaces[0].keys, 3);
+    net_delete(net);
+}
+
+TEST(test_a_namespace_with_a_write_in_its_tail_is_not_empty)
+{
+    struct net *net = together_net(3, 0);
+    struct op spread = {
+        .kind = OP_SPACE_PUT, .ns = NS, .space.settings.placement = PLACEMENT_SPREAD};
+
+    together_write(net, 0, "k", "v");
+    assert_int_equal(net_do(net, 1, &spread)->status, STATUS_CONFLICT);
+    together_write(net, 0, "k", NULL);
+    (void)succeed(net, 1, &spread);
+    net_delete(net);
+}
+
+TEST(test_an_erase_job_finds_the_last_write)
+{
+    struct net *net = together_net(3, 0);
+    struct op erase = {.kind = OP_ERASE, .ns = NS, .awaits_job = true};
+
+    together_write(net, 0, "k", "v");
+    (void)succeed(net, 1, &erase);
+    assert_int_equal(strong_do(net, 2, OP_GET, NULL)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+/* --- history */
+
+TEST(test_the_past_includes_the_last_write_and_stays_as_it_was_read)
+{
+    struct net *net = together_net(3, HOUR_MS);
+    unsigned sequencer = together_owner(net, 0), reader = together_owner(net, 1);
+    uint64_t then;
+
+    together_write(net, sequencer, "k", "first");
+    together_write(net, sequencer, "k", "second");
+    assert_string_equal(read_at(net, reader, moment(net)), "second");
+
+    /* The reader's clock is ahead of the sequencer's. */
+    net->wall_ahead_ms[reader] = 500;
+    net_run(net, 100);
+    then = op_time_of(net->peers[sequencer].node->wall_ms + 400);
+    assert_string_equal(read_at(net, reader, then), "second");
+    together_write(net, sequencer, "k", "third");
+    assert_string_equal(read_at(net, reader, then), "second");
+    net_delete(net);
+}
+
+/* In a `spread` namespace, each key would need a round that closes it. */
+TEST(test_reading_the_past_without_a_replica_writes_no_rows)
+{
+    struct net *net = together_net(3, HOUR_MS);
+    unsigned sequencer = together_owner(net, 0);
+    uint64_t then, version;
+
+    net_kill(net, together_owner(net, 2));
+    together_write(net, sequencer, "k", "v");
+    net_run(net, 100);
+    then = op_time_of(net->peers[sequencer].node->wall_ms - 1);
+    version = strong_version(net, sequencer);
+    assert_string_equal(read_at(net, sequencer, then), "v");
+    net_run(net, 100);
+    assert_int_equal(strong_version(net, sequencer), version);
+    net_delete(net);
+}
+
+TEST(test_a_rollback_and_a_purge_include_the_last_write)
+{
+    struct net *net = together_net(3, HOUR_MS);
+    struct op rollback = {.kind = OP_ROLLBACK, .ns = NS, .awaits_job = true};
+    struct op purge = {.kind = OP_PURGE, .ns = NS, .key = slice_text("secret")};
+    struct op get = {.kind = OP_GET, .ns = NS, .key = purge.key};
+
+    together_write(net, 0, "k", "old");
+    net_run(net, 100);
+    rollback.at = moment(net);
+    together_write(net, 0, "k", "new");
+    (void)succeed(net, 1, &rollback);
+    assert_string_equal(read_at(net, 2, 0), "old");
+
+    together_write(net, 0, "secret", "v");
+    get.at = moment(net);
+    (void)succeed(net, 1, &purge);
+    assert_int_equal(net_do(net, 2, &get)->status, STATUS_MISSING);
+    get.at = 0;
+    assert_int_equal(net_do(net, 2, &get)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+TEST(test_a_backup_has_the_writes_before_its_snapshot_and_no_later_one)
+{
+    struct net *net = together_net(3, 0);
+    struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+    uint64_t at;
+
+    together_write(net, 0, "a", "v");
+    at = succeed(net, 1, &open)->revision;
+    together_write(net, 0, "b", "v");
+    together_write(net, 0, "c", "v");
+    assert_int_equal(scan_all(net, 1, at), 1);
+    assert_int_equal(scan_all(net, 1, 0), 3);
+    net_delete(net);
+}
+
+/* The sequencer hears nothing while the other two turn the history on. Its write was committed
+ * before, and has no time, so it must be installed before the history begins. */
+TEST(test_a_history_begins_after_the_writes_without_a_time)
+{
+    struct net *net = together_net(3, 0);
+    unsigned sequencer = together_owner(net, 0), other = together_owner(net, 1);
+    struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+
+    together_write(net, sequencer, "k", "v");
+    (void)succeed(net, other, &open);
+    assert_true(strong_version(net, sequencer) != 0 || strong_version(net, other) != 0);
+    net_delete(net);
+}
+
+/* --- restores */
+
+static const struct net_reply *restore(struct net *net, struct slice rows)
+{
+    return succeed(net, 0, &(struct op){.kind = OP_RESTORE, .restore.rows = rows});
+}
+
+TEST(test_a_lock_is_restored_through_the_log_unless_it_was_released)
+{
+    const struct table_op lock[] = {
+        {.kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = 5000},
+        {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL}};
+    const struct table_op holders = {.kind = TABLE_GET,
+                                     .range = {slice_text("0"), slice_text("1")}};
+    struct op scan = {.kind = OP_SCAN, .ns = NS, .scan.is_onward = true};
+    struct net *from = together_net(3, 0), *into = together_net(3, 0);
+    struct blob *rows;
+    uint32_t count;
+
+    assert_int_equal(table_do_all(from, 1, lock, 2, 0).status, STATUS_OK);
+    node_space_partitions(from->peers[0].node, scan.ns, &scan.scan.partition, &count);
+    assert_int_equal(succeed(from, 0, &scan)->items, 1);
+    rows = blob_copy(slice_of(from->packed, from->packed_size));
+
+    net_run(into, 100);
+    assert_int_equal(restore(into, blob_slice(rows))->rows_known, 0);
+    assert_int_equal(table_do(into, 2, &holders, 0).result.total, 1);
+    assert_true(net_metric(into, together_owner(into, 0), METRIC_LOG_ENTRIES) > 0);
+
+    net_run(from, 7000);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(table_do(from, 2, &holders, 0).result.total, 0);
+        assert_int_equal(restore(from, blob_slice(rows))->rows_known, 1);
+        assert_int_equal(table_do(from, 2, &holders, 0).result.total, 0);
+        for (unsigned k = 0; k < 3; k++)
+            gc_on(from, k);
+        net_run(from, 20000); /* the row is collected meanwhile */
+    }
+    blob_drop(&rows);
+    net_delete(from);
+    net_delete(into);
+}
+
+/* --- the namespace lock */
+
+TEST(test_a_snapshot_under_the_lock_sees_one_instant)
+{
+    struct net *net = together_net(3, 0);
+    struct op snapshot = {
+        .kind = OP_LIST, .consistency = CONSISTENCY_ALL, .ns = NS, .list.is_snapshot = true};
+    unsigned moves = 0;
+
+    together_write(net, 0, "m0", "1");
+    for (unsigned i = 0; i < 5; i++) {
+        assert_true(together_list_moving(net, &snapshot, &moves));
+        assert_int_equal(net->kept.items, 1);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_program_waits_for_a_lock_and_is_declined_during_a_flush)
+{
+    struct net *net = together_net(3, 0);
+    struct op erase = {.kind = OP_ERASE, .ns = NS, .awaits_job = true};
+
+    together_write(net, 0, "k", "v");
+    erase.lock = succeed(net, 0, &LOCK)->lock;
+    net->kept = (struct net_reply){.ticket = net_ask(net, 1, &PROGRAM), .status = STATUS_COLD};
+    net_run(net, 200);
+    assert_int_equal(net->kept.status, STATUS_COLD);
+    (void)net_ask(net, 0, &erase);
+    net_run(net, 200);
+    assert_int_equal(net->kept.status, STATUS_UNSUPPORTED);
+    assert_int_equal(net->kept.outcome, OUTCOME_NOT_STORED);
+    assert_int_equal(strong_do(net, 2, OP_GET, NULL)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+/* The holder cannot reach the sequencer, which still has a majority with the third peer. */
+TEST(test_a_sequencer_that_is_no_member_of_a_lock_commits_nothing)
+{
+    struct net *net = together_net(3, 0);
+    unsigned sequencer = together_owner(net, 0), third = together_owner(net, 2);
+    struct message poll = {.kind = MESSAGE_NSLOCK,
+                           .nslock = {.id = 1, .poll = 1, .mode = NSLOCK_EXCLUSIVE, .names = NS}};
+    struct op put = strong_op(OP_PUT, "w");
+    uint8_t members[16];
+
+    together_write(net, sequencer, "k", "v");
+    net_run(net, 100);
+    bytes_store_u64(members, net->peers[together_owner(net, 1)].node->self);
+    bytes_store_u64(members + 8, net->peers[third].node->self);
+    poll.nslock.members = slice_of(members, sizeof(members));
+    for (unsigned rank = 1; rank < 3; rank++) {
+        struct node *member = net->peers[together_owner(net, rank)].node;
+
+        member->fx = &net->fx;
+        node_nslock_message(member, member->self, &poll);
+        member->fx = NULL;
+        effects_reset(&net->fx);
+    }
+    put.timeout_ms = 1000;
+    assert_int_not_equal(net_do(net, sequencer, &put)->status, STATUS_OK);
+    net_delete(net);
+}
