@@ -143,8 +143,10 @@ static void ask_get(struct node *node, const struct op *op, ticket asker)
 
 static void ask_keys(struct node *node, const struct op *op, ticket asker)
 {
-    if (op->list.is_snapshot && op->at == 0 && ask_is_open(node) &&
-        node_nslock_check(node, op) != STATUS_UNSUPPORTED)
+    if (ask_is_open(node) && node_names_serves(node, op))
+        ask_task(node, op, asker, node_names_begin);
+    else if (op->list.is_snapshot && op->at == 0 && ask_is_open(node) &&
+             node_nslock_check(node, op) != STATUS_UNSUPPORTED)
         node_nslock_ask(node, op, asker);
     else
         ask_task(node, op, asker, ask_list);

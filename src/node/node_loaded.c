@@ -4,6 +4,7 @@
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 #include "repair/node_repair.h"
+#include "log/node_log.h"
 #include "move/node_move.h"
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
@@ -59,6 +60,9 @@ void node_loaded(struct node *node, const struct event *event)
         break;
     case READ_LIST:
         node_list_loaded(node, read, event);
+        break;
+    case READ_NAMES:
+        node_log_names_loaded(node, read, event);
         break;
     case READ_ROWS:
         node_scan_loaded(node, read, event);

@@ -3,6 +3,16 @@
  * barrier after the start of a request is enough for all its attempts and children. */
 #include "node_bulk_impl.h"
 
+struct op node_barrier_op(struct slice ns)
+{
+    return (struct op){.kind = OP_UPDATE,
+                       .consistency = CONSISTENCY_QUORUM,
+                       .is_brief = true,
+                       .ns = ns,
+                       .key = slice_text(LOG_ANY_KEY),
+                       .kv.update = UPDATE_BARRIER};
+}
+
 /* Returns whether a request still needs the barrier of a namespace. */
 static bool barrier_is_needed(const struct node *node, const struct node_barrier *barrier,
                               const struct barrier_request *request, struct slice ns)
@@ -18,17 +28,12 @@ static bool barrier_is_needed(const struct node *node, const struct node_barrier
 static void barrier_send(struct node *node, struct node_barrier *barrier,
                          const struct barrier_request *request, struct slice ns)
 {
-    struct op op = {.kind = OP_UPDATE,
-                    .consistency = CONSISTENCY_QUORUM,
-                    .is_brief = true,
-                    .ns = ns,
-                    .key = slice_text("-"),
-                    .kv.update = UPDATE_BARRIER,
-                    .kv.closes = request->closes > HISTORY_ANY_TIME ? request->closes : 0};
+    struct op op = node_barrier_op(ns);
     struct node_task *child;
 
     if (barrier->status != STATUS_OK || !barrier_is_needed(node, barrier, request, ns))
         return;
+    op.kv.closes = request->closes > HISTORY_ANY_TIME ? request->closes : 0;
     child = node_own_task(node, &op, request->deadline);
     if (!child) {
         barrier->status = STATUS_OVERLOAD;

@@ -97,6 +97,12 @@ void node_list_send(struct node *node, const struct quorum_output *ask);
 /* Returns false if `done` is the listing's result. Otherwise, it repeats or fails the task. */
 bool node_list_repeats(struct node *node, struct node_task *task, const struct quorum_output *done);
 
+/* --- node_names.c */
+
+/* Returns whether a sequencer may answer a listing from its key index. */
+bool node_names_serves(const struct node *node, const struct op *op);
+void node_names_begin(struct node *node, struct node_task *task);
+
 /* --- node_nslock_holder.c, node_nslock_lease.c: the lock on whole namespaces (node_nslock.h) */
 
 /* Returns whether a request can lock its namespaces: see OP_NSLOCK. Only a change of settings can

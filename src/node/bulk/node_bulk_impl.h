@@ -5,6 +5,9 @@
 #include "node_bulk.h"
 #include "rows.h"
 
+/* node_barrier.c */
+struct op node_barrier_op(struct slice ns);
+
 /* node_collect.c */
 void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item);
 bool node_collect_step(struct node *node, struct node_group *group);

@@ -53,6 +53,7 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
     list_init(&log->installed);
     list_init(&log->waiters);
     list_init(&log->cached);
+    list_init(&log->walks);
     map_init(&log->rows, UINT32_MAX, node->founding.hash_seed);
     map_init(&log->replies, UINT32_MAX, node->founding.hash_seed);
     return log;
@@ -97,6 +98,7 @@ static struct log_entry *entry_new(struct node_log *log)
     ensure(entry);
     entry->number = ++log->entry_count;
     entry->keys = log->keys;
+    entry->locks = log->locks;
     entry->version = log->version;
     buffer_init(&entry->changes, SIZE_MAX);
     list_init(&entry->in_log);
@@ -167,13 +169,15 @@ static size_t write_size(struct slice key, size_t row_size)
     return LOG_ROW_OVERHEAD + key.size + row_size;
 }
 
-/* Returns the version of a row, and adds 1 to `keys` if it has a value. */
-static uint64_t write_inspect(struct slice row, uint64_t *keys)
+/* Returns the version of a row, and adds 1 to `keys` if it has a value, and to `locks` if a
+ * transaction has locked it. */
+static uint64_t write_inspect(struct slice row, uint64_t *keys, uint32_t *locks)
 {
     SCRATCH struct crdt_object object;
 
     if (row.size == 0 || crdt_object_decode(row, &object) != STATUS_OK)
         return 0;
+    *locks += crdt_order_is_locked(&object);
     *keys += !crdt_object_is_dead(&object, 0) && crdt_order_version(&object) > 1;
     return object.entry_count == 1 ? crdt_order_version(&object) : 0;
 }
@@ -183,7 +187,8 @@ static void entry_add(struct node_log *log, struct log_entry *entry, const struc
                       bool has_history)
 {
     struct log_row *row = node_log_row_pin(log, write->key);
-    uint64_t had = 0, has = 0, base = write_inspect(write->before, &had);
+    uint32_t was_locked = 0;
+    uint64_t had = 0, has = 0, base = write_inspect(write->before, &had, &was_locked);
     struct log_change *change;
 
     if (row->entry == entry->number && !has_history) {
@@ -205,7 +210,9 @@ static void entry_add(struct node_log *log, struct log_entry *entry, const struc
         entry->changes.size += sizeof(*change);
     }
     change->value = blob_take(write->row);
-    change->version = write_inspect(blob_slice(write->row), &has);
+    change->version = write_inspect(blob_slice(write->row), &has, &log->locks);
+    log->locks -= was_locked <= log->locks ? was_locked : 0;
+    node_log_walks_note(log, write->key, blob_slice(write->row));
     change->writer = write->writer;
     blob_drop(&row->value);
     row->value = blob_take(write->row);
@@ -237,6 +244,7 @@ void node_log_put(struct node *node, struct node_log *log, const struct log_writ
     entry->needs_write = true;
     entry->is_undated |= !has_history;
     entry->keys = log->keys;
+    entry->locks = log->locks;
     entry->version = log->version;
 }
 
@@ -332,6 +340,7 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
         entry_free(node, log, entry, waiters);
     while ((entry = entry_at(&log->installed, log->installed.next)))
         entry_free(node, log, entry, waiters);
+    node_log_walks_clear(log, waiters);
     node_log_rows_clear(log, waiters);
     node_log_replies_clear(log);
     log->chosen = log->proposed = NULL;
@@ -439,6 +448,7 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
         entry->floor = tail.version;
         tail.version = entry->version > tail.version ? entry->version : tail.version;
         tail.keys = entry->keys;
+        tail.locks = entry->locks;
         tail.proposed = blob_slice(entry->encoded);
     }
     tail.id = prng_next(&node->prng) | 1;
@@ -579,6 +589,7 @@ static void log_adopt(struct node *node, struct node_log *log, struct list *depo
     log->since = node_stamp(node);
     log->version = tail.version;
     log->keys = tail.keys;
+    log->locks = tail.locks;
     log->closed = node_history_is_far(node, tail.closed) ? 0 : tail.closed;
     node_history_raise(node, log->closed);
     node_log_replies_decode(node, log, tail.replies);

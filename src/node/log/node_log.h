@@ -78,6 +78,18 @@ bool node_log_get(struct node *node, struct node_log *log, uint64_t hash_prefix,
 /* Makes a task wait for the row that node_log_get has last missed. */
 void node_log_await_row(struct node *node, struct node_log *log, struct node_task *task);
 
+/* --- node_log_names.c: listings without values, which are barriers with a body */
+
+/* Returns that body. It lasts for this step. */
+struct slice node_log_names_request(struct node *node, const struct op_list *list);
+/* Decodes the reply into a result that lasts for this step. False: it is malformed. */
+bool node_log_names_reply(struct node *node, const struct op_list *request, struct slice reply,
+                          struct result_list *list);
+/* Runs an admitted listing, and sets its answer, or the verdict UNSUPPORTED. The task then waits as
+ * in node_log_await_commit. */
+void node_log_names(struct node *node, struct node_log *log, struct node_task *task);
+void node_log_names_loaded(struct node *node, struct node_read *read, const struct event *event);
+
 /* --- node_log_replies.c: detects the retries of requests that have no row to hold their id */
 
 enum log_request { LOG_REQUEST_NEW, LOG_REQUEST_ANSWERED, LOG_REQUEST_FORGOTTEN };

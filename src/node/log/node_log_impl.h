@@ -38,6 +38,7 @@ struct log_entry {
     struct blob *encoded;  /* the rows, once it is proposed */
     uint64_t keys;         /* with a value, after this entry */
     uint64_t floor;        /* its versions are above this, once it is proposed */
+    uint32_t locks;        /* keys that transactions have locked, after this entry */
     uint64_t version;      /* the last one in it */
     uint64_t installer;    /* the id of the tail in which it is the chosen entry */
     struct list waiters, barriers;
@@ -56,6 +57,7 @@ struct log_tail {
     uint64_t version; /* the last one that was used */
     uint64_t closed;  /* later versions are dated after this time */
     uint64_t keys;
+    uint32_t locks;
     struct slice chosen, proposed, replies;
 };
 
@@ -83,6 +85,7 @@ struct node_log {
     uint64_t term;                  /* changes when the rows in memory are discarded */
     struct log_tail last;           /* the latest chosen tail, without its slices */
     uint64_t version, closed, keys; /* as in a tail, but with all queued entries */
+    uint32_t locks;
     /* The entries: queued, proposed, chosen, and installed on a majority but not yet here. */
     struct list queue, installed;
     struct log_entry *proposed, *chosen;
@@ -105,6 +108,9 @@ struct node_log {
     size_t cached_size;
     struct log_row *missed;
     uint32_t loads;
+    /* node_log_names.c */
+    struct list walks;
+    uint32_t walk_count;
     /* node_log_replies.c */
     struct map replies; /* id -> struct kept_reply */
     struct log_actor {
@@ -184,6 +190,13 @@ void node_log_rows_trim(struct node *node, struct node_log *log);
 /* Drops all rows, which must have no pins, and moves their waiters to `waiters`. */
 void node_log_rows_clear(struct node_log *log, struct list *waiters);
 
+/* --- node_log_names.c */
+
+/* Reports a change to the listings in progress. */
+void node_log_walks_note(struct node_log *log, struct slice key, struct slice row);
+/* Ends those listings, and moves their tasks to `waiters`. */
+void node_log_walks_clear(struct node_log *log, struct list *waiters);
+
 /* --- node_log_replies.c */
 
 /* Encodes the replies of the entries up to `entry`. The result lasts for this step. */
@@ -217,6 +230,7 @@ void node_log_read_quorum(struct node *node, struct node_task *task, enum status
 /* Takes an unknown number of keys from this peer's store, if that has exactly the latest rows. */
 void node_log_recount(struct node *node, struct node_log *log);
 bool node_log_trusts(struct node *node, const struct node_log *log, uint64_t hash_prefix);
+bool node_log_trusts_all(struct node *node, const struct node_log *log);
 /* Ends all trust. A sequencer then compares its partitions again. */
 void node_log_distrust(struct node *node, struct node_log *log);
 /* Asks the other owners for their digests. */

@@ -1,7 +1,7 @@
 /* node_log_tail.c: the stored form of a tail. All numbers are big-endian.
  *
  *   tail    format u8 | id u64 | origin u64 | stable u64 | version u64 | closed u64 | keys u64 |
- *           chosen entry | proposed entry | replies (node_log_replies.c)
+ *           locks u32 | chosen entry | proposed entry | replies (node_log_replies.c)
  *   entry   size u32 | n x row
  *   row     key size u16 | key | version u64 | base u64 | writer u32 | size u32 | bytes
  *
@@ -10,7 +10,7 @@
 #include "node_log_impl.h"
 
 #define TAIL_FORMAT 1u
-#define TAIL_FIXED (1u + 6 * 8 + 2 * 4)
+#define TAIL_FIXED (1u + 6 * 8 + 3 * 4)
 
 struct blob *node_log_tail_encode(const struct log_tail *tail)
 {
@@ -27,6 +27,7 @@ struct blob *node_log_tail_encode(const struct log_tail *tail)
     write_u64(&out, tail->version);
     write_u64(&out, tail->closed);
     write_u64(&out, tail->keys);
+    write_u32(&out, tail->locks);
     write_u32(&out, (uint32_t)tail->chosen.size);
     write_slice(&out, tail->chosen);
     write_u32(&out, (uint32_t)tail->proposed.size);
@@ -50,6 +51,7 @@ bool node_log_tail_decode(struct slice bytes, struct log_tail *tail)
     tail->version = read_u64(&in);
     tail->closed = read_u64(&in);
     tail->keys = read_u64(&in);
+    tail->locks = read_u32(&in);
     tail->chosen = read_slice(&in, read_u32(&in));
     tail->proposed = read_slice(&in, read_u32(&in));
     tail->replies = read_slice(&in, reader_left(&in));

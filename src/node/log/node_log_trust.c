@@ -14,11 +14,20 @@
 #define COMPARE_US INSTANT_MS(10)
 #define COMPARE_DOUBLINGS 7u
 
+/* Returns the first prefix of a partition. */
+static uint64_t trust_prefix(const struct node *node, uint32_t partition)
+{
+    uint8_t bounds[16];
+
+    (void)store_key_partition(node->founding.partition_bits, partition, bounds);
+    return bytes_load_u64(bounds);
+}
+
 /* Returns whether this peer may have lost rows of a partition. */
 static bool trust_is_lacking(struct node *node, uint32_t partition)
 {
     return node_lacks(node, partition) || sync_is_outdated(node->sync, partition) ||
-           node_gc_is_purging(node, place_partition_hash(node->place, partition));
+           node_gc_purges(node, partition);
 }
 
 bool node_log_trusts(struct node *node, const struct node_log *log, uint64_t hash_prefix)
@@ -45,6 +54,14 @@ void node_log_recount(struct node *node, struct node_log *log)
             return;
     size = map_get(&node->sizes->by_name, log->ns);
     log->keys = size ? (uint64_t)size->keys : 0;
+}
+
+bool node_log_trusts_all(struct node *node, const struct node_log *log)
+{
+    for (uint32_t i = 0; i < log->partition_count; i++)
+        if (!node_log_trusts(node, log, trust_prefix(node, log->first_partition + i)))
+            return false;
+    return log->partition_count > 0;
 }
 
 void node_log_distrust(struct node *node, struct node_log *log)

@@ -567,6 +567,10 @@ void node_direct_begin(struct node *node, struct node_task *task)
     blob_drop(&task->object);
     task->coord.verdict = STATUS_OK;
     task->coord.dot.stamp = 1;
+    if (task->op.kv.update == UPDATE_BARRIER && task->op.kv.body.size > 0) {
+        node_log_names(node, log, task);
+        return;
+    }
     if (task->op.kv.update == UPDATE_BARRIER) {
         task->coord.dot.stamp = node_log_keys(log);
         node_log_await_install(node, log, task,

@@ -78,12 +78,14 @@ TEST(test_pages_merge_the_index_with_the_entries)
     page.list.prefix = slice_text("k0001");
     assert_int_equal(names_do(net, 1, &page)->items, 3);
     assert_true(net->reply.is_truncated);
+    assert_int_equal(net->reply.cursor.stamp, 0); /* an ordinary listing would have one */
     assert_string_equal(net->reply.names[0], "k00012");
     assert_string_equal(net->reply.names[1], "k00012x");
     assert_string_equal(net->reply.names[2], "k00013");
     page.list.after = slice_text("k00016");
     assert_int_equal(names_do(net, 2, &page)->items, 3);
     assert_false(net->reply.is_truncated);
+    assert_int_equal(net->reply.cursor.stamp, 0);
     assert_string_equal(net->reply.names[2], "k00019");
     assert_int_equal(names_do(net, 2, &COUNT)->number, 99);
     net_delete(net);
