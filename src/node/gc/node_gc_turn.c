@@ -196,9 +196,10 @@ static bool gc_is_much_due(struct node *node)
 static bool gc_is_pressed(struct node *node)
 {
     return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
-           (node->gc->is_rich || gc_is_much_due(node) ||
+           (node->gc->is_rich ||
             (sync_dead_total(node->sync) > GC_MANY &&
-             (node->history.on_count == 0 || node->gc->has_work)));
+             (node->history.on_count == 0 || node->gc->has_work)) ||
+            gc_is_much_due(node)); /* last, because it reads all partitions */
 }
 
 /* Starts the rounds of one tick. Returns false if no partition needs one. */
