@@ -112,6 +112,9 @@ void node_log_install(struct node *node, const struct node_task *task, struct sl
 /* Returns true if a finished write is that of a tail. Its task then continues with
  * node_task_stored when the rows are installed too. */
 bool node_log_tail_stored(struct node *node, uint64_t task, enum status status);
+/* Returns whether this peer has just accepted a tail in the current layout. It then needs no repair
+ * of that register, which would depose the sequencer. */
+bool node_log_is_followed(struct node *node, struct slice ns);
 /* Returns whether garbage collection must keep a version, because it might be installed again. */
 bool node_log_keeps(struct node *node, struct slice ns, uint64_t version);
 /* Reads the stored tails, and has those installed that a sequencer has left behind. */

@@ -131,6 +131,8 @@ struct node_log {
     uint64_t stable;  /* of the stored tail */
     uint64_t seen_id; /* of that tail at the last tick */
     uint64_t kept;    /* the highest version that garbage collection has waited for */
+    uint64_t accepted_layout;
+    instant accepted_at;
     bool is_reading, is_flushing;
     uint8_t name[];
 };

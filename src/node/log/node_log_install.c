@@ -7,6 +7,7 @@
 #include "gc/node_gc.h"
 
 #define READ_US INSTANT_S(4)
+#define FOLLOWED_US INSTANT_S(1)
 #define FLUSH_US INSTANT_S(5)
 
 struct log_install {
@@ -66,6 +67,10 @@ static void install_finish(struct node *node, struct log_install *install)
         link = link->next;
     if (install_at(link) == install && install->tail_status == STATUS_OK)
         log->stable = install->stable; /* no older entry is still being installed */
+    if (status == STATUS_OK) {
+        log->accepted_layout = install->layout;
+        log->accepted_at = node->now;
+    }
     install_free(install);
     node_log_installed(node, log, id, status == STATUS_OK);
     node_task_stored(node, task, status);
@@ -264,6 +269,14 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
 }
 
 /* --- the stored tail */
+
+bool node_log_is_followed(struct node *node, struct slice ns)
+{
+    const struct node_log *log = node_log_find(node, ns);
+
+    return log && log->accepted_layout == place_layout(node->place) &&
+           node->now < log->accepted_at + FOLLOWED_US;
+}
 
 bool node_log_keeps(struct node *node, struct slice ns, uint64_t version)
 {

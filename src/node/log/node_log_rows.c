@@ -156,10 +156,13 @@ bool node_log_get(struct node *node, struct node_log *log, uint64_t hash_prefix,
 
 void node_log_await_row(struct node *node, struct node_log *log, struct node_task *task)
 {
+    /* Without such a row, too many others are being loaded, or its load has failed at once. */
+    struct node_outcome outcome = {.status = log->loads > 0 ? STATUS_LAYOUT : STATUS_UNREACHABLE};
+
     if (log->missed)
         list_push_back(&log->missed->waiters, &task->in_load);
-    else /* no load could start, or it has failed at once */
-        node->above->logged(node, task, &(struct node_outcome){.status = STATUS_UNREACHABLE});
+    else
+        node->above->logged(node, task, &outcome);
 }
 
 void node_log_row_loaded(struct node *node, struct node_task *task, enum status status,

@@ -146,11 +146,13 @@ static bool forward_is_unfit(struct node *node, const struct node_task *task, ui
             (node_is_sequenced(node, &task->op) && forward_is_older(node, id8)));
 }
 
-/* Returns whether an owner should be asked after all others. */
+/* Returns whether an owner should be asked after all others. A sequencer that is recovering would
+ * need both other owners for every step. */
 static bool forward_is_last(struct node *node, const struct node_task *task, uint64_t id8)
 {
     return (forward_is_ordered(node, &task->op) && node_peer_is_silent(node, id8)) ||
-           forward_is_unfit(node, task, id8);
+           forward_is_unfit(node, task, id8) ||
+           (node_op_needs_log(node, &task->op) && node->above->recovers(node, id8));
 }
 
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
@@ -220,7 +222,7 @@ bool node_forward_returns(struct node *node, const struct node_task *task)
                 (node_forward_all_own(node, &owners) &&
                  node->above->proposer(node, task) != node->self)) &&
                node_peer_is_reachable(node, owners.peers[0].id8) &&
-               !node_peer_is_silent(node, owners.peers[0].id8) && task->started < node->now;
+               !forward_is_last(node, task, owners.peers[0].id8) && task->started < node->now;
     return rank >= 0 && node_forward_is_first(node, task, &owners, (uint8_t)rank);
 }
 

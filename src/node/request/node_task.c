@@ -68,8 +68,8 @@ void node_request_route(struct node *node, struct node_task *task)
             node_forward_is_first(node, task, &owners, i))
             continue;
         if (task->kind == TASK_CLIENT && !task->coord.is_written &&
-            ((node->is_draining && owners.base_count > 1 &&
-              !node_op_is_eventual_write(&task->op)) ||
+            ((node->is_draining && owners.base_count > 1 && !node_op_is_eventual_write(&task->op) &&
+              !node_op_needs_log(node, &task->op)) ||
              (node->is_read_only && node_op_is_write(&task->op))))
             break;
         node_coord_begin(node, task);

@@ -155,7 +155,9 @@ static void acceptor_repair(struct node *node, struct node_task *task, uint64_t 
     }
     if (ours > version)
         node_retain_copy(node, task, blob_slice(task->object), &node->object_a);
-    if (ours >= version)
+    if (ours >= version ||
+        (ours > 0 && node_op_is_of_log(&task->op) && node_strong_may_vote(node, task) &&
+         node_log_is_followed(node, task->op.key)))
         node_replica_stored(node, task, STATUS_OK);
     else
         node_strong_enqueue(node, task, version);
