@@ -432,7 +432,8 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     if (reply->given)
         node->above->take_over(node, task, reply->given, reply->given_in);
     forward_outcome(node, reply, &outcome);
-    task->coord.is_decided = node_op_is_direct(&task->op); /* the log also keeps its refusals */
+    /* A refusal that a quorum has confirmed is in the log, and also applies to earlier attempts. */
+    task->coord.is_decided = node_op_is_direct(&task->op) && outcome.total > 0;
     /* A silent owner or a failed round of this peer may have stored the write, unless a later round
      * has found its condition false. */
     if (outcome.outcome == OUTCOME_NOT_STORED && (task->away.tries > 1 || task->coord.is_sent) &&
