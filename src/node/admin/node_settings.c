@@ -16,6 +16,7 @@
 #include "bulk/node_bulk.h"
 #include "files.h"
 #include "history/node_history.h"
+#include "log/node_log.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
 
@@ -461,6 +462,39 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
     node_list_begin(node, task);
 }
 
+static void space_log_paused(struct node *node, struct node_task *barrier,
+                             const struct node_outcome *outcome)
+{
+    struct node_task *task = node_task_find(node, barrier->parent);
+    enum status status = outcome->status;
+
+    node_task_end(node, barrier);
+    if (task && status == STATUS_OK)
+        space_write(node, task, false);
+    else if (task)
+        space_end(node, task, STATUS_UNREACHABLE);
+}
+
+/* Has the sequencer install all entries, and make no more. The lock does not stop its own writes,
+ * or those whose clients have given up. */
+static void space_pause_log(struct node *node, struct node_task *task)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .kv.update = UPDATE_BARRIER,
+                    .is_brief = true,
+                    .ns = task->op.ns,
+                    .key = slice_text(LOG_PAUSE_KEY)};
+    struct node_task *barrier = node_own_task(node, &op, task->deadline);
+
+    if (!barrier) {
+        space_end(node, task, STATUS_OVERLOAD);
+        return;
+    }
+    node_task_child(barrier, space_log_paused, task->id, 0);
+    node_task_begin(node, barrier);
+}
+
 /* Writes the settings, or first starts the request again under the lock if it needs that. */
 static void space_lock_or_write(struct node *node, struct node_task *task, bool is_empty)
 {
@@ -473,6 +507,8 @@ static void space_lock_or_write(struct node *node, struct node_task *task, bool 
         op->space.is_in_place = !is_empty && !is_move;
         node_nslock_ask(node, op, task->ticket);
         node_task_end(node, task);
+    } else if (is_move && op->lock && node_space_is_together(node, op->ns)) {
+        space_pause_log(node, task);
     } else {
         space_write(node, task, is_empty);
     }

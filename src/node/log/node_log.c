@@ -14,6 +14,7 @@
 #define QUEUE_SIZE_MAX (32u << 20) /* bytes of entries, above which requests wait */
 #define CHUNKED_KEYS_MAX 4u        /* whose chunks are written at once */
 #define FLUSH_US INSTANT_MS(20)    /* an idle log installs its last entry after this time */
+#define PAUSE_US INSTANT_S(3)      /* as long as the lease of a namespace lock */
 #define DRIVER_US INSTANT_S(10)
 #define FULL_US INSTANT_S(1)
 #define CONFLICT_US INSTANT_S(2) /* for which a conflict lengthens the backoff */
@@ -289,6 +290,9 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
 
     if (pool_used(&node->tasks) > node->tasks.capacity / 8 * 7)
         return STATUS_OVERLOAD; /* the log needs tasks to finish the others */
+    if (node->now < log->paused_until && log->paused_layout == place_layout(node->place) &&
+        !op_is_update(&task->op, UPDATE_BARRIER))
+        return STATUS_LAYOUT;
     node_coord_request(node, task, &request, owners);
     request.consistency = CONSISTENCY_QUORUM;
     if (!quorum_is_possible(&request))
@@ -299,6 +303,12 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
     if (log->driver == 0)
         node_logs_wake(node, node->now);
     return STATUS_COLD;
+}
+
+void node_log_pause(struct node *node, struct node_log *log)
+{
+    log->paused_until = node->now + PAUSE_US;
+    log->paused_layout = place_layout(node->place);
 }
 
 /* A version has the form of a ballot and a counter, and its millisecond is that of the change. */

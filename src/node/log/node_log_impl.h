@@ -100,6 +100,8 @@ struct node_log {
     instant flush_at;  /* when to propose an empty entry */
     instant resume_at; /* no takeover begins before this */
     instant full_until;
+    instant paused_until;
+    uint64_t paused_layout;
     uint8_t conflicts; /* recent ones */
     instant conflict_at;
     /* node_log_rows.c */

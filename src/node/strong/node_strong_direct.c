@@ -572,6 +572,8 @@ void node_direct_begin(struct node *node, struct node_task *task)
         return;
     }
     if (task->op.kv.update == UPDATE_BARRIER) {
+        if (slice_equal(task->op.key, slice_text(LOG_PAUSE_KEY)))
+            node_log_pause(node, log);
         task->coord.dot.stamp = node_log_keys(log);
         node_log_await_install(node, log, task,
                                task->op.kv.closes > HISTORY_ANY_TIME ? task->op.kv.closes : 0);
