@@ -23,9 +23,10 @@ static bool strong_step(struct flow *flow, const struct result *result)
 void flow_strong_attempt(struct flow_strong *strong, struct slice ns)
 {
     strong->flow.step = strong_step;
-    strong->flow.op =
-        (struct op){.kind = OP_SPACE_PUT,
-                    .condition = CONDITION_ABSENT,
-                    .ns = ns,
-                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    strong->flow.op = (struct op){.kind = OP_SPACE_PUT,
+                                  .condition = CONDITION_ABSENT,
+                                  .ns = ns,
+                                  .space.settings = {.set = SPACE_CONFLICT,
+                                                     .conflict = CONFLICT_STRONG,
+                                                     .placement = PLACEMENT_PREFERRED}};
 }

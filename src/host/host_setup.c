@@ -344,6 +344,8 @@ static struct space_settings host_defaults(const struct host *host)
         defaults.set |= SPACE_SLOPPY;
         defaults.sloppy = SLOPPY_YES;
     }
+    if (host_number(host, SETTING_RESP_CONFLICT) != 0)
+        defaults.placement = PLACEMENT_PREFERRED; /* of the Redis databases */
     return defaults;
 }
 

@@ -14,12 +14,12 @@ ELEMENTS = 3000
 
 
 class Peer:
-    def __init__(self, stack, folder):
+    def __init__(self, stack, folder, *settings):
         self.folder, self.resp = folder, free_port()
         folder.mkdir()
         self.http = stack.enter_context(
             daemon(folder, "peer", f"resp.listen=127.0.0.1:{self.resp}",
-                   "resp.namespace=redis")).http
+                   "resp.namespace=redis", *settings)).http
         wait_until("the peer is ready", lambda: fetch(self.http, "localhost", "/readyz")[0] == 200)
 
     def run(self, *words, code=0):
@@ -97,6 +97,16 @@ def test_files(peer):
     assert copy.read_bytes() == content
 
 
+def test_default(peer):
+    wait_until("the database exists", lambda: peer.redis("SET", "a", "1") == "+OK")
+    for number, setting in (("1", "conflict=lww"), ("2", "replicas=5")):
+        assert peer.redis("SELECT", number) == "+OK"
+        assert peer.placement("db" + number) == "together"
+        peer.run("namespaces", "set", "db" + number, setting)
+        assert peer.placement("db" + number) == "spread"
+    assert peer.placement("redis") == "together"
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         peer, other = Peer(stack, Path(folder, "a")), Peer(stack, Path(folder, "b"))
@@ -104,7 +114,8 @@ def main():
         test_restore(peer, other)
         test_apply(peer)
         test_files(peer)
-    print("4 passed")
+        test_default(Peer(stack, Path(folder, "c"), "resp.conflict=strong"))
+    print("5 passed")
 
 
 if __name__ == "__main__":

@@ -54,8 +54,8 @@ RESP_BUILD(resp_select_build)
         return RESP_FAULT;
     call->op->kind = OP_SPACE_PUT;
     call->op->condition = CONDITION_ABSENT;
-    call->op->space.settings =
-        (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+    call->op->space.settings = (struct space_settings){
+        .set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG, .placement = PLACEMENT_PREFERRED};
     return RESP_OP;
 }
 
