@@ -36,6 +36,11 @@ bool node_request_prepare(struct node *node, struct node_task *task)
         node_task_fail(node, task, STATUS_NOT_READY);
         return false;
     }
+    if (task->kind == TASK_CLIENT && node_op_is_direct(&task->op) &&
+        !node_space_is_together(node, task->op.ns)) {
+        node_task_fail(node, task, STATUS_UNSUPPORTED); /* the placement changed while it waited */
+        return false;
+    }
     if (task->kind == TASK_CLIENT && !task->coord.is_written && node_clock_holds(node, task))
         return false; /* the entry peer decides what has expired, whichever peer coordinates */
     status = node_order_begin(node, task);

@@ -24,6 +24,7 @@ struct direct_value {
 struct direct_key {
     struct slice name, row;
     uint64_t hash_prefix;
+    uint64_t version; /* of `row`; above its revision if it comes from a `spread` namespace */
     struct direct_value first, marked, now;
     uint32_t mark; /* to which `marked` belongs */
     struct round_chunks *chunks;
@@ -98,6 +99,7 @@ static void direct_open(struct direct *direct, struct direct_key *key)
     }
     crdt_order_open(object, &order);
     key->is_loaded = true;
+    key->version = order.version;
     key->now = (struct direct_value){object->values[0], object->value_count > 0, false};
     direct->time = direct->time > order.time ? direct->time : order.time;
     direct->time = direct->time > order.closed ? direct->time : order.closed;
@@ -180,8 +182,10 @@ static enum status direct_apply(void *context, struct slice name, struct slice s
         if (direct->task->op.kv.update == UPDATE_PROGRAM)
             step->op.kv.body = screened;
     }
-    step->coord.next.stamp =
-        node_together_version(node, direct->log, step, crdt_object_stamp_max(object));
+    step->coord.next.stamp = node_together_version(node, direct->log, step,
+                                                   key->version > crdt_object_stamp_max(object)
+                                                       ? key->version
+                                                       : crdt_object_stamp_max(object));
     status = node_strong_run_steps(node, step, direct->round, object, &answers);
     *out = answers.bytes;
     key->chunks = direct->round->round.chunks;

@@ -19,6 +19,66 @@ TEST(test_many_keys_cost_one_round)
     net_delete(log.net);
 }
 
+/* A Paxos round of a `spread` namespace can raise a version without changing the value. */
+TEST(test_a_change_replaces_a_moved_row_whose_version_is_above_its_revision)
+{
+    struct log_net log = log_net(3);
+    uint8_t key[STORE_KEY_SIZE_MAX], meta[META_SIZE_MAX];
+    struct slice row_key =
+        node_row_key(log.net->peers[0].node, slice_text(LOCKS), slice_text("k"), key);
+    static struct crdt_object object;
+    static struct crdt_order order;
+    uint64_t version;
+
+    log_increment(log.net, 0, 1);
+    net_run(log.net, 200);
+    version = strong_version(log.net, 0) + crdt_stamp_of(60000);
+    for (unsigned i = 0; i < 3; i++) {
+        struct store store = store_memory_ports(log.net->peers[i].memory);
+        struct store_row row = {.family = STORE_OBJ, .key = row_key};
+        struct blob *bytes, *record;
+        struct store_pin pin;
+
+        net_kill(log.net, i);
+        assert_int_equal(store.get(store.context, STORE_OBJ, row_key, &pin), STATUS_OK);
+        row.value = pin.value;
+        assert_true(node_row_decode(&row, &object));
+        crdt_order_open(&object, &order);
+        crdt_order_close(&object, &order, version, meta);
+        bytes = node_object_blob(&object);
+        store.release(store.context, &pin);
+        record = store_record_write(STORE_OBJ, row_key, blob_slice(bytes));
+        row.value = blob_slice(record);
+        assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+        blob_drop(&record);
+        blob_drop(&bytes);
+    }
+    for (unsigned i = 0; i < 3; i++)
+        net_boot(log.net, i);
+    net_run(log.net, 5000);
+    log_increment(log.net, 0, 1);
+    net_run(log.net, 200);
+    assert_true(strong_version(log.net, 0) > version);
+    net_delete(log.net);
+}
+
+TEST(test_every_peer_declines_a_barrier_of_a_spread_namespace)
+{
+    struct net *net = net_formed(4, 1);
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_BARRIER,
+                    .ns = slice_text(LOCKS),
+                    .key = slice_text(LOG_ANY_KEY)};
+    struct op strong = {.kind = OP_SPACE_PUT,
+                        .ns = op.ns,
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+
+    assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+    for (unsigned peer = 0; peer < 4; peer++)
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_UNSUPPORTED);
+    net_delete(net);
+}
+
 TEST(test_a_read_writes_nothing)
 {
     struct log_net log = log_net(3);
