@@ -22,6 +22,7 @@ TEST(test_no_order_of_events_breaks_the_log)
         {{.terms = 2, .entries = 2, .keys = 1, .losers = 0x3, .has_gc = true}, 30000000},
         {{.terms = 2, .entries = 2, .keys = 1, .move = MOVE_FORGET, .has_gc = true}, 30000000},
         {{.terms = 1, .entries = 1, .keys = 1, .move = MOVE_JOIN, .losers = 0xF}, 30000000},
+        {{.terms = 2, .entries = 1, .keys = 1, .move = MOVE_JOIN, .losers = 0x2}, 30000000},
     };
     const char *asked = getenv("LAWS");
     struct model model;
