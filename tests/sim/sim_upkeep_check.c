@@ -227,6 +227,9 @@ static bool check_count_row(void *context, const struct store_row *row)
     uint64_t prefix;
     bool is_chunk;
 
+    if (slice_has_prefix(row->family == STORE_OBJ ? store_key_listed(row->key) : row->key,
+                         slice_text(LOG_NAMESPACE)))
+        return true; /* a namespace keeps the tail of its log */
     if (row->family != STORE_OBJ) {
         if (rows->count++ == 0)
             (void)snprintf(rows->last, sizeof(rows->last), "an index row at peer-%u", rows->peer);
