@@ -216,6 +216,7 @@ struct sim_plan {
     bool has_rollbacks;                      /* all peers write under the same actor */
     bool has_full_disks;                     /* profile `all` */
     bool is_together;                        /* strong namespaces have placement=together */
+    bool has_placement_moves;                /* they are also `spread` for a while */
     bool has_rot;                            /* sim_rot.c */
     bool has_group_commit;                   /* batches that wait for the disk share a sync */
     bool has_stale_reads;   /* writes may commit between a read and the delivery of its result */

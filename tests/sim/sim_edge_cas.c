@@ -324,7 +324,7 @@ static void cas_next(struct front_client *client)
     if (client->workload->protocol == FRONT_HTTP && prng_chance(rng, 1, 3))
         cas_send_snapshot(client);
     if (client->workload->protocol == FRONT_HTTP && client->front->sim->plan.is_together &&
-        prng_chance(rng, 1, 2))
+        !client->front->sim->plan.has_placement_moves && prng_chance(rng, 1, 2))
         cas_send_listing(client);
     cas->count = (uint32_t)prng_between(rng, 1, CAS_KEYS_MAX);
     front_history_keys(client->front->history, cas_store(client), keys, cas->count);

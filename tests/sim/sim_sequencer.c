@@ -22,6 +22,7 @@ static void sequencer_draw(uint64_t seed, struct sim_plan *plan)
     plan->weighs = plan->elastic && prng_chance(&rng, 1, 2) ? 2 : 0;
     plan->has_group_commit = prng_chance(&rng, 1, 2);
     plan->has_full_disks = prng_chance(&rng, 1, 5);
+    plan->has_placement_moves = seed % 4 == 3;
     plan->keeps_disks = seed % 4 == 1; /* a forgotten peer counts as the one lost disk */
 }
 
@@ -125,7 +126,7 @@ static bool sequencer_fault(struct sim *sim)
         sequencer_cut(sim, peer);
     } else if (draw == 8 && sim->seed % 4 == 2) {
         sequencer_resize(sim, peer);
-    } else if (sim->seed % 4 == 3) {
+    } else if (sim->plan.has_placement_moves) {
         sequencer_move(sim, peer);
     } else {
         sim_net_heal(sim);

@@ -102,6 +102,8 @@ static void together_check_row(struct sim *sim, struct sim_node *peer, const str
 
 void sim_together_write(struct sim *sim, struct sim_node *peer, const struct effect *effect)
 {
+    if (sim->plan.has_placement_moves)
+        return; /* a move also carries versions that were never chosen */
     for (uint32_t i = 0; peer->node && i < effect->write.count; i++) {
         const struct store_row *row = &effect->write.rows[i];
         uint8_t buffer[STORE_KEY_SIZE_MAX];
