@@ -551,6 +551,8 @@ bool node_strong_apply(struct node *node, struct node_task *round)
     apply_note_lock(node, round, &order.lock);
     if (base.is_changed && !node_op_is_of_log(&round->op))
         node_strong_date(node, round, &base, &order);
+    if (!base.is_changed && node_op_is_of_log(&round->op))
+        round->dated = DATED_NOTHING; /* a repair proposes no new entry */
     if (!is_new)
         return false;
     apply_encode(node, round, &order);
