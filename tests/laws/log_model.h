@@ -43,7 +43,7 @@ enum rule {
     RULE_AGAIN,        /* a takeover proposes the tail that it finds again */
     RULE_EMPTY,        /* and then an empty entry */
     RULE_MEMORY,       /* the sequencer reads the entries that are not installed from memory */
-    RULE_CONFIRM,      /* a read waits until a quorum shows that the tail is unchanged */
+    RULE_CONFIRM,      /* a read waits until a quorum shows no later tail */
     RULE_DIGESTS,      /* the sequencer trusts its rows only if a quorum has the same */
     RULE_LATE_DIGESTS, /* digests count only after the takeover */
     RULE_LOCAL,        /* trust ends if an entry leaves memory before it is installed locally */
@@ -564,9 +564,11 @@ static void check_reads(struct model *model, const struct state *state, unsigned
 {
     const struct term *term = &state->terms[t];
     unsigned log = term->tails[term->last].log;
-    unsigned unchanged =
-        holders(state, t * TAILS_MAX + term->last) & tail_voters(model, state, term->layout);
+    unsigned unchanged = tail_voters(model, state, term->layout);
 
+    for (unsigned i = 0; i < OWNERS; i++)
+        if (state->owners[i].version > t * TAILS_MAX + term->last)
+            unchanged &= ~(1u << i);
     if (term->phase != PHASE_SERVING)
         return;
     for (unsigned key = 0; key < model->world.keys; key++) {

@@ -383,13 +383,15 @@ void node_proposer_stored(struct node *node, struct node_task *round, enum statu
 
 /* --- a quorum has responded */
 
-/* Returns whether a quorum holds the version that the batch has read, and no later one. */
+/* Returns whether a quorum holds the version that the batch has read, and no later one. A sequencer
+ * that knows its tail to be chosen may also count replicas that are still storing it. */
 static bool round_is_confirmed(struct node *node, const struct node_task *round,
                                const struct quorum_output *done)
 {
     struct crdt_object *latest = &node->object_a;
 
-    return done->is_settled && crdt_object_decode(done->object, latest) == STATUS_OK &&
+    return (done->is_settled || (node_op_is_of_log(&round->op) && !round->round.is_read_only)) &&
+           crdt_object_decode(done->object, latest) == STATUS_OK &&
            crdt_order_version(latest) == round->round.version;
 }
 
