@@ -293,8 +293,11 @@ static void front_check_errors(const struct front *front)
 
 void front_await_progress(struct front *front)
 {
+    /* Requests wait while their keys move to another placement. */
+    uint64_t limit_us = front->sim->plan.has_placement_moves ? SETTLE_US : RECOVERED_US;
+
     front->is_ending = true;
-    if (!front_wait(front, front_has_progressed, RECOVERED_US))
+    if (!front_wait(front, front_has_progressed, limit_us))
         sim_fail(front->sim, "F9: workload %s makes no progress in a healthy cluster",
                  front_starved(front)->name);
 }

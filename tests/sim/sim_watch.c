@@ -70,7 +70,7 @@ void sim_watch_start(struct sim *sim)
 
     if (!sim->plan.has_watchers)
         return;
-    if (sim->plan.is_together)
+    if (sim->plan.is_together && !strcmp(sim->plan.profile, "watch"))
         watch_set_together(sim);
     watch = sim->watch = calloc(1, sizeof(*sim->watch));
     ensure(watch != NULL);
