@@ -106,7 +106,9 @@ static enum resp_verdict scan_no_cursor(struct resp_call *call, enum status stat
 /* Makes call->op the page of a SCAN, or the lookup of its cursor. */
 static enum resp_verdict scan_build_page(struct resp_call *call, const struct scan_wish *wish)
 {
+    const struct edge_config *config = &call->conn->edge->config;
     enum status status = resp_shared_cursor_key(call, wish->cursor, &call->op->list.after);
+    int64_t count = wish->count < COUNT_MAX ? wish->count : COUNT_MAX;
 
     if (status == STATUS_COLD) {
         resp_shared_fetch_cursor(call, wish->cursor);
@@ -114,7 +116,11 @@ static enum resp_verdict scan_build_page(struct resp_call *call, const struct sc
     }
     if (status != STATUS_OK)
         return scan_no_cursor(call, status);
-    return scan_build(call, wish, wish->count < COUNT_MAX ? (uint32_t)wish->count : COUNT_MAX);
+    /* COUNT is a hint. Each call also stores its cursor, which costs more than 100 keys do. */
+    if (wish->cursor != 0 && count < COUNT_DEFAULT && config->together &&
+        config->together(config->context, call->op->ns))
+        count = COUNT_DEFAULT;
+    return scan_build(call, wish, (uint32_t)count);
 }
 
 RESP_BUILD(resp_scan)

@@ -39,6 +39,27 @@ TEST(test_a_cursor_stands_for_a_key)
     client_close(&client);
 }
 
+TEST(test_a_together_database_continues_a_scan_with_at_least_100_names)
+{
+    struct result_item item = {.key = slice_text("a")};
+    struct result page = {
+        .kind = OP_LIST, .list.item_count = 1, .list.items = &item, .list.is_truncated = true};
+    struct client client;
+    unsigned long long cursor;
+    char line[80];
+
+    redis_open_strong(&client);
+    client.edge->config.together = client_is_ordered;
+    assert_true(redis_ask(&client, "SCAN 0 COUNT 1"));
+    assert_true(client.op.list.limit == 1 && client.op.list.is_names_only);
+    assert_false(redis_reply(&client, &page));
+    assert_int_equal(sscanf(client_take(&client), "*2\r\n$%*u\r\n%llu", &cursor), 1);
+    snprintf(line, sizeof line, "SCAN %llu COUNT 1 TYPE string", cursor);
+    assert_true(redis_ask(&client, line));
+    assert_true(client.op.list.limit == 100 && !client.op.list.is_names_only);
+    client_close(&client);
+}
+
 TEST(test_dbsize_walks_to_the_end)
 {
     struct result_item items[] = {{.key = slice_text("a")}, {.key = slice_text("b")}};
