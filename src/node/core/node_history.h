@@ -18,8 +18,6 @@
 #include "prefix.h"
 #include "types.h"
 
-#include "node_barrier.h"
-
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
 /* A policy that is never on, and has the name of no namespace. Its `lost` is when the cluster last
  * lost acknowledged writes, and rises with each loss, whatever the clock shows. Older peers store
@@ -70,8 +68,6 @@ struct history_policy {
     instant changed_at, asked_at;
     uint64_t acks[LIST_PEERS_MAX]; /* the peers that have stored `stopped` and `confirmed` */
     uint32_t ack_count;
-    struct node_barrier barrier; /* which precedes the first horizon */
-    uint64_t barrier_id;
 };
 
 struct node_history {

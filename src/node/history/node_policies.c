@@ -24,8 +24,7 @@
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
 #define CATCH_UP_US INSTANT_S(5)  /* to reconnect, and receive the policies of other peers */
 #define SETTINGS_US INSTANT_S(60) /* for an empty store to receive the namespaces */
-#define BARRIER_US INSTANT_S(5)
-#define HORIZON_STEPS 16u /* in one period of retention; each starts a GC round */
+#define HORIZON_STEPS 16u         /* in one period of retention; each starts a GC round */
 #define BACKUP_LEASE_MS 120000u
 #define BACKUP_AHEAD_MS 50000u        /* below what a peer's HLC takes from another's */
 #define BACKUP_KEPT_MS 600000u        /* after its last change, a backup's policy is forgotten */
@@ -236,8 +235,6 @@ static bool policy_join(struct node *node, struct history_policy *policy,
         horizon = policy->horizon = policy->lost = policy->read = policy->mark_count = 0;
     if (policy_raise(&policy->stopped, other->stopped) || was_on != (policy->keep_ms > 0)) {
         policy->changed_at = node->now;
-        policy->barrier = (struct node_barrier){0};
-        policy->barrier_id = 0;
         policy->ack_count = 0;
         is_changed = true;
     }
@@ -416,34 +413,6 @@ static bool policy_has_quorums(struct node *node, const struct history_policy *p
     return true;
 }
 
-static void policy_barrier_done(struct node *node, struct node_task *child,
-                                const struct node_outcome *outcome)
-{
-    struct node_barrier *barrier = NULL;
-
-    for (uint32_t i = 0; i < node->history.count; i++)
-        if (node->history.policies[i]->barrier_id == child->parent)
-            barrier = &node->history.policies[i]->barrier;
-    (void)node_barrier_heard(node, barrier, child, outcome);
-}
-
-/* Returns whether the sequencers of `together` namespaces have installed the writes that they ran
- * before they knew the policy. Those have no time, so they must precede the horizon. */
-static bool policy_is_installed(struct node *node, struct history_policy *policy)
-{
-    struct barrier_request request = {.ns = node_policy_is_backup(policy) ? SLICE_NONE
-                                                                          : policy_name(policy),
-                                      .until = BARRIER_ALL,
-                                      .deadline = node->now + BARRIER_US,
-                                      .done = policy_barrier_done};
-
-    if (policy->barrier.open > 0)
-        return false;
-    request.parent = policy->barrier_id = ++node->serial;
-    return !node_barrier_send(node, &policy->barrier, &request) &&
-           policy->barrier.status == STATUS_OK;
-}
-
 bool node_policy_confirm(struct node *node, struct slice name)
 {
     struct history_policy *policy = node_policy(node, name);
@@ -458,7 +427,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
         (node_policy_is_backup(policy) || node_clock_is_known(node)) &&
         (policy->ack_count >= swim_alive_count(node->swim) ||
          node->now >= policy->changed_at + STRAGGLER_US) &&
-        policy_has_quorums(node, policy) && policy_is_installed(node, policy)) {
+        policy_has_quorums(node, policy)) {
         policy_publish(node, policy,
                        &(struct history_policy){.stopped = policy->stopped,
                                                 .confirmed = policy->stopped + 1,

@@ -10,7 +10,6 @@
     }
 
 static const struct op LIST = {.kind = OP_LIST, .ns = NS};
-static const struct op LOCK = {.kind = OP_NSLOCK, .nslock.names = NS};
 static const struct op PROGRAM = {.kind = OP_UPDATE, .ns = NS, .kv.update = UPDATE_PROGRAM};
 
 static const struct net_reply *succeed(struct net *net, unsigned peer, const struct op *op)
@@ -219,17 +218,23 @@ TEST(test_a_backup_has_the_writes_before_its_snapshot_and_no_later_one)
     net_delete(net);
 }
 
-/* The sequencer hears nothing while the other two turn the history on. Its write was committed
- * before, and has no time, so it must be installed before the history begins. */
-TEST(test_a_history_begins_after_the_writes_without_a_time)
+/* Otherwise it could commit a version before that time which the replicas have not shown. */
+TEST(test_the_sequencer_learns_the_time_of_a_read_before_any_replica_answers)
 {
-    struct net *net = together_net(3, 0);
-    unsigned sequencer = together_owner(net, 0), other = together_owner(net, 1);
-    struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+    struct net *net = together_net(3, HOUR_MS);
+    const struct node *sequencer = net->peers[together_owner(net, 0)].node;
+    unsigned reader = together_owner(net, 1);
+    struct op get = strong_op(OP_GET, NULL);
 
-    together_write(net, sequencer, "k", "v");
-    (void)succeed(net, other, &open);
-    assert_true(strong_version(net, sequencer) != 0 || strong_version(net, other) != 0);
+    together_write(net, 0, "k", "v");
+    net_run(net, 100);
+    get.at = moment(net);
+    (void)net_ask(net, reader, &get);
+    while (net->peers[reader].node->history.floor < get.at) {
+        assert_true(net->now < INSTANT_MS(NET_FOREVER));
+        net_run(net, 1);
+    }
+    assert_true(sequencer->history.floor >= get.at);
     net_delete(net);
 }
 
@@ -297,9 +302,11 @@ TEST(test_a_program_waits_for_a_lock_and_is_declined_during_a_flush)
 {
     struct net *net = together_net(3, 0);
     struct op erase = {.kind = OP_ERASE, .ns = NS, .awaits_job = true};
+    struct op lock = {.kind = OP_NSLOCK, .nslock.names = NS};
 
     together_write(net, 0, "k", "v");
-    erase.lock = succeed(net, 0, &LOCK)->lock;
+    lock.nslock.prefix = slice_text("k");
+    erase.lock = succeed(net, 0, &lock)->lock;
     net->kept = (struct net_reply){.ticket = net_ask(net, 1, &PROGRAM), .status = STATUS_COLD};
     net_run(net, 200);
     assert_int_equal(net->kept.status, STATUS_COLD);

@@ -51,15 +51,15 @@ static void names_damage(struct net *net, const char *key, bool is_lost)
 
 TEST(test_F14_a_walk_of_several_steps_sees_one_instant_without_the_lock)
 {
-    struct net *net = names_net(5, 2500);
+    struct net *net = names_net(4, 9000);
     unsigned moves = 0;
 
     together_write(net, 0, "m0", "1");
     for (unsigned i = 0; i < 4; i++) {
         assert_false(together_list_moving(net, i % 2 ? &COUNT : &SNAPSHOT, &moves));
-        assert_int_equal(i % 2 ? net->kept.number : net->kept.items, 2501);
+        assert_int_equal(i % 2 ? net->kept.number : net->kept.items, 9001);
     }
-    assert_true(moves > 8);
+    assert_true(moves > 12);
     net_delete(net);
 }
 
