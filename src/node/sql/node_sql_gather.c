@@ -446,38 +446,52 @@ static void gathering_expire(struct node *node, struct sql_run *run)
                                     &(struct message_sql_mapped){.status = STATUS_DEADLINE});
 }
 
-/* Starts to read, with an index if there is one. */
-static void gathering_start(struct node *node, struct sql_run *run)
-{
-    const struct sql_gather *gather = &run->query->gather;
-    struct slice term = sql_terms_use(gather->terms, gather->ns, run->query->indexes);
-
-    if (run->gathering.barrier.status != STATUS_OK)
-        run->failure.status = run->gathering.barrier.status;
-    else if (term.size > 0 && place_cell(node->place)->epoch == 0)
-        gathering_begin_lookup(node, run, term);
-}
-
 static void gathering_barrier_done(struct node *node, struct node_task *child,
                                    const struct node_outcome *outcome)
 {
     struct sql_run *run = node_run_find(node, child->parent);
 
-    if (node_barrier_heard(node, run ? &run->gathering.barrier : NULL, child, outcome))
-        gathering_start(node, run);
+    if (node_barrier_heard(node, run ? &run->gathering.barrier : NULL, child, outcome) &&
+        run->gathering.barrier.status != STATUS_OK)
+        run->failure.status = run->gathering.barrier.status;
     node_sql_wake(node, node->now);
 }
 
-/* Returns whether the gather waits for a barrier. Reads of the past send their own. */
-static bool gathering_awaits_barrier(struct node *node, struct sql_run *run)
+/* Returns whether the gather waits for a namespace lock, or for a barrier, which must also follow
+ * the deletions under a lock. Reads of single keys and of the past need no barrier here. */
+static bool gathering_waits(struct node *node, struct sql_run *run)
 {
+    struct node_barrier *barrier = &run->gathering.barrier;
     struct barrier_request request = {.ns = run->query->gather.ns,
                                       .until = BARRIER_ALL,
                                       .deadline = node->now + BARRIER_US,
                                       .done = gathering_barrier_done,
                                       .parent = run->gathering.id};
 
-    return node_barrier_send(node, &run->gathering.barrier, &request);
+    if (node_nslock_blocks_scan(node, request.ns)) {
+        barrier->reach = 0;
+        node_sql_wake(node, node->now + PAUSE_US);
+        return true;
+    }
+    if (run->op.at != 0 || run->query->gather.has_keys)
+        return false;
+    if (barrier->open > 0 || node_barrier_send(node, barrier, &request))
+        return true;
+    if (barrier->status != STATUS_OK)
+        run->failure.status = barrier->status;
+    return barrier->status != STATUS_OK;
+}
+
+/* Starts the lookup in an index, if the query can use one. */
+static void gathering_start(struct node *node, struct sql_run *run)
+{
+    const struct sql_gather *gather = &run->query->gather;
+    struct slice term = sql_terms_use(gather->terms, gather->ns, run->query->indexes);
+
+    run->gathering.is_started = true;
+    if (!gather->has_keys && term.size > 0 && run->op.at == 0 &&
+        place_cell(node->place)->epoch == 0)
+        gathering_begin_lookup(node, run, term);
 }
 
 bool node_gathering_step(struct node *node, struct sql_run *run)
@@ -489,12 +503,10 @@ bool node_gathering_step(struct node *node, struct sql_run *run)
         run->failure.status = STATUS_CONFLICT; /* its partitions are no longer these */
         return false;
     }
-    if (gathering->barrier.open > 0)
+    if (gathering_waits(node, run))
         return false;
-    if (node_nslock_blocks_scan(node, run->query->gather.ns)) {
-        node_sql_wake(node, node->now + PAUSE_US);
-        return false;
-    }
+    if (!gathering->is_started)
+        gathering_start(node, run);
     if (gathering->open > 0)
         gathering_expire(node, run);
     if (gathering->stage == STAGE_INDEX)
@@ -548,8 +560,6 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
         gathering_only_keys(run);
         for (struct reader in = reader_over(gather->keys); reader_left(&in) > 0;)
             gathering_add_key(node, run, read_slice(&in, read_u16(&in)));
-    } else if (run->op.at == 0 && !gathering_awaits_barrier(node, run)) {
-        gathering_start(node, run);
     }
 }
 

@@ -75,6 +75,7 @@ struct sql_gathering {
     uint32_t needed, lost; /* partitions, or the keys of a lookup */
     struct sql_slot *slots;
     struct node_barrier barrier;
+    bool is_started; /* it has passed its first barrier, or needs none */
     /* the round */
     enum { STAGE_IDLE, STAGE_INDEX, STAGE_DIGESTS, STAGE_MAPS } stage;
     uint64_t request, layout;
