@@ -605,8 +605,9 @@ void node_direct_logged(struct node *node, struct node_task *task,
     node_notify_round(node, task, KEY_EVENT_LOST);
     if (outcome->status == STATUS_COLD)
         node_direct_begin(node, task);
-    else if (outcome->status == STATUS_UNREACHABLE)
-        node_task_fail(node, task, STATUS_UNREACHABLE);
+    else if (outcome->status == STATUS_UNREACHABLE ||
+             (outcome->status == STATUS_NO_SPACE && task->op.kv.update == UPDATE_BARRIER))
+        node_task_fail(node, task, outcome->status);
     else
         node_task_pause(node, task);
 }

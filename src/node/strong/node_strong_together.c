@@ -3,21 +3,6 @@
  * requests are applied and answered as in any round. */
 #include "node_strong_impl.h"
 
-/* Returns the highest revision that a waiting restore brings from another cluster. */
-static uint64_t together_restored(const struct node_task *round)
-{
-    uint64_t highest = 0;
-
-    list_for_each (&round->round.waiting, link) {
-        const struct op *op = &list_entry(link, struct node_task, in_load)->op;
-
-        if (op_is_update(op, UPDATE_RESTORE) && op->kv.archived.revision > highest &&
-            op->kv.archived.revision < CRDT_STAMP_MAX / 2)
-            highest = op->kv.archived.revision;
-    }
-    return highest;
-}
-
 uint64_t node_together_version(struct node *node, struct node_log *log,
                                const struct node_task *task, uint64_t floor)
 {
@@ -73,7 +58,6 @@ void node_together_attempt(struct node *node, struct node_task *round)
     floor = crdt_object_decode(row, &node->object_a) == STATUS_OK
                 ? crdt_object_stamp_max(&node->object_a)
                 : 0;
-    floor = floor > together_restored(round) ? floor : together_restored(round);
     round->round.version = node_together_version(node, log, round, floor);
     blob_drop(&round->object);
     round->object = blob_keep(row);

@@ -68,6 +68,21 @@ TEST(test_a_listing_shows_the_last_write_even_if_the_sequencer_has_died)
     net_delete(net);
 }
 
+TEST(test_a_replica_that_lags_behind_does_not_depose_the_sequencer)
+{
+    for (unsigned rank = 1; rank < 3; rank++) {
+        struct net *net = together_net(3, 0);
+        unsigned sequencer = together_owner(net, 0);
+
+        net->peers[together_owner(net, rank)].commit = STATUS_NO_SPACE;
+        together_write(net, sequencer, "k", "v");
+        for (unsigned i = 0; i < 6; i++)
+            assert_int_equal(succeed(net, i % 3, &LIST)->items, 1);
+        assert_int_equal(net_metric(net, sequencer, METRIC_LOG_TAKEOVERS), 1);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_scan_of_whole_partitions_covers_every_namespace)
 {
     struct net *net = together_net(3, 0);
@@ -180,6 +195,18 @@ TEST(test_reading_the_past_without_a_replica_writes_no_rows)
     net_delete(net);
 }
 
+TEST(test_a_read_of_the_past_names_full_disks)
+{
+    struct net *net = together_net(3, HOUR_MS);
+    struct op list = LIST;
+
+    net->peers[1].commit = net->peers[2].commit = STATUS_NO_SPACE;
+    net_run(net, 15000);
+    list.at = moment(net);
+    assert_int_equal(net_do(net, 0, &list)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}
+
 TEST(test_a_rollback_and_a_purge_include_the_last_write)
 {
     struct net *net = together_net(3, HOUR_MS);
@@ -281,7 +308,44 @@ TEST(test_a_lock_is_restored_through_the_log_unless_it_was_released)
     net_delete(into);
 }
 
+TEST(test_a_backup_from_the_future_does_not_move_the_versions_of_a_log)
+{
+    struct op scan = {.kind = OP_SCAN, .ns = NS, .scan.is_onward = true};
+    struct net *from = together_net(3, 0), *into = together_net(3, 0);
+    uint32_t count;
+
+    for (unsigned i = 0; i < 3; i++)
+        from->wall_ahead_ms[i] = HOUR_MS;
+    net_run(from, 5000);
+    together_write(from, 0, "k", "v");
+    node_space_partitions(from->peers[0].node, scan.ns, &scan.scan.partition, &count);
+    assert_int_equal(succeed(from, 0, &scan)->items, 1);
+    assert_int_equal(restore(into, slice_of(from->packed, from->packed_size))->rows_known, 0);
+    assert_int_equal(strong_do(into, 0, OP_GET, NULL)->status, STATUS_OK);
+    assert_true(crdt_stamp_ms(into->reply.revision) <= into->peers[0].node->wall_ms + HOUR_MS / 2);
+    net_delete(from);
+    net_delete(into);
+}
+
 /* --- the namespace lock */
+
+TEST(test_F15_a_query_that_has_waited_for_a_lock_sees_its_deletions)
+{
+    struct net *net = together_net(3, 0);
+    struct op lock = {.kind = OP_NSLOCK, .nslock.names = NS}, delete = strong_op(OP_DELETE, NULL);
+    struct op query = {.kind = OP_SQL,
+                       .sql.body = slice_text("{\"sql\":\"SELECT count(*) FROM " LOCKS "\"}")};
+
+    together_write(net, 0, "k", "{}");
+    lock.lock = delete.lock = succeed(net, 0, &lock)->lock;
+    net->kept.ticket = net_ask(net, 1, &query);
+    net_run(net, 50);
+    (void)succeed(net, 0, &delete);
+    (void)succeed(net, 0, &lock);
+    net_run(net, 200);
+    assert_string_equal(net->kept.bodies[0], "[0]\n");
+    net_delete(net);
+}
 
 TEST(test_a_snapshot_under_the_lock_sees_one_instant)
 {
