@@ -100,7 +100,8 @@ void node_round_start(struct node *node, struct node_task *round)
         return;
     }
     place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
-    if (place_owners_find(&owners, node->self) < 0) {
+    if (place_owners_find(&owners, node->self) < 0 ||
+        place_prefix_class(node->place, round->hash_prefix) != node_class(node, round->op.ns)) {
         struct list left;
 
         node_strong_unblock(round);
@@ -111,7 +112,7 @@ void node_round_start(struct node *node, struct node_task *round)
             struct node_task *task = list_entry(link, struct node_task, in_load);
 
             if (node_task_runs(task))
-                node_task_begin(node, task); /* this peer no longer owns the key */
+                node_task_begin(node, task); /* the key has other owners or another partition now */
             else
                 node_replica_stored(node, task, STATUS_LAYOUT);
         }

@@ -62,6 +62,23 @@ TEST(test_a_change_replaces_a_moved_row_whose_version_is_above_its_revision)
     net_delete(log.net);
 }
 
+TEST(test_a_round_from_before_a_move_starts_again_in_the_new_partition)
+{
+    struct log_net log = log_net(3);
+    struct node *node = log.net->peers[log.owners[0]].node;
+    struct op op = {.kind = OP_GET, .ns = slice_text(LOCKS), .key = slice_text("k")};
+    struct prefix_cut cut = node_cut(node);
+    struct node_task *task;
+
+    node->fx = &log.net->fx;
+    task = node_own_task(node, &op, node->now + INSTANT_S(2));
+    task->hash_prefix = prefix_of_key(&cut, node->founding.hash_seed, 0, op.ns, op.key);
+    node->above->propose(node, task);
+    assert_int_equal(task->hash_prefix, node_key_prefix(node, op.ns, op.key));
+    effects_reset(node->fx);
+    net_delete(log.net);
+}
+
 TEST(test_every_peer_declines_a_barrier_of_a_spread_namespace)
 {
     struct net *net = net_formed(4, 1);
