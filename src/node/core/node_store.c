@@ -148,12 +148,21 @@ struct write_rows {
     struct store_row *all, own[2];
     uint32_t count, own_count;
     uint8_t index[STORE_INDEX_SIZE];
+    /* The row of the index has a time even if the key never expires. A sequencer lists keys from
+     * the index alone, and cannot rely on an empty value, which repairs write for any key. */
+    bool is_explicit;
 };
 
 /* Finds the number of rows. It reads the old object, so the new one must not be queued yet. */
 static void write_count(struct node *node, struct slice row_key, struct slice object,
                         bool is_indexed, struct write_rows *out)
 {
+    struct slice ns, name;
+    uint64_t prefix;
+
+    out->is_explicit = !is_indexed && node->classes != 0 &&
+                       store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
+                       node_space_is_together(node, ns);
     out->count = 0;
     out->own_count = is_indexed ? 1 : 2;
     out->all = node->sql
@@ -164,9 +173,9 @@ static void write_count(struct node *node, struct slice row_key, struct slice ob
 }
 
 /* Fills in the rows of such a write. */
-static void write_rows(const struct node *node, const struct node_write *write,
-                       const struct node_task *task, struct slice row_key,
-                       const struct crdt_object *object, struct write_rows *out)
+static void write_rows(const struct node_write *write, const struct node_task *task,
+                       struct slice row_key, const struct crdt_object *object,
+                       struct write_rows *out)
 {
     struct store_row *rows = out->all;
 
@@ -180,9 +189,7 @@ static void write_rows(const struct node *node, const struct node_write *write,
     if (out->own_count > 1) {
         uint64_t gone = crdt_object_gone(object);
 
-        /* A sequencer lists keys from the index alone. It cannot rely on an empty value, which
-         * repairs write for any key. */
-        if (gone == UINT64_MAX && node_space_is_together(node, task->op.ns))
+        if (gone == UINT64_MAX && out->is_explicit)
             gone--;
         rows[1] = (struct store_row){.family = STORE_IDX, .key = store_key_listed(row_key)};
         rows[1].value = store_index_value(rows[1].key, gone, out->index);
@@ -229,7 +236,7 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
     row_key = blob_slice(write->row_key);
     write_note(node, write, task, row_key, object);
     effects_hold_blob(node->fx, blob_take(write->row_key));
-    write_rows(node, write, task, row_key, object, out);
+    write_rows(write, task, row_key, object, out);
     if (task->old.is_root && crdt_object_types(object) == 0)
         node->above->root_deleted(node, task->op.ns, task->op.key);
     return STATUS_OK;
@@ -272,7 +279,7 @@ enum status node_write_now(struct node *node, const struct node_task *task, stru
     store_record_seal(STORE_OBJ, row_key, write.record);
     write_count(node, row_key, writer_done(&out), write_is_indexed(task, object, before), &rows);
     write_note(node, &write, task, row_key, object);
-    write_rows(node, &write, task, row_key, object, &rows);
+    write_rows(&write, task, row_key, object, &rows);
     status = store->apply(store->context, rows.all, rows.count);
     if (status != STATUS_OK) {
         blob_drop(&write.record);
