@@ -19,6 +19,7 @@ struct log_install {
     struct blob *entry;  /* the namespace, and then the rows */
     struct reader rows;  /* that have no task yet */
     uint32_t in_flight;
+    struct list loading;     /* the tasks that have not queued their write yet, by `in_named` */
     enum status status;      /* why a row has failed */
     enum status tail_status; /* COLD: the tail is being written */
     bool is_running;
@@ -93,9 +94,24 @@ static bool install_start_row(struct node *node, struct log_install *install,
     task->may_use_reserve = true;
     task->log = (struct task_log){LOG_INSTALL_ROW, install->task, item->version, item->base};
     install->in_flight++;
+    list_push_back(&install->loading, &task->in_named);
     node_task_hash(node, task);
+    task->gc = node_gc_number(node, task->hash_prefix);
     node_task_load(node, task);
     return true;
+}
+
+/* Returns whether a row must wait for an earlier version of its key. With history, an entry may
+ * have several, and each is retained when the next one replaces it. */
+static bool install_awaits_key(const struct node *node, const struct log_install *install,
+                               struct slice key)
+{
+    if (!node_history_is_on(node, install->log->ns))
+        return false;
+    list_for_each (&install->loading, link)
+        if (slice_equal(list_entry(link, struct node_task, in_named)->op.key, key))
+            return true;
+    return false;
 }
 
 /* Starts as many rows as allowed. One that finishes at once re-enters this function; the outer loop
@@ -114,6 +130,8 @@ static void install_run(struct node *node, struct log_install *install)
             install->status = rest.is_bad ? STATUS_BAD : STATUS_OK;
             break;
         }
+        if (install_awaits_key(node, install, item.key))
+            break;
         if (!install_start_row(node, install, &item)) {
             install->status = install->in_flight > 0 ? STATUS_OK : STATUS_OVERLOAD;
             break;
@@ -136,6 +154,7 @@ void node_log_install(struct node *node, const struct node_task *task, struct sl
                                     .task = task->id,
                                     .layout = place_layout(node->place),
                                     .tail_status = STATUS_COLD};
+    list_init(&install->loading);
     if (!node_log_tail_open(node, log->ns, bytes, &tail))
         install->status = STATUS_BAD;
     install->id = tail.id;
@@ -264,8 +283,11 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
         ensure_unreachable();
     node_task_go(task, STEP_WRITE);
     status = node_write_object(node, task, next, theirs, &before);
+    list_remove(&task->in_named);
     if (status != STATUS_OK)
         node_log_item_done(node, task, status);
+    else
+        install_run(node, install_find(node, task->log.parent));
 }
 
 /* --- the stored tail */

@@ -195,6 +195,31 @@ TEST(test_reading_the_past_without_a_replica_writes_no_rows)
     net_delete(net);
 }
 
+/* One entry has two versions of a key, and consistency=all sends the later one ahead. The replicas
+ * retain the earlier one as a copy, which needs the current GC epoch. */
+TEST(test_every_version_in_an_entry_is_retained)
+{
+    struct net *net = together_net(3, HOUR_MS);
+    struct op versions = {.kind = OP_VERSIONS, .ns = NS, .key = slice_text("k")};
+    struct op purge = {.kind = OP_PURGE, .ns = NS, .key = versions.key};
+    struct op move = together_move("other", LOCKS, "k"), put = strong_op(OP_PUT, "2");
+    unsigned sequencer = together_owner(net, 0);
+
+    together_write(net, 0, "k", "1");
+    (void)succeed(net, 0, &purge);
+    for (unsigned peer = 0; peer < 3; peer++)
+        gc_on(net, peer);
+    net_run(net, 15000);
+    assert_true(net->traces[TRACE_GC_DROPPED] > 0);
+    put.consistency = CONSISTENCY_ALL;
+    (void)net_ask(net, sequencer, &move);
+    (void)succeed(net, sequencer, &put);
+    net_run(net, 500);
+    versions.versions.limit = 10;
+    (void)succeed(net, 0, &versions);
+    net_delete(net);
+}
+
 TEST(test_a_read_of_the_past_names_full_disks)
 {
     struct net *net = together_net(3, HOUR_MS);
