@@ -20,8 +20,7 @@
 #define DELETE_US_MAX INSTANT_S(4) /* the deletes of a flush have a minute, and a client waits */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
-#define SEQUENCER_US INSTANT_S(2) /* for a busy sequencer, since a failover delays all keys */
-#define MARGIN 8                  /* of a turn: for the way there, and clocks that run apart */
+#define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
 #define FEATURE_SEQUENCER FEATURE_WITNESS /* same release */
 
 /* Tells whether an owner that was silent must be done before the next is asked. */
@@ -263,7 +262,8 @@ static void forward_again(struct node *node, struct node_task *task)
 }
 
 /* On a slow network a change of a strong key can wait longer than one attempt for locks at a
- * healthy owner. Failing over would only start a second proposer. Returns true if the attempt
+ * healthy owner. Failing over would only start a second proposer. A sequencer is waited for as long
+ * as it sends anything, because a second one would delay all keys. Returns true if the attempt
  * continues. */
 static bool forward_stays(struct node *node, struct node_task *task)
 {
@@ -272,8 +272,8 @@ static bool forward_stays(struct node *node, struct node_task *task)
 
     if (!forward_is_strong(node, &task->op) || !view || !peer || node->now >= task->deadline ||
         node->now >= peer->heard_at + ORDER_US / 2 + QUIET_RTTS * (uint64_t)view->rtt_us ||
-        node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us +
-                         (node_op_needs_log(node, &task->op) ? SEQUENCER_US : 0))
+        (node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us &&
+         !node_op_needs_log(node, &task->op)))
         return false;
     task->away.turn_end = instant_min(node->now + ORDER_US / 2, task->deadline);
     heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);

@@ -12,6 +12,7 @@
 #define READ_SIZE_MAX (16u << 20)   /* bytes of the rows of one request */
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
 #define RUNS_MAX 100u               /* then the request is declined */
+#define FULL_TRIES_MAX 4u           /* then even the reserves of the disks are used up */
 #define RUNS_PER_WAIT 10u           /* as which a wait for a lock or a chunk counts */
 
 /* The value of a key as clients see it. */
@@ -606,7 +607,8 @@ void node_direct_logged(struct node *node, struct node_task *task,
     if (outcome->status == STATUS_COLD)
         node_direct_begin(node, task);
     else if (outcome->status == STATUS_UNREACHABLE ||
-             (outcome->status == STATUS_NO_SPACE && task->op.kv.update == UPDATE_BARRIER))
+             (outcome->status == STATUS_NO_SPACE &&
+              (task->op.kv.update == UPDATE_BARRIER || task->pauses >= FULL_TRIES_MAX)))
         node_task_fail(node, task, outcome->status);
     else
         node_task_pause(node, task);
