@@ -119,7 +119,7 @@ static bool run_record(struct redis_run *run, const struct program_record *recor
 {
     struct script_input input = {.is_read_only = record->kind == PROGRAM_EVAL_RO};
     struct run_call call;
-    struct slice reply;
+    struct slice reply, name;
 
     (void)run_decode(run, record, &call);
     if (record->kind == PROGRAM_CALL && run_is_publish(call.args[0]))
@@ -131,6 +131,9 @@ static bool run_record(struct redis_run *run, const struct program_record *recor
     input.key_count = (uint32_t)record->number;
     input.args = input.keys + input.key_count;
     input.arg_count = call.count - 1 - input.key_count;
+    for (uint32_t i = 0; i < input.key_count; i++)
+        if (!run_name(run, input.keys[i], &name))
+            return false;
     return redis_cache_find(run->cache, call.args[0], &input.text) && run_eval(run, &input);
 }
 

@@ -67,6 +67,8 @@ enum status redis_run(const struct value_call *call, const struct value_keys *ke
 const struct run_command *run_command_at(size_t index);
 /* Returns the row of a name in any case, or NULL. */
 const struct run_command *run_command_find(struct slice name);
+/* Sets `name` to the row name of a key. Returns false if a program may not use that key. */
+bool run_name(const struct redis_run *run, struct slice key, struct slice *name);
 /* Announces the keys of a command to run->keys, as far as they are easy to find. */
 void run_expect(struct redis_run *run, const struct slice *args, uint32_t count);
 void run_expect_key(struct redis_run *run, struct slice key);

@@ -40,8 +40,7 @@ static bool run_has_parts(const struct run_command *command, uint32_t count)
 
 /* --- keys */
 
-/* Sets `name` to the row name of a key. Returns false if a program may not use that key. */
-static bool run_name(const struct redis_run *run, struct slice key, struct slice *name)
+bool run_name(const struct redis_run *run, struct slice key, struct slice *name)
 {
     uint8_t *buffer =
         keyname_is_key(key) ? NULL : run->call->alloc(run->call->context, KEY_SIZE_MAX);

@@ -539,7 +539,7 @@ static enum resp_verdict program_failed(struct resp_call *call, const struct res
          (result->status != STATUS_DEADLINE && result->status != STATUS_UNREACHABLE)))
         return program_restart(call, program->units == 1);
     (void)resp_refused(call, &failure);
-    if (program->count == 1)
+    if (program->count == 1 && failure.outcome == result->outcome)
         return RESP_FAULT;
     for (; output.done < program->count; output.done++) {
         (void)program_begin_unit(&output);

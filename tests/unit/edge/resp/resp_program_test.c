@@ -281,6 +281,16 @@ TEST(test_after_an_unknown_outcome_no_command_runs_again)
     owner_close(owner);
 }
 
+TEST(test_a_read_has_no_unknown_outcome)
+{
+    struct owner *owner = owner_open_together();
+
+    assert_true(redis_ask(&owner->client, "MGET a b"));
+    assert_false(fail_op(owner, STATUS_DEADLINE, OUTCOME_UNKNOWN));
+    assert_memory_equal(client_take(&owner->client), "-NOQUORUM not-stored", 20);
+    owner_close(owner);
+}
+
 TEST(test_after_a_refusal_the_commands_run_one_by_one)
 {
     struct owner *owner = owner_open_together();
@@ -308,7 +318,7 @@ TEST(test_a_program_stays_within_the_prefix_of_its_token)
 {
     static const char *const forbidden[] = {
         "EVAL redis.call('incr','a1')~return~redis.call('get','b') 0", "MSET a1 5 b 5",
-        "RENAME a1 b", "EVAL redis.call('publish','c','m') 0"};
+        "RENAME a1 b", "EVAL return~1 1 b", "EVAL redis.call('publish','c','m') 0"};
     struct owner *owner = owner_open_together();
     struct tokens *tokens = tokens_new();
 
