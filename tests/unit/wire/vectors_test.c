@@ -95,9 +95,12 @@ static void vectors_make_parts(struct vectors *vectors)
         assert_int_equal(wire_place_encode(&places[i], &out), STATUS_OK);
         vector_end(vectors, &out);
     }
-    struct space_record spaces[] = {record_space(), record_space_strong()};
-    for (unsigned i = 0; i < 2; i++) {
-        out = vector_begin(vectors, i ? "namespace-strong" : "namespace", ".record", VECTOR_SPACE);
+    struct space_record spaces[] = {record_space(), record_space_strong(), record_space_strong()};
+    static const char *const names[] = {"namespace", "namespace-strong", "namespace-together"};
+    spaces[2].settings.placement = PLACEMENT_TOGETHER;
+    spaces[2].settings.is_moving = true;
+    for (unsigned i = 0; i < 3; i++) {
+        out = vector_begin(vectors, names[i], ".record", VECTOR_SPACE);
         assert_int_equal(wire_space_encode(&spaces[i], &out), STATUS_OK);
         vector_end(vectors, &out);
     }
