@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
@@ -229,6 +230,10 @@ def strong(call: Checker) -> None:
     call("DELETE /v1/namespaces/brief")
     call("PATCH /v1/namespaces/brief", {"replicas": 3})
     assert call("PATCH /v1/namespaces/brief", {"sloppy": True})["set"] == ["replicas", "sloppy"]
+    call("PUT /v1/namespaces/moved", {"conflict": "strong"})
+    call("PATCH /v1/namespaces/moved?move=true", {"placement": "together"})
+    while call("GET /v1/namespaces/moved").get("moving"):
+        time.sleep(0.05)
     call("PUT /v1/namespaces/kept", {"history": "1h", "history_bytes": 1 << 30})
     call("PUT /v1/kv/kept/k?ttl=1h", "v", Content_Type="text/plain")
     call("DELETE /v1/kv/kept/k")

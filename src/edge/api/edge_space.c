@@ -402,11 +402,34 @@ static bool space_refuse_history(struct edge_answer *answer, const struct result
     return true;
 }
 
+/* Replaces `fault` if the result refuses a placement. */
+static void space_refuse_placement(struct edge_fault *fault, const struct result *result)
+{
+    if (result->status == STATUS_RECOVERING) {
+        edge_fault_set(fault, PROBLEM_CONFLICT,
+                       "the keys cannot move while a peer is down or has a full disk", NULL);
+        edge_fault_hint(
+            fault,
+            "start that peer or free its disk, or run `gossamer forget` if it is gone for good",
+            NULL);
+    } else if (result->status == STATUS_NOT_OWNER) {
+        edge_fault_set(fault, PROBLEM_NOT_IMPLEMENTED,
+                       "`placement=together` needs a cluster that has not split into cells, and "
+                       "that has 8 to 32,768 partitions",
+                       NULL);
+    } else if (result->status == STATUS_ONE_ORDER) {
+        edge_fault_set(fault, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
+                       NULL);
+        edge_fault_hint(fault, "specify `placement=spread` with the other `conflict`", NULL);
+    }
+}
+
 static void space_refuse(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
 
     edge_fault_of_result(&fault, result);
+    space_refuse_placement(&fault, result);
     if (result->status == STATUS_MISSING) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the namespace has no settings of its own", NULL);
         edge_fault_hint(&fault, "it uses the settings at /v1/namespaces/_default", NULL);
@@ -434,22 +457,6 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         "use the number of replicas that `_default` has, or change that one", NULL);
-    } else if (result->status == STATUS_RECOVERING) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the keys cannot move while a peer is down or has a full disk", NULL);
-        edge_fault_hint(
-            &fault,
-            "start that peer or free its disk, or run `gossamer forget` if it is gone for good",
-            NULL);
-    } else if (result->status == STATUS_NOT_OWNER) {
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
-                       "`placement=together` needs a cluster that has not split into cells, and "
-                       "that has 8 to 32,768 partitions",
-                       NULL);
-    } else if (result->status == STATUS_ONE_ORDER) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
-                       NULL);
-        edge_fault_hint(&fault, "specify `placement=spread` with the other `conflict`", NULL);
     } else if (result->status == STATUS_TYPE) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "`replicas` and `conflict=strong` cannot be reset; specify a value", NULL);

@@ -303,7 +303,7 @@ static void misplaced_end_moves(struct node *node)
     if (!node_space_is_moving(node, SLICE_NONE))
         return;
     heap_set(&node->timers, &node->misplaced->timer.in_timers, node->now + TICK_US);
-    if (!misplaced_is_old(node) && !node->is_place_due && node_classes_are_settled(node))
+    if (!misplaced_is_old(node) && !node->is_place_due && node->above->are_classes_settled(node))
         node_space_moved(node);
 }
 
