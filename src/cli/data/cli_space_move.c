@@ -60,6 +60,10 @@ static int move_start(const struct cli *cli, const char *path)
         code = cli_ask_with_json(cli, "PATCH", url, patch, &reply);
     if (code == CLI_DONE && reply.status >= 400)
         code = cli_problem(cli, &reply);
+    if (reply.status == 409 && memmem(reply.body.data, reply.body.size, "force=true", 10))
+        fputs("note: all `together` namespaces have the same number of replicas; first make the "
+              "numbers equal with `gossamer namespaces set NS replicas=N`\n",
+              stderr);
     cli_reply_close(&reply);
     json_decref(patch);
     return code;

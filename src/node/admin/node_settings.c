@@ -179,6 +179,24 @@ static void space_mark_default(struct node *node)
     (void)(node_space_write(node, slice_text(SPACE_DEFAULT), &settings, false) == STATUS_OK);
 }
 
+/* Makes the other `together` namespaces set `replicas` too, so that they keep a changed factor if
+ * the namespace `name` goes. */
+static void space_mark_together(struct node *node, struct slice name)
+{
+    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
+        struct space_record record = *place_spaces_at(node->spaces, i);
+        struct slice other = slice_of(record.name, record.name_size);
+        struct space_settings settings = space_own(&record);
+
+        if (record.is_deleted || !node_space_is_together(node, other) ||
+            settings.set & SPACE_REPLICAS || slice_equal(other, name))
+            continue;
+        settings.set |= SPACE_REPLICAS;
+        settings.replicas = node->founding.replicas;
+        (void)(node_space_write(node, other, &settings, false) == STATUS_OK);
+    }
+}
+
 static bool space_sets_history(const struct op *op)
 {
     return op->kind == OP_SPACE_PUT && (op->space.has_history || op->space.has_history_bytes);
@@ -318,6 +336,8 @@ static enum status space_store(struct node *node, const struct op *request, bool
         node_place_resize(node, plan.resize);
         if (plan.resize.class == 0)
             space_mark_default(node);
+        else if (space_is_together(&plan.settings))
+            space_mark_together(node, op->ns);
     }
     return status;
 }

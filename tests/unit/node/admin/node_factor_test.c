@@ -162,6 +162,25 @@ TEST(test_together_inherits_the_default_replicas_unless_it_sets_them)
     net_delete(net);
 }
 
+TEST(test_together_namespaces_keep_a_confirmed_factor_when_one_leaves)
+{
+    struct net *net = net_formed(4, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space = {.is_forced = true, .settings = REPLICAS(4)}};
+
+    assert_int_equal(set(net, "n", TOGETHER), STATUS_OK);
+    assert_int_equal(set(net, "other", PREFERRED), STATUS_OK);
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(set(net, "n", SPREAD), STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(shown(net, "other").replicas, 4);
+    assert_int_equal(shown(net, "other").placement, PLACEMENT_PREFERRED);
+    assert_int_equal(set(net, "n", TOGETHER), STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_older_peers_and_together_exclude_each_other)
 {
     struct net *net = net_formed(3, 3);
