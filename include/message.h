@@ -204,6 +204,7 @@ struct space_settings {
     bool is_moving;    /* its keys move to a new placement; in a request: they may do so */
 };
 
+/* space_is_together returns whether the placement is `together`, by choice or by default. */
 static inline bool space_is_together(const struct space_settings *settings)
 {
     return settings->placement >= PLACEMENT_PREFERRED;

@@ -16,7 +16,6 @@
 #include "bulk/node_bulk.h"
 #include "files.h"
 #include "history/node_history.h"
-#include "log/node_log.h"
 #include "move/node_move.h"
 #include "quota/node_quota.h"
 

@@ -34,9 +34,8 @@ struct node_log *node_log_of(struct node *node, struct slice ns);
 bool node_log_is_leading(struct node *node, const struct node_log *log);
 /* OK: the task may run now. COLD: it waits, for example until this peer has taken over. */
 enum status node_log_admit(struct node *node, struct node_log *log, struct node_task *task);
-/* Admits only barriers for a few seconds, or until the layout changes. A barrier with this key asks
- * for that, so that no entry is half installed when the namespace leaves its log. */
-#define LOG_PAUSE_KEY "pause"
+/* Admits only barriers for a few seconds, or until the layout changes. A barrier with LOG_PAUSE_KEY
+ * asks for that, so that no entry is half installed when the namespace leaves its log. */
 void node_log_pause(struct node *node, struct node_log *log);
 /* Returns a version above all earlier ones and above `floor`. The caller may use the next
  * CRDT_ONCE_MAX + 1 versions too. */
