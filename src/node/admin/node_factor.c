@@ -123,7 +123,9 @@ static enum status factor_placement(const struct node *node, struct slice ns, bo
         own->set |= SPACE_REPLICAS; /* it keeps its factor in the new class */
         own->replicas = place_replicas_planned(node->place, node_class(node, ns));
     }
-    if (space_is_together(own) && is_foreign && !(own->set & SPACE_REPLICAS)) {
+    /* It shares the factor of the other such namespaces, unless that is below the default. */
+    if (space_is_together(own) && is_foreign && !(own->set & SPACE_REPLICAS) &&
+        place_replicas_planned(node->place, place_class_together(node->place)) < usual) {
         own->set |= SPACE_REPLICAS;
         own->replicas = usual;
     }

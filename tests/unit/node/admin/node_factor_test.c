@@ -173,6 +173,8 @@ TEST(test_together_namespaces_keep_a_confirmed_factor_when_one_leaves)
     assert_int_equal(set(net, "other", PREFERRED), STATUS_OK);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     net_run(net, 10000);
+    assert_int_equal(set(net, "new", TOGETHER), STATUS_OK);
+    assert_int_equal(shown(net, "new").replicas, 4);
     assert_int_equal(set(net, "n", SPREAD), STATUS_OK);
     net_run(net, 10000);
     assert_int_equal(shown(net, "other").replicas, 4);
