@@ -190,6 +190,17 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
     return true;
 }
 
+static void message_of_sync(struct node *node, uint64_t peer, const struct message *message)
+{
+    if (node->sync && node_is_counted(node))
+        sync_receive(node->sync, node->now, peer, place_layout(node->place), message);
+    else if (message->kind == MESSAGE_AE_ROOT) /* or the sender would wait for its timeout */
+        (void)node_send_plain(node, peer,
+                              &(struct message){.kind = MESSAGE_AE_DIFF,
+                                                .ae_diff = {.status = STATUS_NOT_READY,
+                                                            .round = message->ae_root.round}});
+}
+
 void node_message(struct node *node, struct node_link *link, const struct frame *frame,
                   const struct message *message)
 {
@@ -243,13 +254,7 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
     case MESSAGE_AE_FETCH:
     case MESSAGE_AE_ITEMS:
     case MESSAGE_AE_DONE:
-        if (node->sync && node_is_counted(node))
-            sync_receive(node->sync, node->now, peer, place_layout(node->place), message);
-        else if (message->kind == MESSAGE_AE_ROOT) /* or the sender would wait for its timeout */
-            (void)node_send_plain(node, peer,
-                                  &(struct message){.kind = MESSAGE_AE_DIFF,
-                                                    .ae_diff = {.status = STATUS_NOT_READY,
-                                                                .round = message->ae_root.round}});
+        message_of_sync(node, peer, message);
         break;
     case MESSAGE_GC_ASK:
     case MESSAGE_GC_ANSWER:

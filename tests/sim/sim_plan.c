@@ -146,14 +146,11 @@ uint64_t sim_plan_era(uint64_t era)
     return starts_s[era < 4 ? era : 0] * 1000; /* clocks are up to a second behind */
 }
 
-void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
+static void plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
 {
-    const char *scenario = profile ? sim_together_scenario(seed, profile) : NULL;
     struct prng rng;
 
     prng_init(&rng, seed ^ 0x5eedull);
-    if (scenario)
-        profile = scenario;
     if (!profile)
         profile = plan_profiles[prng_chance(&rng, 1, 2) ? 0 : 1 + prng_below(&rng, 3)];
     *plan = (struct sim_plan){.profile = profile,
@@ -215,8 +212,15 @@ void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
     plan_draw_hints(seed, plan);
     plan_draw_hooks(seed, plan);
     sim_types_draw(plan);
+    plan->has_stale_reads |= seed > STALE_READS_FROM && seed % 3 != 0;
+}
+
+void sim_plan_draw(uint64_t seed, const char *profile, struct sim_plan *plan)
+{
+    const char *scenario = profile ? sim_together_scenario(seed, profile) : NULL;
+
+    plan_draw(seed, scenario ? scenario : profile, plan);
     plan->is_together |= scenario != NULL;
     if (plan->is_together && plan->partition_bits < 4)
         plan->partition_bits += 2; /* so that a namespace has several partitions */
-    plan->has_stale_reads |= seed > STALE_READS_FROM && seed % 3 != 0;
 }
