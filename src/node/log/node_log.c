@@ -1,4 +1,4 @@
-/* node_log.c: the sequencer. It collects changes into entries, and runs one round at a time on the
+/* node_log.c: the sequencer. It commits its entries by running one round at a time on the
  * register that holds the tail.
  *
  *   FOLLOWING --propose the found tail again--> RECOVERING --propose an empty entry--> LEADING
@@ -10,9 +10,7 @@
 
 #include "node_log_impl.h"
 
-#define ENTRY_SIZE_MAX (1u << 20)  /* bytes, unless one request has more */
 #define QUEUE_SIZE_MAX (32u << 20) /* bytes of entries, above which requests wait */
-#define CHUNKED_KEYS_MAX 4u        /* whose chunks are written at once */
 #define FLUSH_US INSTANT_MS(20)    /* an idle log installs its last entry after this time */
 #define PAUSE_US INSTANT_S(3)      /* as long as the lease of a namespace lock */
 #define DRIVER_US INSTANT_S(10)
@@ -21,7 +19,7 @@
 #define BACKOFF_DOUBLINGS 9u
 #define LOGS_MAX (4 * NAMESPACES_MAX)
 
-static node_task_done log_round_done, log_chunk_done;
+static node_task_done log_round_done;
 
 /* --- the logs of this peer */
 
@@ -68,14 +66,6 @@ void node_logs_wake(struct node *node, instant when)
     }
 }
 
-static void tasks_move(struct list *to, struct list *from)
-{
-    struct list *link;
-
-    while ((link = list_pop_front(from)))
-        list_push_back(to, link);
-}
-
 void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome)
 {
     struct list taken, *link;
@@ -83,197 +73,6 @@ void node_log_resume(struct node *node, struct list *tasks, const struct node_ou
     list_take_all(&taken, tasks);
     while ((link = list_pop_front(&taken)))
         node->above->logged(node, list_entry(link, struct node_task, in_load), outcome);
-}
-
-/* --- entries */
-
-static struct log_entry *entry_at(const struct list *list, struct list *link)
-{
-    return link == list ? NULL : list_entry(link, struct log_entry, in_log);
-}
-
-static struct log_entry *entry_new(struct node_log *log)
-{
-    struct log_entry *entry = calloc(1, sizeof(*entry));
-
-    ensure(entry);
-    entry->number = ++log->entry_count;
-    entry->keys = log->keys;
-    entry->locks = log->locks;
-    entry->version = log->version;
-    buffer_init(&entry->changes, SIZE_MAX);
-    list_init(&entry->in_log);
-    list_init(&entry->waiters);
-    list_init(&entry->barriers);
-    list_init(&entry->chunks_new);
-    list_init(&entry->chunks_writing);
-    list_init(&entry->chunks_stored);
-    return entry;
-}
-
-/* Returns the entry that takes `size` more bytes. */
-static struct log_entry *entry_open(struct node *node, struct node_log *log, size_t size)
-{
-    struct log_entry *entry = entry_at(&log->queue, log->queue.prev);
-
-    ensure(log->state == LOG_LEADING);
-    if (!entry || (size > 0 && entry->size > 0 && entry->size + size > ENTRY_SIZE_MAX)) {
-        entry = entry_new(log);
-        list_push_back(&log->queue, &entry->in_log);
-    }
-    if (log->driver == 0)
-        node_logs_wake(node, node->now);
-    return entry;
-}
-
-static void entry_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome)
-{
-    struct list *link;
-
-    while ((link = list_pop_front(holders))) {
-        struct node_task *holder = list_entry(link, struct node_task, in_load);
-
-        if (node->fx)
-            node_chunks_finish(node, holder, outcome);
-        node_chunks_free(holder);
-        if (node->fx)
-            node_task_end(node, holder);
-    }
-}
-
-/* Frees an entry, which may be NULL, and moves its tasks to `waiters`. */
-static void entry_free(struct node *node, struct node_log *log, struct log_entry *entry,
-                       struct list *waiters)
-{
-    struct log_change *changes = entry ? (void *)entry->changes.data : NULL;
-
-    if (!entry)
-        return;
-    for (size_t i = 0; i < entry->changes.size / sizeof(*changes); i++) {
-        node_log_row_unpin(node, log, changes[i].row);
-        blob_drop(&changes[i].value);
-        blob_drop(&changes[i].base);
-    }
-    tasks_move(waiters, &entry->waiters);
-    tasks_move(waiters, &entry->barriers);
-    entry_end_chunks(node, &entry->chunks_new, CHUNKS_UNKNOWN);
-    entry_end_chunks(node, &entry->chunks_writing, CHUNKS_UNKNOWN);
-    entry_end_chunks(node, &entry->chunks_stored, CHUNKS_UNKNOWN);
-    list_remove(&entry->in_log);
-    buffer_close(&entry->changes);
-    blob_drop(&entry->encoded);
-    free(entry);
-}
-
-static size_t write_size(struct slice key, size_t row_size)
-{
-    return LOG_ROW_OVERHEAD + key.size + row_size;
-}
-
-/* Returns the version of a row, and adds 1 to `keys` if it has a value, and to `locks` if a
- * transaction has locked it. */
-static uint64_t write_inspect(struct slice row, uint64_t *keys, uint32_t *locks)
-{
-    SCRATCH struct crdt_object object;
-
-    if (row.size == 0 || crdt_object_decode(row, &object) != STATUS_OK)
-        return 0;
-    *locks += crdt_order_is_locked(&object);
-    *keys += !crdt_object_is_dead(&object, 0) && crdt_order_version(&object) > 1;
-    return object.entry_count == 1 ? crdt_order_version(&object) : 0;
-}
-
-/* History needs every version. Without it, an entry has only the last version of each key. */
-static void entry_add(struct node_log *log, struct log_entry *entry, const struct log_write *write,
-                      bool has_history)
-{
-    struct log_row *row = node_log_row_pin(log, write->key);
-    uint32_t was_locked = 0;
-    uint64_t had = 0, has = 0, base = write_inspect(write->before, &had, &was_locked);
-    struct log_change *change;
-
-    if (row->entry == entry->number && !has_history) {
-        change = (struct log_change *)(void *)entry->changes.data + row->position;
-        row->pins--;
-        entry->size -= write_size(write->key, change->value->size);
-        blob_drop(&change->value);
-    } else {
-        bool has_base = !has_history && had && base != 0 && write->before.size >= DELTA_SIZE_MIN &&
-                        write->before.size <= DELTA_SIZE_MAX;
-
-        change = (void *)buffer_reserve(&entry->changes, sizeof(*change));
-        ensure(change);
-        *change = (struct log_change){.row = row, .base_version = base};
-        if (has_base)
-            change->base = row->value ? blob_take(row->value) : blob_keep(write->before);
-        row->entry = entry->number;
-        row->position = (uint32_t)(entry->changes.size / sizeof(*change));
-        entry->changes.size += sizeof(*change);
-    }
-    change->value = blob_take(write->row);
-    change->version = write_inspect(blob_slice(write->row), &has, &log->locks);
-    log->locks -= was_locked <= log->locks ? was_locked : 0;
-    node_log_walks_note(log, write->key, blob_slice(write->row));
-    change->writer = write->writer;
-    blob_drop(&row->value);
-    row->value = blob_take(write->row);
-    entry->size += write_size(write->key, write->row->size);
-    entry->adds_data |= write->adds_data;
-    if (write->chunks)
-        list_push_back(&entry->chunks_new, &write->chunks->in_load);
-    if (change->version > log->version)
-        log->version = change->version;
-    if (log->keys != LOG_KEYS_UNKNOWN) /* it can be too low only after most replicas were lost */
-        log->keys = log->keys + has < had ? LOG_KEYS_UNKNOWN : log->keys + has - had;
-}
-
-void node_log_put(struct node *node, struct node_log *log, const struct log_write *writes,
-                  uint32_t count)
-{
-    bool has_history = node_history_is_on(node, log->ns);
-    struct log_entry *entry;
-    size_t size = 0;
-
-    for (uint32_t i = 0; i < count; i++)
-        size += write_size(writes[i].key, writes[i].row->size);
-    ensure(size <= LOG_CHANGES_SIZE_MAX);
-    entry = entry_open(node, log, size);
-    log->queued_size -= entry->size;
-    for (uint32_t i = 0; i < count; i++)
-        entry_add(log, entry, &writes[i], has_history);
-    log->queued_size += entry->size;
-    entry->needs_write = true;
-    entry->is_undated |= !has_history;
-    entry->keys = log->keys;
-    entry->locks = log->locks;
-    entry->version = log->version;
-}
-
-uint64_t node_log_touch(struct node *node, struct node_log *log)
-{
-    struct log_entry *entry = entry_open(node, log, 0);
-
-    entry->needs_write = true;
-    return entry->number;
-}
-
-void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task)
-{
-    list_push_back(&entry_open(node, log, 0)->waiters, &task->in_load);
-}
-
-void node_log_await_install(struct node *node, struct node_log *log, struct node_task *task,
-                            uint64_t time)
-{
-    if (time > log->closed) {
-        struct log_entry *entry = entry_open(node, log, 0);
-
-        log->closed = time;
-        entry->version = log->version = time > log->version ? time : log->version;
-        entry->needs_write = true;
-    }
-    node_history_raise(node, time);
-    list_push_back(&entry_open(node, log, 0)->barriers, &task->in_load);
 }
 
 /* --- the sequencer's state */
@@ -344,12 +143,12 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     log->state = LOG_FOLLOWING;
     log->term++;
     node_log_distrust(node, log);
-    entry_free(node, log, log->chosen, waiters);
-    entry_free(node, log, log->proposed, waiters);
-    while ((entry = entry_at(&log->queue, log->queue.next)))
-        entry_free(node, log, entry, waiters);
-    while ((entry = entry_at(&log->installed, log->installed.next)))
-        entry_free(node, log, entry, waiters);
+    node_log_entry_free(node, log, log->chosen, waiters);
+    node_log_entry_free(node, log, log->proposed, waiters);
+    while ((entry = log_entry_at(&log->queue, log->queue.next)))
+        node_log_entry_free(node, log, entry, waiters);
+    while ((entry = log_entry_at(&log->installed, log->installed.next)))
+        node_log_entry_free(node, log, entry, waiters);
     node_log_walks_clear(log, waiters);
     node_log_rows_clear(log, waiters);
     node_log_replies_clear(log);
@@ -378,7 +177,7 @@ static void log_fail(struct node *node, struct node_log *log, enum status status
     log->driver = 0; /* a round that is still running is ignored */
     log_clear(node, log, &waiters);
     blob_drop(&log->found);
-    tasks_move(&waiters, &log->waiters);
+    node_log_move_tasks(&waiters, &log->waiters);
     if (status == STATUS_CONFLICT)
         log_back_off(node, log);
     if (status == STATUS_NO_SPACE)
@@ -391,54 +190,6 @@ static void log_fail(struct node *node, struct node_log *log, enum status status
 static bool log_has_rows(const struct log_entry *entry)
 {
     return entry && blob_slice(entry->encoded).size > 0;
-}
-
-/* Writes the new chunks of an entry. Returns whether a quorum has them all. */
-static bool log_store_chunks(struct node *node, struct node_log *log, struct log_entry *entry)
-{
-    enum status status = STATUS_OK;
-    unsigned writing = 0;
-    struct list *link;
-
-    list_for_each_safe (&entry->chunks_writing, at) {
-        struct node_task *holder = list_entry(at, struct node_task, in_load);
-
-        writing += holder->step == STEP_READ;
-        if (holder->step == STEP_READ)
-            continue;
-        status = status == STATUS_OK ? node_chunks_status(holder) : status;
-        list_remove(at);
-        list_push_back(&entry->chunks_stored, at);
-    }
-    while (writing++ < CHUNKED_KEYS_MAX && (link = list_pop_front(&entry->chunks_new))) {
-        struct node_task *holder = list_entry(link, struct node_task, in_load);
-
-        list_push_back(&entry->chunks_writing, link);
-        if (node_chunks_write(node, holder, log_chunk_done) != CHUNKS_PENDING) {
-            node_task_go(holder, STEP_START);
-            node_logs_wake(node, node->now);
-        }
-    }
-    list_for_each (&entry->chunks_stored, at)
-        if (status == STATUS_OK &&
-            node_chunks_are_old(node, list_entry(at, struct node_task, in_load)))
-            status = STATUS_LAYOUT;
-    if (status != STATUS_OK) {
-        log_fail(node, log, status);
-        return false;
-    }
-    return list_is_empty(&entry->chunks_writing);
-}
-
-static void log_chunk_done(struct node *node, struct node_task *child,
-                           const struct node_outcome *outcome)
-{
-    struct node_task *holder = node_chunk_done(node, child, outcome);
-
-    if (holder) {
-        node_task_go(holder, STEP_START);
-        node_logs_wake(node, node->now);
-    }
 }
 
 /* Takes the next entry from the queue, and builds the tail that proposes it. */
@@ -467,7 +218,7 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
                                            : tail.version;
     tail.closed = log->closed;
     tail.chosen = chosen;
-    entry = entry_at(&log->queue, log->queue.next);
+    entry = log_entry_at(&log->queue, log->queue.next);
     tail.replies = node_log_replies_encode(node, log, entry ? entry->number - 1 : UINT64_MAX);
     log->next = node_log_tail_encode(&tail);
     if (log->chosen)
@@ -483,8 +234,9 @@ static void log_drive(struct node *node, struct node_log *log)
                     .is_brief = true,
                     .ns = slice_text(LOG_NAMESPACE),
                     .key = log->ns};
-    struct log_entry *entry = entry_at(&log->queue, log->queue.next);
+    struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
     struct node_task *driver;
+    enum status status;
 
     if (log->state != LOG_FOLLOWING && log->layout != place_layout(node->place)) {
         log_fail(node, log, STATUS_LAYOUT);
@@ -493,8 +245,12 @@ static void log_drive(struct node *node, struct node_log *log)
     if (log->state == LOG_FOLLOWING ? list_is_empty(&log->waiters) || node->now < log->resume_at
                                     : !entry && node->now < log->flush_at)
         return;
-    if (entry && !log_store_chunks(node, log, entry))
+    status = entry ? node_log_store_chunks(node, entry) : STATUS_OK;
+    if (status != STATUS_OK) {
+        if (status != STATUS_COLD)
+            log_fail(node, log, status);
         return;
+    }
     if (!node_space_is_together(node, log->ns) ||
         (entry && entry->is_undated && node_history_is_on(node, log->ns))) {
         log_fail(node, log, STATUS_LAYOUT);
@@ -556,11 +312,11 @@ static void log_retire(struct node *node, struct node_log *log)
 {
     struct log_entry *entry;
 
-    while ((entry = entry_at(&log->installed, log->installed.next)) &&
+    while ((entry = log_entry_at(&log->installed, log->installed.next)) &&
            !node_log_is_installing(node, log, entry->installer)) {
         if (!entry->is_in_store)
             node_log_distrust(node, log);
-        entry_free(node, log, entry, NULL);
+        node_log_entry_free(node, log, entry, NULL);
     }
     node_log_rows_trim(node, log);
     node_log_recount(node, log);
@@ -571,8 +327,8 @@ void node_log_installed(struct node *node, struct node_log *log, uint64_t tail, 
     if (log->chosen && log->chosen->installer == tail)
         log->chosen->is_in_store |= is_done;
     list_for_each (&log->installed, link)
-        if (entry_at(&log->installed, link)->installer == tail)
-            entry_at(&log->installed, link)->is_in_store |= is_done;
+        if (log_entry_at(&log->installed, link)->installer == tail)
+            log_entry_at(&log->installed, link)->is_in_store |= is_done;
     log_retire(node, log);
 }
 
@@ -604,7 +360,7 @@ static void log_adopt(struct node *node, struct node_log *log, struct list *depo
     node_history_raise(node, log->closed);
     node_log_replies_decode(node, log, tail.replies);
     if (tail.proposed.size > 0) {
-        log->chosen = entry_new(log);
+        log->chosen = node_log_entry_new(log);
         log->chosen->encoded = blob_keep(tail.proposed);
         log->chosen->floor = tail.stable;
         log->flush_at = node->now;
@@ -622,7 +378,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     if (log->next && node_log_tail_decode(blob_slice(log->next), &tail))
         log_note_tail(node, log, &tail);
     if (log->next && log->chosen) {
-        tasks_move(done, &log->chosen->barriers);
+        node_log_move_tasks(done, &log->chosen->barriers);
         list_push_back(&log->installed, &log->chosen->in_log);
         log->chosen = NULL;
     }
@@ -630,13 +386,13 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     log->proposed = NULL;
     if (log_has_rows(entry)) {
         log->chosen = entry;
-        tasks_move(done, &entry->waiters);
-        entry_end_chunks(node, &entry->chunks_stored, CHUNKS_CHOSEN);
+        node_log_move_tasks(done, &entry->waiters);
+        node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_CHOSEN);
         if (!list_is_empty(&entry->barriers))
             log->flush_at = node->now;
         metric_add(&node->metrics, METRIC_LOG_ENTRIES, 1);
     } else {
-        entry_free(node, log, entry, done);
+        node_log_entry_free(node, log, entry, done);
     }
     log_retire(node, log);
 }

@@ -160,6 +160,26 @@ void node_log_installed(struct node *node, struct node_log *log, uint64_t tail, 
 /* Frees a log if nothing refers to it. */
 void node_log_drop(struct node *node, struct node_log *log);
 
+/* --- node_log_entry.c */
+
+/* Returns the entry of a link, or NULL at the end of its list. */
+static inline struct log_entry *log_entry_at(const struct list *list, struct list *link)
+{
+    return link == list ? NULL : list_entry(link, struct log_entry, in_log);
+}
+
+struct log_entry *node_log_entry_new(struct node_log *log);
+/* Frees an entry, which may be NULL, and moves its tasks to `waiters`. */
+void node_log_entry_free(struct node *node, struct node_log *log, struct log_entry *entry,
+                         struct list *waiters);
+/* Marks that the open entry must be written, and returns its number. */
+uint64_t node_log_touch(struct node *node, struct node_log *log);
+/* Writes the new chunks of an entry. OK: a quorum has them all. COLD: not yet. */
+enum status node_log_store_chunks(struct node *node, struct log_entry *entry);
+/* Ends the tasks from node_chunks_detach in a list. */
+void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome);
+void node_log_move_tasks(struct list *to, struct list *from);
+
 /* --- node_log_tail.c */
 
 struct blob *node_log_tail_encode(const struct log_tail *tail);
@@ -207,8 +227,6 @@ void node_log_walks_clear(struct node_log *log, struct list *waiters);
 struct slice node_log_replies_encode(struct node *node, struct node_log *log, uint64_t entry);
 void node_log_replies_decode(struct node *node, struct node_log *log, struct slice bytes);
 void node_log_replies_clear(struct node_log *log);
-/* Returns the open entry, after marking that it must be written (node_log.c). */
-uint64_t node_log_touch(struct node *node, struct node_log *log);
 
 /* --- node_log_install.c */
 

@@ -8,21 +8,6 @@
  * promises takes part in neither phase. */
 #include "node_strong_impl.h"
 
-/* A sequencer that is recovering may not know that timestamp. But nothing is collected without its
- * vote, so the time of its takeover is a bound. */
-uint64_t node_strong_collected(struct node *node, const struct node_task *task)
-{
-    uint32_t partition = place_partition(node->place, task->hash_prefix);
-    uint64_t stamp = sync_ballot(node->sync, partition)->stamp;
-    const struct node_log *log =
-        (node_lacks(node, partition) || sync_is_outdated(node->sync, partition)) &&
-                node_space_is_together(node, task->op.ns)
-            ? node_log_of(node, task->op.ns)
-            : NULL;
-
-    return log && node_log_since(log) > stamp ? node_log_since(log) : stamp;
-}
-
 uint64_t node_strong_promised(struct node *node, const struct node_task *task)
 {
     uint64_t promised = crdt_order_promised(&node->object_a), collected, absent;

@@ -47,9 +47,6 @@ void node_proposer_finish(struct node *node, struct node_task *round,
 
 /* Runs one attempt of a round in a `together` namespace. */
 void node_together_attempt(struct node *node, struct node_task *round);
-/* Returns the next version for the task's key, which is above `floor`. */
-uint64_t node_together_version(struct node *node, struct node_log *log,
-                               const struct node_task *task, uint64_t floor);
 /* Runs a request with node_op_is_direct, and continues it after it has waited for the log. */
 void node_direct_begin(struct node *node, struct node_task *task);
 void node_direct_logged(struct node *node, struct node_task *task,
@@ -59,8 +56,6 @@ void node_direct_logged(struct node *node, struct node_task *task,
 
 /* Returns a ballot that is at least as high as any promised for the row in node->object_a. */
 uint64_t node_strong_promised(struct node *node, const struct node_task *task);
-/* Returns a timestamp above all that were garbage collected from the task's partition. */
-uint64_t node_strong_collected(struct node *node, const struct node_task *task);
 /* Stores a proposed version, which is decoded in node->object_b. */
 enum status node_strong_accept(struct node *node, struct node_task *task, struct slice bytes,
                                const struct hash16 *before);
@@ -303,6 +298,11 @@ bool node_strong_is_chosen(const struct node *node, const struct strong_chosen *
                            uint64_t row, uint64_t version);
 /* Returns a new ballot above `floor`. */
 uint64_t node_strong_ballot(struct node *node, uint64_t floor);
+/* Returns a timestamp above all that were garbage collected from the task's partition. */
+uint64_t node_strong_collected(struct node *node, const struct node_task *task);
+/* Returns the next version for the task's key in a log, which is above `floor`. */
+uint64_t node_together_version(struct node *node, struct node_log *log,
+                               const struct node_task *task, uint64_t floor);
 /* Returns whether this peer may act as an acceptor of the key: it has lost no promise for it. */
 bool node_strong_may_vote(struct node *node, const struct node_task *task);
 /* Returns the round on a task's key, or NULL. */

@@ -56,6 +56,30 @@ uint64_t node_strong_ballot(struct node *node, uint64_t floor)
            ((node->self ^ node->actor) & 15) * CRDT_BALLOT_VERSIONS;
 }
 
+/* A sequencer that is recovering may not know that timestamp. But nothing is collected without its
+ * vote, so the time of its takeover is a bound. */
+uint64_t node_strong_collected(struct node *node, const struct node_task *task)
+{
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
+    uint64_t stamp = sync_ballot(node->sync, partition)->stamp;
+    const struct node_log *log =
+        (node_lacks(node, partition) || sync_is_outdated(node->sync, partition)) &&
+                node_space_is_together(node, task->op.ns)
+            ? node_log_of(node, task->op.ns)
+            : NULL;
+
+    return log && node_log_since(log) > stamp ? node_log_since(log) : stamp;
+}
+
+uint64_t node_together_version(struct node *node, struct node_log *log,
+                               const struct node_task *task, uint64_t floor)
+{
+    uint64_t collected =
+        sync_ballot(node->sync, place_partition(node->place, task->hash_prefix))->stamp;
+
+    return node_log_version(node, log, floor > collected ? floor : collected);
+}
+
 struct strong_proposers *node_strong_proposers(struct node *node)
 {
     return node_strong_state(node) ? &node->strong->proposers : NULL;

@@ -3,15 +3,6 @@
  * requests are applied and answered as in any round. */
 #include "node_strong_impl.h"
 
-uint64_t node_together_version(struct node *node, struct node_log *log,
-                               const struct node_task *task, uint64_t floor)
-{
-    uint64_t collected =
-        sync_ballot(node->sync, place_partition(node->place, task->hash_prefix))->stamp;
-
-    return node_log_version(node, log, floor > collected ? floor : collected);
-}
-
 /* Adds the round's new version to the log. False: the round is retried. */
 static bool together_put(struct node *node, struct node_task *round, struct node_log *log,
                          struct slice before)
