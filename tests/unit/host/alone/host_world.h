@@ -168,6 +168,13 @@ bool node_is_ordered(const struct node *node, struct slice ns)
     return world_is_ordered;
 }
 
+bool node_is_together(const struct node *node, struct slice ns)
+{
+    (void)node;
+    (void)ns;
+    return false;
+}
+
 bool node_http_at(const struct node *node, uint32_t index, struct address *http)
 {
     (void)node;
