@@ -103,6 +103,16 @@ static void sequencer_move(struct sim *sim, struct sim_node *peer)
     sim_step(sim, peer, &event);
 }
 
+/* Only one disk may be lost at a time, and not that of the peer through which the others join. */
+static bool sequencer_may_wipe(struct sim *sim, const struct sim_node *peer)
+{
+    for (const struct sim_node *other = sim->nodes; other < sim->nodes + sim->node_count; other++)
+        if (other->node ? node_is_recovering(other->node) : !other->is_removed)
+            return false;
+    return !sim->plan.keeps_disks && !sim->plan.sync_fail && peer->index != 0 &&
+           sim_check_is_settled(sim);
+}
+
 static bool sequencer_fault(struct sim *sim)
 {
     struct sim_node *peer = sequencer_guess(sim);
@@ -118,7 +128,7 @@ static bool sequencer_fault(struct sim *sim)
     if (!peer || draw >= 9)
         return false;
     if (draw < 2) {
-        sim_crash(sim, peer, false);
+        sim_crash(sim, peer, draw == 0 && sequencer_may_wipe(sim, peer));
         sim_after(sim, length, SIM_BOOT, SLICE_NONE)->node = peer->index;
     } else if (draw < 4) {
         peer->paused_until = sim->now + length;
