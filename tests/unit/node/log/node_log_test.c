@@ -113,6 +113,21 @@ TEST(test_a_read_writes_nothing)
     net_delete(log.net);
 }
 
+TEST(test_a_read_counts_a_replica_that_is_still_storing_the_tail)
+{
+    for (unsigned slow = 1; slow < 3; slow++) {
+        struct log_net log = log_net(3);
+
+        log_increment(log.net, log.owners[0], 1);
+        net_run(log.net, 200);
+        log.net->peers[log.owners[slow]].is_held = true;
+        log_increment(log.net, log.owners[0], 1);
+        assert_int_equal(script_number(log.net, log.owners[0], "k"), 2);
+        assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
+        net_delete(log.net);
+    }
+}
+
 TEST(test_a_write_that_is_only_in_the_tail_survives_the_sequencer)
 {
     struct log_net log = log_net(3);
