@@ -415,6 +415,8 @@ static void apply_encode(struct node *node, struct node_task *round, struct crdt
     struct blob *old = round->object;
     SCRATCH uint8_t meta[META_SIZE_MAX];
 
+    if (order->revision == 0)
+        order->revision = 1; /* as a promise gives to an absent key, but a log makes none */
     node_created_fence(object, order);
     crdt_order_close(object, order, ++round->round.version, meta);
     round->object = node_object_blob(object);
