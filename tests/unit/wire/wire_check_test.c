@@ -2,7 +2,7 @@
  * checked and skipped, so END means accepted and BAD refused. */
 #include "sample.h"
 
-#define UNKNOWN_TYPE 0x6f
+#define UNKNOWN_TYPE 0x5f
 
 static enum status skip_of(const uint8_t *value, size_t size)
 {

@@ -67,7 +67,7 @@ TEST(a_body_is_one_map)
 TEST(unknown_types_are_unsupported)
 {
     struct message got;
-    assert_int_equal(stream_of(0x6f, BYTES(0x80), &got), STATUS_UNSUPPORTED);
+    assert_int_equal(stream_of(0x5f, BYTES(0x80), &got), STATUS_UNSUPPORTED);
     assert_int_equal(stream_of(0, BYTES(0x80), &got), STATUS_UNSUPPORTED);
     assert_int_equal(stream_of(256 + MESSAGE_PING, BYTES(0x80), &got), STATUS_UNSUPPORTED);
     assert_int_equal(got.kind, MESSAGE_NONE);
