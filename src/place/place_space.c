@@ -96,8 +96,8 @@ static uint8_t space_kind(const struct space_record *record)
 {
     const struct space_settings *own = &record->settings;
 
-    return (uint8_t)(own->replicas | own->placement << 3 | own->is_moving << 5 |
-                     (own->set & SPACE_STRONG));
+    return (uint8_t)((unsigned)own->replicas | (unsigned)own->placement << 3 |
+                     (unsigned)own->is_moving << 5 | (own->set & SPACE_STRONG));
 }
 
 /* Tells whether the replicas of a are set later than those of b. */
