@@ -190,7 +190,9 @@ static enum status run_units(struct redis_run *run, struct reader in)
             break;
         if (unit.lacks_source)
             return run_finish(run, PROGRAM_NO_SOURCE);
-        if (!run_unit(run, &unit)) {
+        /* The front end streams a large read within the clients' memory budget. */
+        if (!run_unit(run, &unit) ||
+            (run->writes == writes && run->out->size - size > READ_REPLY_SIZE)) {
             if (run->status != STATUS_OK)
                 return run->status;
             run->out->size = size;

@@ -203,6 +203,22 @@ TEST(test_a_long_reply_ends_a_program_before_its_next_write)
     owner_close(owner);
 }
 
+TEST(test_a_large_read_is_left_to_the_entry_peer)
+{
+    struct owner *owner = owner_open_together();
+    struct program_record record;
+    struct slice reply;
+    struct reader in;
+
+    owner_says(owner, "SETRANGE k 400000 x", ":400001\r\n");
+    assert_true(redis_ask(&owner->client, "MGET k k k"));
+    assert_int_equal(owner_program(owner, owner->client.op.kv.body, &reply), STATUS_OK);
+    in = reader_over(reply);
+    assert_true(program_take(&in, &record));
+    assert_int_equal(record.kind, PROGRAM_DECLINED);
+    owner_close(owner);
+}
+
 TEST(test_EXEC_checks_watched_keys)
 {
     struct owner *owner = owner_open_together();
