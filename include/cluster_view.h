@@ -188,6 +188,7 @@ struct result_cluster {
     uint64_t layout;
     bool is_founded, is_ready, is_recovering, is_read_only, is_draining;
     bool has_strong;        /* there are namespaces with one order */
+    bool has_moving_space;  /* a namespace is changing its placement, so its requests wait */
     uint64_t lease_tables;  /* with leases whose time this peer counts */
     uint64_t leases_ended;  /* by this peer, because nobody renewed them */
     uint64_t lease_ended_s; /* since the last one did */

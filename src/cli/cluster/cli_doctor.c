@@ -164,7 +164,8 @@ static void doctor_databases(const struct doctor *doctor)
 
         if ((json_equal(first, json_object_get(space, "namespace")) || doctor_is_database(name)) &&
             strcmp(cli_text(space, "conflict", text), "strong") == 0 &&
-            strcmp(cli_text(space, "placement", text), "spread") == 0)
+            strcmp(cli_text(space, "placement", text), "spread") == 0 &&
+            !json_is_true(json_object_get(space, "moving")))
             (void)json_array_append_new(
                 doctor->suggestions,
                 json_sprintf("the Redis database %s is spread over all peers; if it fits on one "

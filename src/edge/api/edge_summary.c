@@ -59,6 +59,10 @@ static const char *edge_summary_health(const struct result_cluster *cluster,
         return "this peer takes no writes";
     if (cluster->lacks_time)
         return "the clocks disagree, so requests that need the time fail";
+    if (cluster->has_moving_space)
+        return cluster->suspect || cluster->dead
+                   ? "a namespace is unavailable: its move waits for a peer that is down"
+                   : "a namespace is unavailable until its keys have moved to their new placement";
     if (others.is_silent)
         return "another cell does not answer, so its keys may be unavailable";
     if (others.has_dead)

@@ -204,6 +204,8 @@ TEST(test_a_clock_error_is_not_healthy)
     cluster.stamps_ahead_ms = 59000;
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"every key is served; after a clock");
     assert_has(ask("GET /v1/cluster", &result), "timestamps are 59 s ahead");
+    cluster.has_moving_space = true;
+    assert_has(ask("GET /v1/cluster", &result), "\"health\":\"a namespace is unavailable");
     cluster.lacks_time = true;
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"the clocks disagree");
     client_close(&client);

@@ -247,6 +247,8 @@ TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
     net_kill(net, 3);
     assert_int_equal(net_value(net, 1, "k1")->status, STATUS_OVERLOAD);
     assert_int_equal(net_do(net, 2, &list)->status, STATUS_OVERLOAD);
+    assert_int_equal(net_do(net, 1, &(struct op){.kind = OP_CLUSTER})->status, STATUS_OK);
+    assert_true(net->reply.cluster.has_moving_space);
     assert_int_equal(move_to(net, PLACEMENT_SPREAD), STATUS_BUSY);
     del.timeout_ms = 20000;
     waiting = net_ask(net, 1, &del);
