@@ -129,7 +129,6 @@ void node_query_cluster(struct node *node, struct result *result)
         .rows_repaired = node->metrics.values[METRIC_STORE_MENDED],
         .rows_quarantined = node->quarantined.count,
         .has_strong = node_has_strong(node),
-        .has_moving_space = node_space_is_moving(node, SLICE_NONE),
         .lease_tables = node->metrics.values[METRIC_LEASE_TABLES],
         .leases_ended = node->metrics.values[METRIC_LEASES_ENDED],
         .lease_ended_s = (node->now - node->lease_ended) / 1000000u,

@@ -453,6 +453,7 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
     cluster->partitions_unavailable = state->counts.unavailable;
     cluster->partitions_under = state->counts.under;
     cluster->partitions_moving = state->counts.moving;
+    cluster->has_moving_space = node_space_is_moving(node, SLICE_NONE);
     outage->ownerless = state->ownerless;
     outage->unreadable = state->any.unreadable;
     outage->unwritable = state->any.unwritable;
