@@ -42,7 +42,9 @@ static const char *events_after(const char *commands)
         args[count] = slice_of(at, strcspn(at, " ;"));
     }
     assert_true(redis_step_put(&steps, EDIT_CALL, false, args, (uint32_t)count));
-    edit.steps = slice_of(steps.data, steps.size);
+    /* The value points into the steps, so they must outlive this call. */
+    edit.steps =
+        slice_of(memcpy(event_alloc(&used, steps.size), steps.data, steps.size), steps.size);
     assert_int_equal(
         redis_edit(&object, &(struct dot){1, crdt_object_stamp_max(&object) + 2}, &edit, &answers),
         STATUS_OK);
