@@ -133,7 +133,8 @@ def peers(work: str, store: str) -> Side:
     side.until(b"PONG", "PING")
     time.sleep(5)  # until all own their share
     subprocess.run([f"{BUILD}/gossamer", "--addr", f"http://127.0.0.1:{ports[0]}", "namespaces",
-                    "set", "app", "conflict=strong"], check=True, capture_output=True)
+                    "set", "app", "conflict=strong", "placement=spread"],
+                   check=True, capture_output=True)
     side.until(b":1", "LPUSH", "ready", "")
     return side
 
