@@ -344,8 +344,10 @@ static struct space_settings host_defaults(const struct host *host)
         defaults.set |= SPACE_SLOPPY;
         defaults.sloppy = SLOPPY_YES;
     }
-    if (host_number(host, SETTING_RESP_CONFLICT) != 0)
-        defaults.placement = PLACEMENT_PREFERRED; /* of the Redis databases */
+    /* Redis databases are `together`, unless a lower cell_max shows that cells are wanted. */
+    if (host_number(host, SETTING_RESP_CONFLICT) != 0 &&
+        host_number(host, SETTING_MESH_CELL_MAX) == CELL_MAX)
+        defaults.placement = PLACEMENT_PREFERRED;
     return defaults;
 }
 

@@ -130,6 +130,30 @@ TEST(test_data_that_is_there_stays_as_it_is)
     close(fd);
 }
 
+static void assert_new_placement(const char *setting, const char *placement)
+{
+    char listen[48];
+    const char *const extras[] = {
+        "--set", listen,  "--set", "resp.conflict=strong", "--set", "resp.namespace=redis",
+        "--set", setting, NULL};
+    json_t *space;
+
+    snprintf(listen, sizeof listen, "resp.listen=127.0.0.1:%u", ports[0]);
+    cluster_close();
+    cluster_open_with(1, extras);
+    assert_string_equal(ask_early(0, "SET a 1"), "+OK\r\n");
+    space = client_json(&cluster.peers[0].client, "/v1/namespaces/redis");
+    assert_non_null(json_object_get(space, "placement"));
+    assert_string_equal(json_string_value(json_object_get(space, "placement")), placement);
+    json_decref(space);
+}
+
+TEST(test_a_new_database_is_together_unless_cells_are_wanted)
+{
+    assert_new_placement("mesh.cell_max=2048", "together");
+    assert_new_placement("mesh.cell_max=8", "spread");
+}
+
 FIXTURE(teardown)
 {
     return cluster_down(state);
