@@ -172,7 +172,7 @@ void node_task_pause_for(struct node *node, struct node_task *task, uint64_t pau
         return;
     }
     node_task_number(node, task); /* a late refusal of this try must not count in the next */
-    if (node_task_runs(task))
+    if (node_task_runs(task) && task->coord.path_size == 0) /* not the root before an element */
         task->coord.was_sent |= task->coord.is_sent;
     node_task_go(task, STEP_PAUSE);
     heap_set(&node->timers, &task->timer.in_timers, node->now + pause_us);

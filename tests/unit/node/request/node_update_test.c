@@ -354,6 +354,43 @@ TEST(test_an_update_that_has_created_its_collection_is_not_reported_as_not_store
     }
 }
 
+/* The root is written again, because two replicas lack it. Their GC epoch rises at each step in
+ * turn, so that they also refuse that write once. */
+TEST(test_a_repeated_write_of_the_root_is_no_attempt_at_the_element)
+{
+    static const uint8_t name[] = {'s', 0, TYPE_SET, 'a'};
+    uint64_t refusals = 0;
+
+    for (unsigned ms = 0; ms < 6; ms++) {
+        struct net *net = net_formed(3, 3);
+        struct op add = net_op(OP_UPDATE, "s", NULL);
+        uint32_t partition = node_partition_of(net->peers[0].node, add.ns, add.key);
+
+        add.key = slice_of(name, sizeof(name));
+        add.kv.update = UPDATE_ADD;
+        add.consistency = CONSISTENCY_ONE;
+        net->peers[1].is_full = net->peers[2].is_full = true;
+        assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+        net_run(net, 5);
+        net->peers[1].is_full = net->peers[2].is_full = false;
+        add.consistency = CONSISTENCY_QUORUM;
+        add.condition = CONDITION_ABSENT;
+        net->kept.ticket = net_ask(net, 0, &add);
+        net_run(net, ms);
+        for (unsigned i = 1; i < 3; i++) {
+            struct sync_ballot ballot = *sync_ballot(net->peers[i].node->sync, partition);
+
+            ballot.number++;
+            sync_ballot_set(net->peers[i].node->sync, partition, &ballot);
+        }
+        net_run(net, 500);
+        assert_int_equal(net->kept.status, STATUS_PRECONDITION);
+        refusals += net->traces[TRACE_GC_STALE_COPY];
+        net_delete(net);
+    }
+    assert_true(refusals > 0);
+}
+
 TEST(test_an_invalid_context_creates_no_collection)
 {
     static const uint8_t name[] = {'s', 0, TYPE_SET, 'a'};
