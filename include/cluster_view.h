@@ -82,6 +82,7 @@ enum job_kind {
     JOB_DELETE,   /* it deletes many keys for a client; seen after its end until the next one */
     JOB_REPLICAS, /* it coordinates a change of a replication factor */
     JOB_ROLLBACK, /* it rolls keys back for a client; shown until the next one starts */
+    JOB_MOVE,     /* all peers move a namespace to another placement */
     JOB_KINDS
 };
 /* What a peer is told to do with its jobs (JOBS). */
@@ -127,7 +128,7 @@ struct result_job {
     uint64_t rate;                    /* of them a second since it began */
     uint32_t parts_done, parts_total; /* partitions */
     uint32_t since_s;                 /* it has run for so long */
-    struct slice about;               /* JOB_DELETE, JOB_ROLLBACK: namespace/prefix */
+    struct slice about;               /* namespace/prefix; JOB_MOVE: the namespace */
     const struct result_rollback *rollback; /* JOB_ROLLBACK */
 };
 
@@ -188,10 +189,13 @@ struct result_cluster {
     uint64_t layout;
     bool is_founded, is_ready, is_recovering, is_read_only, is_draining;
     bool has_strong;        /* there are namespaces with one order */
-    bool has_moving_space;  /* a namespace is changing its placement, so its requests wait */
     uint64_t lease_tables;  /* with leases whose time this peer counts */
     uint64_t leases_ended;  /* by this peer, because nobody renewed them */
     uint64_t lease_ended_s; /* since the last one did */
+
+    struct slice moving_space; /* a namespace that is changing its placement, or empty */
+    struct label move_awaits;  /* an unreachable peer for which that move waits, or empty */
+
     uint32_t blocked;
     struct label clock_of;    /* whose wall clock is farthest from most others', empty: all agree */
     int64_t clock_ahead_ms;   /* by so much; below 0: it is behind */

@@ -184,4 +184,4 @@ export const mend = () =>
     text: "This peer was told to drop traffic with some other peers, usually to simulate a network partition.",
   });
 export const canPause = (job) =>
-  !["leave", "hand-off"].includes(job.kind) && ["running", "waiting"].includes(job.state);
+  !["leave", "hand-off", "move"].includes(job.kind) && ["running", "waiting"].includes(job.state);

@@ -102,6 +102,7 @@ const WORK = {
   inherit: (job) => `${job.peer} is taking over data from ${job.of}`,
   refill: (job) => `${job.peer} is recovering its missing data`,
   "hand-off": (job) => `${job.peer} is handing off data that belongs to other peers`,
+  move: (job) => `${job.prefix} is moving to another placement`,
   delete: (job) => `${job.peer} is deleting keys under ${job.prefix}`,
 };
 

@@ -122,6 +122,7 @@ static int doctor_cluster(const struct doctor *doctor)
             continue; /* each was named */
         doctor_find(doctor,
                     kind && (strcmp(kind, "partitions-unavailable") == 0 ||
+                             strcmp(kind, "namespace-moving") == 0 ||
                              strcmp(kind, "network-partition") == 0)
                         ? "problem"
                         : "warning",

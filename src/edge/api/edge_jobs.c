@@ -19,7 +19,8 @@ static const char *job_kind_name(enum job_kind kind)
     static const char *const names[] = {
         [JOB_JOIN] = "join",       [JOB_LEAVE] = "leave",       [JOB_WEIGH] = "weigh",
         [JOB_INHERIT] = "inherit", [JOB_REFILL] = "refill",     [JOB_HAND_OFF] = "hand-off",
-        [JOB_DELETE] = "delete",   [JOB_REPLICAS] = "replicas", [JOB_ROLLBACK] = "rollback"};
+        [JOB_DELETE] = "delete",   [JOB_REPLICAS] = "replicas", [JOB_ROLLBACK] = "rollback",
+        [JOB_MOVE] = "move"};
 
     return names[kind];
 }
@@ -67,6 +68,10 @@ enum edge_verdict edge_job_change(struct edge_call *call)
     if (kind == JOB_ROLLBACK)
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "a rollback cannot be paused: cancel it, and run it again later");
+    if (kind == JOB_MOVE)
+        return edge_call_fault(
+            call, PROBLEM_CONFLICT,
+            "a move cannot be paused: its namespace is unavailable until it ends");
     if (kind == JOB_LEAVE || kind == JOB_HAND_OFF)
         return edge_call_fault(
             call, PROBLEM_CONFLICT,
@@ -100,11 +105,14 @@ enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body
 
 #define JOB_ID_SIZE (32 + NAME_SIZE_MAX)
 
-/* A job is known by its kind and its peer: there is one at a time. */
+/* Returns the job's kind followed by its peer, or for a move, by its namespace. */
 static const char *job_id(const struct result_job *job, char id[JOB_ID_SIZE])
 {
-    snprintf(id, JOB_ID_SIZE, "%s-%.*s", job_kind_name(job->kind), (int)job->name.size,
-             job->name.text);
+    struct slice name =
+        job->kind == JOB_MOVE ? job->about : slice_of(job->name.text, job->name.size);
+
+    snprintf(id, JOB_ID_SIZE, "%s-%.*s", job_kind_name(job->kind), (int)name.size,
+             (const char *)name.data);
     return id;
 }
 
@@ -117,7 +125,8 @@ static json_t *job_json(const struct result_job *job)
     uint64_t left = job->total > job->done ? job->total - job->done : 0;
     /* With all bytes copied and partitions unfinished, the job waits for another peer. */
     bool has_eta = job->total && job->rate && (left > 0 || job->parts_done == job->parts_total);
-    bool counts_keys = job->kind == JOB_DELETE || job->kind == JOB_ROLLBACK;
+    bool counts_keys =
+        job->kind == JOB_DELETE || job->kind == JOB_ROLLBACK || job->kind == JOB_MOVE;
     char id[JOB_ID_SIZE];
 
     job_id(job, id);

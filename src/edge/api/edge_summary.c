@@ -59,8 +59,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster,
         return "this peer takes no writes";
     if (cluster->lacks_time)
         return "the clocks disagree, so requests that need the time fail";
-    if (cluster->has_moving_space)
-        return cluster->suspect || cluster->dead
+    if (cluster->moving_space.size > 0)
+        return cluster->move_awaits.size > 0
                    ? "a namespace is unavailable: its move waits for a peer that is down"
                    : "a namespace is unavailable until its keys have moved to their new placement";
     if (others.is_silent)
@@ -144,6 +144,21 @@ static void edge_warn_future(json_t *warnings, const struct result_cluster *c)
         warnings, c->future_history.size > 0, "history-in-future", text,
         "if the clocks are behind, correct them. If they were ahead, set history=off for that "
         "namespace, which discards its history, and then turn it on again");
+}
+
+static void edge_warn_move(json_t *warnings, const struct result_cluster *c)
+{
+    char text[NS_SIZE_MAX + NAME_SIZE_MAX + 128], ns[NS_SIZE_MAX + 1];
+    bool is_waiting = c->move_awaits.size > 0;
+
+    (void)snprintf(text, sizeof(text),
+                   "the namespace %s is unavailable while it moves to another placement%s%.*s",
+                   edge_text_copy(ns, sizeof(ns), c->moving_space),
+                   is_waiting ? ", and the move is waiting for " : "", (int)c->move_awaits.size,
+                   c->move_awaits.text);
+    edge_warn(warnings, c->moving_space.size > 0, "namespace-moving", text,
+              is_waiting ? "bring that peer back, or run `gossamer forget` if it is gone for good"
+                         : "wait; `gossamer jobs --watch` returns when the move has finished");
 }
 
 static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
@@ -306,6 +321,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               "wait a few seconds and check again");
     edge_warn_few(warnings, c);
     edge_warn_unavailable(warnings, c);
+    edge_warn_move(warnings, c);
     edge_warn(warnings, c->seeds_silent > 0, "seeds-silent", "seeds do not answer",
               "check their addresses and that the mesh.listen port is open for UDP and TCP; remove "
               "seeds that no longer exist from mesh.seeds");

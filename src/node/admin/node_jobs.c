@@ -36,6 +36,7 @@ static bool job_runs(struct node *node, enum job_kind kind)
         return false;
     case JOB_DELETE: /* these have clocks of their own */
     case JOB_ROLLBACK:
+    case JOB_MOVE:
         return false;
     case JOB_KINDS:
         break;
@@ -371,13 +372,36 @@ static void jobs_add_stalled(struct node *node, struct result_job *jobs, uint32_
     }
 }
 
+/* Adds the namespaces that are changing their placement. Every peer knows them. */
+static void jobs_add_moves(struct node *node, struct result_job *jobs, uint32_t *count)
+{
+    uint64_t awaited = node_space_move_awaits(node);
+
+    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *record = place_spaces_at(node->spaces, i);
+        uint64_t began_ms = crdt_stamp_ms(record->replicas_stamp);
+
+        if (record->settings.is_moving)
+            jobs[(*count)++] = (struct result_job){
+                .kind = JOB_MOVE,
+                .state = awaited ? JOB_WAITING : JOB_RUNNING,
+                .id = *node_self(node),
+                .name = node_peer_name(node, node->self),
+                .of = node_peer_name(node, awaited ? awaited : node->self),
+                .since_s =
+                    node->wall_ms > began_ms ? (uint32_t)((node->wall_ms - began_ms) / 1000) : 0,
+                .about = effects_copy(node->fx, slice_of(record->name, record->name_size))};
+    }
+}
+
 /* Shows what came; who did not answer is counted. */
 void node_jobs_finish(struct node *node, struct node_task *task)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
     struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
     struct slice all = effects_copy(node->fx, blob_slice(task->object));
-    size_t most = all.size / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0);
+    size_t most = all.size / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0) +
+                  (node->spaces ? place_spaces_count(node->spaces) : 0);
     struct result_job *jobs = effects_alloc(node->fx, most * sizeof(*jobs));
     struct reader in = reader_over(all);
     uint32_t reported;
@@ -393,6 +417,7 @@ void node_jobs_finish(struct node *node, struct node_task *task)
     for (uint32_t i = 0; i < result->jobs.count; i++)
         if (jobs[i].kind == JOB_REPLICAS)
             jobs_total(&jobs[i], jobs, result->jobs.count);
+    jobs_add_moves(node, jobs, &result->jobs.count);
     result->jobs.items = jobs;
     result->is_one_cell = node_cell_view(node) > 0;
     result->silent_count = task->jobs.open + task->jobs.silent;

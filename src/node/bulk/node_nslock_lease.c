@@ -255,9 +255,13 @@ void node_nslock_follow(struct node *node)
     node_nslock_wake(node, node->now);
 }
 
-/* Returns whether a request uses a namespace whose keys are moving. */
+/* Returns whether a request uses a namespace whose keys are moving. A snapshot may be meant for
+ * other namespaces. The degraded partitions are scanned to forget the peer that a move waits for.
+ */
 static bool lease_meets_move(const struct node *node, const struct op *op)
 {
+    if (op->kind == OP_SNAPSHOT || (op->kind == OP_SCAN && op->scan.is_degraded_only))
+        return false;
     for (uint32_t i = 0; node->nslocks->has_moves && i < place_spaces_count(node->spaces); i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
         struct nslock_scope scope = {.names = slice_of(record->name, record->name_size)};

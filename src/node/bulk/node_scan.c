@@ -129,7 +129,7 @@ static bool scan_is_known(struct node *node, struct node_task *task)
 {
     uint8_t bounds[16];
 
-    if (node_space_is_moving(node, task->op.ns)) {
+    if (node_space_is_moving(node, task->op.ns) && !task->op.scan.is_degraded_only) {
         node_task_fail(node, task, STATUS_NOT_READY);
         return false;
     }

@@ -86,6 +86,8 @@ bool node_misplaced_carry(struct node *node, struct slice row_key, struct slice 
         child = node_replica_task(node, TASK_ROW, &op, object);
     if (!child)
         return false;
+    if (batch == 0 && node_space_is_moving(node, op.ns))
+        child->op.consistency = CONSISTENCY_ALL; /* afterwards, a read may ask any one replica */
     child->row.is_carried = true;
     child->row.carried_from = prefix;
     child->row.batch = batch;
@@ -133,6 +135,11 @@ void node_misplaced_ended(struct node *node, struct node_task *child, enum statu
         child->row.batch--;
         node_batch_row(node, child, status, SLICE_NONE);
         misplaced_close(node, child, false);
+        return;
+    }
+    if (status == STATUS_NO_SPACE && child->op.consistency == CONSISTENCY_ALL) {
+        child->op.consistency = CONSISTENCY_QUORUM; /* one full disk must not stop a move */
+        node_task_pause(node, child);
         return;
     }
     if (status != STATUS_OK) {
@@ -298,6 +305,21 @@ static void misplaced_finish(struct node *node)
     node_move_wake(node); /* who leaves has waited for it */
 }
 
+uint64_t node_space_move_awaits(struct node *node)
+{
+    if (!node_space_is_moving(node, SLICE_NONE))
+        return 0;
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
+            !node_peer_is_reachable(node, id8))
+            return id8;
+    }
+    return 0;
+}
+
 static void misplaced_end_moves(struct node *node)
 {
     if (!node_space_is_moving(node, SLICE_NONE))
@@ -321,7 +343,7 @@ void node_misplaced_tick(struct node *node)
     if (misplaced_is_old(node)) /* what nobody wants is not offered to anybody either */
         node->handoffs->rest_until = node->now + 4 * TICK_US;
     if (!misplaced->is_reading && misplaced->open == 0 && !node->is_read_only &&
-        pool_used(&node->tasks) <= node->tasks.capacity / 4) {
+        node_space_move_awaits(node) == 0 && pool_used(&node->tasks) <= node->tasks.capacity / 4) {
         if (misplaced->is_due)
             misplaced_begin(node);
         if (!misplaced->is_at_end)

@@ -206,6 +206,8 @@ void node_misplaced_reloaded(struct node *node, struct node_task *child, enum st
 void node_misplaced_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* Goes on looking for misplaced rows. */
 void node_misplaced_tick(struct node *node);
+/* Returns an unreachable peer for which the moving namespaces are waiting, or 0. */
+uint64_t node_space_move_awaits(struct node *node);
 
 /* --- node_swept.c */
 

@@ -11,6 +11,7 @@
  * the others a bitmap of the partitions that it lacks, when that changes and at intervals. A peer
  * that is stuck at an old GC epoch reports itself in the same way. */
 #include "node_request_impl.h"
+#include "move/node_move.h"
 #include "repair/node_repair.h"
 
 #define REPORT_US INSTANT_S(2)   /* between two equal reports */
@@ -442,6 +443,21 @@ static uint32_t available_partitions(const struct node *node, unsigned class)
     return count;
 }
 
+static void available_show_move(struct node *node, struct result_cluster *cluster)
+{
+    uint64_t awaited = node_space_move_awaits(node);
+
+    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *record = place_spaces_at(node->spaces, i);
+
+        if (record->settings.is_moving && cluster->moving_space.size == 0)
+            cluster->moving_space =
+                effects_copy(node->fx, slice_of(record->name, record->name_size));
+    }
+    if (awaited != 0)
+        cluster->move_awaits = node_peer_name(node, awaited);
+}
+
 void node_available_show(struct node *node, struct result_cluster *cluster)
 {
     const struct node_availability *state = node->availability;
@@ -453,7 +469,7 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
     cluster->partitions_unavailable = state->counts.unavailable;
     cluster->partitions_under = state->counts.under;
     cluster->partitions_moving = state->counts.moving;
-    cluster->has_moving_space = node_space_is_moving(node, SLICE_NONE);
+    available_show_move(node, cluster);
     outage->ownerless = state->ownerless;
     outage->unreadable = state->any.unreadable;
     outage->unwritable = state->any.unwritable;

@@ -32,8 +32,8 @@ bool node_request_prepare(struct node *node, struct node_task *task)
         node_task_fail(node, task, STATUS_NOT_READY);
         return false;
     }
-    if (request_meets_move(node, task)) {
-        node_task_fail(node, task, STATUS_NOT_READY);
+    if (request_meets_move(node, task)) { /* an entry peer may know that the move has ended */
+        node_task_fail(node, task, task->kind == TASK_OP ? STATUS_LAYOUT : STATUS_NOT_READY);
         return false;
     }
     if (task->kind == TASK_CLIENT && node_op_is_direct(&task->op) &&

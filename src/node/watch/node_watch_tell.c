@@ -92,6 +92,22 @@ static void watch_answer(struct node *node, struct node_watch *watch, const stru
     node_watch_end(node, watch);
 }
 
+/* Handles a long poll whose read has failed because its namespace is moving. Like any request, it
+ * waits for the end of the move, and fails when its timeout has passed too. */
+static void watch_await_move(struct node *node, struct node_watch *watch,
+                             struct node_watch_key *key)
+{
+    static const struct node_outcome overload = {.status = STATUS_OVERLOAD};
+    uint32_t timeout_ms =
+        watch->op.timeout_ms ? watch->op.timeout_ms : node->config.request_timeout_ms;
+
+    key->is_stuck = true;
+    if (node->now < watch->until + INSTANT_MS(timeout_ms))
+        return;
+    node_reply_client(node, &watch->op, watch->ticket, &overload)->is_nslock = true;
+    node_watch_end(node, watch);
+}
+
 /* What a read found of a key, for one of those who wait for it. */
 static void watch_found(struct node *node, struct node_watch *watch, struct node_watch_key *key,
                         const struct node_watch_told *now, const struct watch_answer *answer)
@@ -102,6 +118,11 @@ static void watch_found(struct node *node, struct node_watch *watch, struct node
     key->read = 0;
     watch->ahead -= watch->ahead > 0;
     node_watch_queue(node, watch);
+    if (watch->op.kind == OP_GET && answer->outcome->status != STATUS_OK &&
+        node_space_is_moving(node, watch->op.ns)) {
+        watch_await_move(node, watch, key);
+        return;
+    }
     if (watch->op.kind != OP_GET &&
         (answer->outcome->status != STATUS_OK || watch_is_early(watch, &was, now))) {
         key->is_stuck = !was.is_again;

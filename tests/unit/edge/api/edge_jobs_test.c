@@ -202,3 +202,18 @@ TEST(test_cancelling_a_change_whose_coordinator_is_down)
     assert_has(reply, "gossamer forget p4");
     client_close(&client);
 }
+
+TEST(test_a_move_is_named_after_its_namespace_and_cannot_be_changed)
+{
+    struct result_job move = {.kind = JOB_MOVE, .state = JOB_WAITING, .about = slice_text("redis")};
+
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "GET /v1/jobs/move-redis", ""));
+    client_reply(&client, &(struct result){.kind = OP_JOBS, .jobs = {.items = &move, .count = 1}});
+    assert_has(client_take(&client), "\"kind\":\"move\",\"state\":\"waiting\"");
+    assert_false(client_ask(&client, "DELETE /v1/jobs/move-redis", ""));
+    assert_has(client_take(&client), "HTTP/1.1 409 ");
+    assert_false(client_ask(&client, "PATCH /v1/jobs/move-redis", ""));
+    assert_has(client_take(&client), "cannot be paused");
+    client_close(&client);
+}

@@ -204,7 +204,10 @@ TEST(test_a_clock_error_is_not_healthy)
     cluster.stamps_ahead_ms = 59000;
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"every key is served; after a clock");
     assert_has(ask("GET /v1/cluster", &result), "timestamps are 59 s ahead");
-    cluster.has_moving_space = true;
+    cluster.moving_space = slice_text("jobs");
+    cluster.move_awaits = label_make(slice_text("p2"));
+    assert_has(ask("GET /v1/cluster", &result), "namespace jobs is unavailable while it moves");
+    assert_has(ask("GET /v1/cluster", &result), "the move is waiting for p2");
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"a namespace is unavailable");
     cluster.lacks_time = true;
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"the clocks disagree");

@@ -248,7 +248,7 @@ TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
     assert_int_equal(net_value(net, 1, "k1")->status, STATUS_OVERLOAD);
     assert_int_equal(net_do(net, 2, &list)->status, STATUS_OVERLOAD);
     assert_int_equal(net_do(net, 1, &(struct op){.kind = OP_CLUSTER})->status, STATUS_OK);
-    assert_true(net->reply.cluster.has_moving_space);
+    assert_int_equal(net->reply.cluster.moving_space.size, 1);
     assert_int_equal(move_to(net, PLACEMENT_SPREAD), STATUS_BUSY);
     del.timeout_ms = 20000;
     waiting = net_ask(net, 1, &del);
@@ -266,5 +266,102 @@ TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
         keys += node_log_is_leading(net->peers[i].node, log) ? node_log_keys(log) : 0;
     }
     assert_int_equal(keys, MOVED_KEYS);
+    net_delete(net);
+}
+
+static void await_move(struct net *net, unsigned index)
+{
+    for (unsigned ms = 0; is_moving(net, index); ms++, net_run(net, 1))
+        assert_true(ms < NET_FOREVER);
+}
+
+/* Peer 3 is down while the others could move their keys to a quorum. */
+TEST(test_every_replica_has_the_keys_when_a_move_ends)
+{
+    struct net *net = strong_filled(4, 3);
+    char key[16];
+
+    for (unsigned move = 0; move < 2; move++) {
+        assert_int_equal(move_to(net, move ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER), STATUS_OK);
+        net_kill(net, 3);
+        net_run(net, 3000);
+        net_boot(net, 3);
+        net_run(net, 10);
+        await_move(net, 3);
+        for (unsigned i = 0; i < MOVED_KEYS; i++) {
+            struct op get = net_op(OP_GET, key, NULL);
+
+            get.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "k%u", i));
+            get.consistency = CONSISTENCY_ONE;
+            assert_int_equal(net_do(net, 3, &get)->status, STATUS_OK);
+        }
+        net_run(net, 5000);
+    }
+    net_delete(net);
+}
+
+TEST(test_one_full_disk_does_not_stop_a_move)
+{
+    struct net *net = strong_filled(3, 3);
+
+    assert_int_equal(move_to(net, PLACEMENT_TOGETHER), STATUS_OK);
+    net->peers[2].is_full = true;
+    net_run(net, 5000);
+    expect_moved(net, true);
+    net_delete(net);
+}
+
+TEST(test_a_long_poll_waits_through_a_move)
+{
+    struct net *net = strong_filled(4, 3);
+    struct op poll = net_op(OP_GET, "new", NULL);
+
+    for (unsigned is_stalled = 0; is_stalled < 2; is_stalled++) {
+        poll.wait_ms = is_stalled ? 1000 : 20000;
+        poll.key = slice_text(is_stalled ? "never" : "new");
+        net->kept = (struct net_reply){.ticket = net_ask(net, 1, &poll), .status = STATUS_COLD};
+        net_run(net, 100);
+        assert_int_equal(move_to(net, is_stalled ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER),
+                         STATUS_OK);
+        net_kill(net, 3);
+        net_run(net, 5000);
+        assert_int_equal(net->kept.status, is_stalled ? STATUS_OVERLOAD : STATUS_COLD);
+        assert_int_equal(net->kept.is_nslock, is_stalled);
+        net_boot(net, 3);
+        await_move(net, 1);
+        assert_int_equal(net_put(net, 1, "new", "value")->status, STATUS_OK);
+        net_run(net, 3000);
+        if (!is_stalled)
+            assert_string_equal(net->kept.bodies[0], "value");
+    }
+    net_delete(net);
+}
+
+TEST(test_a_move_that_waits_for_a_peer_is_reported_and_delays_no_operator)
+{
+    struct net *net = strong_filled(4, 3);
+    struct op degraded = {.kind = OP_SCAN, .scan = {.is_degraded_only = true, .is_onward = true}};
+    struct op snapshot = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+    struct op past = net_op(OP_GET, "k1", NULL);
+    struct label absent = node_peer_name(net->peers[0].node, gc_id(net, 3));
+
+    assert_int_equal(net_put(net, 0, "k1", "old")->status, STATUS_OK);
+    assert_int_equal(move_to(net, PLACEMENT_TOGETHER), STATUS_OK);
+    net_kill(net, 3);
+    net_run(net, 20000);
+    assert_true(label_equal(&net_do(net, 1, &(struct op){.kind = OP_CLUSTER})->cluster.move_awaits,
+                            &absent));
+    assert_int_equal(net_do(net, 1, &(struct op){.kind = OP_JOBS})->job_count, 1);
+    assert_true(net->reply.jobs[0].kind == JOB_MOVE && net->reply.jobs[0].state == JOB_WAITING);
+    assert_true(label_equal(&net->reply.jobs[0].of, &absent));
+    assert_int_equal(net_do(net, 1, &degraded)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &snapshot)->status, STATUS_OK);
+    past.at = net->reply.revision;
+    past.kv.is_backup = true;
+    net_boot(net, 3);
+    net_run(net, 15000);
+    expect_moved(net, true);
+    assert_int_equal(net_put(net, 0, "k1", "new")->status, STATUS_OK);
+    assert_string_equal(net_do(net, 2, &past)->bodies[0], "old");
     net_delete(net);
 }
