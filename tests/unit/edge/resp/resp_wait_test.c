@@ -82,11 +82,12 @@ TEST(test_nothing_is_taken_for_who_has_gone)
     }
 }
 
-/* Its peer stood still, say. */
+/* For example, the peer has stalled, or the namespace is moving. The keys are then read again. */
 TEST(test_a_wait_that_nobody_answers_is_no_error)
 {
     static const char *const commands[] = {"BLPOP a 0", "XREAD BLOCK 0 STREAMS a 0"};
-    const struct result lost = {.status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN};
+    const struct result lost[] = {{.status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN},
+                                  {.status = STATUS_NOT_READY, .outcome = OUTCOME_NOT_STORED}};
 
     for (unsigned i = 0; i < 2; i++) {
         struct owner *owner = owner_open();
@@ -96,8 +97,9 @@ TEST(test_a_wait_that_nobody_answers_is_no_error)
         for (unsigned turn = 0; turn < 5; turn++) {
             while (!client->op.wait_ms)
                 assert_true(owner_answer(owner));
-            edge_conn_reply(client->conn, client->slot, owner->now, &lost);
+            edge_conn_reply(client->conn, client->slot, owner->now, &lost[turn % 2]);
             assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+            assert_int_equal(client->op.wait_ms, 0);
         }
         assert_int_equal(edge_conn_output(client->conn).size, 0);
         owner_close(owner);
