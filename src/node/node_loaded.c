@@ -64,6 +64,9 @@ void node_loaded(struct node *node, const struct event *event)
     case READ_NAMES:
         node_log_names_loaded(node, read, event);
         break;
+    case READ_LOCKS:
+        node_log_locks_loaded(node, read, event);
+        break;
     case READ_ROWS:
         node_scan_loaded(node, read, event);
         break;

@@ -110,7 +110,7 @@ struct node_write {
 // clang-format off
 enum node_read_kind { READ_ROW, READ_SYS, READ_SCAN, READ_LIST, READ_LEAF, READ_ROWS, READ_DROP,
                       READ_GC, READ_SCRUB, READ_COUNT, READ_HINT, READ_MISPLACED, READ_QUOTA,
-                      READ_EXPIRY, READ_NAMES };
+                      READ_EXPIRY, READ_NAMES, READ_LOCKS };
 // clang-format on
 struct node_read {
     uint64_t ticket;
@@ -211,9 +211,9 @@ struct node {
     struct chunk_deletions *chunk_deletions; /* owned; NULL until it is used */
     struct chunk_cache *chunk_cache;         /* owned; NULL until it is used */
     struct strong_absent *absent;            /* owned; NULL: none was promised yet */
-    uint64_t named;           /* stamp of the latest name that we gave a change with one order */
-    struct list open_names;   /* tasks that have such a name, the oldest first */
-    struct list open_directs; /* the same for requests whose names are kept in a log */
+    uint64_t named;           /* timestamp of the latest id that this peer gave a strong write */
+    struct list open_names;   /* tasks that have such an id, the oldest first */
+    struct list open_directs; /* the same for requests whose ids are kept in a log */
     instant older_at;   /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */
     instant names_kept; /* until then others may ask for a change under a name of ours */
     uint64_t incarnation_kept; /* persisted: a start goes above it */

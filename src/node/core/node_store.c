@@ -119,15 +119,18 @@ static void write_note(struct node *node, struct node_write *write, const struct
     node->above->row_queued(node, write, row_key, object);
 }
 
-/* Tells whether the index row of a key is as it should be when `object` replaces what its row held:
- * it says when nothing lives there any more. */
-static bool write_is_indexed(const struct node_task *task, const struct crdt_object *object,
-                             const struct hash16 *before)
+/* Returns whether a key's index row can stay when `object` replaces its row. The index row has the
+ * expiry time. In a `together` namespace, it also shows whether the key is locked. */
+static bool write_is_indexed(const struct node *node, const struct node_task *task,
+                             const struct crdt_object *object, const struct hash16 *before)
 {
     static const struct hash16 none;
 
     return store_name_is_element(task->op.key) ||
-           (memcmp(before, &none, sizeof(none)) != 0 && task->old.gone == crdt_object_gone(object));
+           (memcmp(before, &none, sizeof(none)) != 0 &&
+            task->old.gone == crdt_object_gone(object) &&
+            (task->old.is_locked == crdt_order_is_locked(object) ||
+             !node_space_is_together(node, task->op.ns)));
 }
 
 /* Tells whether clients see nothing of a write: it is a promise, or a version that leaves the value
@@ -149,7 +152,8 @@ struct write_rows {
     uint32_t count, own_count;
     uint8_t index[STORE_INDEX_SIZE];
     /* The row of the index has a time even if the key never expires. A sequencer lists keys from
-     * the index alone, and cannot rely on an empty value, which repairs write for any key. */
+     * the index alone, and cannot rely on an empty value, which repairs write for any key.
+     * A locked key gets an empty value for that reason. */
     bool is_explicit;
 };
 
@@ -189,7 +193,7 @@ static void write_rows(const struct node_write *write, const struct node_task *t
     if (out->own_count > 1) {
         uint64_t gone = crdt_object_gone(object);
 
-        if (gone == UINT64_MAX && out->is_explicit)
+        if (gone == UINT64_MAX && out->is_explicit && !crdt_order_is_locked(object))
             gone--;
         rows[1] = (struct store_row){.family = STORE_IDX, .key = store_key_listed(row_key)};
         rows[1].value = store_index_value(rows[1].key, gone, out->index);
@@ -213,7 +217,7 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
     struct blob *record = store_record_write(STORE_OBJ, row_key, bytes);
     /* What is queued may still be refused, and its index row with it. */
     bool is_queued = store_pending_get(node->pending, row_key) != NULL;
-    bool is_indexed = write_is_indexed(task, object, before) &&
+    bool is_indexed = write_is_indexed(node, task, object, before) &&
                       (store_name_is_element(task->op.key) || !is_queued);
     const struct node_write *ahead = is_queued ? node_row_write(node, row_key) : NULL;
     struct node_write *write;
@@ -277,7 +281,8 @@ enum status node_write_now(struct node *node, const struct node_task *task, stru
     if (crdt_object_encode(object, &out) != STATUS_OK)
         ensure_unreachable();
     store_record_seal(STORE_OBJ, row_key, write.record);
-    write_count(node, row_key, writer_done(&out), write_is_indexed(task, object, before), &rows);
+    write_count(node, row_key, writer_done(&out), write_is_indexed(node, task, object, before),
+                &rows);
     write_note(node, &write, task, row_key, object);
     write_rows(&write, task, row_key, object, &rows);
     status = store->apply(store->context, rows.all, rows.count);

@@ -52,6 +52,7 @@ enum node_task_step {
 struct task_old {
     bool is_dead, is_split; /* nothing in it is live; several values */
     bool is_root;           /* it is the live root of a set or map */
+    bool is_locked;         /* by a transaction */
     uint32_t size, headed;  /* its bytes without the key; the same if we have but its head */
     uint64_t revision;      /* of a key with one order; 0: it never had a value */
     uint64_t gone;          /* when nothing in it lives any more; 0: that was not looked at */

@@ -92,6 +92,7 @@ bool node_log_names_reply(struct node *node, const struct op_list *request, stru
  * in node_log_await_commit. */
 void node_log_names(struct node *node, struct node_log *log, struct node_task *task);
 void node_log_names_loaded(struct node *node, struct node_read *read, const struct event *event);
+void node_log_locks_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_log_replies.c: detects the retries of requests that have no row to hold their id */
 

@@ -135,6 +135,8 @@ static void entry_add(struct node_log *log, struct log_entry *entry, const struc
     change->value = blob_take(write->row);
     change->version = write_inspect(blob_slice(write->row), &has, &log->locks);
     log->locks -= was_locked <= log->locks ? was_locked : 0;
+    if (was_locked) /* if a move has brought that lock, another one is now missing in the count */
+        node_log_count_reset(log);
     node_log_walks_note(log, write->key, blob_slice(write->row));
     change->writer = write->writer;
     blob_drop(&row->value);

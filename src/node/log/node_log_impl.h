@@ -7,7 +7,7 @@
 #include "request/node_request.h"
 #include "txn.h"
 
-#define LOG_ACTORS_MAX 256u /* entry peers whose forgotten ids are told apart */
+#define LOG_ACTORS_MAX 256u /* entry peers whose forgotten ids are tracked separately */
 
 /* A row in the sequencer's memory. It is newer than the stored row, or was expensive to read. */
 struct log_row {
@@ -113,6 +113,12 @@ struct node_log {
     /* node_log_names.c */
     struct list walks;
     uint32_t walk_count;
+    struct log_count {
+        struct blob *from; /* the index has no locked key before this; NULL: nothing was read */
+        uint64_t read;     /* the id of the read in flight, or 0 */
+        instant again_at;
+        bool is_checked; /* the whole index was read */
+    } count;
     /* node_log_replies.c */
     struct map replies; /* id -> struct kept_reply */
     struct log_actor {
@@ -216,6 +222,11 @@ void node_log_rows_clear(struct node_log *log, struct list *waiters);
 
 /* --- node_log_names.c */
 
+/* Takes an unknown number of keys from this peer's store, if that has exactly the latest rows and
+ * none of them may have an uncounted lock. */
+void node_log_recount(struct node *node, struct node_log *log);
+/* Makes the search for locks start again. */
+void node_log_count_reset(struct node_log *log);
 /* Reports a change to the listings in progress. */
 void node_log_walks_note(struct node_log *log, struct slice key, struct slice row);
 /* Ends those listings, and moves their tasks to `waiters`. */
@@ -249,8 +260,6 @@ void node_log_read_quorum(struct node *node, struct node_task *task, enum status
 
 /* --- node_log_trust.c */
 
-/* Takes an unknown number of keys from this peer's store, if that has exactly the latest rows. */
-void node_log_recount(struct node *node, struct node_log *log);
 bool node_log_trusts(struct node *node, const struct node_log *log, uint64_t hash_prefix);
 bool node_log_trusts_all(struct node *node, const struct node_log *log);
 /* Ends all trust. A sequencer then compares its partitions again. */

@@ -39,23 +39,6 @@ bool node_log_trusts(struct node *node, const struct node_log *log, uint64_t has
            node->phase == NODE_OPEN && !trust_is_lacking(node, partition);
 }
 
-void node_log_recount(struct node *node, struct node_log *log)
-{
-    const struct node_size *size;
-
-    if (log->keys != LOG_KEYS_UNKNOWN || !node_log_is_leading(node, log) || log->untrusted > 0 ||
-        log->proposed || log->chosen || !list_is_empty(&log->queue) ||
-        !list_is_empty(&log->installed) || node->is_read_only ||
-        node->misplaced->swept != node->classes || !node_sizes_are_whole(node) ||
-        node->sizes->rest.bytes != 0)
-        return;
-    for (uint32_t i = 0; i < log->partition_count; i++)
-        if (trust_is_lacking(node, log->first_partition + i))
-            return;
-    size = map_get(&node->sizes->by_name, log->ns);
-    log->keys = size ? (uint64_t)size->keys : 0;
-}
-
 bool node_log_trusts_all(struct node *node, const struct node_log *log)
 {
     for (uint32_t i = 0; i < log->partition_count; i++)
@@ -71,6 +54,7 @@ void node_log_distrust(struct node *node, struct node_log *log)
     log->partition_count = log->untrusted = 0;
     log->compare_at = INSTANT_NEVER;
     log->comparisons = 0;
+    node_log_count_reset(log);
     if (log->state != LOG_LEADING)
         return;
     node_space_partitions(node, log->ns, &log->first_partition, &log->partition_count);

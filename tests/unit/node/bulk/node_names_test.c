@@ -1,5 +1,6 @@
 /* node_names_test.c: listings and counts from the key index of a sequencer. */
 #include "together_net.h"
+#include "log/node_log.h"
 #include "txn.h"
 
 #define NS                                                                                         \
@@ -136,11 +137,9 @@ TEST(test_a_damaged_index_is_not_relied_on)
     net_delete(net);
 }
 
-/* A transaction over two namespaces locks a key that does not exist yet, and is then aborted. */
-TEST(test_F14_a_locked_key_is_not_listed_as_existing)
+/* A transaction over two namespaces locks the key "k", which does not exist, and is abandoned. */
+static void names_lock(struct net *net)
 {
-    struct net *net = names_net(3, 1);
-    struct op page = {.kind = OP_LIST, .ns = NS, .list.is_names_only = true};
     struct txn_message lock = {.step = TXN_TRY_LOCK, .type = UPDATE_EDIT};
     struct op op = strong_op(OP_UPDATE, NULL);
     struct writer out = writer_over(script_room, sizeof(script_room));
@@ -157,7 +156,51 @@ TEST(test_F14_a_locked_key_is_not_listed_as_existing)
     (void)names_do(net, 0, &op);
     net_run(net, 100);
     assert_true(crdt_order_is_locked(strong_row(net, 0)));
+}
+
+TEST(test_F14_a_locked_key_is_not_listed_as_existing)
+{
+    struct net *net = names_net(3, 1);
+    struct op page = {.kind = OP_LIST, .ns = NS, .list.is_names_only = true};
+
+    names_lock(net);
     assert_int_equal(names_do(net, 1, &page)->items, 1);
     assert_int_equal(names_do(net, 1, &SNAPSHOT)->items, 1);
+    net_delete(net);
+}
+
+static void names_move(struct net *net, enum placement placement)
+{
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = NS,
+                    .space = {.is_patch = true,
+                              .settings = {.placement = (uint8_t)placement, .is_moving = true}}};
+
+    (void)names_do(net, 0, &op);
+    net_run(net, 2000);
+}
+
+/* Returns the sequencer's number of keys, after it had time to count them. */
+static uint64_t names_counted(struct net *net)
+{
+    together_write(net, 0, "k00000", "v");
+    net_run(net, 2000);
+    return node_log_keys(node_log_of(net->peers[together_owner(net, 0)].node, slice_text(LOCKS)));
+}
+
+TEST(test_F14_a_lock_that_a_move_has_brought_is_noticed)
+{
+    struct net *net = names_net(3, 1);
+    struct op page = {.kind = OP_LIST, .ns = NS, .list.is_names_only = true};
+
+    names_move(net, PLACEMENT_SPREAD);
+    names_lock(net);
+    names_move(net, PLACEMENT_TOGETHER);
+    assert_int_equal(names_counted(net), LOG_KEYS_UNKNOWN);
+    assert_int_equal(names_do(net, 1, &page)->items, 1);
+    together_write(net, 0, "k", "v");
+    assert_int_equal(names_counted(net), 2);
+    assert_int_equal(names_do(net, 1, &page)->items, 2);
+    assert_int_equal(net->reply.cursor.stamp, 0); /* from the index again */
     net_delete(net);
 }
