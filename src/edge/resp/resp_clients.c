@@ -261,6 +261,22 @@ static bool clients_names_me(const struct clients_wish *wish, const struct resp 
     return (wish->id_count > 0 || wish->address.data) && clients_fits(&named, me, me);
 }
 
+/* Disconnects another client. A script or transaction that is in flight may have committed, so it
+ * first finishes and publishes its messages. No later command runs. */
+static void clients_disconnect(struct resp *resp)
+{
+    struct edge_conn *conn = &resp->base;
+    const struct resp_command *command =
+        edge_ring_count(&conn->ring) > 0 ? resp_slot_at(&conn->ring, conn->ring.head)->resp.command
+                                         : NULL;
+
+    if (command && (resp->program || strncmp(command->name, "eval", 4) == 0 ||
+                    strcmp(command->name, "exec") == 0))
+        edge_conn_close(conn);
+    else
+        edge_conn_abort(conn);
+}
+
 /* KILL address, KILL [ID id] [TYPE type] [USER name] [ADDR address] [LADDR address] [SKIPME yes] */
 static enum resp_verdict resp_clients_kill(struct resp_call *call)
 {
@@ -285,7 +301,7 @@ static enum resp_verdict resp_clients_kill(struct resp_call *call)
             edge_conn_close(&resp->base); /* with the answer */
             continue;
         }
-        edge_conn_abort(&resp->base);
+        clients_disconnect(resp);
         if (config->closed)
             config->closed(config->context, &resp->base);
     }

@@ -88,3 +88,34 @@ TEST(test_a_refused_message_is_an_error_among_the_replies)
     owner_says(owner, "GET k", "$1\r\n1\r\n");
     owner_close(owner);
 }
+
+TEST(test_a_killed_client_publishes_the_messages_of_its_script)
+{
+    for (int is_together = 0; is_together < 2; is_together++) {
+        struct owner *owner = is_together ? owner_open_together() : owner_open();
+        struct client *victim = &owner->client, admin = {.edge = victim->edge};
+        unsigned published = 0;
+        bool is_open = redis_ask(victim, "EVAL redis.call('incr','k')~redis.call('publish','c','a')"
+                                         "~redis.call('publish','c','b') 0");
+
+        assert_true(is_open);
+        assert_int_equal(edge_conn_receive(victim->conn, 0, slice_text("SET later 1\r\n")),
+                         STATUS_OK);
+        admin.conn = edge_conn_new(admin.edge, LISTENER_RESP, true, 0);
+        assert_true(redis_ask(&admin, "CLIENT KILL TYPE normal"));
+        assert_false(redis_reply(&admin, &(struct result){.kind = OP_PAUSE}));
+        redis_hears(&admin, ":1\r\n");
+        while (is_open) {
+            bool is_publish = victim->op.kind == OP_PUBLISH;
+
+            assert_false(slice_equal(victim->op.key, slice_text("later")));
+            published += is_publish && victim->op.publish.mode == PUBLISH_COMMITTED;
+            is_open = is_publish ? redis_reply(victim, &(struct result){.kind = OP_PUBLISH})
+                                 : owner_answer(owner);
+        }
+        assert_int_equal(published, 2);
+        assert_true(edge_conn_is_finished(victim->conn));
+        edge_conn_delete(admin.conn);
+        owner_close(owner);
+    }
+}
