@@ -102,7 +102,7 @@ def test_default(peer):
     for number, setting in (("1", "conflict=lww"), ("2", "replicas=5")):
         assert peer.redis("SELECT", number) == "+OK"
         assert peer.placement("db" + number) == "together"
-        peer.run("namespaces", "set", "db" + number, setting)
+        assert "placement=spread" in peer.run("namespaces", "set", "db" + number, setting).stderr
         assert peer.placement("db" + number) == "spread"
     assert peer.placement("redis") == "together"
 

@@ -400,9 +400,26 @@ static int space_put(const struct cli *cli, const char *path, json_t *patch,
     return code == CLI_DONE && reply->status >= 400 ? cli_problem(cli, reply) : code;
 }
 
+/* Returns whether a namespace is `together`, and a patch could change that without naming it. */
+static bool space_may_become_spread(const struct cli *cli, const char *path, const json_t *patch)
+{
+    json_t *shown;
+    bool is_together;
+    char text[32];
+
+    if (json_object_get(patch, "placement") ||
+        (!json_object_get(patch, "replicas") && !json_object_get(patch, "conflict")))
+        return false;
+    shown = cli_ask_peer(cli, "", path);
+    is_together = strcmp(cli_text(shown, "placement", text), "together") == 0;
+    json_decref(shown);
+    return is_together;
+}
+
 static int space_send(const struct cli *cli, const char *path, json_t *patch)
 {
-    char done[CLI_SAY_MAX];
+    bool was_together = space_may_become_spread(cli, path, patch);
+    char done[CLI_SAY_MAX], text[32];
     struct cli_reply reply;
     int code = space_put(cli, path, patch, &reply);
     json_t *shown = cli_reply_parse(&reply);
@@ -412,6 +429,14 @@ static int space_send(const struct cli *cli, const char *path, json_t *patch)
         code = cli_put_done(cli, &reply, cli->is_json ? "set" : done);
     if (code == CLI_DONE)
         space_note_change(shown);
+    if (code == CLI_DONE && was_together &&
+        strcmp(cli_text(shown, "placement", text), "spread") == 0)
+        fprintf(stderr,
+                "note: %s now has placement=spread, which makes scripts, transactions and "
+                "pipelines slower%s\n",
+                cli->arguments[0],
+                json_object_get(patch, "conflict") ? ""
+                                                   : "; set placement=together to change it back");
     json_decref(shown);
     cli_reply_close(&reply);
     return code;
