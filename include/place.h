@@ -242,7 +242,7 @@ bool place_spaces_has_together(const struct place_spaces *spaces);
 /* place_spaces_class returns the class of a namespace's rows. */
 unsigned place_spaces_class(const struct place_spaces *spaces, const struct place *place,
                             struct slice name);
-/* place_spaces_has_strong tells whether any namespace is strong. */
+/* place_spaces_has_strong returns whether any namespace is strong. */
 bool place_spaces_has_strong(const struct place_spaces *spaces);
 /* place_spaces_classes returns which classes of `place` are in use, and as a hash which changes are
  * known of replicas and of what is strong; 0: none ever. */

@@ -11,7 +11,7 @@
 static const unsigned DATABASES[] = {0, 8, 9}; /* FRONT_NS and FRONT_MOVE_NS */
 
 struct move_state {
-    /* A creation that has failed may happen later, so its key is given up. */
+    /* A creation that has failed may happen later, so its key is not used again. */
     uint32_t names[COUNTERS];
     bool is_created[COUNTERS], is_creating[COUNTERS];
     uint32_t acked[COUNTERS], unknown[COUNTERS];

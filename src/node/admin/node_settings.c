@@ -495,7 +495,7 @@ static void space_log_paused(struct node *node, struct node_task *barrier,
 }
 
 /* Has the sequencer install all entries, and make no more. The lock does not stop its own writes,
- * or those whose clients have given up. */
+ * or those whose clients have timed out. */
 static void space_pause_log(struct node *node, struct node_task *task)
 {
     struct op op = {.kind = OP_UPDATE,
