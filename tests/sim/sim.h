@@ -364,6 +364,7 @@ struct sim {
     uint32_t part;               /* 0: no profile is running as a part */
     struct sim_dots *dots;
     struct sim_drops *drops;       /* sim_together.c */
+    bool refuses_tails;            /* every disk refuses to store the tail of a log */
     struct sim_ttl *ttl;           /* profile ttl */
     struct sim_tally *tally;       /* profile ttl */
     struct sim_watch *watch;       /* profile watch */

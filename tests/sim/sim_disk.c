@@ -82,7 +82,8 @@ static bool disk_has_space(const struct sim_node *peer, const struct sim_batch *
 
     for (uint32_t i = 0; i < batch->count; i++)
         bytes += batch->rows[i].key.size + batch->rows[i].value.size;
-    if (batch->follows_refusal && store_is_dependent(batch->rows, batch->count))
+    if ((batch->follows_refusal && store_is_dependent(batch->rows, batch->count)) ||
+        sim_together_refuses(peer->sim, batch))
         return false;
     return disk_level_with(peer, bytes) <= NEEDED[store_reserve_of(batch->rows, batch->count)];
 }

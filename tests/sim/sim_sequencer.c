@@ -21,7 +21,7 @@ static void sequencer_draw(uint64_t seed, struct sim_plan *plan)
     plan->sync_ms = prng_chance(&rng, 1, 2) ? (uint32_t)prng_between(&rng, 100, 1000) : 0;
     plan->weighs = plan->elastic && prng_chance(&rng, 1, 2) ? 2 : 0;
     plan->has_group_commit = prng_chance(&rng, 1, 2);
-    plan->has_full_disks = prng_chance(&rng, 1, 5);
+    plan->has_full_disks = prng_chance(&rng, 1, 5) || seed % 8 == 4; /* sequencer_stall_tails */
     plan->has_placement_moves = seed % 4 == 3;
     plan->keeps_disks = seed % 4 == 1; /* a forgotten peer counts as the one lost disk */
 }
@@ -144,6 +144,20 @@ static bool sequencer_fault(struct sim *sim)
     return true;
 }
 
+/* L15: the disks have space for rows, but not for the next tail. The replicas thus install an entry
+ * that their stored tail only proposes, and garbage collection has time to drop its tombstones. The
+ * next sequencer installs the entry before it once more. */
+static void sequencer_stall_tails(struct sim *sim)
+{
+    front_set_clients(sim->state, true);
+    for (unsigned i = 0; i < 2 && !sim->failure[0]; i++) {
+        sim_samples(sim, sim->now + INSTANT_MS(500));
+        sim->refuses_tails = true;
+        sim_samples(sim, sim->now + INSTANT_S(5));
+        sim->refuses_tails = false;
+    }
+}
+
 static void sequencer_run(struct sim *sim)
 {
     struct front *front = sim->state;
@@ -154,6 +168,8 @@ static void sequencer_run(struct sim *sim)
         sim_samples(sim, sim->now + INSTANT_MS(500));
         sim_all_forget(sim, peer);
     }
+    if (sim->seed % 8 == 4)
+        sequencer_stall_tails(sim);
     front_run(sim);
     if (!sim->failure[0] && sim->seed % 8 == 0)
         sim_swarm_heal(sim); /* replicas converge, and all tombstones are collected */

@@ -118,6 +118,20 @@ void sim_together_write(struct sim *sim, struct sim_node *peer, const struct eff
     }
 }
 
+bool sim_together_refuses(const struct sim *sim, const struct sim_batch *batch)
+{
+    for (uint32_t i = 0; sim->refuses_tails && i < batch->count; i++) {
+        struct slice ns, key;
+        uint64_t prefix;
+
+        if (batch->rows[i].family == STORE_OBJ &&
+            store_key_split(batch->rows[i].key, &prefix, &ns, &key) == STATUS_OK &&
+            slice_equal(ns, slice_text(LOG_NAMESPACE)))
+            return true;
+    }
+    return false;
+}
+
 void sim_together_close(struct sim *sim)
 {
     free(sim->drops);

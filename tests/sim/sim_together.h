@@ -16,6 +16,8 @@ const char *sim_together_scenario(uint64_t seed, const char *profile);
 void sim_together_request(const struct sim *sim, struct op *op);
 /* Checks the rows that a peer writes. */
 void sim_together_write(struct sim *sim, struct sim_node *peer, const struct effect *effect);
+/* Returns whether a disk refuses a write because of `sim->refuses_tails`. */
+bool sim_together_refuses(const struct sim *sim, const struct sim_batch *batch);
 void sim_together_close(struct sim *sim);
 
 #endif
