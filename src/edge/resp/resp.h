@@ -148,7 +148,6 @@ struct edge_resp_work {
     bool is_run;          /* it is made of others (resp_run.c) */
     bool is_edit;         /* its owner carries it out (resp_edit.c) */
     bool is_typed;        /* which it cannot, for the key holds a type that Redis does not have */
-    uint32_t place;       /* in the op of another command, 0: it has its own */
     struct shared_work shared;
 };
 
@@ -178,7 +177,7 @@ struct resp {
     uint64_t token;          /* or one of these, 0: none */
     enum resp_multi multi;
     struct resp_queue *queue;     /* owned; NULL: nothing is queued or watched */
-    struct resp_run *runs;        /* owned; commands that are made of others */
+    struct resp_run *run;         /* owned; NULL unless the command in flight is made of others */
     struct resp_group *group;     /* owned; NULL, or the commands that the op in flight runs */
     struct resp_batch *batch;     /* owned; NULL unless those are pipelined commands */
     struct resp_program *program; /* owned; NULL unless the commands in flight are a program */

@@ -147,10 +147,8 @@ bool resp_lets_go(struct edge_conn *conn, size_t coming)
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
         struct resp_call call = resp_call_of(conn, i);
         const struct edge_resp_work *work = &call.slot->resp;
-        bool is_batched = call.slot->base.state == SLOT_READING && work->place > 0;
 
-        if ((call.slot->base.state != SLOT_OPEN && !work->is_due && !is_batched) ||
-            call.slot->part || work->count)
+        if ((call.slot->base.state != SLOT_OPEN && !work->is_due) || call.slot->part || work->count)
             continue;
         resp_args_again(&call);
         if (!resp_keep(&call))

@@ -3,7 +3,7 @@
  *
  * Pipelined commands must take effect in the order in which they were sent, across keys too. So a
  * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
- * commands can run as one op (resp_program.c, resp_batch.c, resp_run_batch.c). */
+ * commands can run as one op (resp_program.c, resp_batch.c). */
 #include "ensure.h"
 #include "hash.h"
 #include "resp_run.h"
@@ -116,7 +116,7 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
     resp_program_close(call->resp);
     if (verdict == RESP_FAULT && call->resp->multi == MULTI_MADE)
         resp_forget_all(call->resp);
-    if (call->resp->runs)
+    if (call->resp->run)
         resp_run_end(call);
     if (call->command->scope == SCOPE_WRITE || call->command->render == resp_exec)
         call->resp->hold_until = call->conn->now + HOLD_US;
@@ -159,7 +159,7 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
 
     edge_reply_begin(conn, call->number, &answer, resp_room(result));
     call->out = &answer.out;
-    if (call->resp->runs && resp_wait_has_left(call)) { /* even if that op has failed */
+    if (call->resp->run && resp_wait_has_left(call)) { /* even if that op has failed */
         resp_finish(call, &answer, RESP_DONE, NULL);
         call->out = NULL;
         return;
@@ -182,7 +182,7 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && !call->resp->program && resp_is_alone(conn))
         verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
-    if (verdict == RESP_DONE && call->resp->runs && !answer.out.is_full)
+    if (verdict == RESP_DONE && call->resp->run && !answer.out.is_full)
         verdict = resp_wait_leave(call, resp_reply_text(&answer));
     if (verdict == RESP_FAULT && call->fault->problem == PROBLEM_NOT_READY &&
         call->fault->detail[0] != '-') /* client libraries retry after this prefix */
@@ -318,8 +318,6 @@ enum edge_step resp_build(struct resp_call *call)
     }
     if (!call->slot->resp.is_begun) {
         resp_lock(&call->slot->resp, call->op, call->command->scope == SCOPE_WRITE);
-        if (call->resp->runs || call->slot->resp.is_run)
-            call->slot->resp.key = EVERY_KEY;
         if (resp_waits(call))
             return STEP_WAIT;
         call->slot->resp.is_begun = true;
@@ -362,14 +360,9 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
 
     while (!resp_slot_at(&conn->ring, number)->resp.is_due)
         number++;
-    if (number != conn->ring.head && !resp_slot_at(&conn->ring, number)->part)
-        return STEP_WAIT; /* a script that has left its batch waits for the earlier ones */
     resp_of(conn)->due--;
     call = resp_call_of(conn, number);
     call.slot->resp.is_due = false;
-    if (call.slot->resp.place > 0 && call.slot->resp.is_run) /* resp_run_batch.c took it */
-        resp_count(conn->edge, call.command, "");
-    call.slot->resp.place = 0;
     resp_args(&call);
     step = call.slot->must_restart ? resp_plan(&call) : resp_build(&call);
     if (step == STEP_WAIT)

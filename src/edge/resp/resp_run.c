@@ -67,7 +67,7 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
     if (!resp_knows_time(call))
         return false;
     run->has_time = run->is_time_early = false;
-    run->over = run->deletes = 0;
+    run->deletes = 0;
     run->said.size = run->said_size = run->fed = 0;
     run->is_too_large = false;
     run->wall_ms = call->conn->edge->wall_ms;
@@ -91,8 +91,6 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
 static bool run_begin(struct resp_call *call, struct resp_run *run)
 {
     resp_run_clear(run);
-    if (run->is_direct)
-        resp_run_let_go(call, run);
     run->rewinds = 0;
     run->begun = call->conn->now;
     return run_start(call, run);
@@ -349,33 +347,13 @@ static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run
     return RESP_OP;
 }
 
-/* Scripts that stand behind this one go on with its keys. False: they cannot. */
-static bool run_join(struct resp_call *call, struct resp_run *run)
+/* A key that is first read after TIME may have been changed by a script that saw a later time. A
+ * script that has ended then runs again on the same revisions, which are now older than any time
+ * that it gets. False: call->fault. */
+static bool run_order_time(struct resp_call *call, struct resp_run *run)
 {
-    while (call->command->build == resp_eval && run->asked == RUN_ALL) {
-        struct script_input input = {.is_resp3 = call->resp->is_resp3};
-        enum run_next next = resp_run_next(call, run, resp_script_input, &input);
-
-        if (next != NEXT_SCRIPT)
-            return next == NEXT_NONE;
-        script_delete(run->stack[--run->depth]);
-        if (!run_push(call, run, &input))
-            return false;
-        run_on(call, run, SLICE_NONE);
-    }
-    return true;
-}
-
-/* Runs the scripts that follow in the client's input, too. False: they cannot run together.
- *
- * A key that is first read after TIME may have been changed by a script that saw a later time. So
- * the scripts run again on the same revisions, which are now older than any time that they get. */
-static bool run_complete(struct resp_call *call, struct resp_run *run)
-{
-    while (run->is_direct || run_join(call, run)) {
-        if (run->asked != RUN_ALL || !run->is_time_early || run->is_too_large ||
-            run->rewinds == RUN_REWINDS)
-            return true;
+    while (run->asked == RUN_ALL && run->is_time_early && !run->is_too_large &&
+           run->rewinds < RUN_REWINDS) {
         run->rewinds++;
         resp_run_rewind(run);
         resp_args(call);
@@ -383,7 +361,7 @@ static bool run_complete(struct resp_call *call, struct resp_run *run)
             return false;
         run_on(call, run, SLICE_NONE);
     }
-    return false;
+    return true;
 }
 
 /* Builds the next op of a listing and returns true, or passes its reply to the script. */
@@ -435,26 +413,10 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     return RESP_OP;
 }
 
-/* Runs until an op is needed or all is over. FAULT with `is_apart`: as for run_complete. */
-static enum resp_verdict run_continue(struct resp_call *call, struct resp_run *run)
-{
-    while (run_complete(call, run)) {
-        if (run->asked != RUN_LIST)
-            return run_ask(call, run);
-        if (run_list(call, run))
-            return RESP_OP;
-    }
-    run->is_apart = true;
-    return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-}
-
 RESP_BUILD(resp_run)
 {
     struct resp_run *run = resp_run_of(call);
-    enum resp_verdict verdict;
 
-    if (run && run->is_settled && run->said.size == 0)
-        return RESP_DONE;
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
                           "' needs a namespace with conflict=strong");
@@ -473,19 +435,13 @@ RESP_BUILD(resp_run)
     } else if (run->asked == RUN_RESUME) {
         run_on(call, run, SLICE_NONE);
     }
-    verdict = run_continue(call, run);
-    if (verdict == RESP_OP && run->joined > 0 && !resp_reaches(call))
-        verdict = RESP_FAULT; /* only the script that uses the forbidden key may fail */
-    if (verdict != RESP_FAULT || (run->joined == 0 && !run->is_apart) || run->asked == RUN_SAY)
-        return verdict;
-    run->is_direct = true;
-    run->is_apart = false;
-    resp_op_reset(call);
-    resp_args(call);
-    if (!run_begin(call, run))
-        return RESP_FAULT;
-    run_on(call, run, SLICE_NONE);
-    return run_continue(call, run);
+    while (run_order_time(call, run)) {
+        if (run->asked != RUN_LIST)
+            return run_ask(call, run);
+        if (run_list(call, run))
+            return RESP_OP;
+    }
+    return RESP_FAULT;
 }
 
 /* --- hearing */
@@ -546,7 +502,7 @@ static bool run_is_patient(const struct resp_call *call, const struct resp_run *
 /* There may be something now, or somebody else was faster. */
 static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
 {
-    if (run->asked == RUN_ALL && run->joined == 0 && script_is_aborted(run->stack[0])) {
+    if (run->asked == RUN_ALL && script_is_aborted(run->stack[0])) {
         edge_put_slice(call->out, script_reply(run->stack[0])); /* too slow to run again */
         return RESP_DONE;
     }
@@ -628,9 +584,8 @@ static enum resp_verdict run_otherwise(struct resp_call *call, struct resp_run *
     return run_again(call, run);
 }
 
-/* Makes the fault of an op that has failed for good, also for the scripts that run with this one.
- */
-static enum resp_verdict run_failed(struct resp_call *call, struct resp_run *run,
+/* Makes the fault of an op that has failed for good. */
+static enum resp_verdict run_failed(struct resp_call *call, const struct resp_run *run,
                                     const struct result *result)
 {
     if (result->status == STATUS_FOREIGN && run->key_count > TXN_PARTS_MAX)
@@ -639,8 +594,6 @@ static enum resp_verdict run_failed(struct resp_call *call, struct resp_run *run
                          "or if the cluster has cells");
     else
         (void)(run->asked == RUN_COUNT ? resp_published : resp_refused)(call, result);
-    if (run->asked == RUN_ALL)
-        resp_run_settle(call, run, run_fault(call, run, result));
     return RESP_FAULT;
 }
 
@@ -700,7 +653,6 @@ RESP_RENDER(resp_ran)
         if (!is_over)
             return verdict;
     }
-    resp_run_settle(call, run, SLICE_NONE);
     if (result && run->said_size < run->said.size) {
         run->asked = RUN_SAY;
         return RESP_OP;
@@ -711,8 +663,7 @@ RESP_RENDER(resp_ran)
     }
     if (run->is_too_large) /* also where the script has caught the error */
         return resp_fault(call, PROBLEM_TOO_LARGE, RUN_KEYS_ERROR);
-    reply =
-        run->is_settled ? slice_of(run->reply.data, run->reply.size) : script_reply(run->stack[0]);
+    reply = script_reply(run->stack[0]);
     if (reply.size == 0)
         return resp_no_reply(call);
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))

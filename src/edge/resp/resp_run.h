@@ -62,13 +62,11 @@ struct run_listing {
 };
 
 struct resp_run {
-    struct resp_run *next;
     uint32_t slot, tries;
     uint32_t losses;    /* all tries that failed; `tries` starts again with is_direct */
     uint32_t colds;     /* tries that ended because a chunk was not in memory */
     uint8_t busy;       /* tries that ended because nobody answered in time */
     bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
-    bool is_apart;      /* the scripts of this try cannot run together */
     bool is_too_large;  /* it is about too many keys, and changes none */
     bool has_time;      /* a script has called TIME in this pass */
     bool is_time_early; /* and a key was first read after that */
@@ -99,9 +97,6 @@ struct resp_run {
     size_t counted;      /* bytes of the reply of EXEC that `reply` has, with subscriber counts */
     bool is_unconfirmed; /* a message of a script may not have reached a majority */
     uint64_t count_at;   /* `fed` at the PUBLISH that is out */
-    uint32_t joined, over; /* scripts behind this one that run with it; of all, those that have */
-    bool is_settled; /* it is one of such, and `reply` is the last word; empty: there was no memory
-                      */
     struct buffer reply;
     size_t said_size;         /* of those that are out */
     instant begun;            /* this try */
@@ -121,8 +116,6 @@ struct resp_run {
 /* resp_run_of returns what a command is made of, NULL: it has just begun; resp_run_new begins. */
 struct resp_run *resp_run_of(const struct resp_call *call);
 struct resp_run *resp_run_new(struct resp_call *call);
-/* resp_run_let_go has the scripts that run with it answered; or made, if they are not settled. */
-void resp_run_let_go(const struct resp_call *call, struct resp_run *run);
 /* resp_run_drop_copy is for a key whose writes are discarded. */
 void resp_run_drop_copy(struct run_key *key);
 /* resp_run_clear forgets its scripts and keys. */
@@ -186,16 +179,6 @@ enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
 void resp_run_published(struct resp_run *run, const struct result *result);
 /* resp_run_put_reply writes the final reply, given that of the outermost script. */
 void resp_run_put_reply(const struct resp_run *run, struct slice reply, struct edge_out *out);
-
-/* --- resp_run_batch.c */
-/* resp_run_next keeps the reply of a script that is over, and tells whether another goes on with
- * its keys: that of `input`. APART: they cannot run as one. The arguments of the call are lost. */
-typedef bool run_reader(struct resp_call *call, struct script_input *input); /* resp_script_input */
-enum run_next { NEXT_NONE, NEXT_SCRIPT, NEXT_APART };
-enum run_next resp_run_next(struct resp_call *call, struct resp_run *run, run_reader *take,
-                            struct script_input *input);
-/* resp_run_settle notes that none of them runs again: all are made, or get this error. */
-void resp_run_settle(const struct resp_call *call, const struct resp_run *run, struct slice error);
 
 /* resp_run_is_move tells whether an element goes from one list to another. resp_run_put_move writes
  * the parts of that: they hold as long as the same element comes out, and can go in. */

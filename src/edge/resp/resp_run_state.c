@@ -1,7 +1,8 @@
 /* resp_run_state.c: what a command that is made of others has (resp_run.c): its scripts, and the
- * keys that they have met. A connection has one such run for each of these commands in work. */
+ * keys that they have met. A connection has at most one such run. */
 #include <stdlib.h>
 
+#include "ensure.h"
 #include "hash.h"
 #include "resp_run.h"
 
@@ -60,8 +61,13 @@ void resp_run_clear(struct resp_run *run)
     run->key_bytes = 0;
 }
 
-static void run_delete(struct resp_run *run)
+void resp_run_close(struct resp *resp)
 {
+    struct resp_run *run = resp->run;
+
+    if (!run)
+        return;
+    resp->run = NULL;
     resp_run_clear(run);
     list_remove(&run->in_moves);
     buffer_close(&run->step);
@@ -71,42 +77,32 @@ static void run_delete(struct resp_run *run)
     free(run);
 }
 
-void resp_run_close(struct resp *resp)
-{
-    while (resp->runs) {
-        struct resp_run *next = resp->runs->next;
-
-        run_delete(resp->runs);
-        resp->runs = next;
-    }
-}
-
 size_t resp_run_held(const struct resp *resp)
 {
-    size_t held = 0;
+    const struct resp_run *run = resp->run;
+    size_t held;
 
-    for (const struct resp_run *run = resp->runs; run; run = run->next) {
-        held += run->step.size + run->said.size + run->reply.size + run->key_bytes +
-                run->listing.keys[0].size + run->listing.keys[1].size;
-        for (uint32_t i = 0; i < run->depth; i++)
-            held += script_size(run->stack[i]);
-    }
+    if (!run)
+        return 0;
+    held = run->step.size + run->said.size + run->reply.size + run->key_bytes +
+           run->listing.keys[0].size + run->listing.keys[1].size;
+    for (uint32_t i = 0; i < run->depth; i++)
+        held += script_size(run->stack[i]);
     return held;
 }
 
 struct resp_run *resp_run_of(const struct resp_call *call)
 {
-    struct resp_run *run = call->resp->runs;
+    struct resp_run *run = call->resp->run;
 
-    while (run && run->slot != call->number)
-        run = run->next;
-    return run;
+    return run && run->slot == call->number ? run : NULL;
 }
 
 struct resp_run *resp_run_new(struct resp_call *call)
 {
     struct resp_run *run = calloc(1, sizeof *run);
 
+    ensure(!call->resp->run);
     if (!run)
         return NULL;
     run->slot = call->number;
@@ -115,36 +111,14 @@ struct resp_run *resp_run_new(struct resp_call *call)
     buffer_init(&run->here, VALUE_SIZE_MAX);
     buffer_init(&run->said, VALUE_SIZE_MAX);
     buffer_init(&run->reply, EDGE_REPLY_MAX);
-    run->next = call->resp->runs;
-    call->resp->runs = run;
+    call->resp->run = run;
     return run;
-}
-
-void resp_run_let_go(const struct resp_call *call, struct resp_run *run)
-{
-    for (uint32_t i = 1; i <= run->joined; i++) {
-        struct resp_call member = resp_call_of(call->conn, call->number + i);
-
-        if (!run->is_settled)
-            resp_run_end(&member);
-        member.slot->resp.is_due = true;
-        call->resp->due++;
-    }
-    run->joined = 0;
 }
 
 void resp_run_end(struct resp_call *call)
 {
-    struct resp_run **link = &call->resp->runs, *run;
-
-    while (*link && (*link)->slot != call->number)
-        link = &(*link)->next;
-    run = *link;
-    if (!run)
-        return;
-    *link = run->next;
-    resp_run_let_go(call, run);
-    run_delete(run);
+    if (resp_run_of(call))
+        resp_run_close(call->resp);
 }
 
 static uint16_t *run_chain(const struct resp_run *run, struct slice name)

@@ -231,13 +231,6 @@ static bool shared_must_store(const struct resp_call *call, const struct shared_
            used + SCRIPT_ROW_SIZE + size <= (use == USE_LOAD ? BUDGET_SIZE : BUDGET_SIZE / 2);
 }
 
-bool resp_shared_is_due(const struct resp_call *call, struct slice text)
-{
-    return shared_is_flushed(call->conn->edge) ||
-           shared_must_store(call, shared_find_text(shared_of(call->conn->edge), text), text.size,
-                             USE_EVAL);
-}
-
 struct shared_script *resp_shared_ready(const struct resp_call *call, struct slice word,
                                         enum shared_use use)
 {

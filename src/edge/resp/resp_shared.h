@@ -83,8 +83,6 @@ struct shared_script *resp_shared_learn(struct edge *edge, struct slice text);
  * The scripts of one command must have increasing indexes. */
 bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice word,
                          enum shared_use use);
-/* Returns whether resp_shared_prepare would have to follow a flush, or store this text. */
-bool resp_shared_is_due(const struct resp_call *call, struct slice text);
 /* Returns the cached script that EVAL or EVALSHA names by `word`, or NULL if it is unknown or
  * resp_shared_prepare would have to build an op first. */
 struct shared_script *resp_shared_ready(const struct resp_call *call, struct slice word,

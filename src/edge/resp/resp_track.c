@@ -293,7 +293,7 @@ void resp_track_flushed(struct edge *edge)
 /* Returns whether a reply is still to come that may be older than a change. */
 static bool track_is_reading(struct edge_conn *conn)
 {
-    const struct resp_run *run = resp_of(conn)->runs;
+    const struct resp_run *run = resp_of(conn)->run;
     const struct resp_slot *slot;
 
     if (edge_ring_count(&conn->ring) == 0)

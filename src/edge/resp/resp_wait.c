@@ -161,7 +161,7 @@ enum resp_verdict resp_wait_leave(struct resp_call *call, struct slice reply)
     if (!buffer_append(&run->reply, reply.data, reply.size))
         return RESP_DONE; /* the claims then expire */
     run->ticket.flags = TICKET_LEAVES;
-    run->is_contested = run->is_settled = false;
+    run->is_contested = false;
     run->asked = RUN_WAIT;
     return RESP_OP;
 }

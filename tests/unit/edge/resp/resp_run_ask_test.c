@@ -198,20 +198,6 @@ TEST(test_a_script_may_name_keys_after_the_time)
     owner_close(owner);
 }
 
-TEST(test_pipelined_scripts_see_increasing_times)
-{
-    struct owner *owner = owner_open();
-    bool is_open = redis_ask_all(
-        &owner->client, "EVAL return~redis.call('RPUSH',KEYS[1],redis.call('TIME')[2]) 2 times b;"
-                        "EVAL return~redis.call('RPUSH',KEYS[1],redis.call('TIME')[2]) 2 times b");
-
-    while (is_open)
-        is_open = owner_answer(owner);
-    redis_hears(&owner->client, ":1\r\n:2\r\n");
-    owner_says(owner, "LRANGE times 0 -1", "*2\r\n$1\r\n2\r\n$1\r\n3\r\n");
-    owner_close(owner);
-}
-
 TEST(test_a_blocking_move_outlasts_timeouts)
 {
     const struct result late = {.status = STATUS_DEADLINE, .outcome = OUTCOME_NOT_STORED};
@@ -244,5 +230,71 @@ TEST(test_a_read_only_script_that_keeps_losing_asks_for_locks)
         assert_int_equal(owner_answer(owner), losses < 3);
     }
     redis_hears(&owner->client, ":1\r\n");
+    owner_close(owner);
+}
+
+#define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define COUNT "EVAL return~redis.call('INCR',KEYS[1]) 2 a b"
+
+/* Authenticates with `token`. A second token keeps authentication required after a revocation. */
+static struct tokens *log_in(struct owner *owner, struct token *token)
+{
+    struct tokens *tokens = tokens_new();
+
+    token_hash(slice_text(SECRET), token->hash);
+    assert_int_equal(tokens_merge(tokens, token), STATUS_OK);
+    assert_int_equal(tokens_merge(tokens, &(struct token){.scopes = TOKEN_ADMIN, .hash = {9}}),
+                     STATUS_OK);
+    owner->client.edge->config.tokens = tokens;
+    assert_false(redis_ask(&owner->client, "AUTH " SECRET));
+    redis_hears(&owner->client, "+OK\r\n");
+    return tokens;
+}
+
+TEST(test_a_forbidden_key_fails_only_a_script_that_uses_it)
+{
+    struct token token = {
+        .scopes = TOKEN_READ | TOKEN_WRITE, .prefix_size = 8, .prefix = "strong/a"};
+    struct owner *owner = owner_open();
+    struct tokens *tokens = log_in(owner, &token);
+    bool is_open = redis_ask_all(&owner->client, COUNT
+                                 ";EVAL redis.call('INCR','a')~redis.call('INCR','b') 0;" COUNT);
+
+    while (is_open)
+        is_open = owner_answer(owner);
+    redis_hears(&owner->client,
+                ":1\r\n-NOPERM this token does not allow access to these keys\r\n:2\r\n");
+    assert_int_equal(owner_object(owner, slice_text("b"))->value_count, 0);
+    owner_close(owner);
+    tokens_delete(tokens);
+}
+
+TEST(test_a_script_is_not_committed_after_its_token_is_revoked)
+{
+    struct token token = {.scopes = TOKEN_READ | TOKEN_WRITE};
+    struct owner *owner = owner_open();
+    struct tokens *tokens = log_in(owner, &token);
+
+    assert_true(redis_ask(&owner->client, COUNT));
+    token.is_revoked = true;
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    assert_false(owner_answer(owner));
+    assert_memory_equal(client_take(&owner->client), "-NOAUTH ", 8);
+    assert_int_equal(owner_object(owner, slice_text("a"))->value_count, 0);
+    owner_close(owner);
+    tokens_delete(tokens);
+}
+
+TEST(test_a_script_that_may_have_committed_does_not_run_again)
+{
+    const struct result unknown = {
+        .kind = OP_UPDATE, .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN};
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask(&owner->client, COUNT));
+    while (owner->client.op.kv.txn.script != SCRIPT_COMMIT)
+        assert_true(owner_answer(owner));
+    assert_false(redis_reply(&owner->client, &unknown));
+    assert_non_null(strstr(client_take(&owner->client), "may have been applied"));
     owner_close(owner);
 }
