@@ -11,10 +11,9 @@
  * condition or an `other` branch. The transaction changes nothing and fails with CONFLICT if its
  * keys are contended, or if locking them is too expensive.
  *
- * With op.kv.txn.is_local, the request is a local batch: writes in op.ns that have short replies,
- * in the order of a pipeline. A key may repeat. A single peer commits the first few parts
- * atomically, or all or none of them, and ignores the rest. The reply consists of their answers
- * (edit.h).
+ * With op.kv.txn.is_local, the request is a local batch: writes in the eventual namespace op.ns, in
+ * the order of a pipeline. A key may repeat. A single peer commits the first few parts atomically,
+ * or all or none of them, and ignores the rest. The reply consists of their answers (edit.h).
  *
  * All functions are pure. Slices point into the bytes from which they were read. */
 #ifndef GOSSAMER_TXN_H
@@ -37,7 +36,7 @@ struct txn_part {
     struct slice then, other;
 };
 
-/* The type of the parts of a local batch in an eventual namespace. `then` is the value, `other` is
+/* The type of the parts of a local batch. `then` is the value, `other` is
  * ttl_ms u64 | expires_ms u64 as in op.h, and the answer is ANSWER_NOTHING. */
 #define TXN_PART_PUT 0u
 

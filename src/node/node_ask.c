@@ -63,8 +63,6 @@ static void ask_task(struct node *node, const struct op *op, ticket asker, ask_b
     if (node_local_get(node, op, asker) || node_local_write(node, op, asker))
         return;
     ensure(node_update_is_sound(node, op));
-    if (node_strong_local(node, op, asker))
-        return;
     task = node_task_for(node, TASK_CLIENT, op);
     if (!task) {
         ask_refuse(node, op, asker, STATUS_OVERLOAD);

@@ -1,12 +1,11 @@
-/* node_pipeline.c: runs pipelined writes on a single peer as a local batch (txn.h,
- * docs/internals/transactions.md#local-batches). The parts run in order within one step, and their
- * rows are committed as one atomic write. The batch ends before the first part that would have to
- * wait, or that fails, so nothing is ever rolled back. */
+/* node_pipeline.c: runs the pipelined writes of an eventual namespace on a single peer as a local
+ * batch (txn.h, docs/internals/transactions.md#local-batches). The parts run in order within one
+ * step, and their rows are committed as one atomic write. The batch ends before the first part that
+ * would have to wait, or that fails, so nothing is ever rolled back. */
 #include "edit.h"
 #include "node_room.h"
 #include "quota/node_quota.h"
 #include "request/node_request.h"
-#include "strong/node_strong.h"
 #include "txn.h"
 
 #define PIPELINE_BYTES_MAX (1u << 20) /* of the rows that a batch replaces, and of its answers */
@@ -15,7 +14,7 @@
 bool node_takes_batches(struct node *node, struct slice ns)
 {
     return node->phase == NODE_OPEN && node->is_founded && place_count(node->place) == 1 &&
-           node_cell_depth(node) == 0 && !node->is_full && !node_space_is_together(node, ns) &&
+           node_cell_depth(node) == 0 && !node->is_full && !node_is_ordered(node, ns) &&
            node_local_may_write(node, ns);
 }
 
@@ -33,11 +32,6 @@ static bool pipeline_run(struct node *node, struct node_task *task, const struct
     task->op.ns = part->ns;
     task->op.key = part->key;
     task->op.kv.body = part->then;
-    if (part->type == UPDATE_EDIT) {
-        task->op.kind = OP_UPDATE;
-        task->op.kv.update = UPDATE_EDIT;
-        return node_strong_local_edit(node, task, answers);
-    }
     task->op.kind = OP_PUT;
     task->op.kv.ttl_ms = read_u64(&expiry);
     task->op.kv.expires_ms = read_u64(&expiry);
@@ -74,14 +68,13 @@ static uint32_t pipeline_prepare(struct node *node, struct slice parts,
 static void pipeline_run_all(struct node *node, const struct node_task *client,
                              struct buffer *answers)
 {
-    uint8_t type = node_is_ordered(node, client->op.ns) ? UPDATE_EDIT : TXN_PART_PUT;
     struct reader in = reader_over(client->op.kv.body);
     struct txn_part part;
     SCRATCH uint64_t prefixes[PIPELINE_PARTS_MAX];
     uint32_t count = pipeline_prepare(node, client->op.kv.body, prefixes), at = 0;
     size_t loaded = 0;
 
-    while (at < count && txn_part_take(&in, &part) && part.type == type &&
+    while (at < count && txn_part_take(&in, &part) && part.type == TXN_PART_PUT &&
            loaded < PIPELINE_BYTES_MAX && pool_used(&node->writes) < node->writes.capacity / 2) {
         struct node_task task = {
             .kind = TASK_CLIENT, .id = client->id, .hash_prefix = prefixes[at++]};

@@ -5,8 +5,7 @@
  * of reads, over different keys becomes an optional transaction (txn.h), so that no client sees
  * them out of order.
  *
- * A single peer first tries a run of writes as a local batch (txn.h), which needs no locks and also
- * works for plain SETs in an eventual namespace.
+ * In an eventual namespace, a single peer runs consecutive plain SETs as a local batch (txn.h).
  *
  * Only the first command has a slot. The others stay in the input until the result is known. If the
  * op changed nothing and failed, they run one by one, and each gets its own reply. */
@@ -177,26 +176,13 @@ static bool batch_may_repeat(const struct resp_call *first)
 
 /* --- local batches */
 
-/* Appends a part for the key of call->op to the request. */
-static bool batch_put_part(const struct resp_call *call, struct txn_part part)
-{
-    struct buffer *text = &call->slot->base.text;
-    struct writer out;
-
-    part.ns = call->op->ns;
-    part.key = call->op->key;
-    out = buffer_writer(text, txn_part_size(&part));
-    if (!out.data)
-        return false;
-    txn_part_put(&out, &part);
-    text->size += out.size;
-    return true;
-}
-
-/* Adds a command in an eventual namespace, if it is a SET that does not depend on the old value. */
+/* Appends a command to the request, if it is a SET that does not depend on the old value. */
 static bool batch_add_set(struct resp_call *call)
 {
+    struct buffer *text = &call->slot->base.text;
     const struct op *op = call->op;
+    struct txn_part part;
+    struct writer out;
     uint8_t expiry[16];
 
     if (call->command->build != resp_set || !resp_has_arity(call) || !batch_is_short(call) ||
@@ -205,53 +191,14 @@ static bool batch_add_set(struct resp_call *call)
         return false;
     bytes_store_u64(expiry, op->kv.ttl_ms);
     bytes_store_u64(expiry + 8, op->kv.expires_ms);
-    return batch_put_part(call, (struct txn_part){.type = TXN_PART_PUT,
-                                                  .then = op->kv.body,
-                                                  .other = slice_of(expiry, sizeof expiry)});
-}
-
-/* The last part of a request in a strong namespace. */
-struct batch_part {
-    struct slice key;
-    struct buffer steps;
-    size_t start;                       /* its offset in the request */
-    const struct resp_command *command; /* its last command, if the key is the first argument */
-    uint32_t count;                     /* the arguments of that command */
-};
-
-/* Like batch_takes for a write, but it skips the lookups if the command has the last one's form. */
-static bool batch_takes_write(struct resp_call *call, struct batch_part *last, struct slice *key)
-{
-    if (call->command == last->command && call->count == last->count) {
-        *key = call->args[1];
-        return batch_is_short(call) && resp_key(call, *key) && resp_reaches(call);
-    }
-    if (call->command->scope == SCOPE_READ || !batch_takes(call, key))
+    part = (struct txn_part){op->ns, op->key, TXN_PART_PUT, op->kv.body,
+                             slice_of(expiry, sizeof expiry)};
+    out = buffer_writer(text, txn_part_size(&part));
+    if (!out.data)
         return false;
-    last->command = key->data == call->args[1].data ? call->command : NULL;
-    last->count = call->count;
+    txn_part_put(&out, &part);
+    text->size += out.size;
     return true;
-}
-
-/* Adds a write in a strong namespace. Consecutive writes of a key share a part, and thus a row. */
-static bool batch_add_edit(struct resp_call *call, struct batch_part *last)
-{
-    struct buffer *text = &call->slot->base.text;
-    struct slice key;
-
-    if (!batch_takes_write(call, last, &key))
-        return false;
-    if (!slice_equal(key, last->key)) {
-        last->key = key;
-        last->steps.size = 0;
-        last->start = text->size;
-    }
-    if (!redis_step_put(&last->steps, EDIT_CALL, call->resp->is_resp3, call->args, call->count))
-        return false;
-    text->size = last->start;
-    return batch_put_part(call,
-                          (struct txn_part){.type = UPDATE_EDIT,
-                                            .then = slice_of(last->steps.data, last->steps.size)});
 }
 
 /* Makes a local batch of the writes from `first` on. False: there are fewer than two. */
@@ -260,19 +207,16 @@ static bool batch_open_local(struct resp_call *first)
     struct resp_batch batch = {.is_write = true, .is_local = true};
     struct buffer *text = &first->slot->base.text;
     struct resp_call next = *first;
-    struct batch_part last = {0};
     size_t at = 0;
 
     text->max = VALUE_SIZE_MAX;
-    buffer_init(&last.steps, VALUE_SIZE_MAX);
-    while (first->slot->resp.is_edit ? batch_add_edit(&next, &last) : batch_add_set(&next)) {
+    while (batch_add_set(&next)) {
         batch.members[batch.count].command = next.command;
         batch.members[batch.count++].end = at;
         if (batch.count == BATCH_COMMANDS_MAX || !resp_read_ahead(&next, &at) ||
             at >= BATCH_SIZE_MOST)
             break;
     }
-    buffer_close(&last.steps);
     resp_args(first); /* parsing the others has overwritten them */
     if (batch.count < 2 || !(first->resp->batch = malloc(sizeof batch))) {
         text->size = 0;
@@ -291,8 +235,7 @@ static bool batch_may_be_local(const struct resp_call *first)
         resp->local_pause--;
         return false;
     }
-    return !resp->track && first->command->scope == SCOPE_WRITE &&
-           (first->slot->resp.is_edit || first->command->build == resp_set) &&
+    return !resp->track && first->command->build == resp_set && !first->slot->resp.is_edit &&
            edge_conn_unread(first->conn).size > 0 && config->batches &&
            config->batches(config->context, slice_of(resp->ns, resp->ns_size));
 }
@@ -306,12 +249,8 @@ static bool batch_reply_local(struct resp_call *call, struct slice answers)
     uint32_t done = 0, left;
 
     for (; reader_left(&in) > 0; done++) {
-        struct edit_answer answer = edit_take_answer(&in);
-
-        if (answer.kind == ANSWER_NOTHING)
-            EDGE_PUT(call->out, "+OK\r\n");
-        else
-            edge_put(call->out, answer.text.data, answer.text.size);
+        (void)edit_take_answer(&in);
+        EDGE_PUT(call->out, "+OK\r\n");
     }
     if (done == 0)
         return false;

@@ -9,20 +9,17 @@
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 
-struct result *node_local_answer(struct node *node, const struct op *op, ticket asker,
-                                 struct node_outcome *outcome)
+/* Replies to a request that this peer has served alone. */
+static void local_answer(struct node *node, const struct op *op, ticket asker,
+                         struct node_outcome *outcome)
 {
-    struct result *result;
-
     outcome->acks = outcome->required = outcome->route_count = 1;
     outcome->route[0].id8 = node->self;
     outcome->route[0].roles = ROLE_COORD;
     metric_add(&node->metrics, METRIC_OP_OK, 1);
     node_traced_done(node, &op->trace, node->now, outcome);
     node_pace_done(node, op, node->now, outcome->status);
-    result = node_reply_client(node, op, asker, outcome);
-    node_quota_show(node, op->ns, result);
-    return result;
+    node_quota_show(node, op->ns, node_reply_client(node, op, asker, outcome));
 }
 
 /* Tells whether a transaction is about to replace a row, and may have told its client so, or nobody
@@ -60,7 +57,7 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
     if ((status != STATUS_OK && status != STATUS_MISSING) ||
         local_is_locked(node, op, outcome.object))
         return false;
-    node_local_answer(node, op, asker, &outcome);
+    local_answer(node, op, asker, &outcome);
     return true;
 }
 
@@ -81,12 +78,6 @@ bool node_local_may_write(struct node *node, struct slice ns)
            node_clock_is_known(node) && !node_notify_classes(node, ns);
 }
 
-bool node_local_is_immediate(struct node *node, const struct op *op)
-{
-    return node->ports.store.is_immediate && op->session.size == 0 && op->idempotency.size == 0 &&
-           node_local_may_write(node, op->ns);
-}
-
 /* Returns whether a write of the row is queued, other than by an earlier part of the same batch. */
 static bool local_is_queued(const struct node *node, const struct node_task *task,
                             struct slice row_key)
@@ -95,22 +86,23 @@ static bool local_is_queued(const struct node *node, const struct node_task *tas
            (task->id == 0 || node_row_write(node, row_key)->task != task->id);
 }
 
-bool node_local_is_free(struct node *node, struct node_task *task, struct slice row_key)
+/* Returns whether this peer is the only replica of a row, and no read or write of it is pending. */
+static bool local_is_free(struct node *node, struct node_task *task, struct slice row_key)
 {
     SCRATCH struct place_owners owners;
 
     if (!node_key_is_in_cell(node, task->hash_prefix) || node_history_is_on(node, task->op.ns) ||
-        node_space_is_together(node, task->op.ns) || node_lacks_prefix(node, task->hash_prefix) ||
-        node_gc_is_purging(node, task->hash_prefix) || local_is_queued(node, task, row_key) ||
-        node_row_read(node, row_key) || node_row_is_quarantined(node, row_key))
+        node_lacks_prefix(node, task->hash_prefix) || node_gc_is_purging(node, task->hash_prefix) ||
+        local_is_queued(node, task, row_key) || node_row_read(node, row_key) ||
+        node_row_is_quarantined(node, row_key))
         return false;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     node_local_owners(node, task, &owners);
     return task->coord.alone != 0;
 }
 
-enum status node_local_commit(struct node *node, struct node_task *task, struct slice row_key,
-                              const struct hash16 *before)
+static enum status local_commit(struct node *node, struct node_task *task, struct slice row_key,
+                                const struct hash16 *before)
 {
     const struct crdt_object *object = &node->object_a;
     struct writer out;
@@ -131,7 +123,7 @@ bool node_local_set(struct node *node, struct node_task *task, struct node_outco
     struct hash16 before;
     enum status status;
 
-    if (!node_local_is_free(node, task, row_key))
+    if (!local_is_free(node, task, row_key))
         return false;
     status = node_row_get(node, row_key, true, &row);
     task->old.size = (uint32_t)row.size;
@@ -143,7 +135,7 @@ bool node_local_set(struct node *node, struct node_task *task, struct node_outco
     node_space_resolve(node, &task->op, object);
     if (outcome)
         node_coord_wrote(node, task, object, outcome); /* the commit may overwrite `object` */
-    if (node_local_commit(node, task, row_key, &before) != STATUS_OK)
+    if (local_commit(node, task, row_key, &before) != STATUS_OK)
         return false;
     node_lag_seen(node, 0);
     return true;
@@ -159,13 +151,14 @@ static bool local_write(struct node *node, const struct op *op, ticket asker)
     if (!node_local_set(node, &task, &outcome))
         return false;
     node->asked++;
-    node_local_answer(node, op, asker, &outcome);
+    local_answer(node, op, asker, &outcome);
     return true;
 }
 
 bool node_local_write(struct node *node, const struct op *op, ticket asker)
 {
-    return op->kind == OP_PUT && node_local_is_immediate(node, op) &&
+    return op->kind == OP_PUT && node->ports.store.is_immediate && op->session.size == 0 &&
+           op->idempotency.size == 0 && node_local_may_write(node, op->ns) &&
            !node_space_is_strong(node, op->ns, op->key) && local_write(node, op, asker);
 }
 

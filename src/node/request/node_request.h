@@ -123,21 +123,11 @@ void node_hot_show(struct node *node, struct result *result);
 bool node_local_get(struct node *node, const struct op *op, ticket asker);
 /* Writes a value that nobody but this peer's own store has a say in, if that takes it at once. */
 bool node_local_write(struct node *node, const struct op *op, ticket asker);
-/* Returns whether the peer's state allows node_local_set and node_strong_local_edit. */
+/* Returns whether the peer's state allows node_local_set. */
 bool node_local_may_write(struct node *node, struct slice ns);
-/* Applies an eventual PUT to a row that is free and cached, and passes it to node_local_commit.
- * `outcome` may be NULL. False: nothing is written. */
+/* Applies an eventual PUT to a row that is free and cached, and writes it: at once if the store is
+ * in memory, or else queued. `outcome` may be NULL. False: nothing is written. */
 bool node_local_set(struct node *node, struct node_task *task, struct node_outcome *outcome);
-/* Writes node->object_a to the task's row: at once if the store is in memory, or else queued. */
-enum status node_local_commit(struct node *node, struct node_task *task, struct slice row_key,
-                              const struct hash16 *before);
-/* Returns whether the store, the peer's state and the request allow a write within this step. */
-bool node_local_is_immediate(struct node *node, const struct op *op);
-/* Returns whether this peer is the only replica of a row, and no read or write of it is pending. */
-bool node_local_is_free(struct node *node, struct node_task *task, struct slice row_key);
-/* Replies to a request that this peer has served alone. */
-struct result *node_local_answer(struct node *node, const struct op *op, ticket asker,
-                                 struct node_outcome *outcome);
 /* The coordinator's own write was committed, or has failed. */
 void node_local_stored(struct node *node, struct node_task *task, enum status status);
 

@@ -55,14 +55,6 @@ void node_strong_logged(struct node *node, struct node_task *task,
  * which has timed out. */
 void node_strong_spread(struct node *node, const struct quorum_output *spread);
 
-/* --- node_strong_local.c */
-
-/* Runs a Redis command and replies within this step, if this peer is the key's only replica and its
- * store is in memory. False: nothing has happened, and the request needs a round. */
-bool node_strong_local(struct node *node, const struct op *op, ticket asker);
-/* Runs one part of a local batch, and appends its answers. False: nothing has happened. */
-bool node_strong_local_edit(struct node *node, struct node_task *task, struct buffer *replies);
-
 /* --- node_strong_acceptor.c */
 
 /* Handles a PREPARE message. */

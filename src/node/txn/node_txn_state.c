@@ -286,11 +286,9 @@ uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
     return position;
 }
 
-/* A single peer in memory needs no round trip for a write (node_strong_local.c). */
 bool node_txn_is_worthwhile(const struct node *node, const struct node_txn *txn)
 {
-    return !(node->ports.store.is_immediate && place_count(node->place) == 1) &&
-           pool_used(&node->tasks) < node->tasks.capacity / 2 && !node_txn_would_queue(node, txn);
+    return pool_used(&node->tasks) < node->tasks.capacity / 2 && !node_txn_would_queue(node, txn);
 }
 
 bool node_txn_is_read_only(const struct node *node, const struct node_txn *txn)

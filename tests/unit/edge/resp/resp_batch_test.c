@@ -271,15 +271,6 @@ TEST(test_an_eventual_batch_takes_only_unconditional_sets)
     }
 }
 
-TEST(test_consecutive_writes_of_a_key_share_a_part)
-{
-    struct client client;
-
-    redis_open_strong(&client);
-    assert_int_equal(local_parts(&client, "INCR a;EXPIRE a 9;INCR b;INCR a;LPOP c"), 3);
-    client_close(&client);
-}
-
 TEST(test_commands_that_a_local_batch_left_out_run_next)
 {
     static const struct edit_answer stored[2];
