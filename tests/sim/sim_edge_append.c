@@ -1,6 +1,7 @@
 /* sim_edge_append.c: Redis clients that run list-append transactions (sim_edge_history.h) in
  * pipelines: single commands, MGET, MULTI, scripts, and read-modify-write under WATCH. The workload
- * `pipeline` sends runs of appends or reads that are long enough to become transactions. */
+ * `pipeline` sends runs of reads, and runs of appends that are long enough to become transactions.
+ */
 #include "sim_edge_history.h"
 
 /* Runs operations given as (command, key, other key). It takes the other key if the lengths that it

@@ -28,7 +28,6 @@ struct trips_row {
 #define MSET "MSET a# 1 b# 1"
 #define MULTI "MULTI;INCR a#;INCR b#;EXEC"
 #define PIPELINE "SET a# 1;SET b# 1;SET c# 1;SET d# 1;SET e# 1;SET f# 1;SET g# 1;INCR h#"
-#define READS "TTL a#;TTL b#;TTL c#;TTL d#;TTL e#;TTL f#;TTL g#;TTL h#"
 #define SCRIPT "EVAL redis.call('incr',KEYS[1])\treturn\tredis.call('incr',KEYS[2]) 2 a# b#"
 #define TXN "POST /v1/txn/" FRONT_NS
 #define TXN_BODY "{\"then\":[{\"put\":\"a%u\",\"data\":\"1\"},{\"put\":\"b%u\",\"data\":\"1\"}]}"
@@ -69,7 +68,6 @@ static const struct trips_row trips_rows[] = {
     {"lock", NULL, "POST /v1/locks/" FRONT_NS "/a#?ttl=1m", {3, 3}, false},
     {"pipeline of eight writes, new keys", NULL, PIPELINE, {5, 6}, false},
     {"pipeline of eight writes", PIPELINE, PIPELINE, {5, 5}, false},
-    {"pipeline of eight reads", PIPELINE, READS, {4, 4}, false},
 };
 
 static const struct front_workload trips_workloads[] = {{.name = "trips", .protocol = FRONT_RESP},

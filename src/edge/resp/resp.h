@@ -281,14 +281,10 @@ void resp_reply_end(struct resp_call *call, struct edge_reply *answer);
 /* resp_batch_writes returns whether a batch is in flight in which a command writes. */
 bool resp_batch_writes(const struct resp *resp);
 /* resp_batch_open sets resp->batch if the commands that follow `first` in the input can run with
- * it: as one op (resp->group), or as its parts. resp_batch_close frees batch and group. */
+ * it as one op. resp_batch_close frees batch and group. */
 void resp_batch_open(struct resp_call *first);
 void resp_batch_close(struct resp *resp);
-/* resp_batch_end consumes the input of a batch that is answered. resp_batch_split has its commands
- * run one by one instead, beginning with the next step of `first`. */
-void resp_batch_end(struct resp_call *first);
-void resp_batch_split(struct resp_call *first);
-/* resp_batch_ask builds the op of a batch that has no parts. */
+/* resp_batch_ask builds the op of a batch. */
 enum resp_verdict resp_batch_ask(struct resp_call *call);
 /* resp_batched writes the replies of all of them, or has them run one by one. */
 enum resp_verdict resp_batched(struct resp_call *call, const struct result *result);
@@ -354,8 +350,8 @@ void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_go
 /* resp_stats_of returns the counters of a command, or of its subcommand unless that is empty. */
 struct resp_command_stats *resp_stats_of(struct edge *edge, const struct resp_command *command,
                                          const char *subcommand);
-/* resp_stats_read counts the hits and misses in the reply of a command. For MGET and a batch of
- * GETs, `reply` may be any run of whole elements. */
+/* resp_stats_read counts the hits and misses in the reply of a command. For MGET, `reply`
+ * may be any run of whole elements. */
 void resp_stats_read(struct edge *edge, const struct resp_command *command, struct slice reply);
 /* resp_stats_error counts an error reply. */
 void resp_stats_error(struct edge *edge, struct slice reply);

@@ -21,7 +21,6 @@
 
 #define ATOMIC_PASSES_MAX 3u   /* of a read, before it becomes a transaction */
 #define ATOMIC_PASSES_LAST 8u  /* of a read that cannot become one */
-#define ATOMIC_PASSES_BATCH 2u /* of pipelined GETs, before they run one by one */
 #define ATOMIC_DELETE_FEW 100u /* keys; a transaction with more may fail because of its size */
 #define ATOMIC_GAP_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
 
@@ -103,7 +102,7 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
         return RESP_DONE;
     atomic->has_changed = false;
     atomic->passes++;
-    if (atomic->passes == (call->resp->batch ? ATOMIC_PASSES_BATCH : ATOMIC_PASSES_LAST))
+    if (atomic->passes == ATOMIC_PASSES_LAST)
         return resp_fault(call, PROBLEM_OVERLOADED,
                           "too many keys to read atomically: try again, or read fewer at once");
     if (atomic->passes == ATOMIC_PASSES_MAX && call->slot->resp.parts <= TXN_PARTS_MAX)

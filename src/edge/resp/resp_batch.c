@@ -1,9 +1,7 @@
 /* resp_batch.c: pipelined single-key commands in a strong namespace. A connection runs one command
  * at a time, so each would cost a Paxos round. Consecutive commands on the same key therefore run
- * as one change (resp_group.c). Consecutive GETs of different keys are read like the keys of an
- * MGET (resp_atomic.c), unless the values are large or changing. Any other long run of writes, or
- * of reads, over different keys becomes an optional transaction (txn.h), so that no client sees
- * them out of order.
+ * as one change (resp_group.c). A long run of writes to different keys becomes an optional
+ * transaction (txn.h), so that no client sees them out of order.
  *
  * In an eventual namespace, a single peer runs consecutive plain SETs as a local batch (txn.h).
  *
@@ -17,7 +15,6 @@
 
 #define BATCH_COMMANDS_MAX 128u
 #define BATCH_SIZE_MOST 65536u  /* bytes of input, after which no further command is added */
-#define BATCH_GETS_MIN 4u       /* each key is read twice */
 #define BATCH_TXN_MIN 8u        /* separate ops that a transaction must replace */
 #define BATCH_LOCAL_MIN 8u      /* if a local batch ends sooner, its rest is not tried again */
 #define BATCH_BACKOFF_MAX 8192u /* commands */
@@ -89,8 +86,7 @@ static uint32_t batch_length(const struct resp_call *first, struct slice key)
     return count;
 }
 
-/* Returns how many commands should run as a transaction, the first included, or 0. Reads and writes
- * are not mixed, because a transaction that writes locks all its keys. */
+/* Returns how many writes should run as a transaction, the first included, or 0. */
 static uint32_t batch_txn_length(const struct resp_call *first, struct slice key)
 {
     struct resp_call next = *first;
@@ -99,7 +95,7 @@ static uint32_t batch_txn_length(const struct resp_call *first, struct slice key
     size_t at = 0;
 
     while (count < BATCH_COMMANDS_MAX && resp_read_ahead(&next, &at) && at < BATCH_SIZE_MOST &&
-           next.command->scope == first->command->scope && batch_takes(&next, &other)) {
+           next.command->scope == SCOPE_WRITE && batch_takes(&next, &other)) {
         ops += !slice_equal(other, key);
         key = other;
         count++;
@@ -130,34 +126,6 @@ static bool batch_fill(const struct resp_call *first, uint32_t count)
     return true;
 }
 
-/* Makes the GETs that follow `first`, which is one, its parts. False: there are too few. */
-static bool batch_gets(struct resp_call *first, struct slice key)
-{
-    struct slice args[1 + BATCH_COMMANDS_MAX] = {slice_text("get"), key};
-    struct resp_batch batch = {.count = 1};
-    struct resp_call next = *first;
-    bool is_one_key = true;
-    size_t at = 0;
-
-    while (batch.count < BATCH_COMMANDS_MAX && resp_read_ahead(&next, &at) &&
-           next.command == first->command && batch_takes(&next, &args[1 + batch.count])) {
-        is_one_key &= slice_equal(args[1 + batch.count], key);
-        batch.members[batch.count].command = next.command;
-        batch.members[batch.count++].end = at;
-    }
-    if (batch.count < BATCH_GETS_MIN || is_one_key || !(first->resp->batch = malloc(sizeof batch)))
-        return false;
-    *first->resp->batch = batch;
-    next = *first;
-    next.args = args;
-    next.count = 1 + batch.count;
-    if (resp_keep(&next))
-        first->slot->resp.parts = batch.count;
-    else
-        resp_batch_close(first->resp);
-    return true;
-}
-
 void resp_batch_close(struct resp *resp)
 {
     resp_group_close(resp);
@@ -172,6 +140,22 @@ static bool batch_may_repeat(const struct resp_call *first)
     size_t most = BATCH_KEY_AT_MAX + key.size;
 
     return memmem(next.data, next.size < most ? next.size : most, key.data, key.size) != NULL;
+}
+
+/* Consumes the input of a batch that has been answered. */
+static void batch_end(struct resp_call *first)
+{
+    const struct resp_batch *batch = first->resp->batch;
+
+    for (uint32_t i = 1; i < batch->count; i++) {
+        resp_count(first->conn->edge, batch->members[i].command, "");
+        first->resp->txn_pause -= first->resp->txn_pause > 0;
+        first->resp->local_pause -= first->resp->local_pause > 0;
+    }
+    if (batch->is_txn)
+        first->resp->txn_backoff /= 2;
+    if (first->conn->phase != PHASE_CLOSED) /* closing has consumed all input */
+        first->conn->start += batch->members[batch->count - 1].end;
 }
 
 /* --- local batches */
@@ -256,7 +240,7 @@ static bool batch_reply_local(struct resp_call *call, struct slice answers)
         return false;
     left = batch->count - done;
     batch->count = done;
-    resp_batch_end(call);
+    batch_end(call);
     call->resp->local_pause = done < BATCH_LOCAL_MIN ? left : left > 0;
     return true;
 }
@@ -279,7 +263,8 @@ void resp_batch_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
     size_t size = first->conn->start - first->slot->resp.at;
-    bool may_be_txn = resp->txn_pause == 0 && first->slot->resp.is_edit && size < BATCH_SIZE_MOST;
+    bool may_be_txn =
+        resp->txn_pause == 0 && first->command->scope == SCOPE_WRITE && size < BATCH_SIZE_MOST;
     uint32_t count;
     struct slice key;
 
@@ -291,16 +276,16 @@ void resp_batch_open(struct resp_call *first)
     if (batch_may_be_local(first) && size < BATCH_SIZE_MOST && batch_open_local(first))
         return;
     if (resp->track || edge_conn_unread(first->conn).size == 0 ||
-        (first->slot->resp.is_edit ? !may_be_txn && !batch_may_repeat(first)
-                                   : !resp_is_ordered(first)) ||
-        size > first->conn->edge->config.value_max || !batch_takes(first, &key))
+        (!first->slot->resp.is_edit && !resp_is_ordered(first)) ||
+        (!may_be_txn && !batch_may_repeat(first)) || size > first->conn->edge->config.value_max ||
+        !batch_takes(first, &key))
         return;
     if (may_be_txn && (count = batch_txn_length(first, key)) > 0) {
         if (batch_fill(first, count))
             resp->batch->is_txn = true;
         else
             resp_batch_close(resp);
-    } else if (first->command->render != resp_value || !batch_gets(first, key)) {
+    } else {
         count = batch_length(first, key);
         if (count > 1 && !batch_fill(first, count))
             resp_batch_close(resp);
@@ -308,19 +293,8 @@ void resp_batch_open(struct resp_call *first)
     resp_args(first); /* parsing the others has overwritten them */
 }
 
-/* Leaves the first command with its own arguments only. */
-static void batch_leave(struct resp_call *first)
-{
-    struct edge_resp_work *work = &first->slot->resp;
-
-    if (work->parts > 0)
-        work->count = 2;
-    work->parts = 0;
-    work->is_failed = false;
-    first->resp->atomic.way = WAY_PARTS;
-}
-
-void resp_batch_split(struct resp_call *first)
+/* Has the commands of a batch run one by one. */
+static void batch_split(struct resp_call *first)
 {
     struct resp *resp = first->resp;
 
@@ -334,24 +308,7 @@ void resp_batch_split(struct resp_call *first)
     } else {
         resp->unbatched = resp->batch->count - 1;
     }
-    batch_leave(first);
     resp_batch_close(resp);
-}
-
-void resp_batch_end(struct resp_call *first)
-{
-    const struct resp_batch *batch = first->resp->batch;
-
-    for (uint32_t i = 1; i < batch->count; i++) {
-        resp_count(first->conn->edge, batch->members[i].command, "");
-        first->resp->txn_pause -= first->resp->txn_pause > 0;
-        first->resp->local_pause -= first->resp->local_pause > 0;
-    }
-    if (batch->is_txn)
-        first->resp->txn_backoff /= 2;
-    if (first->conn->phase != PHASE_CLOSED) /* closing has consumed all input */
-        first->conn->start += batch->members[batch->count - 1].end;
-    batch_leave(first);
 }
 
 RESP_RENDER(resp_batched)
@@ -364,7 +321,7 @@ RESP_RENDER(resp_batched)
         return RESP_DONE;
     if (!replies && (!batch->is_write || result->outcome == OUTCOME_NOT_STORED ||
                      result->status == STATUS_TYPE || has_answers)) {
-        resp_batch_split(call);
+        batch_split(call);
         call->slot->resp.step = UINT32_MAX; /* the next step is the first */
         return RESP_OP;
     }
@@ -378,7 +335,7 @@ RESP_RENDER(resp_batched)
         else
             resp_put_fault(call->out, call->fault, result);
     }
-    resp_batch_end(call);
+    batch_end(call);
     return RESP_DONE;
 }
 

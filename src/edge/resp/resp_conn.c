@@ -168,7 +168,7 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         resp_put_count(call->out, 1);
     if (verdict != RESP_FAULT && call->resp->program)
         verdict = resp_program_done(call, result);
-    else if (verdict != RESP_FAULT && call->resp->batch && !call->slot->part)
+    else if (verdict != RESP_FAULT && call->resp->batch)
         verdict = resp_batched(call, result);
     else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_SIZES)
         verdict = resp_atomic_size_done(call, result);
@@ -298,7 +298,7 @@ enum edge_step resp_build(struct resp_call *call)
         verdict = resp_hollow_build(call);
     else if (call->resp->program)
         verdict = resp_program_ask(call);
-    else if (call->resp->batch && !call->slot->part)
+    else if (call->resp->batch)
         verdict = resp_batch_ask(call);
     else if (call->resp->atomic.way == WAY_SIZES)
         verdict = resp_atomic_size_ask(call);

@@ -11,8 +11,6 @@
 #include "resp.h"
 
 #define PARTS_NEAR 256u /* that have slots */
-/* Bytes of replies above which pipelined GETs run one by one, so that values are not read twice. */
-#define PARTS_BATCH_SIZE_MAX (128u << 10)
 
 /* What parts have written is not wanted any more. */
 static void parts_forget(struct edge_conn *conn, uint32_t number)
@@ -42,10 +40,8 @@ static bool parts_repeat(struct resp_call *call)
 
     if (verdict == RESP_FAULT)
         parts_fail(call, call->slot, NULL);
-    if (verdict != RESP_OP && !(call->slot->resp.is_failed && call->resp->batch))
+    if (verdict != RESP_OP)
         return false;
-    if (call->slot->resp.is_failed)
-        resp_batch_split(call);
     parts_forget(call->conn, call->number);
     call->conn->ring.tail = call->number + 1;
     resp_again(call);
@@ -108,8 +104,6 @@ static void parts_end(struct edge_conn *conn, uint32_t number)
     edge_reply_begin(conn, number, &answer, REPLY_ROOM + call.slot->base.text.size);
     if (work->is_failed) {
         parts_put_error(&call, &answer.out);
-    } else if (resp_of(conn)->batch) {
-        resp_batch_end(&call); /* the replies of its commands are those of the parts */
     } else if (call.command->join == JOIN_SUM) {
         resp_put_number(&answer.out, work->number);
     } else if (call.command->join == JOIN_LIST) {
@@ -156,8 +150,7 @@ void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_go
                         (result->outcome != OUTCOME_NOT_STORED || call->slot->resp.step > 0));
     aggregate->resp.number += call->slot->resp.number;
     aggregate->resp.size += edge_out_size(&answer->out) - answer->start;
-    if (is_good &&
-        aggregate->resp.size > (call->resp->batch ? PARTS_BATCH_SIZE_MAX : EDGE_REPLY_MAX))
+    if (is_good && aggregate->resp.size > EDGE_REPLY_MAX)
         is_good = resp_too_large(call) == RESP_DONE;
     if (!is_good && !aggregate->resp.is_failed) {
         is_first = true;
@@ -180,8 +173,7 @@ void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_go
  * knows how large they are. */
 static bool parts_are_full(const struct edge_conn *conn, const struct edge_resp_work *aggregate)
 {
-    return (aggregate->command->join == JOIN_LIST || resp_of(conn)->batch) &&
-           conn->ring.open >= BATCH_READS_MAX &&
+    return aggregate->command->join == JOIN_LIST && conn->ring.open >= BATCH_READS_MAX &&
            (aggregate->left == aggregate->parts || aggregate->size > EDGE_OUTPUT_HIGH);
 }
 
@@ -229,7 +221,7 @@ enum edge_step resp_step_part(struct edge_conn *conn)
 
     if (parts_are_full(conn, work))
         return STEP_WAIT;
-    if (work->is_failed && (work->command->join == JOIN_LIST || resp->batch)) {
+    if (work->is_failed && work->command->join == JOIN_LIST) {
         parts_leave_rest(conn, aggregate, work);
         return STEP_AGAIN;
     }

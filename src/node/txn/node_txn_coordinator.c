@@ -443,8 +443,6 @@ static bool txn_reads_done(struct node *node, struct node_txn *txn)
         node_script_read_done(node, txn);
         return false;
     }
-    if (txn->is_optional && txn->has_changed && txn->passes > 0)
-        txn->status = STATUS_CONFLICT;
     if (txn->status != STATUS_OK) {
         txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED);
         return false;

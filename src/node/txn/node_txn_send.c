@@ -5,7 +5,6 @@
 
 #define IN_FLIGHT_MAX 64u   /* messages of one transaction */
 #define IN_FLIGHT_IDLE 512u /* if few tasks are in use; they share a disk commit */
-#define IN_FLIGHT_READS 16u /* of an optional transaction; the answers may be large */
 #define IN_FLIGHT_MIN 4u    /* of a large deletion, at first and while responses are slow */
 #define SLOW_US INSTANT_MS(250)
 
@@ -31,8 +30,6 @@ bool node_txn_can_send(const struct node *node, const struct node_txn *txn)
 
     if (txn->is_delete)
         most = IN_FLIGHT_MIN + txn->credit;
-    if (txn->is_optional && txn->phase == PHASE_READ)
-        most = IN_FLIGHT_READS;
     /* A transaction that finds no free task after its commit cannot report its outcome. */
     if (txn->phase != PHASE_WAIT && pool_used(&node->tasks) >= node->tasks.capacity / 4 * 3)
         most = 1;

@@ -94,7 +94,7 @@ TEST(test_commands_on_different_keys_run_one_after_the_other)
 #define EIGHT "INCR h;INCR g;INCR f;INCR e;INCR d;INCR c;INCR b;INCR a"
 #define TIMES_8(text) text text text text text text text text
 
-TEST(test_a_long_run_of_writes_or_reads_is_one_optional_transaction)
+TEST(test_a_long_run_of_writes_is_one_optional_transaction)
 {
     struct owner *owner = owner_open();
 
@@ -105,7 +105,7 @@ TEST(test_a_long_run_of_writes_or_reads_is_one_optional_transaction)
         "+OK\r\n-WRONGTYPE Operation against a key holding the wrong kind of value\r\n" TIMES_8(
             ":2\r\n") ":3\r\n");
     says_all(owner, "STRLEN a;STRLEN b;STRLEN c;STRLEN d;STRLEN e;STRLEN f;STRLEN g;STRLEN h;DEL a",
-             2, TIMES_8(":1\r\n") ":1\r\n");
+             9, TIMES_8(":1\r\n") ":1\r\n");
     assert_true(redis_ask_all(&owner->client, EIGHT));
     assert_true(owner->client.op.kv.update == UPDATE_TXN && owner->client.op.kv.txn.is_optional);
     owner_close(owner);
@@ -158,25 +158,6 @@ TEST(test_a_transaction_with_an_unknown_outcome_is_not_repeated)
     client_close(&client);
 }
 
-TEST(test_GETs_of_large_values_run_one_by_one)
-{
-    static const uint8_t large[200000];
-    const struct result_value value = {.type = TYPE_VALUE, .body = {large, sizeof large}};
-    struct owner *owner = owner_open();
-
-    assert_true(redis_ask_all(&owner->client, "GET a;GET b;GET c;GET d;GET e"));
-    assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_GET,
-                                                             .types = 1u << TYPE_VALUE,
-                                                             .value_count = 1,
-                                                             .values = &value}));
-    assert_slice(owner->client.op.key, "a");
-    while (owner_answer(owner))
-        continue;
-    assert_int_equal(owner->ops, 5);
-    redis_hears(&owner->client, "$-1\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n");
-    owner_close(owner);
-}
-
 TEST(test_a_refused_batch_runs_one_by_one)
 {
     struct owner *owner = owner_open();
@@ -215,26 +196,6 @@ TEST(test_a_batch_survives_more_input)
     assert_int_equal(client->conn->start, 0);
     assert_false(owner_answer(owner));
     redis_hears(client, ":1\r\n:2\r\n+PONG\r\n");
-    owner_close(owner);
-}
-
-TEST(test_GETs_are_read_until_two_passes_agree)
-{
-    struct owner *owner = owner_open();
-
-    owner_other(owner, "SET a 1");
-    says_all(owner, "GET a;GET b;GET c;GET d;PING", 8, "$1\r\n1\r\n$-1\r\n$-1\r\n$-1\r\n+PONG\r\n");
-    assert_true(redis_ask_all(&owner->client, "GET a;GET b;GET c;GET d"));
-    for (unsigned i = 0; i < 2 * 4; i++) { /* then they run one by one */
-        owner_other(owner, "INCR d");
-        assert_true(owner_answer(owner));
-    }
-    redis_hears(&owner->client, "");
-    assert_true(owner_answer(owner));
-    redis_hears(&owner->client, "$1\r\n1\r\n");
-    while (owner_answer(owner))
-        continue;
-    redis_hears(&owner->client, "$-1\r\n$-1\r\n$1\r\n8\r\n");
     owner_close(owner);
 }
 
