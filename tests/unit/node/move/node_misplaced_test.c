@@ -170,12 +170,17 @@ TEST(test_rows_without_another_replica_outlast_the_loss_of_their_settings)
 
 #define MOVED_KEYS 80u
 
+static struct op move_op(enum placement placement)
+{
+    return (struct op){.kind = OP_SPACE_PUT,
+                       .ns = slice_text("n"),
+                       .space = {.is_patch = true,
+                                 .settings = {.placement = (uint8_t)placement, .is_moving = true}}};
+}
+
 static enum status move_to(struct net *net, enum placement placement)
 {
-    struct op op = {.kind = OP_SPACE_PUT,
-                    .ns = slice_text("n"),
-                    .space = {.is_patch = true,
-                              .settings = {.placement = (uint8_t)placement, .is_moving = true}}};
+    struct op op = move_op(placement);
 
     return net_do(net, 0, &op)->status;
 }
@@ -185,7 +190,7 @@ static bool is_moving(struct net *net, unsigned index)
     return node_space_is_moving(net->peers[index].node, slice_text("n"));
 }
 
-static struct net *strong_filled(unsigned peers, uint8_t replicas)
+static struct net *strong_filled(unsigned peers, uint8_t replicas, unsigned keys)
 {
     struct net *net = net_formed(peers, replicas);
     struct op op = {.kind = OP_SPACE_PUT,
@@ -193,7 +198,7 @@ static struct net *strong_filled(unsigned peers, uint8_t replicas)
                     .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-    net_fill(net, peers, MOVED_KEYS);
+    net_fill(net, peers, keys);
     return net;
 }
 
@@ -215,7 +220,7 @@ static void expect_moved(struct net *net, bool is_together)
 TEST(test_a_move_survives_a_crash_of_all_peers)
 {
     for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {
-        struct net *net = strong_filled(4, replicas);
+        struct net *net = strong_filled(4, replicas, MOVED_KEYS);
 
         for (unsigned i = 0; i < 2; i++) {
             assert_int_equal(move_to(net, i ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER), STATUS_OK);
@@ -233,7 +238,7 @@ TEST(test_a_move_survives_a_crash_of_all_peers)
 
 TEST(test_requests_wait_until_every_peer_has_moved_its_keys)
 {
-    struct net *net = strong_filled(4, 3);
+    struct net *net = strong_filled(4, 3, MOVED_KEYS);
     struct op del = net_op(OP_DELETE, "k0", ""), list = {.kind = OP_LIST, .ns = slice_text("n")};
     uint64_t keys = 0;
     ticket waiting;
@@ -275,34 +280,36 @@ static void await_move(struct net *net, unsigned index)
         assert_true(ms < NET_FOREVER);
 }
 
-/* Peer 3 is down while the others could move their keys to a quorum. */
+/* The disk of each peer in turn stalls for a second. Some new owner has no old copy of the key, and
+ * so nothing to move itself. */
 TEST(test_every_replica_has_the_keys_when_a_move_ends)
 {
-    struct net *net = strong_filled(4, 3);
-    char key[16];
+    struct net *net = strong_filled(6, 3, 1);
+    struct op get = net_op(OP_GET, "k0", NULL);
 
-    for (unsigned move = 0; move < 2; move++) {
-        assert_int_equal(move_to(net, move ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER), STATUS_OK);
-        net_kill(net, 3);
+    get.consistency = CONSISTENCY_ONE;
+    get.timeout_ms = 5000;
+    for (unsigned move = 0; move < 2 * net->count; move++) {
+        struct op op = move_op(move % 2 ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER);
+        unsigned slow = move / 2;
+
+        (void)net_ask(net, 0, &op);
+        for (unsigned ms = 0; !is_moving(net, slow); ms++, net_run(net, 1))
+            assert_true(ms < NET_FOREVER);
+        net_run(net, 3);
+        net->peers[slow].is_held = true;
+        net->kept = (struct net_reply){.ticket = net_ask(net, slow, &get), .status = STATUS_COLD};
+        net_run(net, 1000);
+        net->peers[slow].is_held = false;
         net_run(net, 3000);
-        net_boot(net, 3);
-        net_run(net, 10);
-        await_move(net, 3);
-        for (unsigned i = 0; i < MOVED_KEYS; i++) {
-            struct op get = net_op(OP_GET, key, NULL);
-
-            get.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "k%u", i));
-            get.consistency = CONSISTENCY_ONE;
-            assert_int_equal(net_do(net, 3, &get)->status, STATUS_OK);
-        }
-        net_run(net, 5000);
+        assert_int_equal(net->kept.status, STATUS_OK);
     }
     net_delete(net);
 }
 
 TEST(test_one_full_disk_does_not_stop_a_move)
 {
-    struct net *net = strong_filled(3, 3);
+    struct net *net = strong_filled(3, 3, MOVED_KEYS);
 
     assert_int_equal(move_to(net, PLACEMENT_TOGETHER), STATUS_OK);
     net->peers[2].is_full = true;
@@ -313,7 +320,7 @@ TEST(test_one_full_disk_does_not_stop_a_move)
 
 TEST(test_a_long_poll_waits_through_a_move)
 {
-    struct net *net = strong_filled(4, 3);
+    struct net *net = strong_filled(4, 3, MOVED_KEYS);
     struct op poll = net_op(OP_GET, "new", NULL);
 
     for (unsigned is_stalled = 0; is_stalled < 2; is_stalled++) {
@@ -339,7 +346,7 @@ TEST(test_a_long_poll_waits_through_a_move)
 
 TEST(test_a_move_that_waits_for_a_peer_is_reported_and_delays_no_operator)
 {
-    struct net *net = strong_filled(4, 3);
+    struct net *net = strong_filled(4, 3, MOVED_KEYS);
     struct op degraded = {.kind = OP_SCAN, .scan = {.is_degraded_only = true, .is_onward = true}};
     struct op snapshot = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
     struct op past = net_op(OP_GET, "k1", NULL);
