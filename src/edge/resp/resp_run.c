@@ -413,6 +413,21 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     return RESP_OP;
 }
 
+/* A script may have derived a forbidden key from a stale working copy. It therefore starts again,
+ * and reads from the owners. Returns false after a fault. */
+static bool run_recheck_forbidden(struct resp_call *call, struct resp_run *run)
+{
+    if (run->is_direct || run->asked == 0 || run->asked >= run->key_count ||
+        resp_covers(call, blob_slice(run->keys[run->asked].name)))
+        return true;
+    run->is_direct = true;
+    resp_args(call);
+    if (!run_begin(call, run))
+        return false;
+    run_on(call, run, SLICE_NONE);
+    return true;
+}
+
 RESP_BUILD(resp_run)
 {
     struct resp_run *run = resp_run_of(call);
@@ -435,7 +450,7 @@ RESP_BUILD(resp_run)
     } else if (run->asked == RUN_RESUME) {
         run_on(call, run, SLICE_NONE);
     }
-    while (run_order_time(call, run)) {
+    while (run_order_time(call, run) && run_recheck_forbidden(call, run)) {
         if (run->asked != RUN_LIST)
             return run_ask(call, run);
         if (run_list(call, run))
@@ -502,7 +517,8 @@ static bool run_is_patient(const struct resp_call *call, const struct resp_run *
 /* There may be something now, or somebody else was faster. */
 static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
 {
-    if (run->asked == RUN_ALL && script_is_aborted(run->stack[0])) {
+    /* A script may have exceeded a limit only because its working copies were stale. */
+    if (run->asked == RUN_ALL && script_is_aborted(run->stack[0]) && run->aborts++ > 0) {
         edge_put_slice(call->out, script_reply(run->stack[0])); /* too slow to run again */
         return RESP_DONE;
     }

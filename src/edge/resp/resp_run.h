@@ -66,6 +66,7 @@ struct resp_run {
     uint32_t losses;    /* all tries that failed; `tries` starts again with is_direct */
     uint32_t colds;     /* tries that ended because a chunk was not in memory */
     uint8_t busy;       /* tries that ended because nobody answered in time */
+    uint8_t aborts;     /* tries that exceeded a limit, and whose keys had changed */
     bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
     bool is_too_large;  /* it is about too many keys, and changes none */
     bool has_time;      /* a script has called TIME in this pass */

@@ -2,6 +2,8 @@
  * by them. */
 #include "resp_owner.h"
 
+#define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
 #define COUNT "return~redis.call('incr',KEYS[1])"
 #define COUNT_SHA "b4af3bda2a5cff6bf8d0bfa2fc5df09d40ad2f11"
 
@@ -120,8 +122,58 @@ TEST(test_a_long_script_on_a_busy_key_commits_and_an_endless_one_runs_once)
     assert_int_equal(tries, 4);
     assert_has(run_against_a_writer(owner, "EVAL redis.call('incr','k')~while~1~do~end 0", &tries),
                "-ERR the script needs more than");
-    assert_int_equal(tries, 1);
+    assert_int_equal(tries, 2);
     owner_close(owner);
+}
+
+/* Runs a script whose first read of "k" finds `stale`. The key's value is "1" by then. */
+static const char *run_on_stale_copy(struct owner *owner, const char *words, const char *stale)
+{
+    struct client *client = &owner->client;
+    const struct slice set[] = {slice_text("set"), slice_text("k"), slice_text("1")};
+    struct buffer steps;
+    char command[64];
+    bool is_open;
+
+    (void)snprintf(command, sizeof(command), "SET k %s", stale);
+    owner_says(owner, command, "+OK\r\n");
+    assert_true(redis_ask(client, words));
+    while (client->op.kv.txn.script != SCRIPT_FIRST_QUERY)
+        assert_true(owner_answer(owner));
+    is_open = owner_answer(owner);
+    buffer_init(&steps, 1000);
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, set, 3));
+    (void)owner_edit(owner, owner_object(owner, set[1]), slice_of(steps.data, steps.size));
+    buffer_close(&steps);
+    while (is_open)
+        is_open = owner_answer(owner);
+    return client_take(client);
+}
+
+TEST(test_an_error_that_a_stale_read_has_caused_is_not_reported)
+{
+    static const char *const follow = "EVAL return~redis.call('incr',redis.call('get','k')..'x') 0";
+    struct token token = {
+        .scopes = TOKEN_READ | TOKEN_WRITE, .prefix_size = 8, .prefix = "strong/k"};
+    struct owner *owner = owner_open();
+    struct tokens *tokens = tokens_new();
+
+    assert_string_equal(
+        run_on_stale_copy(owner, "EVAL for~i=1,redis.call('get','k')+0~do~end~return~7 0", "1e9"),
+        ":7\r\n");
+    token_hash(slice_text(SECRET), token.hash);
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    owner->client.edge->config.tokens = tokens;
+    owner_says(owner, "AUTH " SECRET, "+OK\r\n");
+    assert_string_equal(
+        run_on_stale_copy(
+            owner,
+            "EVAL local~v=redis.call('get','k')~return~redis.call('incr',v=='1'~and~'k1'~or~v) 0",
+            "other"),
+        ":1\r\n");
+    assert_has(owner_ask(owner, follow), "-NOPERM ");
+    owner_close(owner);
+    tokens_delete(tokens);
 }
 
 TEST(test_what_is_refused)
