@@ -10,6 +10,7 @@
 #include "node_past_impl.h"
 
 #define PASS_PAUSE_US INSTANT_MS(10)
+#define PAUSE_DOUBLINGS 6u
 
 static void purge_run(struct node *node, struct node_task *task);
 
@@ -100,6 +101,13 @@ static void purge_row(struct node *node, struct node_task *task)
     node_past_child(node, task, &op, purge_heard, 0);
 }
 
+/* The pause doubles with each pass. Otherwise a replica that lags by more would always differ, and
+ * its row would be deleted again and again. */
+static uint64_t purge_pause_us(struct node_task *task)
+{
+    return PASS_PAUSE_US << (task->pauses < PAUSE_DOUBLINGS ? task->pauses++ : PAUSE_DOUBLINGS);
+}
+
 /* A child that finishes at once re-enters this function; the outer loop then continues. */
 static void purge_run(struct node *node, struct node_task *task)
 {
@@ -117,7 +125,7 @@ static void purge_run(struct node *node, struct node_task *task)
     if (past->is_truncated)
         purge_scan(node, task);
     else if (past->count > 0 && !purge_is_erase(&task->op))
-        node_task_pause_for(node, task, PASS_PAUSE_US);
+        node_task_pause_for(node, task, purge_pause_us(task));
     else
         node_finish(node, task, &(struct node_outcome){.is_unchanged = !task->coord.is_created});
 }
