@@ -14,8 +14,14 @@
 #define FAMILIES (STORE_FAMILY_COUNT + 1)
 #define SEAL_KEY "seal"
 #define SEAL_SIZE 9u /* bytes: number of the batch u64 | STORE_FORMAT u8 */
+#define HOST_RECLAIM_RECENT 256u
 
 struct host_reclaim {
+    uint64_t written; /* commit thread: bytes of all rows so far */
+    /* Commit thread: large rows that were recently replaced, and `written` at that time. */
+    struct host_reclaim_recent {
+        uint64_t hash, written;
+    } recent[HOST_RECLAIM_RECENT];
     _Atomic uint64_t deleted;      /* bytes by which rows shrank since the last pass */
     _Atomic uint64_t replaced;     /* bytes of rows that were deleted or overwritten since then */
     uint64_t saved;                /* commit thread: `deleted` as the store has it */

@@ -36,6 +36,20 @@ static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE
 
 /* --- counting */
 
+/* Returns how many of the bytes that a row replaces are likely to be in a file. A version that is
+ * replaced before its memtable is flushed never gets there. Large rows that change all the time,
+ * such as queues and the tails of logs, would otherwise keep the whole store compacting. */
+static uint64_t reclaim_flushed_part(struct host_reclaim *reclaim, const struct store_row *row)
+{
+    uint64_t hash = store_key_hash(row->key), age = UINT64_MAX;
+    struct host_reclaim_recent *recent = &reclaim->recent[hash % HOST_RECLAIM_RECENT];
+
+    if (recent->hash == hash)
+        age = reclaim->written - recent->written;
+    *recent = (struct host_reclaim_recent){hash, reclaim->written};
+    return age < HOST_MEMTABLE_MIN ? row->replaced * age / HOST_MEMTABLE_MIN : row->replaced;
+}
+
 void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *rows,
                               uint32_t count, rocksdb_writebatch_t *batch)
 {
@@ -45,10 +59,13 @@ void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *
 
     for (uint32_t i = 0; i < count; i++) {
         uint64_t size = rows[i].is_delete ? 0 : rows[i].key.size + rows[i].value.size;
+        bool is_blob = rows[i].replaced >= HOST_BLOB_SIZE_MIN;
+        uint64_t flushed = is_blob ? reclaim_flushed_part(reclaim, &rows[i]) : rows[i].replaced;
 
+        reclaim->written += size;
         replaced += rows[i].replaced;
-        blobs += rows[i].replaced >= HOST_BLOB_SIZE_MIN ? rows[i].replaced : 0;
-        deleted += rows[i].replaced > size ? rows[i].replaced - size : 0;
+        blobs += is_blob ? flushed : 0;
+        deleted += flushed > size ? flushed - size : 0;
     }
     reclaim->replaced += replaced;
     reclaim->blobs_added += blobs;

@@ -119,6 +119,28 @@ TEST(test_a_pass_frees_what_was_deleted)
     }
 }
 
+TEST(test_versions_that_never_leave_the_memtable_are_no_garbage)
+{
+    static uint8_t value[65536];
+    struct store_row row = {
+        .family = STORE_OBJ, .key = slice_text("a queue's root"), .replaced = sizeof value};
+    char directory[SCRATCH_SIZE];
+    struct host_rocks *rocks;
+    struct store store;
+
+    scratch_make(directory);
+    rocks = opened(directory, 0);
+    store = host_rocks_ports(rocks);
+    for (unsigned i = 0; i < 100; i++) {
+        row.value = slice_of(value, i % 2 ? sizeof value : 1000);
+        assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+    }
+    assert_in_range(rocks->reclaim.blobs_added, sizeof value, 2 * sizeof value);
+    assert_in_range(rocks->reclaim.deleted, 1, 2 * sizeof value);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
 static bool is_due(uint64_t deleted, uint64_t replaced, uint64_t size, bool is_low)
 {
     return host_rocks_reclaim_is_due(
