@@ -20,6 +20,7 @@ struct chunk_store {
     void (*write)(void *context, struct slice bytes, uint8_t name[CHUNK_NAME_SIZE]);
     void *context;
     uint32_t inline_max; /* bytes that may be stored in the value itself */
+    bool has_deltas;     /* a change of the value is replicated as a difference, not whole */
     bool is_missing;     /* set by the value type when a read has failed */
 };
 

@@ -19,8 +19,9 @@
 #define PAGE_BOX_MAX (VALUE_SIZE_MAX - 64) /* bytes of a box that may have one */
 #define LOOSE_SHARE 200u                   /* of inline_max may be loose for each page, */
 #define LOOSE_PAGES 12u                    /* as if there were so many at least */
-#define VOID_SHARE 64u                     /* so many void bytes of a page count as a loose one */
-#define BOX_HEAD_SIZE 16u                  /* bytes of the value for a box in a page */
+#define LOOSE_PAGES_DELTAS 72u /* or this many, if a larger value costs no more traffic */
+#define VOID_SHARE 64u         /* so many void bytes of a page count as a loose one */
+#define BOX_HEAD_SIZE 16u      /* bytes of the value for a box in a page */
 #define PAGE_HEAD_SIZE (CHUNK_NAME_SIZE + 4u)
 
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf)
@@ -187,7 +188,8 @@ static void page_choose(struct page_stretch *all, uint32_t count, size_t over)
 bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts)
 {
     size_t inline_max = call->edit->chunks->inline_max, paged = redis_pages_count(parts), loose = 0;
-    size_t most = inline_max * (paged > LOOSE_PAGES ? paged : LOOSE_PAGES) / LOOSE_SHARE;
+    size_t least = call->edit->chunks->has_deltas ? LOOSE_PAGES_DELTAS : LOOSE_PAGES;
+    size_t most = inline_max * (paged > least ? paged : least) / LOOSE_SHARE;
     size_t full = paged < PAGE_FULL_MAX / PAGE_GROWS ? paged * PAGE_GROWS : PAGE_FULL_MAX;
     struct page_stretch *all;
     uint32_t count = 0, room = 0;

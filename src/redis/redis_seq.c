@@ -19,6 +19,7 @@
 #define BOX_FULL_MAX 65536u /* the same of very many boxes */
 #define BOX_GROWS 5u        /* for each box there is */
 #define PARTINGS_MAX 64u    /* of boxes in pages; for more changes at once they are copied */
+#define BOX_TAIL 64u        /* entries that are split off a large box in a page */
 #define BOX_PAGED 0x80000000u
 #define ENTRY_LEAST 2u
 #define HEAD_SIZE 4u
@@ -50,13 +51,18 @@ static const uint8_t *entry_size(const uint8_t *at, const uint8_t *end, uint32_t
 }
 
 /* Reads an entry and returns where the next one is; NULL: it is none. */
-static const uint8_t *entry_read(const uint8_t *at, const uint8_t *end, struct slice *key,
-                                 struct slice *item)
+static inline const uint8_t *entry_read(const uint8_t *at, const uint8_t *end, struct slice *key,
+                                        struct slice *item)
 {
     uint32_t key_size, item_size;
 
-    at = entry_size(at, end, &key_size);
-    at = at ? entry_size(at, end, &item_size) : NULL;
+    if (end - at >= 2 && (at[0] | at[1]) < 128) {
+        key_size = *at++;
+        item_size = *at++;
+    } else {
+        at = entry_size(at, end, &key_size);
+        at = at ? entry_size(at, end, &item_size) : NULL;
+    }
     if (!at || (size_t)(end - at) < (size_t)key_size + item_size)
         return NULL;
     *key = slice_of(at, key_size);
@@ -514,11 +520,28 @@ static uint32_t seq_take(struct redis_seq *seq, const struct redis_at *at, uint6
     return taken;
 }
 
+/* Finding the last entry of a box takes a pass over the box. Before that entry is removed from a
+ * large box in a page, the end of the box is split off, so that the next pops find a short one. */
+static void seq_split_tail(struct redis_seq *seq, struct redis_at *at)
+{
+    const struct redis_box *box = &seq->boxes[at->box];
+    struct redis_at cut;
+
+    if (!box->page || at->index + 1 != box->count || at->index <= 2 * BOX_TAIL)
+        return;
+    cut = seq_place_at(seq, at->box, at->index - BOX_TAIL);
+    seq_part(seq, &cut);
+    *at =
+        (struct redis_at){.box = at->box + 1, .index = BOX_TAIL, .offset = at->offset - cut.offset};
+}
+
 void redis_seq_remove_many(struct redis_seq *seq, struct redis_at *at, uint64_t count)
 {
     while (count > 0 && redis_seq_read(seq, at)) {
         uint32_t boxes = 0;
 
+        if (at->box + 1 == seq->box_count)
+            seq_split_tail(seq, at);
         if (count < seq->boxes[at->box].count - at->index)
             (void)seq_open_at(seq, at);
         for (; at->index == 0 && at->box + boxes < seq->box_count; boxes++) {

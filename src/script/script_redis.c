@@ -80,8 +80,13 @@ static bool call_read(lua_State *lua, struct slice *words, int count)
         size_t size;
 
         if (lua_type(lua, i) == LUA_TNUMBER) {
+            double value = lua_tonumber(lua, i);
+
             script_work(script_of(lua), 20);
-            snprintf(number, sizeof number, "%.17g", lua_tonumber(lua, i));
+            if (value >= 1 && value < 1e15 && value == (double)(int64_t)value) /* much faster */
+                snprintf(number, sizeof number, "%lld", (long long)value);
+            else
+                snprintf(number, sizeof number, "%.17g", value);
             lua_pushstring(lua, number);
             lua_replace(lua, i);
         } else if (lua_type(lua, i) != LUA_TSTRING) {

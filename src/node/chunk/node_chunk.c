@@ -219,6 +219,8 @@ struct chunk_store *node_chunks_store(struct node *node, struct node_task *round
                                        .write = round ? chunk_write : chunk_refuse,
                                        .context = context,
                                        .inline_max = most ? most : CHUNKS_INLINE_MAX}};
+    context->store.has_deltas = round && node_space_is_together(node, round->op.ns) &&
+                                !node_history_is_on(node, round->op.ns);
     return &context->store;
 }
 

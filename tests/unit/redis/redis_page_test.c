@@ -61,6 +61,22 @@ TEST(test_a_push_onto_many)
     assert_in_range(call_row().size, 1, 2 * INSIDE);
 }
 
+TEST(test_pops_from_the_end_of_a_page_return_every_element)
+{
+    char reply[32];
+
+    fill("RPUSH", 20000);
+    call_pages(INSIDE);
+    for (unsigned i = 20000; i > 10000; i -= 4)
+        for (unsigned k = 3; k <= 4; k++) {
+            (void)snprintf(reply, sizeof reply, "$8 m%07u", i - k);
+            SAYS("RPOP k", reply);
+            (void)call("RPOP k");
+        }
+    SAYS("LLEN k", ":10000");
+    assert_in_range(call_row().size, 1, INSIDE / 2);
+}
+
 TEST(test_an_addition_anywhere)
 {
     fill("ZADD", 40000);
