@@ -72,8 +72,10 @@ static void direct_open(struct direct *direct, struct direct_key *key)
     key->first = key->now;
 }
 
-/* Returns the copy of a key, or NULL after setting direct->status. */
-static struct direct_key *direct_key(struct direct *direct, struct slice name)
+/* Returns the copy of a key, or NULL after setting direct->status. If the key was not announced and
+ * its row must be loaded, the run continues as if the key were absent. Its result is then void, but
+ * it finds the other rows to load. Otherwise each of those would cost a run of its own. */
+static struct direct_key *direct_key(struct direct *direct, struct slice name, bool is_announced)
 {
     struct node *node = direct->node;
     struct direct_key *key = map_get(&direct->keys, name);
@@ -87,12 +89,14 @@ static struct direct_key *direct_key(struct direct *direct, struct slice name)
         key = effects_alloc(node->fx, sizeof(*key));
         key->name = effects_copy(node->fx, name);
         key->hash_prefix = node_key_prefix(node, direct->task->op.ns, name);
-        if (map_put(&direct->keys, name, key) != STATUS_OK)
+        if (map_put(&direct->keys, name, key) != STATUS_OK) {
             status = STATUS_UNSUPPORTED;
-        else if (node_log_get(node, direct->log, key->hash_prefix, name, &key->row))
+        } else if (node_log_get(node, direct->log, key->hash_prefix, name, &key->row)) {
             direct_open(direct, key);
-        else
+        } else {
             direct->is_missing = true;
+            direct->is_void |= key->is_loaded = !is_announced;
+        }
         direct->read_size += key->row.size;
     }
     if (key && key->is_loaded && status == STATUS_COLD)
@@ -107,7 +111,7 @@ void node_direct_expect(void *context, struct slice name)
     struct direct *direct = context;
     enum status before = direct->status;
 
-    (void)direct_key(direct, name);
+    (void)direct_key(direct, name, true);
     direct->status = before; /* the key may not be needed after all */
 }
 
@@ -122,7 +126,7 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
 {
     struct direct *direct = context;
     struct node *node = direct->node;
-    struct direct_key *key = direct->status == STATUS_OK ? direct_key(direct, name) : NULL;
+    struct direct_key *key = direct->status == STATUS_OK ? direct_key(direct, name, false) : NULL;
     struct crdt_object *object = &node->object_b;
     struct strong_answers answers = {.bytes = *out};
     struct node_task *step = direct->step, *round;

@@ -145,16 +145,15 @@ static enum status direct_execute(struct direct *direct, struct buffer *reply)
 
     if (direct->task->waits >= RUNS_MAX || !node_clock_is_known(node))
         return STATUS_UNSUPPORTED;
-    if (op->kv.update == UPDATE_DIRECT)
-        return direct_transaction(direct, reply);
     call.steps = op->kv.body;
     call.seed = hash_xxh64(op->kv.once.actor, &op->kv.once.stamp, sizeof(op->kv.once.stamp));
     call.default_expiry = node_value_expiry(node, op->ns, call.wall_ms);
     call.clock = &node->script_clock;
     call.script_calls = node->metrics.script_calls;
-    status =
-        node->value_type->run ? node->value_type->run(&call, &keys, reply) : STATUS_UNSUPPORTED;
-    return direct->status == STATUS_OK ? status : direct->status;
+    status = op->kv.update == UPDATE_DIRECT ? direct_transaction(direct, reply)
+             : node->value_type->run        ? node->value_type->run(&call, &keys, reply)
+                                            : STATUS_UNSUPPORTED;
+    return direct->is_void ? STATUS_COLD : direct->status == STATUS_OK ? status : direct->status;
 }
 
 static void direct_run(struct node *node, struct node_log *log, struct node_task *task)

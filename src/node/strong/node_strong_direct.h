@@ -31,6 +31,7 @@ struct direct {
     struct map keys;            /* name -> struct direct_key */
     struct direct_key *blocked; /* it needs a round first, or its chunks */
     bool is_missing;            /* a row is being loaded */
+    bool is_void;               /* the run has taken such a row for absent */
     enum status status;         /* why the run cannot finish */
     uint32_t mark;
     struct buffer events; /* n x (key size u16 | key | revision u64 | size u32 | events) */
