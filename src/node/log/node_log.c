@@ -46,11 +46,12 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
         return NULL;
     }
     log->ns = slice_of(memcpy(log->name, ns.data, ns.size), ns.size);
-    log->flush_at = log->compare_at = INSTANT_NEVER;
+    log->flush_at = log->compare_at = log->send_at = INSTANT_NEVER;
     list_push_back(&node->logs->all, &log->in_logs);
     list_init(&log->queue);
     list_init(&log->installed);
     list_init(&log->waiters);
+    list_init(&log->delayed);
     list_init(&log->cached);
     list_init(&log->walks);
     map_init(&log->rows, UINT32_MAX, node->founding.hash_seed);
@@ -142,6 +143,8 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
 
     log->state = LOG_FOLLOWING;
     log->term++;
+    log->fast_count = 0;
+    node_log_send_delayed(node, log);
     node_log_distrust(node, log);
     node_log_entry_free(node, log, log->chosen, waiters);
     node_log_entry_free(node, log, log->proposed, waiters);
@@ -404,6 +407,7 @@ static void log_round_done(struct node *node, struct node_task *driver,
     bool is_current = log && log->driver == driver->parent;
     struct node_outcome common = {.status = outcome->status};
     struct list tasks;
+    bool is_write = is_current && log->next;
 
     node_task_end(node, driver);
     if (!is_current)
@@ -428,6 +432,8 @@ static void log_round_done(struct node *node, struct node_task *driver,
     }
     node_logs_wake(node, node->now);
     node_log_resume(node, &tasks, &common);
+    if (is_write && log->state == LOG_LEADING)
+        node_log_note_quorum(node, log, outcome);
     if (log->state == LOG_LEADING)
         node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
 }
@@ -455,7 +461,9 @@ void node_logs_expire(struct node *node)
             node_log_compare(node, log);
         if (log->driver == 0)
             log_drive(node, log);
-        node_logs_wake(node, log_deadline(log));
+        if (log->send_at <= node->now)
+            node_log_send_delayed(node, log);
+        node_logs_wake(node, instant_min(log_deadline(log), log->send_at));
     }
 }
 

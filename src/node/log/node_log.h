@@ -109,6 +109,12 @@ enum log_request node_log_find_reply(struct node *node, struct node_log *log, co
 void node_log_keep_reply(struct node *node, struct node_log *log, struct dot id,
                          const struct log_reply *reply);
 
+/* --- node_log_delay.c */
+
+/* Returns true if the log keeps a message with its tail, and sends it later. */
+bool node_log_delays(struct node *node, uint64_t to, const struct frame *head,
+                     const struct message_put_obj *put);
+
 /* --- node_log_install.c */
 
 /* Starts to install the chosen entry of a tail that `task` is writing. */

@@ -104,6 +104,13 @@ struct node_log {
     uint64_t paused_layout;
     uint8_t conflicts; /* recent ones */
     instant conflict_at;
+    /* node_log_delay.c */
+    struct list delayed;
+    size_t delayed_size;
+    instant delayed_until, send_at; /* the second is earlier while a round is running */
+    uint64_t quorum_us;             /* a moving average of the time to a write quorum */
+    uint64_t fast[ROUTE_MAX];       /* the other owners in the last write quorum */
+    uint8_t fast_count;
     /* node_log_rows.c */
     struct map rows; /* key -> struct log_row */
     struct list cached;
@@ -185,6 +192,13 @@ enum status node_log_store_chunks(struct node *node, struct log_entry *entry);
 /* Ends the tasks from node_chunks_detach in a list. */
 void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome);
 void node_log_move_tasks(struct list *to, struct list *from);
+
+/* --- node_log_delay.c */
+
+void node_log_send_delayed(struct node *node, struct node_log *log);
+/* Learns from a stored tail which owners are slow. */
+void node_log_note_quorum(struct node *node, struct node_log *log,
+                          const struct node_outcome *outcome);
 
 /* --- node_log_tail.c */
 

@@ -64,6 +64,9 @@ void node_quorum_send(struct node *node, const struct quorum_output *ask)
     }
     if (ask->kind == QUORUM_SEND_GET)
         balance_started(node->balance, node->now, ask->to);
+    if (ask->kind == QUORUM_SEND_PUT && slice_equal(ask->ns, slice_text(LOG_NAMESPACE)) &&
+        node->above->log_delays(node, ask->to, &head, &message.put_obj))
+        return;
     (void)node_send(node, ask->to, &head, &message); /* silence is a failure quorum understands */
 }
 

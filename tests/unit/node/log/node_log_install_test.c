@@ -20,7 +20,7 @@ TEST(test_a_small_change_sends_little)
     sent = counted(log.net, METRIC_MESH_BYTES_OUT);
     put_version(log.net, log.owners[0], 2000);
     (void)log_barrier(log.net, log.owners[0]);
-    net_run(log.net, 3);
+    net_run(log.net, 15);
     assert_in_range(counted(log.net, METRIC_MESH_BYTES_OUT) - sent, 1, sizeof text);
     for (unsigned peer = 0; peer < 3; peer++)
         assert_true(log_stores(log.net, peer, text));

@@ -1,5 +1,6 @@
 /* node_log_test.c: the sequencer commits in batches, and another owner continues its log. */
 #include "log_net.h"
+#include "redis_program.h"
 
 TEST(test_many_keys_cost_one_round)
 {
@@ -203,6 +204,73 @@ TEST(test_cold_rows_are_loaded_first)
     }
     log_increment(log.net, 1, 60);
     assert_int_equal(script_number(log.net, 2, "a59"), 2);
+    net_delete(log.net);
+}
+
+TEST(test_cold_rows_that_a_script_computes_are_loaded_together)
+{
+    static const char sha[] = "0123456789012345678901234567890123456789";
+    struct log_net log = log_net(3);
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_PROGRAM,
+                    .kv.is_multi_row = true,
+                    .kv.returns_value = true,
+                    .is_brief = true,
+                    .ns = slice_text(LOCKS)};
+    struct buffer program = {.max = 1000};
+    instant began;
+
+    log_increment(log.net, 0, 60);
+    net_run(log.net, 3000);
+    log.net->peers[log.owners[0]].is_cold = true;
+    node_set_cache_limit(log.net->peers[log.owners[0]].node, 0);
+    node_cache_clear(log.net->peers[log.owners[0]].node);
+    assert_true(program_put(&program, PROGRAM_HEAD, 0, SLICE_NONE));
+    assert_true(program_put_source(
+        &program, sha, slice_text("for i = 0, 59 do redis.call('INCR', 'a' .. i) end")));
+    assert_true(
+        program_put_command(&program, PROGRAM_EVAL, 0, (struct slice[]){slice_text(sha)}, 1));
+    op.kv.body = slice_of(program.data, program.size);
+    began = log.net->now;
+    assert_int_equal(net_do(log.net, log.owners[0], &op)->status, STATUS_OK);
+    assert_in_range(log.net->now - began, 1, INSTANT_MS(30));
+    assert_int_equal(script_number(log.net, 2, "a0"), 2);
+    assert_int_equal(script_number(log.net, 2, "a59"), 2);
+    buffer_close(&program);
+    net_delete(log.net);
+}
+
+static uint64_t tail_messages(struct log_net log, unsigned rank)
+{
+    return net_metric(log.net, log.owners[rank], METRIC_MESH_MESSAGES_IN);
+}
+
+TEST(test_the_slowest_owner_gets_tails_later_unless_it_is_needed)
+{
+    struct log_net log = log_net(3);
+    const struct node_log *sequencer;
+    unsigned fast, slow;
+    uint64_t before;
+    instant began;
+
+    log_increment(log.net, log.owners[0], 0);
+    log_increment(log.net, log.owners[0], 0);
+    net_run(log.net, 200);
+    sequencer = node_log_find(log.net->peers[log.owners[0]].node, slice_text(LOCKS));
+    fast = sequencer->fast[0] == log.net->peers[log.owners[1]].node->self ? 1 : 2;
+    slow = 3 - fast;
+    before = tail_messages(log, slow);
+    log_increment(log.net, log.owners[0], 0);
+    assert_int_equal(tail_messages(log, slow), before);
+    net_run(log.net, 200);
+    assert_true(log_stores(log.net, log.owners[slow], "3"));
+    log.net->peers[log.owners[fast]].is_held = true;
+    began = log.net->now;
+    log_increment(log.net, log.owners[0], 0);
+    assert_in_range(log.net->now - began, INSTANT_MS(6), INSTANT_MS(16));
+    began = log.net->now;
+    log_increment(log.net, log.owners[0], 0);
+    assert_in_range(log.net->now - began, 1, INSTANT_MS(5));
     net_delete(log.net);
 }
 
