@@ -197,7 +197,7 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_ROUND] = {.begin = node_strong_resume, .loaded = node_proposer_loaded,
                     .stored = node_proposer_stored, .answered = round_answered,
                     .expired = node_task_end},
-    [TASK_LOG] = {.loaded = node_log_loaded, .stored = node_log_stored,
+    [TASK_LOG] = {.loaded = node_log_loaded, .stored = node_log_item_done,
                   .answered = node_log_answered},
     [TASK_PROMISE] = {.loaded = node_strong_loaded, .stored = node_strong_stored,
                       .expired = node_task_end},

@@ -289,14 +289,12 @@ static bool space_can_move(struct node *node, const struct op *op)
 {
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
-        uint64_t id8 = id_prefix(&record->id);
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
-            ((id8 != node->self && !node_peer_is_reachable(node, id8)) ||
-             node_peer_is_full(node, id8)))
+            node_peer_is_full(node, id_prefix(&record->id)))
             return false;
     }
-    return op->lock || op->space.is_dry_run;
+    return node_any_down(node) == 0 && (op->lock || op->space.is_dry_run);
 }
 
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:

@@ -30,6 +30,7 @@ struct node_above {
     void (*logged)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
     /* Returns whether garbage collection must keep a version of a key in such a namespace. */
     bool (*log_keeps)(struct node *node, struct slice ns, uint64_t version);
+    /* Returns true if a log keeps the message with its tail, and sends it later. */
     bool (*log_delays)(struct node *node, uint64_t to, const struct frame *head,
                        const struct message_put_obj *put);
 

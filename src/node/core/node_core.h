@@ -286,6 +286,8 @@ struct node_peer *node_peer(struct node *node, uint64_t id8);
 bool node_peer_address(struct node *node, uint64_t id8, struct address *address);
 /* Tells whether a peer is there for all we know. */
 bool node_peer_is_reachable(struct node *node, uint64_t id8);
+/* Returns a peer of the placement list that is down, or 0. */
+uint64_t node_any_down(struct node *node);
 /* Returns whether a peer of the placement list owns partitions, and is this peer or reachable. */
 bool node_owner_is_up(struct node *node, const struct place_record *record);
 /* Something came from a peer: it does not stand still. */

@@ -81,6 +81,19 @@ bool node_peer_is_reachable(struct node *node, uint64_t id8)
            !node_is_blocked(node, id8) && !node_is_too_old(node, view->record->features);
 }
 
+uint64_t node_any_down(struct node *node)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
+            !node_peer_is_reachable(node, id8))
+            return id8;
+    }
+    return 0;
+}
+
 bool node_is_too_old(const struct node *node, uint32_t features)
 {
     return (!(features & FEATURE_REPLICAS) && node->place && place_factors(node->place) != 0) ||

@@ -46,20 +46,6 @@ unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[R
                : 0;
 }
 
-/* Returns a peer of the placement list that is down, or 0. */
-static uint64_t gc_any_down(struct node *node)
-{
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-        uint64_t id8 = id_prefix(&record->id);
-
-        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
-            !node_peer_is_reachable(node, id8))
-            return id8;
-    }
-    return 0;
-}
-
 uint64_t node_tombstones(struct node *node, uint64_t *absent)
 {
     uint64_t count = 0;
@@ -78,7 +64,7 @@ uint64_t node_tombstones(struct node *node, uint64_t *absent)
         is_owed |= !node->above->is_owed_nothing(node, p);
     }
     if (is_owed && *absent == 0)
-        *absent = gc_any_down(node);
+        *absent = node_any_down(node);
     return count;
 }
 

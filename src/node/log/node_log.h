@@ -92,6 +92,9 @@ bool node_log_names_reply(struct node *node, const struct op_list *request, stru
  * in node_log_await_commit. */
 void node_log_names(struct node *node, struct node_log *log, struct node_task *task);
 void node_log_names_loaded(struct node *node, struct node_read *read, const struct event *event);
+
+/* --- node_log_count.c */
+
 void node_log_locks_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_log_replies.c: detects the retries of requests that have no row to hold their id */
@@ -135,7 +138,8 @@ void node_logs_tick(struct node *node);
 void node_log_loaded(struct node *node, struct node_task *task, enum status status,
                      struct slice row);
 void node_log_answered(struct node *node, struct node_task *task, const struct quorum_output *done);
-void node_log_stored(struct node *node, struct node_task *task, enum status status);
+/* Ends the installation of a row. It is in node_log_install.c. */
+void node_log_item_done(struct node *node, struct node_task *task, enum status status);
 
 /* --- node_log_trust.c */
 

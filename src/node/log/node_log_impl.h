@@ -120,6 +120,7 @@ struct node_log {
     /* node_log_names.c */
     struct list walks;
     uint32_t walk_count;
+    /* node_log_count.c */
     struct log_count {
         struct blob *from; /* the index has no locked key before this; NULL: nothing was read */
         uint64_t read;     /* the id of the read in flight, or 0 */
@@ -234,13 +235,16 @@ void node_log_rows_trim(struct node *node, struct node_log *log);
 /* Drops all rows, which must have no pins, and moves their waiters to `waiters`. */
 void node_log_rows_clear(struct node_log *log, struct list *waiters);
 
-/* --- node_log_names.c */
+/* --- node_log_count.c */
 
 /* Takes an unknown number of keys from this peer's store, if that has exactly the latest rows and
  * none of them may have an uncounted lock. */
 void node_log_recount(struct node *node, struct node_log *log);
 /* Makes the search for locks start again. */
 void node_log_count_reset(struct node_log *log);
+
+/* --- node_log_names.c */
+
 /* Reports a change to the listings in progress. */
 void node_log_walks_note(struct node_log *log, struct slice key, struct slice row);
 /* Ends those listings, and moves their tasks to `waiters`. */
@@ -256,10 +260,9 @@ void node_log_replies_clear(struct node_log *log);
 /* --- node_log_install.c */
 
 bool node_log_is_installing(const struct node *node, const struct node_log *log, uint64_t tail);
-/* Continue the installation of a row with its stored version, and with its outcome. */
+/* Continues the installation of a row with its stored version. */
 void node_log_item_loaded(struct node *node, struct node_task *task, enum status status,
                           struct slice row);
-void node_log_item_done(struct node *node, struct node_task *task, enum status status);
 void node_log_tail_loaded(struct node *node, struct node_task *task, enum status status,
                           struct slice row);
 void node_log_installs_close(struct node *node);

@@ -12,15 +12,12 @@
 #include <stdlib.h>
 
 #include "node_log_impl.h"
-#include "move/node_move.h"
-#include "repair/node_repair.h"
 
 #define WALK_ROWS_MAX (4 * LIST_SNAPSHOT_MAX) /* including deleted and expired keys */
 #define WALK_PAGE_MIN 32u
 #define WALKS_MAX 64u
 /* Up to so many keys are counted by a walk, which leaves out those that have expired. */
 #define COUNT_WALKED_MAX 10000u
-#define COUNT_AGAIN_US INSTANT_MS(200) /* after an index row that may be locked */
 #define REPLY_FIXED 5u
 
 enum walk_mode { WALK_PAGE, WALK_SNAPSHOT, WALK_COUNT };
@@ -114,15 +111,11 @@ void node_log_walks_note(struct node_log *log, struct slice key, struct slice ro
 
 /* --- starting and ending */
 
-/* Frees a walk, and moves its task to `waiters`. */
-static void walk_free(struct node_log *log, struct log_walk *walk, struct list *waiters)
+static void walk_free(struct node_log *log, struct log_walk *walk)
 {
     const struct map_entry *at = NULL;
-    struct list *link = list_pop_front(&walk->waiter);
     void *gone;
 
-    if (link)
-        list_push_back(waiters, link);
     while ((at = map_next(&walk->changed, at, NULL, &gone)))
         free(gone);
     map_close(&walk->changed);
@@ -136,8 +129,10 @@ static void walk_free(struct node_log *log, struct log_walk *walk, struct list *
 
 void node_log_walks_clear(struct node_log *log, struct list *waiters)
 {
-    while (!list_is_empty(&log->walks))
-        walk_free(log, list_entry(log->walks.next, struct log_walk, in_log), waiters);
+    list_for_each_safe (&log->walks, link) {
+        node_log_move_tasks(waiters, &list_entry(link, struct log_walk, in_log)->waiter);
+        walk_free(log, list_entry(link, struct log_walk, in_log));
+    }
 }
 
 /* A lock may belong to a transaction that has committed, and the index does not show it. */
@@ -218,7 +213,6 @@ static bool walk_begin(struct node *node, struct node_log *log, struct node_task
     size_t prefix_size = read_slice(&in, read_u16(&in)).size;
     bool can_walk = log->walk_count < WALKS_MAX && walk_is_possible(node, log);
     struct log_walk *walk;
-    struct list none;
 
     if (in.is_bad || mode > WALK_COUNT || limit - 1 >= LIST_SNAPSHOT_MAX ||
         prefix_size > KEY_SIZE_MAX || reader_left(&in) > KEY_SIZE_MAX)
@@ -241,8 +235,7 @@ static bool walk_begin(struct node *node, struct node_log *log, struct node_task
     list_push_back(&log->walks, &walk->in_log);
     log->walk_count++;
     if (!walk_start(node, log, walk, task)) {
-        list_init(&none);
-        walk_free(log, walk, &none);
+        walk_free(log, walk);
         return false;
     }
     list_push_back(&walk->waiter, &task->in_load);
@@ -346,14 +339,13 @@ static bool walk_answer(struct node *node, const struct node_log *log, const str
 static void walk_end(struct node *node, struct node_log *log, struct log_walk *walk,
                      struct slice bound)
 {
-    struct list *link = list_pop_front(&walk->waiter), none;
+    struct list *link = list_pop_front(&walk->waiter);
     struct node_task *task = link ? list_entry(link, struct node_task, in_load) : NULL;
 
     if (task && (walk->is_failed || log->epoch != walk->epoch || !walk_is_possible(node, log) ||
                  !walk_answer(node, log, walk, task, bound)))
         task->coord.verdict = STATUS_UNSUPPORTED;
-    list_init(&none);
-    walk_free(log, walk, &none);
+    walk_free(log, walk);
     if (task)
         node_log_await_commit(node, log, task);
 }
@@ -416,90 +408,4 @@ void node_log_names_loaded(struct node *node, struct node_read *read, const stru
                  is_last || walk->is_failed
                      ? SLICE_NONE
                      : slice_of(last.data + walk->name_at, last.size - walk->name_at));
-}
-
-/* --- an unknown number of keys
- *
- * A move may bring locks of transactions, which the log has not counted, and whose keys may be
- * about to appear or disappear. The sequencer therefore first reads its key index, and waits at
- * each row that may be locked. It then takes the number of keys from its store. */
-
-void node_log_count_reset(struct node_log *log)
-{
-    blob_drop(&log->count.from);
-    log->count = (struct log_count){0};
-}
-
-/* Returns the part of the namespace's index that is not checked yet. */
-static struct store_range count_range(struct node *node, const struct node_log *log)
-{
-    uint64_t prefix = node_key_prefix(node, log->ns, slice_text(LOG_ANY_KEY));
-    uint8_t *buffer = effects_alloc(node->fx, STORE_KEY_SIZE_MAX);
-    struct slice row_key = store_key_obj(prefix, log->ns, SLICE_NONE, buffer);
-    struct slice until = slice_of(buffer + HASH_PREFIX_SIZE, row_key.size - HASH_PREFIX_SIZE);
-    struct slice from =
-        effects_copy(node->fx, log->count.from ? blob_slice(log->count.from) : until);
-
-    buffer[row_key.size - 1]++; /* the class follows the namespace */
-    return (struct store_range){.family = STORE_IDX,
-                                .from = from,
-                                .until = until,
-                                .rows_max = SCAN_ROWS_MAX,
-                                .bytes_max = SCAN_BYTES_MAX};
-}
-
-static void count_check(struct node *node, struct node_log *log)
-{
-    struct store_range range = count_range(node, log);
-    struct node_read *read = node_read_start(node, READ_LOCKS, &range);
-
-    if (!read)
-        return;
-    read->row_key = blob_keep(log->ns);
-    log->count.read = read->ticket;
-}
-
-void node_log_locks_loaded(struct node *node, struct node_read *read, const struct event *event)
-{
-    struct node_log *log = node_log_find(node, blob_slice(read->row_key));
-    bool is_current = log && log->count.read == read->ticket;
-    uint32_t unlocked = 0;
-
-    while (unlocked < event->loaded.count && event->loaded.rows[unlocked].value.size > 0)
-        unlocked++;
-    if (is_current && unlocked > 0) {
-        blob_drop(&log->count.from);
-        log->count.from = node_key_behind(event->loaded.rows[unlocked - 1].key);
-    }
-    node_read_end(node, read);
-    if (!is_current)
-        return;
-    log->count.read = 0;
-    log->count.is_checked = unlocked == event->loaded.count && event->loaded.status == STATUS_END;
-    if (log->count.is_checked)
-        node_log_recount(node, log);
-    else if (unlocked > 0 && unlocked == event->loaded.count && event->loaded.status == STATUS_OK)
-        count_check(node, log);
-    else
-        log->count.again_at = node->now + COUNT_AGAIN_US;
-}
-
-void node_log_recount(struct node *node, struct node_log *log)
-{
-    const struct node_size *size;
-
-    if (log->keys != LOG_KEYS_UNKNOWN || !node_log_is_leading(node, log) || log->untrusted > 0 ||
-        log->proposed || log->chosen || !list_is_empty(&log->queue) ||
-        !list_is_empty(&log->installed) || node->misplaced->swept != node->classes ||
-        !node_sizes_are_whole(node) || node->sizes->rest.bytes != 0 ||
-        !node_log_trusts_all(node, log))
-        return;
-    if (!log->count.is_checked) {
-        if (log->count.read == 0 && node->now >= log->count.again_at)
-            count_check(node, log);
-        return;
-    }
-    size = map_get(&node->sizes->by_name, log->ns);
-    log->keys = size ? (uint64_t)size->keys : 0;
-    node_log_count_reset(log);
 }

@@ -94,14 +94,10 @@ void node_log_rows_trim(struct node *node, struct node_log *log)
 
 void node_log_rows_clear(struct node_log *log, struct list *waiters)
 {
-    struct list *link;
-    void *value;
+    void *row;
 
-    while (map_next(&log->rows, NULL, NULL, &value)) {
-        struct log_row *row = value;
-
-        while ((link = list_pop_front(&row->waiters)))
-            list_push_back(waiters, link);
+    while (map_next(&log->rows, NULL, NULL, &row)) {
+        node_log_move_tasks(waiters, &((struct log_row *)row)->waiters);
         row_free(log, row);
     }
 }

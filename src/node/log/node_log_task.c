@@ -62,8 +62,3 @@ void node_log_answered(struct node *node, struct node_task *task, const struct q
 {
     task_read(node, task, done->status, done->object);
 }
-
-void node_log_stored(struct node *node, struct node_task *task, enum status status)
-{
-    node_log_item_done(node, task, status);
-}

@@ -307,17 +307,7 @@ static void misplaced_finish(struct node *node)
 
 uint64_t node_space_move_awaits(struct node *node)
 {
-    if (!node_space_is_moving(node, SLICE_NONE))
-        return 0;
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-        uint64_t id8 = id_prefix(&record->id);
-
-        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
-            !node_peer_is_reachable(node, id8))
-            return id8;
-    }
-    return 0;
+    return node_space_is_moving(node, SLICE_NONE) ? node_any_down(node) : 0;
 }
 
 static void misplaced_end_moves(struct node *node)

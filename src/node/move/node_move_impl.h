@@ -57,8 +57,9 @@ void node_owed_write(struct node *node);
 /* node_resize.c */
 /* Withdraws this peer's change of a replication factor, or queues it again, if it cannot continue.
  */
-void node_resize_inherit(struct node *node);
 void node_resize_tick(struct node *node);
+/* Gives the class of `together` namespaces the default factor, unless one of them sets its own. */
+void node_resize_inherit(struct node *node);
 /* If the current move lowers a replication factor, starts to read the rows that stay on this peer,
  * so that damage is found while the other copies exist. */
 void node_resize_verify(struct node *node);

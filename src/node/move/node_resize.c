@@ -74,7 +74,6 @@ void node_resize_cancel(struct node *node)
     node_place_resize(node, (struct place_resize){0});
 }
 
-/* Gives the class of `together` namespaces the default factor, unless one of them sets its own. */
 void node_resize_inherit(struct node *node)
 {
     struct place_resize resize = {.class = (uint8_t)place_class_together(node->place),
