@@ -250,7 +250,8 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
     round->round.is_full = status == STATUS_NO_SPACE;
     node_chunks_finish(node, round,
                        round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
-    if (status == STATUS_CONFLICT)
+    /* A log has its own backoff, and the time that a round has waited for it means nothing. */
+    if (status == STATUS_CONFLICT && !node_space_is_together(node, round->op.ns))
         pause += instant_min(node_strong_contended(node, round),
                              node_round_deadline(node, round) - node->now);
     if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT && status != STATUS_LAYOUT)
