@@ -5,6 +5,7 @@
 
 #define READ_SIZE_MAX (16u << 20)   /* bytes of the rows of one request */
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
+#define VOID_RUNS_MAX 6u /* they may take an expensive branch, and find only one row each */
 
 /* --- the private copies */
 
@@ -95,7 +96,8 @@ static struct direct_key *direct_key(struct direct *direct, struct slice name, b
             direct_open(direct, key);
         } else {
             direct->is_missing = true;
-            direct->is_void |= key->is_loaded = !is_announced;
+            key->is_loaded = !is_announced && direct->task->waits < VOID_RUNS_MAX;
+            direct->is_void |= key->is_loaded;
         }
         direct->read_size += key->row.size;
     }

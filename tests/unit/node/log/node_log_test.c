@@ -207,7 +207,8 @@ TEST(test_cold_rows_are_loaded_first)
     net_delete(log.net);
 }
 
-TEST(test_cold_rows_that_a_script_computes_are_loaded_together)
+/* Runs a script at a sequencer whose keys "a0" to "a59" are cold, and have the value 1. */
+static struct log_net run_cold_script(const char *text, instant *took)
 {
     static const char sha[] = "0123456789012345678901234567890123456789";
     struct log_net log = log_net(3);
@@ -218,7 +219,7 @@ TEST(test_cold_rows_that_a_script_computes_are_loaded_together)
                     .is_brief = true,
                     .ns = slice_text(LOCKS)};
     struct buffer program = {.max = 1000};
-    instant began;
+    struct slice name = slice_text(sha);
 
     log_increment(log.net, 0, 60);
     net_run(log.net, 3000);
@@ -226,17 +227,37 @@ TEST(test_cold_rows_that_a_script_computes_are_loaded_together)
     node_set_cache_limit(log.net->peers[log.owners[0]].node, 0);
     node_cache_clear(log.net->peers[log.owners[0]].node);
     assert_true(program_put(&program, PROGRAM_HEAD, 0, SLICE_NONE));
-    assert_true(program_put_source(
-        &program, sha, slice_text("for i = 0, 59 do redis.call('INCR', 'a' .. i) end")));
-    assert_true(
-        program_put_command(&program, PROGRAM_EVAL, 0, (struct slice[]){slice_text(sha)}, 1));
+    assert_true(program_put_source(&program, sha, slice_text(text)));
+    assert_true(program_put_command(&program, PROGRAM_EVAL, 0, &name, 1));
     op.kv.body = slice_of(program.data, program.size);
-    began = log.net->now;
+    *took = log.net->now;
     assert_int_equal(net_do(log.net, log.owners[0], &op)->status, STATUS_OK);
-    assert_in_range(log.net->now - began, 1, INSTANT_MS(30));
+    *took = log.net->now - *took;
+    buffer_close(&program);
+    return log;
+}
+
+TEST(test_cold_rows_that_a_script_computes_are_loaded_together)
+{
+    instant took;
+    struct log_net log =
+        run_cold_script("for i = 0, 59 do redis.call('INCR', 'a' .. i) end", &took);
+
+    assert_in_range(took, 1, INSTANT_MS(30));
     assert_int_equal(script_number(log.net, 2, "a0"), 2);
     assert_int_equal(script_number(log.net, 2, "a59"), 2);
-    buffer_close(&program);
+    net_delete(log.net);
+}
+
+TEST(test_wrong_guesses_about_cold_rows_are_bounded)
+{
+    instant took;
+    struct log_net log =
+        run_cold_script("for i = 0, 59 do if not redis.call('GET', 'a' .. i) then "
+                        "for k = 1, 10 do redis.call('GET', i .. ':' .. k) end return end end",
+                        &took);
+
+    assert_in_range(net_metric(log.net, log.owners[0], METRIC_STORE_READ_DISK), 60, 300);
     net_delete(log.net);
 }
 
