@@ -58,6 +58,8 @@ struct log_write {
 /* Adds the changes of one request to one entry. */
 void node_log_put(struct node *node, struct node_log *log, const struct log_write *writes,
                   uint32_t count);
+/* Returns the bytes that a write takes in an entry, at most. */
+size_t node_log_write_size(const struct log_write *write, bool has_history);
 /* Makes a task wait until all changes so far are committed. */
 void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task);
 /* Makes a task wait until they are installed on a majority. Later changes are dated after `time`.

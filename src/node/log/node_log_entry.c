@@ -105,6 +105,42 @@ static uint64_t write_inspect(struct slice row, uint64_t *keys, uint32_t *locks)
     return object.entry_count == 1 ? crdt_order_version(&object) : 0;
 }
 
+/* With history, a new version names the one before it. Garbage collection may drop a tombstone
+ * before its successor is installed. The entry therefore repeats it, so that it is retained. */
+static bool write_repeats_tombstone(const struct log_write *write, bool has_history,
+                                    uint64_t *version)
+{
+    SCRATCH struct crdt_object object;
+
+    if (!has_history || write->before.size == 0 ||
+        crdt_object_decode(write->before, &object) != STATUS_OK)
+        return false;
+    *version = crdt_order_version(&object);
+    return crdt_object_is_dead(&object, 0) && crdt_order_revision(&object) > 1;
+}
+
+size_t node_log_write_size(const struct log_write *write, bool has_history)
+{
+    uint64_t version;
+
+    return write_size(write->key, blob_slice(write->row).size) +
+           (write_repeats_tombstone(write, has_history, &version)
+                ? write_size(write->key, write->before.size)
+                : 0);
+}
+
+static struct log_change *entry_append(struct log_entry *entry, struct log_row *row)
+{
+    struct log_change *change = (void *)buffer_reserve(&entry->changes, sizeof(*change));
+
+    ensure(change);
+    *change = (struct log_change){.row = row};
+    row->entry = entry->number;
+    row->position = (uint32_t)(entry->changes.size / sizeof(*change));
+    entry->changes.size += sizeof(*change);
+    return change;
+}
+
 /* History needs every version. Without it, an entry has only the last version of each key. */
 static void entry_add(struct node_log *log, struct log_entry *entry, const struct log_write *write,
                       bool has_history)
@@ -113,7 +149,15 @@ static void entry_add(struct node_log *log, struct log_entry *entry, const struc
     uint32_t was_locked = 0;
     uint64_t had = 0, has = 0, base = write_inspect(write->before, &had, &was_locked);
     struct log_change *change;
+    uint64_t version;
 
+    if (row->entry != entry->number && write_repeats_tombstone(write, has_history, &version)) {
+        change = entry_append(entry, row);
+        change->value = blob_keep(write->before);
+        change->version = version;
+        entry->size += write_size(write->key, write->before.size);
+        row->pins++;
+    }
     if (row->entry == entry->number && !has_history) {
         change = (struct log_change *)(void *)entry->changes.data + row->position;
         row->pins--;
@@ -123,14 +167,10 @@ static void entry_add(struct node_log *log, struct log_entry *entry, const struc
         bool has_base = !has_history && had && base != 0 && write->before.size >= DELTA_SIZE_MIN &&
                         write->before.size <= DELTA_SIZE_MAX;
 
-        change = (void *)buffer_reserve(&entry->changes, sizeof(*change));
-        ensure(change);
-        *change = (struct log_change){.row = row, .base_version = base};
+        change = entry_append(entry, row);
+        change->base_version = base;
         if (has_base)
             change->base = row->value ? blob_take(row->value) : blob_keep(write->before);
-        row->entry = entry->number;
-        row->position = (uint32_t)(entry->changes.size / sizeof(*change));
-        entry->changes.size += sizeof(*change);
     }
     change->value = blob_take(write->row);
     change->version = write_inspect(blob_slice(write->row), &has, &log->locks);
@@ -159,7 +199,7 @@ void node_log_put(struct node *node, struct node_log *log, const struct log_writ
     size_t size = 0;
 
     for (uint32_t i = 0; i < count; i++)
-        size += write_size(writes[i].key, writes[i].row->size);
+        size += node_log_write_size(&writes[i], has_history);
     ensure(size <= LOG_CHANGES_SIZE_MAX);
     entry = entry_open(node, log, size);
     log->queued_size -= entry->size;

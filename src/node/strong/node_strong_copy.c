@@ -264,7 +264,7 @@ enum status node_direct_commit(struct direct *direct, uint32_t *count)
         if (!key->now.is_changed)
             continue;
         status = direct_close(direct, key, time, &writes[*count]);
-        size += LOG_ROW_OVERHEAD + key->name.size + blob_slice(writes[(*count)++].row).size;
+        size += node_log_write_size(&writes[(*count)++], node_history_is_on(node, ns));
         if (status == STATUS_OK && size > LOG_CHANGES_SIZE_MAX)
             status = STATUS_UNSUPPORTED;
     }
