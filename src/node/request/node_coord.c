@@ -19,9 +19,10 @@ static bool coord_may_misdate(struct node *node, const struct node_task *task)
 {
     bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
                     node_op_is_write(&task->op) && !node_op_is_direct(&task->op);
+    bool expires = task->op.kv.ttl_ms > 0 && /* a chunk has the longest time to live */
+                   (task->op.kv.ttl_ms != CRDT_EXPIRES_MAX || task->op.kv.expires_ms > 0);
 
-    return !task->coord.is_written && (is_dated || task->op.kv.ttl_ms > 0) &&
-           !node_clock_is_known(node) &&
+    return !task->coord.is_written && (is_dated || expires) && !node_clock_is_known(node) &&
            (is_dated || node_clock_is_suspect(node) || !node_space_needs_one(node, &task->op));
 }
 
