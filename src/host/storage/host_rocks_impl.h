@@ -18,9 +18,11 @@
 
 struct host_reclaim {
     uint64_t written; /* commit thread: bytes of all rows so far */
-    /* Commit thread: large rows that were recently replaced, and `written` at that time. */
+    /* Commit thread: large rows that were recently replaced. */
     struct host_reclaim_recent {
-        uint64_t hash, written;
+        uint64_t hash;
+        uint64_t written;  /* its value when the row was counted */
+        uint64_t smallest; /* the row's smallest size since then */
     } recent[HOST_RECLAIM_RECENT];
     _Atomic uint64_t deleted;      /* bytes by which rows shrank since the last pass */
     _Atomic uint64_t replaced;     /* bytes of rows that were deleted or overwritten since then */

@@ -36,39 +36,45 @@ static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE
 
 /* --- counting */
 
-/* Returns how many of the bytes that a row replaces are likely to be in a file. A version that is
- * replaced before its memtable is flushed never gets there. Large rows that change all the time,
- * such as queues and the tails of logs, would otherwise keep the whole store compacting. */
-static uint64_t reclaim_flushed_part(struct host_reclaim *reclaim, const struct store_row *row)
+/* A version that is replaced before its memtable is flushed never gets into a file. So a large row
+ * counts as garbage once in each memtable, and then only by how much it shrinks below its smallest
+ * size there. Rows that change all the time, such as queues and the tails of logs, would otherwise
+ * keep the whole store compacting.
+ *
+ * Returns the bytes that `row`, of `size` bytes, frees. */
+static uint64_t reclaim_count_blob(struct host_reclaim *reclaim, const struct store_row *row,
+                                   uint64_t size)
 {
-    uint64_t hash = store_key_hash(row->key), age = UINT64_MAX;
+    uint64_t hash = store_key_hash(row->key), freed;
     struct host_reclaim_recent *recent = &reclaim->recent[hash % HOST_RECLAIM_RECENT];
 
-    if (recent->hash == hash)
-        age = reclaim->written - recent->written;
-    *recent = (struct host_reclaim_recent){hash, reclaim->written};
-    return age < HOST_MEMTABLE_MIN ? row->replaced * age / HOST_MEMTABLE_MIN : row->replaced;
+    if (recent->hash != hash || reclaim->written - recent->written >= HOST_MEMTABLE_MIN) {
+        *recent = (struct host_reclaim_recent){hash, reclaim->written, row->replaced};
+        reclaim->blobs_added += row->replaced;
+    }
+    freed = recent->smallest > size ? recent->smallest - size : 0;
+    recent->smallest -= freed;
+    return freed;
 }
 
 void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *rows,
                               uint32_t count, rocksdb_writebatch_t *batch)
 {
     struct host_reclaim *reclaim = &rocks->reclaim;
-    uint64_t deleted = 0, replaced = 0, blobs = 0;
+    uint64_t deleted = 0, replaced = 0;
     uint8_t number[8];
 
     for (uint32_t i = 0; i < count; i++) {
         uint64_t size = rows[i].is_delete ? 0 : rows[i].key.size + rows[i].value.size;
-        bool is_blob = rows[i].replaced >= HOST_BLOB_SIZE_MIN;
-        uint64_t flushed = is_blob ? reclaim_flushed_part(reclaim, &rows[i]) : rows[i].replaced;
 
+        if (rows[i].replaced >= HOST_BLOB_SIZE_MIN)
+            deleted += reclaim_count_blob(reclaim, &rows[i], size);
+        else if (rows[i].replaced > size)
+            deleted += rows[i].replaced - size;
         reclaim->written += size;
         replaced += rows[i].replaced;
-        blobs += is_blob ? flushed : 0;
-        deleted += flushed > size ? flushed - size : 0;
     }
     reclaim->replaced += replaced;
-    reclaim->blobs_added += blobs;
     deleted += atomic_fetch_add(&reclaim->deleted, deleted);
     if (deleted / MIB == reclaim->saved / MIB)
         return;

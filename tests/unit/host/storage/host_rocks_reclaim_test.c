@@ -141,6 +141,29 @@ TEST(test_versions_that_never_leave_the_memtable_are_no_garbage)
     scratch_remove(directory);
 }
 
+TEST(test_a_row_that_is_rewritten_and_then_deleted_counts_as_deleted)
+{
+    static uint8_t value[20000];
+    struct store_row row = {.family = STORE_OBJ,
+                            .key = slice_text("a job"),
+                            .value = slice_of(value, sizeof value),
+                            .replaced = sizeof value};
+    char directory[SCRATCH_SIZE];
+    struct host_rocks *rocks;
+    struct store store;
+
+    scratch_make(directory);
+    rocks = opened(directory, 0);
+    store = host_rocks_ports(rocks);
+    assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+    assert_int_equal(rocks->reclaim.deleted, 0);
+    row.is_delete = true;
+    assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+    assert_int_equal(rocks->reclaim.deleted, sizeof value);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
 static bool is_due(uint64_t deleted, uint64_t replaced, uint64_t size, bool is_low)
 {
     return host_rocks_reclaim_is_due(
