@@ -23,6 +23,14 @@ int cli_consent_known(const struct cli *cli, bool is_old)
         "this command destroys data and there is no terminal to confirm it; nothing was changed");
 }
 
+int cli_consent_possible(const struct cli *cli)
+{
+    if (cli->options[OPTION_YES] || cli_is_asked(cli))
+        return CLI_DONE;
+    return cli_fail(CLI_USAGE, "pass --yes to proceed without a prompt",
+                    "there is no terminal to confirm these changes; nothing was changed");
+}
+
 int cli_consent(const struct cli *cli, const char *format, ...)
 {
     char answer[16] = "", text[TEXT_MAX];

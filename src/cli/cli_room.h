@@ -404,6 +404,9 @@ int cli_consent(const struct cli *cli, const char *format, ...)
 /* cli_consent_known refuses what destroys where nobody can be asked and --yes is missing, unless it
  * `is_old`: scripts do it that are older than --yes. CLI_USAGE: told already. */
 int cli_consent_known(const struct cli *cli, bool is_old);
+/* cli_consent_possible reports an error and returns CLI_USAGE if there is neither a terminal nor
+ * --yes. It is for changes that need consent although they destroy no data. */
+int cli_consent_possible(const struct cli *cli);
 
 /* --- namespaces (cli_space.c) */
 

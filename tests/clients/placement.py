@@ -49,8 +49,9 @@ class Peer:
 
 
 def test_move(peer):
-    assert "not a strong namespace" in peer.run("namespaces", "move", "redis", "together",
-                                                code=None).stderr
+    peer.run("namespaces", "set", "eventual", "ttl=1h")
+    for name, message in (("eventual", "not a strong namespace"), ("rdeis", "no strong namespace")):
+        assert message in peer.run("namespaces", "move", name, "together", code=None).stderr
     peer.run("namespaces", "set", "redis", "conflict=strong")
     assert peer.redis("RPUSH", "list", *(f"{i:050}" for i in range(ELEMENTS))) == f":{ELEMENTS}"
     assert peer.redis("SET", "brief", "1", "EX", "10000") == "+OK"
@@ -58,11 +59,13 @@ def test_move(peer):
     assert "namespaces move redis together" in peer.suggestions()[0]
     assert "namespaces move" in peer.run("namespaces", "set", "redis", "placement=together",
                                          code=None).stderr
+    assert "--yes" in peer.run("namespaces", "move", "redis", "together", code=2).stderr
     for placement in ("together", "together", "spread", "together"):
-        peer.run("namespaces", "move", "redis", placement)
+        peer.run("namespaces", "move", "redis", placement, "--yes")
         assert peer.placement("redis") == placement
         peer.expect_data()
     assert not peer.suggestions()
+    assert "redis move=spread" in peer.run("audit").stdout
 
 
 def test_restore(peer, other):
@@ -71,7 +74,7 @@ def test_restore(peer, other):
     other.run("restore", archive)
     assert other.placement("redis") == "together"
     other.expect_data()
-    other.run("namespaces", "move", "redis", "spread")
+    other.run("namespaces", "move", "redis", "spread", "--yes")
     assert other.redis("DEL", "list") == ":1"
     other.run("restore", archive, "--replace", "--yes")
     assert other.placement("redis") == "spread"
@@ -92,7 +95,7 @@ def test_files(peer):
     (peer.folder / "large").write_bytes(content)
     peer.run("namespaces", "set", "bucket", "placement=together")
     peer.run("file", "put", str(peer.folder / "large"), "bucket/large")
-    peer.run("namespaces", "move", "bucket", "spread")
+    peer.run("namespaces", "move", "bucket", "spread", "--yes")
     peer.run("file", "get", "bucket/large", str(copy))
     assert copy.read_bytes() == content
 

@@ -117,9 +117,8 @@ static int apply_run(const struct apply *apply, size_t total)
 
 static int apply_confirm(const struct cli *cli, size_t total)
 {
-    if (!cli->options[OPTION_YES] && !cli_is_asked(cli))
-        return cli_fail(CLI_USAGE, "pass --yes to proceed without a prompt",
-                        "there is no terminal to confirm these changes; nothing was changed");
+    if (cli_consent_possible(cli) != CLI_DONE)
+        return CLI_USAGE;
     return cli_consent(cli, "This will make %zu change%s.", total, total == 1 ? "" : "s");
 }
 

@@ -171,7 +171,8 @@ static void doctor_databases(const struct doctor *doctor)
                 doctor->suggestions,
                 json_sprintf("the Redis database %s is spread over all peers; if it fits on one "
                              "machine, `gossamer namespaces move %s together` makes scripts, "
-                             "transactions and pipelines faster",
+                             "transactions and pipelines faster (all peers must be upgraded; "
+                             "clients wait during the move, and it rules out a downgrade)",
                              name, name));
     }
     json_decref(list);

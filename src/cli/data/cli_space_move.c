@@ -18,6 +18,9 @@ static int move_read(const struct cli *cli, const char *path, json_t **shown)
     json_decref(*shown);
     *shown = cli_reply_parse(&reply);
     cli_reply_close(&reply);
+    if (code == CLI_DONE && !json_object_get(*shown, "conflict"))
+        return cli_fail(CLI_CONFLICT, "`gossamer namespaces list` shows the strong namespaces",
+                        "there is no strong namespace named %s", cli->arguments[0]);
     if (code == CLI_DONE && strcmp(cli_text(*shown, "conflict", text), "strong") != 0)
         return cli_fail(
             CLI_CONFLICT,
@@ -50,11 +53,13 @@ static int move_start(const struct cli *cli, const char *path)
     char url[CLI_URL_MAX + 16];
     struct cli_reply reply = {0};
     json_t *patch = json_pack("{s:s}", "placement", cli->arguments[1]);
-    int code = cli_consent(cli,
+    int code = cli_consent_possible(cli);
+
+    if (code == CLI_DONE)
+        code = cli_consent(cli,
                            "Clients cannot use %s until its keys have moved.\nAfterwards, the "
                            "cluster cannot be downgraded to a version without `placement`.",
                            cli->arguments[0]);
-
     (void)snprintf(url, sizeof(url), "%s?move=true", path);
     if (code == CLI_DONE)
         code = cli_ask_with_json(cli, "PATCH", url, patch, &reply);

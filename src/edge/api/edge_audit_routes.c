@@ -68,11 +68,14 @@ static void audit_path(struct edge_conn *conn, const char *pattern, struct slice
     buffer_close(&text);
 }
 
-/* Adds the history settings to the target, because lowering them destroys data. */
-static void audit_history(struct edge_conn *conn, const struct op_space *space)
+/* Adds the settings to the target that can destroy data or stop clients. */
+static void audit_settings(struct edge_conn *conn, const struct op_space *space)
 {
+    bool is_together = space_is_together(&space->settings);
     char text[EDGE_NUMBER_TEXT];
 
+    if (space->settings.is_moving)
+        edge_audit_target(conn, slice_text(is_together ? " move=together" : " move=spread"));
     if (space->has_history) {
         edge_audit_target(conn, slice_text(" history="));
         edge_audit_target(conn, slice_text(edge_history_text(text, space->history_ms)));
@@ -121,7 +124,7 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
         if (op->kind == OP_TOKENS)
             edge_audit_target(conn, op->tokens.name);
         if (op->kind == OP_SPACE_PUT)
-            audit_history(conn, &op->space);
+            audit_settings(conn, &op->space);
         if (slot->route->finish == edge_certs_add_body)
             edge_certs_add_audit(conn, slot);
     }

@@ -46,6 +46,9 @@ enum edge_verdict edge_job_cancel(struct edge_call *call)
     enum edge_verdict verdict = edge_jobs(call);
     enum job_kind kind = job_named(call);
 
+    if (kind == JOB_MOVE)
+        return edge_call_fault(call, PROBLEM_CONFLICT,
+                               "a move cannot be cancelled: move the keys back when it has ended");
     if (kind != JOB_DELETE && kind != JOB_REPLICAS && kind != JOB_ROLLBACK)
         return edge_call_fault(
             call, PROBLEM_CONFLICT,

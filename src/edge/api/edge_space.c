@@ -434,9 +434,12 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the namespace has no settings of its own", NULL);
         edge_fault_hint(&fault, "it uses the settings at /v1/namespaces/_default", NULL);
     } else if (result->status == STATUS_CONFLICT && result->since_ms != 0) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "this change needs a namespace without keys or history", NULL);
-        edge_fault_hint(&fault, "the setting `history=off` discards the history", NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "this change needs a namespace without history",
+                       NULL);
+        edge_fault_hint(&fault,
+                        "the setting `history=off` discards the history. Except for a move, the "
+                        "namespace must also have no keys",
+                        NULL);
     } else if (result->status == STATUS_CONFLICT) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "there are keys in the namespace; open uploads count, and so do deleted "
@@ -444,9 +447,9 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                        NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "`conflict=strong` can change only while a namespace is empty: use a "
-                              "new namespace, or back up and delete the keys. To change the "
-                              "`placement` of a strong one, use `gossamer namespaces move`"
+                            ? "to change the `placement` of a strong namespace, use `gossamer "
+                              "namespaces move`. `conflict=strong` can change only while a "
+                              "namespace is empty: use a new one, or back up and delete the keys"
                             : "a PUT with the body `{}` resets the namespace's other settings and "
                               "keeps its keys and replicas",
                         NULL);
