@@ -218,6 +218,8 @@ void node_sync_done(struct node *node, const struct sync_output *done)
         peer->sync_at = node->now + prng_jitter(&node->prng, SYNC_AGAIN_US, 25);
     else if (peer && (node_move_is_needed(node) || rounds_is_leaving(node, done->peer)))
         peer->sync_at = node->now + prng_jitter(&node->prng, SYNC_MOVING_US, 25);
+    else if (peer && done->differed > 0 && peer->sync_at <= node->now)
+        peer->sync_at = node->now + 2 * SYNC_TICK_US; /* the peer's round needs a gap in ours */
     heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
     heap_set(&node->timers, &node->move_timer.in_timers, node->now);
 }
