@@ -20,8 +20,9 @@ static bool purge_is_erase(const struct op *op)
 }
 
 /* Returns whether a scanned row still has to be overwritten. */
-static bool purge_wants(struct node *node, const struct op *op, const struct result_item *item)
+static bool purge_wants(struct node *node, struct node_task *task, const struct result_item *item)
 {
+    const struct op *op = &task->op;
     struct crdt_object *row = &node->object_a;
     struct version version;
 
@@ -29,10 +30,13 @@ static bool purge_wants(struct node *node, const struct op *op, const struct res
         return node_version_open(node, item, row, &version) &&
                version.revision == op->purge.version.actor &&
                (!version.is_erased || item->is_apart);
-    return crdt_object_decode(item->object, row) != STATUS_OK || item->is_apart ||
-           !(crdt_object_is_purged(row) ||
-             (crdt_object_is_dead(row, 0) && crdt_object_has_removal(row)) ||
-             (crdt_order_is_closed(row) && crdt_order_revision(row) == 0));
+    if (crdt_object_decode(item->object, row) == STATUS_OK &&
+        (crdt_object_is_purged(row) ||
+         (crdt_object_is_dead(row, 0) && crdt_object_has_removal(row)) ||
+         (crdt_order_is_closed(row) && crdt_order_revision(row) == 0)))
+        return item->is_apart;
+    task->pauses = 0; /* a client may be writing the key, and the next pass must not wait for it */
+    return true;
 }
 
 static void purge_heard(struct node *node, struct node_task *child,
@@ -45,7 +49,7 @@ static void purge_heard(struct node *node, struct node_task *child,
         struct slice name = page->items[i].key;
         uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
 
-        if (purge_wants(node, &task->op, &page->items[i]) &&
+        if (purge_wants(node, task, &page->items[i]) &&
             (!buffer_append(&task->past->rows, size, 2) ||
              !buffer_append(&task->past->rows, name.data, name.size)))
             task->past->status = STATUS_MEMORY;
@@ -101,8 +105,8 @@ static void purge_row(struct node *node, struct node_task *task)
     node_past_child(node, task, &op, purge_heard, 0);
 }
 
-/* The pause doubles with each pass. Otherwise a replica that lags by more would always differ, and
- * its row would be deleted again and again. */
+/* The pause doubles with each pass that finds only differences between replicas. Otherwise one that
+ * lags by more would always differ, and its row would be deleted again and again. */
 static uint64_t purge_pause_us(struct node_task *task)
 {
     return PASS_PAUSE_US << (task->pauses < PAUSE_DOUBLINGS ? task->pauses++ : PAUSE_DOUBLINGS);

@@ -40,6 +40,11 @@ static bool delay_applies(const struct node_log *log, uint64_t peer)
     return log->fast_count > 0;
 }
 
+static bool entry_has_barrier(const struct log_entry *entry)
+{
+    return entry && !list_is_empty(&entry->barriers);
+}
+
 bool node_log_delays(struct node *node, uint64_t to, const struct frame *head,
                      const struct message_put_obj *put)
 {
@@ -49,6 +54,10 @@ bool node_log_delays(struct node *node, uint64_t to, const struct frame *head,
     /* Only a new owner is sent a GC ballot. */
     if (!log || !node_log_is_leading(node, log) || !delay_applies(log, to) || put->ballot.size > 0)
         return false;
+    if (entry_has_barrier(log->proposed) || entry_has_barrier(log->chosen)) {
+        node_log_send_delayed(node, log); /* the read that follows may ask every owner */
+        return false;
+    }
     tail = malloc(sizeof(*tail) + put->object.size);
     ensure(tail);
     *tail = (struct delayed_tail){.to = to, .head = *head, .put = *put};
