@@ -17,9 +17,9 @@
 
 /* --- one row */
 
-/* Deletes an object row and its index row. `before` is its fingerprint, node->object_a what it
- * holds. OK; OVERLOAD; READ_ONLY. */
-static enum status drop_row(struct node *node, const struct store_row *row,
+/* Deletes an object row, whose record has `size` bytes, and its index row. `before` is its
+ * fingerprint, and node->object_a is its content. OK; OVERLOAD; READ_ONLY. */
+static enum status drop_row(struct node *node, struct slice row_key, size_t size,
                             const struct hash16 *before)
 {
     struct store_row *rows = effects_alloc(node->fx, 2 * sizeof(*rows));
@@ -29,18 +29,18 @@ static enum status drop_row(struct node *node, const struct store_row *row,
 
     if (node->is_read_only || node->phase != NODE_OPEN)
         return STATUS_READ_ONLY;
-    if (store_key_split(row->key, &prefix, &ns, &key) != STATUS_OK)
+    if (store_key_split(row_key, &prefix, &ns, &key) != STATUS_OK)
         return STATUS_CORRUPT;
     rows[0] = (struct store_row){.family = STORE_OBJ,
                                  .is_delete = true,
-                                 .replaced = (uint32_t)(row->key.size + row->value.size),
-                                 .key = effects_copy(node->fx, row->key)};
+                                 .replaced = (uint32_t)(row_key.size + size),
+                                 .key = effects_copy(node->fx, row_key)};
     rows[1] = (struct store_row){
         .family = STORE_IDX, .is_delete = true, .key = store_key_listed(rows[0].key)};
     write = node_write_start(node, rows, store_name_is_element(key) ? 1 : 2);
     if (!write)
         return STATUS_OVERLOAD;
-    write->row_key = blob_keep(row->key);
+    write->row_key = blob_keep(row_key);
     write->record = blob_keep(SLICE_NONE);
     if (store_pending_put(node->pending, write->row_key, write->record, write->ticket) != STATUS_OK)
         ensure_unreachable(); /* as many places as writes */
@@ -52,7 +52,7 @@ static enum status drop_row(struct node *node, const struct store_row *row,
     write->had_gone = crdt_object_gone(&node->object_a);
     write->was_split = node_object_has_conflict(&node->object_a);
     write->after = (struct hash16){{0}};
-    write->bytes = write->had_bytes = row->key.size + row->value.size;
+    write->bytes = write->had_bytes = row_key.size + size;
     node_actor_end(node, write->partition);
     node->handoffs->drop_open++;
     return STATUS_OK;
@@ -61,13 +61,12 @@ static enum status drop_row(struct node *node, const struct store_row *row,
 /* Deletes a row that holds `object`. OK; CORRUPT; OVERLOAD; READ_ONLY. */
 enum status node_drop_row(struct node *node, struct slice row_key, struct slice object)
 {
-    struct store_row row = {.family = STORE_OBJ, .key = row_key, .value = object};
     struct hash16 fingerprint;
 
     if (crdt_object_decode(object, &node->object_a) != STATUS_OK)
         return STATUS_CORRUPT;
     fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row_key, &node->object_a);
-    return drop_row(node, &row, &fingerprint);
+    return drop_row(node, row_key, STORE_RECORD_HEADER + object.size, &fingerprint);
 }
 
 /* --- placement records that wait */
@@ -134,7 +133,7 @@ static uint32_t drop_rows(struct node *node, struct node_handoff *handoff,
             break;
         }
         fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
-        if (drop_row(node, row, &fingerprint) != STATUS_OK)
+        if (drop_row(node, row->key, row->value.size, &fingerprint) != STATUS_OK)
             break;
     }
     return count;

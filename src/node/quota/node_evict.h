@@ -56,7 +56,7 @@ struct evict_victim {
 struct evictor {
     enum eviction_policy policy;
     uint8_t ns[NS_SIZE_MAX], ns_size;
-    bool is_active;  /* all peers support eviction, and the namespace keeps no history */
+    bool is_active;  /* all peers support it, and the namespace has no history and is not moving */
     bool is_partial; /* the index was full, so it is only a sample of the keys */
     struct evict_index index;
     uint32_t cursor;       /* the slot at which the next sample begins */

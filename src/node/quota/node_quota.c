@@ -136,7 +136,8 @@ void node_quota_tick(struct node *node)
 
         if (evictor) /* also while this peer counts its rows, because the others evict meanwhile */
             evictor->is_active = node_all_have(node, FEATURE_EVICT) &&
-                                 !node_history_is_set(node, node_evict_ns(evictor));
+                                 !node_history_is_set(node, node_evict_ns(evictor)) &&
+                                 !node_space_is_moving(node, node_evict_ns(evictor));
     }
     if (!node_is_counted(node) || node_move_prepares(node, &quotas->timer))
         return;

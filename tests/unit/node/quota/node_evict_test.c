@@ -262,6 +262,28 @@ TEST(test_eviction_continues_while_a_replica_is_down)
 }
 
 /* Another peer is cut off in each run, so one of them is the peer that makes the sums. */
+/* During a move, a key is stored in two places for a while. */
+TEST(test_a_move_evicts_nothing)
+{
+    struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
+    unsigned left;
+
+    cache_fill(net, 0, 40);
+    left = cache_count(net, "k", 0, 40);
+    for (unsigned i = 0; i < 6; i++) {
+        struct op op = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("n"),
+                        .space = {.is_patch = true, .settings.is_moving = true}};
+
+        op.space.settings.placement = i % 2 ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        net_run(net, 6000 + 170 * i);
+        assert_int_equal(net->peers[0].node->quotas->items[0].evictor->index.count, left);
+        assert_int_equal(cache_count(net, "k", 0, 40), left);
+    }
+    net_delete(net);
+}
+
 TEST(test_a_peer_that_was_cut_off_does_not_evict_by_old_settings)
 {
     static const uint8_t body[QUOTA / 10];
