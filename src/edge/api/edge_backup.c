@@ -75,7 +75,7 @@ static void edge_snapshot_refuse(struct edge_answer *answer, const struct result
                        NULL);
         edge_fault_hint(&fault,
                         "start the backup again; a snapshot ends if it is not renewed for two "
-                        "minutes, or if a strong namespace is deleted",
+                        "minutes, or if a strong namespace is deleted or moved",
                         NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "a peer runs an older version", NULL);

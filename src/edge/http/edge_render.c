@@ -419,7 +419,7 @@ void edge_answer_refuse(struct edge_answer *answer, const struct result *result)
                         "a write to a strong namespace needs a majority of the replicas; "
                         "run `gossamer status`, then retry",
                         NULL);
-    if (result->status == STATUS_OVERLOAD && answer->slot->is_stream)
+    if (result->status == STATUS_OVERLOAD && answer->slot->is_stream && !result->is_nslock)
         edge_fault_watchers(&fault);
     edge_answer_fault(answer, &fault, result);
 }
