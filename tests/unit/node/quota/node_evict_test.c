@@ -266,10 +266,9 @@ TEST(test_eviction_continues_while_a_replica_is_down)
 TEST(test_a_move_evicts_nothing)
 {
     struct net *net = cache_new(3, EVICTION_ANY_KEY, CONFLICT_STRONG);
-    unsigned left;
+    unsigned left = QUOTA / 1071;
 
-    cache_fill(net, 0, 40);
-    left = cache_count(net, "k", 0, 40);
+    cache_fill(net, 0, left);
     for (unsigned i = 0; i < 6; i++) {
         struct op op = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
@@ -279,7 +278,7 @@ TEST(test_a_move_evicts_nothing)
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
         net_run(net, 6000 + 170 * i);
         assert_int_equal(net->peers[0].node->quotas->items[0].evictor->index.count, left);
-        assert_int_equal(cache_count(net, "k", 0, 40), left);
+        assert_int_equal(cache_evicted(net), 0);
     }
     net_delete(net);
 }
