@@ -276,9 +276,12 @@ TEST(test_a_move_evicts_nothing)
 
         op.space.settings.placement = i % 2 ? PLACEMENT_SPREAD : PLACEMENT_TOGETHER;
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-        net_run(net, 6000 + 170 * i);
+        net_kill(net, 1 + i / 2 % 2); /* the move waits for it */
+        net_run(net, 4000 + 170 * i);
+        net_boot(net, 1 + i / 2 % 2);
+        net_run(net, 10000);
         assert_int_equal(net->peers[0].node->quotas->items[0].evictor->index.count, left);
-        assert_int_equal(cache_evicted(net), 0);
+        assert_int_equal(cache_count(net, "k", 0, left), left);
     }
     net_delete(net);
 }
