@@ -26,7 +26,7 @@
 
 struct node_log;
 
-/* --- node_log.c, node_log_entry.c */
+/* --- node_logs.c, node_log.c, node_log_entry.c */
 
 /* Returns the log of a `together` namespace, or NULL if memory has run out. */
 struct node_log *node_log_of(struct node *node, struct slice ns);

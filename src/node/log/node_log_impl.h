@@ -161,7 +161,7 @@ struct node_logs {
     instant due; /* of the timer; 0: it was never set */
 };
 
-/* --- node_log.c */
+/* --- node_logs.c, node_log.c */
 
 /* Returns a log if it exists. */
 struct node_log *node_log_find(const struct node *node, struct slice ns);
