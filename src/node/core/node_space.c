@@ -47,6 +47,10 @@ void node_space_complete(const struct node *node, struct op *op)
     node_space_settings(node, op->ns, &settings);
     if (op->consistency == CONSISTENCY_DEFAULT)
         op->consistency = (enum consistency)settings.consistency;
+    /* A token does not track the versions of strong keys, so one replica could be behind it. */
+    if (op->session.size > 0 && op->consistency == CONSISTENCY_ONE && !node_op_is_write(op) &&
+        node_space_is_strong(node, op->ns, op->key))
+        op->consistency = CONSISTENCY_QUORUM;
     if (op->kind == OP_PUT && op->kv.ttl_ms == 0 && !op->kv.retime && /* PERSIST */
         op->kv.expires_ms != OP_EXPIRES_NEVER)
         op->kv.ttl_ms = settings.ttl_ms;

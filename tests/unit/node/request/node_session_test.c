@@ -60,6 +60,34 @@ TEST(test_D9_reads_its_own_write_elsewhere)
     net_delete(net);
 }
 
+TEST(test_D9_reads_its_own_write_of_a_strong_key)
+{
+    struct net *net = net_formed(3, 3);
+    struct op put = net_op(OP_PUT, "k", "old"),
+              strong = {.kind = OP_SPACE_PUT,
+                        .ns = put.ns,
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct op get = one(OP_GET, "k", NULL);
+    struct client client;
+    ticket asked;
+
+    assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    net_run(net, 1000);
+    net->peers[2].is_held = true;
+    client_open(&client, net);
+    assert_int_equal(client_do(&client, 0, net_op(OP_PUT, "k", "mine"))->status, STATUS_OK);
+    get.session = slice_of((const uint8_t *)client.token, client.size);
+    asked = net_ask(net, 2, &get);
+    net_run(net, 100);
+    net->peers[2].is_held = false;
+    net_run(net, 100);
+    assert_int_equal(net->reply.ticket, asked);
+    assert_string_equal(net->reply.bodies[0], "mine");
+    net_delete(net);
+}
+
 TEST(test_D9_a_counter_never_goes_back)
 {
     struct net *net = apart();
