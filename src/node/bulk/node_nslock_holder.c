@@ -468,13 +468,19 @@ bool node_nslock_has_stalled(const struct node *node, const struct nslock_holder
     return holder->peer_count > 1 && node->now >= holder->polled_at + NSLOCK_LEASE_US;
 }
 
+/* Returns whether a peer has left the cluster, or has been silent for too long. */
+static bool holder_misses(const struct node *node, const struct nslock_peer *peer)
+{
+    return peer->asked_at != 0 && peer->id8 != node->self &&
+           (node->now >= peer->asked_at + SILENCE_US || node_rank(node, peer->id8) == RANK_LEFT);
+}
+
 /* Returns whether the holder can no longer rely on its members. */
 static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
 {
     holder->is_lost |= node_nslock_has_stalled(node, holder);
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
-        holder->is_lost |=
-            peer->is_member && peer->asked_at != 0 && node->now >= peer->asked_at + SILENCE_US;
+        holder->is_lost |= peer->is_member && holder_misses(node, peer);
     /* New settings change the layout. The listing before them has checked the quorum itself. */
     if (holder->phase != NSLOCK_JOINING && holder->layout != place_layout(node->place) &&
         !holder_changes_settings(&holder->op)) {

@@ -506,6 +506,25 @@ TEST(test_a_lost_lock_is_reported_as_such)
     net_delete(net);
 }
 
+TEST(test_a_holder_does_not_wait_for_a_member_that_has_left)
+{
+    struct net *net = strong_net(4);
+    struct op unlock = FLUSH_LOCK, get = strong_op(OP_GET, NULL);
+    instant left;
+
+    get.lock = unlock.lock = net_do(net, 0, &FLUSH_LOCK)->lock;
+    assert_int_equal(net_do(net, 3, &(struct op){.kind = OP_LEAVE})->status, STATUS_OK);
+    while (node_rank(net->peers[0].node, net->peers[3].node->self) != RANK_LEFT) {
+        assert_int_equal(net_do(net, 0, &get)->status, STATUS_MISSING); /* keeps the lock */
+        net_run(net, 10);
+    }
+    net_kill(net, 3);
+    left = net->now;
+    assert_int_equal(net_do(net, 0, &unlock)->status, STATUS_UNREACHABLE);
+    assert_true(net->now < left + INSTANT_S(1));
+    net_delete(net);
+}
+
 TEST(test_of_two_holders_that_fence_each_other_one_keeps_its_lock)
 {
     struct net *net = strong_net(5);
