@@ -204,7 +204,6 @@ struct result_cluster {
     struct label future_history; /* a namespace whose history begins in the future, or empty */
     uint32_t seeds, seeds_silent;
     struct label too_old; /* a peer that was recently refused because of its version, or empty */
-    bool has_older_peer;  /* of release 27d4c119 or earlier */
     bool is_split;        /* this peer recently met a second cluster with the same key */
     uint64_t key_id_seen; /* a cluster key id that peers used and we do not have, 0: none */
     uint64_t key_id_ours;

@@ -330,7 +330,6 @@ struct crdt_update {
     enum crdt_kind type;
     struct slice arg;
     const uint8_t *seed;  /* HLL: HASH_SEED_SIZE bytes, the cluster's hash seed; borrowed */
-    bool is_portable;     /* HLL: a new sketch is portable */
     uint64_t wall_ms;     /* what has expired by then is gone */
     uint64_t expires;     /* END: wall ms, 0: never */
     struct slice removal; /* TOMBSTONE: from crdt_counter_removal, or empty */

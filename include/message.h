@@ -77,40 +77,20 @@ struct self_record {
     uint16_t http_port;
     struct label name, host, zone;
     struct slice tags; /* a decoded record: in the bytes it was read from */
-    uint32_t features; /* FEATURE_*; other bits are reserved */
+    uint32_t features; /* FEATURE_* and RELEASE_*; other bits are reserved */
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
-#define FEATURE_LABELS 1u             /* reads placement records with labels to come: gos-place-5 */
-#define FEATURE_SERVICES 2u           /* keeps a catalog of services */
-#define FEATURE_STRONG 4u             /* knows namespaces with conflict=strong, and gos-place-6 */
-#define FEATURE_SCALES 8u             /* calls somebody when one needs more instances, or fewer */
-#define FEATURE_MESH 16u              /* answers MESH */
-#define FEATURE_CHANNELS 32u          /* passes on what is published */
-#define FEATURE_HISTORY 64u           /* retains versions, and answers HISTORY */
-#define FEATURE_CERTS FEATURE_HISTORY /* reads the record of CERTS_NAMESPACE; same release */
-#define FEATURE_EVICT FEATURE_HISTORY /* checks op.evicts, and evicts keys; same release */
-#define FEATURE_TXN_REPLICAS 256u     /* finds transaction records in _txn1 to _txn7 */
-#define FEATURE_SQL 1024u             /* answers SQL_MAP and INDEXES */
-#define FEATURE_BULK 2048u            /* accepts a second link for large messages */
-#define FEATURE_GC_STAMP 512u /* votes to drop no row that is newer than the GC round proposes */
-#define FEATURE_COUNTS FEATURE_TXN_REPLICAS  /* counts subscribers for scripts; same release */
-#define FEATURE_NOTIFY 8192u                 /* answers NOTIFY_ASK */
-#define FEATURE_REMOVALS FEATURE_NOTIFY      /* reads the tombstones of counters; same release */
-#define FEATURE_NSLOCK 4096u                 /* answers NSLOCK */
-#define FEATURE_REPLICAS 16384u              /* changes replication factors online: gos-place-7 */
-#define FEATURE_WITNESS 32768u               /* answers WITNESS */
-#define FEATURE_PORTABLE_HLL FEATURE_WITNESS /* adds to portable HyperLogLogs; same release */
-#define FEATURE_COPIES FEATURE_WITNESS       /* reads META_COPY; same release */
-#define FEATURE_LARGE_TXN 65536u /* recovers transactions of more than TXN_PARTS_MAX keys */
-#define FEATURE_RETRY_TEXT FEATURE_LARGE_TXN /* knows struct row_retry; same release */
-#define FEATURE_CHECKSUMS FEATURE_LARGE_TXN  /* restores a DUMP with a checksum; same release */
-#define FEATURE_CELL_QUERIES 131072u         /* answers DRAIN about instances of other cells */
-#define FEATURE_REWIND 524288u               /* drops a history floor that is far in the future */
-#define FEATURE_TOGETHER 1048576u            /* knows namespaces with placement=together */
-#define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u                         /* its disk takes no new values */
-#define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */
-#define SELF_LOST_ROWS 8u                    /* it may have lost rows that have no other replica */
+#define FEATURE_SCALES 8u                     /* the peer has an autoscaler */
+/* The bits that announce a release (proto/CHANGING.md). A peer has all bits of a release or is
+ * older. */
+#define RELEASE_PREVIOUS                                                                           \
+    0x1FF77u /* 0.2.0, which tests them one by one; older peers are refused                        \
+              */
+#define RELEASE_CURRENT 0x1A0000u
+#define SELF_LEFT 1u       /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u       /* its disk takes no new values */
+#define SELF_NO_RESERVE 4u /* its disk takes no repairs either */
+#define SELF_LOST_ROWS 8u  /* it may have lost rows that have no other replica */
 
 enum place_state {
     PLACE_JOINING = 1,

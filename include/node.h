@@ -18,7 +18,6 @@ struct node_config {
     struct slice tags;  /* as in a self_record; borrowed for life */
     uint32_t features;  /* those of FEATURE_... that its operator chooses */
     bool reads_catalog; /* DNS, the proxy or the autoscaler reads the catalog without a request */
-    uint32_t withheld;  /* features that it does not announce, to simulate an older version */
     uint16_t weight;    /* 1/256 */
     uint8_t address_count;
     struct address addresses[SELF_ADDRESSES_MAX]; /* advertised mesh addresses */
@@ -132,8 +131,6 @@ bool node_is_isolated(struct node *node);
 const uint64_t *node_script_flushes(const struct node *node);
 /* node_notify_mask returns the keyspace notifications that this peer publishes (OP_NOTIFY). */
 unsigned node_notify_mask(const struct node *node);
-/* node_is_upgraded returns whether no peer of the cluster runs the previous release. */
-bool node_is_upgraded(const struct node *node);
 /* node_is_booted returns whether the node has read its stored state, including the API tokens.
  * If its store is damaged, it must also have compared those with another peer, or be alone. */
 bool node_is_booted(const struct node *node);

@@ -73,7 +73,7 @@ struct quorum_list_request {
     bool (*covers)(void *context, uint64_t id, const uint64_t *peers, unsigned count);
     uint8_t copies_min; /* peers that list a key so that it needs no other's word; see quorum_list.c
                            0: peers may leave nothing out */
-    bool has_epochs;    /* all peers report GC epochs for keys in doubt */
+    bool has_epochs;    /* the GC epochs of keys in doubt are compared */
     /* If not 0, a strong key is unsettled unless it is unlocked, and this many peers have its
      * latest revision. An unsettled key is listed even if it appears to be deleted. */
     uint8_t settled_min;

@@ -28,7 +28,6 @@ struct redis_edit {
     uint64_t *script_calls;          /* counts the commands of scripts; may be NULL */
     uint64_t *work;                  /* accumulates the work (script.h); may be NULL */
     struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
-    bool has_checksums;              /* DUMP appends a checksum, which older peers cannot read */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
     void *context;

@@ -31,7 +31,6 @@ struct value_call {
     bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *script_calls;    /* counts the commands of scripts (metrics.h); may be NULL */
     void **cache;              /* belongs to the type, and is NULL at first; it changes no result */
-    bool has_checksums;        /* all peers can read a serialized value that has a checksum */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
     void *context;

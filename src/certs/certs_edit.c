@@ -10,9 +10,6 @@ static flow_step prepare_key_read;
 /* Another peer may have created the namespace or the key first. */
 static bool prepare_written(struct flow *base, const struct result *result)
 {
-    if (result->status == STATUS_FOREIGN)
-        ((struct certs_flow *)base)->error =
-            "a peer runs an older version; upgrade all peers first";
     return (result->status == STATUS_OK || result->status == STATUS_PRECONDITION) &&
            certs_op((struct certs_flow *)base, prepare_key_read, OP_GET, KEY_DATA);
 }

@@ -205,7 +205,7 @@ static void type_hll(const struct crdt_object *object, const struct crdt_update 
     CRDT_SCRATCH struct crdt_hll hll;
     struct reader in = reader_over(update->arg);
 
-    if (update->is_portable && crdt_object_types(object) == 0)
+    if (crdt_object_types(object) == 0)
         crdt_hll_make_portable(&hll);
     else
         crdt_hll_of_object(&hll, object);

@@ -532,13 +532,6 @@ static bool host_is_isolated(void *context)
     return node_is_isolated(host->node);
 }
 
-static bool host_is_upgraded(void *context)
-{
-    const struct host *host = context;
-
-    return node_is_upgraded(host->node);
-}
-
 static bool host_is_joined(void *context)
 {
     const struct host *host = context;
@@ -580,7 +573,6 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .full = host_is_out_of_quota,
         .quota = host_quota_of,
         .isolated = host_is_isolated,
-        .upgraded = host_is_upgraded,
         .awaited = host_number(host, SETTING_RESP_CONFLICT) != 0 ? host_is_awaited : NULL,
         .member = host_member_at,
         .memory = host_memory,

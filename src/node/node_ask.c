@@ -18,10 +18,6 @@
 #include "strong/node_strong.h"
 #include "txn.h"
 
-/* Knows that FILES_NAMESPACE and SESSIONS_NAMESPACE are strong, runs EDIT_META and keeps META_LOCK.
- * All came in the same release. */
-#define FEATURE_FILES FEATURE_WITNESS
-
 typedef void ask_begin(struct node *node, struct node_task *task);
 
 static bool ask_is_open(const struct node *node)
@@ -103,11 +99,7 @@ static void ask_write(struct node *node, struct node_task *task)
     }
     if (op->kind == OP_DELETE && op->lock)
         op->kv.time = node_nslock_time(node, op->lock);
-    if ((slice_equal(op->ns, slice_text(FILES_NAMESPACE)) ||
-         slice_equal(op->ns, slice_text(SESSIONS_NAMESPACE))) &&
-        !node_all_have(node, FEATURE_FILES))
-        node_task_fail(node, task, STATUS_FOREIGN);
-    else if (node_nslock_declines(node, op))
+    if (node_nslock_declines(node, op))
         node_task_fail(node, task, STATUS_UNSUPPORTED);
     else if (!op->kv.is_multi_row)
         ask_row(node, task);

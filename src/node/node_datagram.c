@@ -114,16 +114,6 @@ static bool datagram_echo(struct node *node, const struct seal_opened *opened,
     return true;
 }
 
-/* An older peer stores the idempotency keys of transactions elsewhere (txn/node_txn_idempotency.c).
- */
-static void datagram_note_older(struct node *node, uint64_t from)
-{
-    const struct swim_view *view = node->classes != 0 ? swim_find(node->swim, from) : NULL;
-
-    if (view && !(view->record->features & FEATURE_TXN_REPLICAS))
-        node->older_at = node->now;
-}
-
 /* One message of a packet that opened. What a recording says has no effect, unless it is no
  * recording: then it echoes our cookie. */
 static void datagram_message(struct node *node, struct seal_opened *opened,
@@ -166,7 +156,6 @@ void node_datagram(struct node *node, const struct event *event)
         return;
     }
     crdt_clock_observe(&node->clock, node->wall_ms, opened.stamp);
-    datagram_note_older(node, opened.from);
     metric_add(&node->metrics, METRIC_MESH_MESSAGES_IN, 1);
     if (!datagram_is_proved_from(node, opened.from, from))
         node->unproved = (struct node_unproved){*from, event->datagram.bytes.size};

@@ -53,11 +53,9 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
     uint64_t subject;
 
     node_peer_heard(node, sender->id8);
-    if (node_peer_is_too_old(node, sender->id8)) {
-        node_peer_refuse(node, sender->id8, node_peer_name(node, sender->id8));
-        if (message->kind == MESSAGE_PLACE || message->kind == MESSAGE_NAMESPACE)
-            return;
-    }
+    if ((message->kind == MESSAGE_PLACE || message->kind == MESSAGE_NAMESPACE) &&
+        node_peer_is_too_old(node, sender->id8))
+        return;
     switch (message->kind) {
     case MESSAGE_PING:
         node_rows_heard(node, sender->id8, message->ping.rows);
@@ -179,8 +177,10 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
         !node_nslock_has_lease(node, frame->request))
         return false; /* a late proposal: the namespace may have keys by now */
     if (node_peer_is_too_old(node, peer) && message->kind != MESSAGE_JOIN &&
-        message->kind != MESSAGE_JOINED && message->kind != MESSAGE_SELF)
+        message->kind != MESSAGE_JOINED && message->kind != MESSAGE_SELF) {
+        node_peer_refuse(node, peer, node_peer_name(node, peer));
         return false; /* those three announce its upgrade */
+    }
     node_traced_came(node, peer, message);
     node_pace_came(node, peer, frame, message);
     if (message->kind == MESSAGE_AE_DIFF) /* a new replica gets the floor with its rows */

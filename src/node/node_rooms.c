@@ -45,12 +45,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .host = node->config.host,
         .zone = node->config.zone,
         .tags = node->config.tags,
-        .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG | FEATURE_MESH |
-                    FEATURE_CHANNELS | FEATURE_NOTIFY | FEATURE_TXN_REPLICAS | FEATURE_WITNESS};
-    record->features |= FEATURE_SQL | FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK |
-                        FEATURE_REPLICAS | FEATURE_HISTORY | FEATURE_LARGE_TXN | FEATURE_REWIND |
-                        FEATURE_CELL_QUERIES | FEATURE_TOGETHER | node->config.features;
-    record->features &= ~node->config.withheld;
+        .features = RELEASE_PREVIOUS | RELEASE_CURRENT | node->config.features};
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
     ensure(wire_self_encode(record, node->keyring.cluster_id, &out) == STATUS_OK);

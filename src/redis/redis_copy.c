@@ -81,7 +81,6 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
     copy->edit = (struct redis_edit){.wall_ms = wall_ms,
                                      .seed = wall_ms,
                                      .default_expiry = default_expiry,
-                                     .has_checksums = redis_dump_has_checksum(dump),
                                      .alloc = copy_allocate,
                                      .context = copy};
     copy->call =
@@ -121,7 +120,6 @@ bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *re
     *work = redis_call_measure(&copy->call);
     *work += (copy->size - before) / 64;
     copy->is_in_place &= copy->value.meta.data == meta;
-    copy->edit.has_checksums |= copy->value.meta.size > 0; /* it was in a dump of that format */
     *reply = slice_of(copy->reply.data, copy->reply.size);
     return !copy->call.is_too_long;
 }

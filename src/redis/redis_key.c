@@ -154,7 +154,7 @@ void redis_cmd_pexpiretime(struct redis_call *call)
 #define DUMP_SIZE 3u
 #define DUMP_WITH_META (0x80u | REDIS_STRING)
 
-bool redis_dump_has_checksum(struct slice dump)
+static bool dump_has_checksum(struct slice dump)
 {
     return dump.size >= DUMP_SIZE + sizeof(uint64_t) && slice_has_prefix(dump, slice_text("G2"));
 }
@@ -174,19 +174,17 @@ static struct slice key_copied_meta(const struct redis_call *call, const struct 
 
 struct slice redis_dump(const struct redis_call *call, const struct redis_value *value)
 {
-    bool is_new = call->edit->has_checksums;
-    struct slice meta = is_new ? key_copied_meta(call, value, 0) : SLICE_NONE;
+    struct slice meta = key_copied_meta(call, value, 0);
     size_t size = DUMP_SIZE + 2 + meta.size + value->body.size + sizeof(uint64_t);
     struct writer out = writer_over(redis_room(call, size), size);
 
-    write_slice(&out, slice_text(is_new ? "G2" : "G1"));
+    write_slice(&out, slice_text("G2"));
     write_u8(&out, (uint8_t)(meta.size > 0 ? DUMP_WITH_META : value->type));
     if (meta.size > 0)
         write_u16(&out, (uint16_t)meta.size);
     write_slice(&out, meta);
     write_slice(&out, value->body);
-    if (is_new)
-        write_u64(&out, hash_xxh64(0, out.data, out.size));
+    write_u64(&out, hash_xxh64(0, out.data, out.size));
     return writer_done(&out);
 }
 
@@ -244,7 +242,7 @@ static bool key_restore_options(struct redis_call *call, bool *replaces, bool *i
 struct redis_value redis_dumped(const struct redis_call *call, struct slice dump)
 {
     bool is_valid = dump.size >= DUMP_SIZE && slice_has_prefix(dump, slice_text("G1"));
-    bool has_checksum = redis_dump_has_checksum(dump);
+    bool has_checksum = dump_has_checksum(dump);
     struct redis_value value = {.type = REDIS_NONE};
     struct reader in;
     uint8_t type;

@@ -202,7 +202,6 @@ bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts);
 struct slice redis_dump(const struct redis_call *call, const struct redis_value *value);
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value);
 struct redis_value redis_dumped(const struct redis_call *call, struct slice dump);
-bool redis_dump_has_checksum(struct slice dump);
 
 /* --- redis_aside.c: values beside that of the key */
 struct redis_aside {

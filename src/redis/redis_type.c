@@ -12,7 +12,6 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .events = call->events,
                                .was_absent = call->was_absent,
                                .script_calls = call->script_calls,
-                               .has_checksums = call->has_checksums,
                                .alloc = call->alloc,
                                .context = call->context};
 }

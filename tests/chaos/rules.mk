@@ -12,7 +12,7 @@ $(CHAOS): $(CHAOS_OBJECTS) $(BUILD)/$(FLAVOR)/libtest.a $(BUILD)/$(FLAVOR)/libco
 	$(call link_$(FLAVOR),$(LIBS_test) $(LIBS_core) -lpthread)
 
 # Peers of two versions in one cluster, some upgraded on the way: the released one is built from git.
-OLD_VERSION ?= a20300c
+OLD_VERSION ?= b854a738
 OLD_TREE := $(abspath $(BUILD))/old/$(OLD_VERSION)
 
 $(OLD_TREE)/build/gossamerd:

@@ -152,6 +152,8 @@ struct sim_node {
     uint32_t overdue_runs; /* consecutive timer events after which the next was due at once */
     instant paused_until;
     int64_t wall_offset_ms;
+    uint64_t latest_wall_ms; /* the highest time that it has used lately: sim_gc_stepped */
+    instant latest_wall_at;
     int32_t drift; /* per thousand */
     instant base;  /* when this life began */
     instant busy_until;
@@ -239,7 +241,6 @@ struct sim_plan {
     uint32_t elastic;       /* profile `move`: of four faults so many are a coming or going */
     uint32_t sides;         /* profile `sides`: the next step of its circle; 0: another profile */
     uint32_t weighs;        /* same: of eight faults so many are a change of a weight beside it */
-    uint32_t withheld;      /* features that the peers do not announce, like an older version */
     uint32_t gc_ms;         /* between rounds of collection; 0: none, as in all other profiles */
     uint32_t deletes;       /* per hundred writes of a register; 0: a fifth */
     uint32_t late;          /* peers that come after the warm-up */

@@ -15,6 +15,8 @@
 
 #include "sim_strong.h"
 
+#define CELLS_MAX 8u
+#define CELLS_PEERS 10u
 #define SPACES 16u
 #define KEYS 12u    /* of each: written once, but for the first, which is counted */
 #define CLIENTS 8u  /* who write; one more makes namespaces strong */
@@ -58,7 +60,12 @@ void sim_early_draw(uint64_t seed, struct sim_plan *plan)
     plan->clients = 1;
     plan->elastic = prng_chance(&rng, 1, 3) ? 1 : 0;
     plan->gc_ms = prng_chance(&rng, 1, 2) ? (uint32_t)prng_between(&rng, 20, 300) : 0;
-    plan->withheld = seed % 2 ? FEATURE_NSLOCK : 0; /* without the lock, writes are not delayed */
+    if (seed % 2 == 0)
+        return;
+    plan->cell_max = CELLS_MAX; /* cells have no namespace lock, so writes are not delayed */
+    plan->hosts = plan->peers = CELLS_PEERS;
+    plan->replicas = 3;
+    plan->elastic = 0;
 }
 
 void sim_early_start(struct sim *sim)
@@ -115,10 +122,10 @@ static void early_set(struct sim *sim, struct early_client *client, struct sim_n
     if (early->count == SPACES)
         return;
     early->count++;
-    early->begun = sim->now + (sim->plan.withheld ? 0 : prng_below(&early->rng, WHILE_US));
+    early->begun = sim->now + (sim->plan.cell_max ? 0 : prng_below(&early->rng, WHILE_US));
     early_change(sim, client, peer,
                  (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG});
-    if (!sim->plan.withheld && !early->clients[0].ticket &&
+    if (!sim->plan.cell_max && !early->clients[0].ticket &&
         (peer = sim_awake_peer(sim, &early->rng)))
         early_change(sim, early->clients, peer,
                      (struct space_settings){.set = SPACE_REPLICAS, .replicas = REPLICAS});

@@ -95,13 +95,6 @@ static uint32_t conn_distance(void *context, uint64_t id8)
     return node_distance(peer->node, id8);
 }
 
-static bool conn_is_upgraded(void *context)
-{
-    const struct sim_node *peer = context;
-
-    return node_is_upgraded(peer->node);
-}
-
 static void conn_wake(struct front_conn *conn, instant when);
 
 /* A request has written to another connection, or closed it. */
@@ -161,7 +154,6 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
             config.full = conn_is_out_of_quota;
             config.quota = conn_quota;
             config.distance = conn_distance;
-            config.upgraded = conn_is_upgraded;
             config.flushes = node_script_flushes(peer->node);
             config.origins = &origin;
             config.origin_count = 1;

@@ -12,6 +12,7 @@
 
 #include "sim_replace.h"
 
+#define VOTE_US INSTANT_MS(250)
 #define EMPTY_US INSTANT_S(120) /* to collect everything after everything is healed */
 #define LATE_US INSTANT_S(800)  /* more for rows kept for who was given up: node_gc.h */
 
@@ -163,6 +164,18 @@ static bool gc_is_past_horizon(const struct sim *sim, struct slice ns)
     return false;
 }
 
+/* A peer's estimate of the time can step back between its vote and the commit of the drop. So
+ * expiry is judged by the highest time that it has used in the last VOTE_US. */
+void sim_gc_stepped(struct sim *sim, struct sim_node *peer)
+{
+    uint64_t wall_ms = node_wall(peer->node, sim_wall_ms(sim, peer));
+
+    if (wall_ms < peer->latest_wall_ms && sim->now < peer->latest_wall_at + VOTE_US)
+        return;
+    peer->latest_wall_ms = wall_ms;
+    peer->latest_wall_at = sim->now;
+}
+
 static void gc_check_drop(struct sim *sim, struct sim_node *peer, struct slice row_key)
 {
     uint8_t room[STORE_KEY_SIZE_MAX];
@@ -184,20 +197,23 @@ static void gc_check_drop(struct sim *sim, struct sim_node *peer, struct slice r
     if (!gc_is_owner(sim, peer, partition, peer))
         return; /* what is left with a former owner goes when the owners hold it */
     sim->collected++;
-    (void)crdt_object_expire(&gc_dropped, node_wall(peer->node, sim_wall_ms(sim, peer)));
+    sim_gc_stepped(sim, peer);
+    (void)crdt_object_expire(&gc_dropped, peer->latest_wall_ms);
     for (uint16_t v = 0; v < gc_dropped.value_count; v++)
         if (gc_dropped.values[v].kind == CRDT_VALUE)
-            sim_fail(sim, "D5: peer-%u dropped a live row", peer->index);
+            sim_fail(sim, "D5: peer-%u dropped the live row %.*s/%.*s", peer->index, (int)ns.size,
+                     ns.data, (int)key.size, key.data);
     for (uint32_t i = 0; i < sim->node_count; i++) {
-        const struct sim_node *other = &sim->nodes[i];
+        struct sim_node *other = &sim->nodes[i];
 
         if (!gc_is_owner(sim, peer, partition, other) || gc_is_of_before(other) ||
             !sim_disk_get(other, row_key, &gc_held) ||
             (store_name_is_version(key) && gc_is_past_horizon(sim, ns)))
             continue;
-        (void)crdt_object_expire(&gc_held, other->node
-                                               ? node_wall(other->node, sim_wall_ms(sim, other))
-                                               : sim_wall_ms(sim, other));
+        if (other->node)
+            sim_gc_stepped(sim, other);
+        (void)crdt_object_expire(&gc_held,
+                                 other->node ? other->latest_wall_ms : sim_wall_ms(sim, other));
         for (uint16_t v = 0; v < gc_held.value_count; v++) {
             const struct crdt_value *value = &gc_held.values[v];
 

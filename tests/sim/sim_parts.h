@@ -155,6 +155,7 @@ void sim_session_lost(struct sim *sim, const struct sim_node *peer);
 
 /* --- sim_gc.c: the profile gc */
 void sim_gc_draw(uint64_t seed, struct sim_plan *plan);
+void sim_gc_stepped(struct sim *sim, struct sim_node *peer);
 /* Begins a run of the profile; others are left alone. */
 void sim_gc_open(struct sim *sim);
 void sim_gc_close(struct sim *sim);

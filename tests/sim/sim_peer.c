@@ -84,7 +84,6 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .hints_count_max = sim->plan.hints,
                                    .hints_age_max_ms = 3u * 3600 * 1000,
                                    .gc_interval_ms = sim->plan.gc_ms,
-                                   .withheld = sim->plan.withheld,
                                    .forget_after_ms = 1000ull * sim->plan.forget_s,
                                    .forget_every_ms = 1000ull * sim->plan.forget_s,
                                    .scrub_period_s = sim->plan.has_rot ? 5 : 0,
@@ -309,6 +308,7 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
         sim_together_request(sim, &event->request.op);
     node_step(peer->node, event, fx);
     node_flush(peer->node, fx);
+    sim_gc_stepped(sim, peer);
     if (event->kind == EVENT_TIMER)
         peer_check_timers(sim, peer, event->now);
     /* The peer may announce an incarnation and stop before the next check of M6. */

@@ -1,8 +1,8 @@
 # `make soak-real` is described in docs/internals/testing.md. It does not run in `make check`.
-SOAK_OLD := $(abspath $(BUILD))/old/27d4c119/build
+SOAK_OLD := $(abspath $(BUILD))/old/b854a738/build
 
 .PHONY: soak-real
 soak-real: $(BUILD)/gossamerd $(BUILD)/gossamer ## five real peers with real clients and faults, for SOAK_MINUTES (60)
 	@.ci/deps restic python3-rq
-	@$(SELF) OLD_VERSION=27d4c119 $(SOAK_OLD)/gossamerd
+	@$(SELF) OLD_VERSION=b854a738 $(SOAK_OLD)/gossamerd
 	@BUILD=$(BUILD) OLD=$(SOAK_OLD) unshare -rn /usr/bin/python3 -B tests/soak/soak.py

@@ -176,11 +176,6 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
         asked.fields = old.kept;
         code = cli_ask(cli, &asked, &reply);
     }
-    if (code == CLI_DONE && reply.status == 400 && strcmp(query, "?ttl=none") == 0) {
-        cli_reply_close(&reply); /* version 0.1.0 refuses that parameter */
-        asked.path = request->path;
-        code = cli_ask(cli, &asked, &reply);
-    }
     if (code == CLI_DONE && (old.status == 404 || reply.status == 412))
         code = cli_fail(CLI_CONFLICT, "`gossamer get NS/KEY` shows the current value",
                         "nothing was stored: %s was changed by another client or has expired",

@@ -17,17 +17,11 @@
 
 json_t *cli_settings_list(const struct cli *cli, int *code)
 {
-    struct cli_request request = {
-        .method = "GET", .path = "/v1/namespaces?consistency=quorum", .expected = 400};
+    struct cli_request request = {.method = "GET", .path = "/v1/namespaces?consistency=quorum"};
     struct cli_reply reply;
     json_t *json, *list;
 
     *code = cli_ask_patiently(cli, &request, &reply);
-    if (*code == CLI_DONE && reply.status == 400) { /* an older peer lists only its own copy */
-        cli_reply_close(&reply);
-        request = (struct cli_request){.method = "GET", .path = "/v1/namespaces"};
-        *code = cli_ask_patiently(cli, &request, &reply);
-    }
     json = cli_reply_parse(&reply);
     list = json_incref(json_object_get(json, "namespaces"));
     json_decref(json);

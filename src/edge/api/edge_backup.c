@@ -77,8 +77,6 @@ static void edge_snapshot_refuse(struct edge_answer *answer, const struct result
                         "start the backup again; a snapshot ends if it is not renewed for two "
                         "minutes, or if a strong namespace is deleted or moved",
                         NULL);
-    } else if (result->status == STATUS_FOREIGN) {
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "a peer runs an older version", NULL);
     } else if (result->status == STATUS_UNSUPPORTED) {
         edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "the cluster has split into cells", NULL);
     } else if (result->status == STATUS_FUTURE) {
@@ -364,18 +362,6 @@ static void edge_restore_refuse(struct edge_answer *answer, const struct result 
     edge_answer_fault(answer, &fault, result);
 }
 
-static void edge_restore_refuse_older(struct edge_answer *answer, const struct result *result)
-{
-    struct edge_fault fault;
-
-    edge_fault_set(&fault, PROBLEM_CONFLICT,
-                   "a peer that runs an older version skipped a strong key; such peers cannot "
-                   "restore keys that were deleted or changed after the backup",
-                   NULL);
-    edge_fault_hint(&fault, "upgrade all peers, then run the restore again", NULL);
-    edge_answer_fault(answer, &fault, result);
-}
-
 /* The keys of the rows that differ from the archive and were left alone. */
 static json_t *edge_restore_kept(const struct result *result)
 {
@@ -398,10 +384,6 @@ void edge_restore_reply(struct edge_answer *answer, const struct result *result)
 
     if (result->status == STATUS_ONE_ORDER && result->restore.refused_key.size > 0) {
         edge_restore_refuse(answer, result);
-        return;
-    }
-    if (result->status == STATUS_FOREIGN) {
-        edge_restore_refuse_older(answer, result);
         return;
     }
     if (result->status != STATUS_OK) {

@@ -118,10 +118,7 @@ enum edge_verdict edge_purge(struct edge_call *call)
 static void purge_fault(struct edge_fault *fault, const struct result *result)
 {
     edge_fault_of_result(fault, result);
-    if (result->status == STATUS_FOREIGN) {
-        edge_fault_set(fault, PROBLEM_CONFLICT, "a peer with an older version cannot purge", NULL);
-        edge_fault_hint(fault, "upgrade every peer first", NULL);
-    } else if (result->status == STATUS_PRECONDITION) {
+    if (result->status == STATUS_PRECONDITION) {
         edge_fault_set(fault, PROBLEM_LOCKED, "the key is a lock that is currently held", NULL);
     } else if (fault->problem == PROBLEM_QUORUM_UNREACHABLE) {
         edge_fault_set(fault, fault->problem,

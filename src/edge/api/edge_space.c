@@ -383,10 +383,6 @@ static bool space_refuse_history(struct edge_answer *answer, const struct result
                        "`eviction` cannot be combined with `history`, which would keep the "
                        "evicted values",
                        NULL);
-    } else if (turns_on && result->status == STATUS_FOREIGN) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "a peer with an older version does not support history", NULL);
-        edge_fault_hint(&fault, SPACE_UPGRADE, NULL);
     } else if (turns_on && result->status == STATUS_UNSUPPORTED) {
         edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
                        "this cluster has split into cells, which do not support history, or has no "

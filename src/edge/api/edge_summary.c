@@ -166,10 +166,10 @@ static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
     char text[NAME_SIZE_MAX + 128];
 
     (void)snprintf(text, sizeof(text),
-                   "%.*s is refused: its version is too old for a cluster that uses history or "
-                   "certificates, or has changed `replicas`",
+                   "%.*s is refused: it runs 0.1.0, or 0.2.0 in a cluster with placement=together",
                    (int)c->too_old.size, c->too_old.text);
-    edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text, "upgrade that peer");
+    edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text,
+              "stop every peer that runs such a version, and start it with this one");
 }
 
 static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
@@ -208,20 +208,12 @@ static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
 }
 
 /* Consul's keys are linearizable only in a strong namespace, which older clusters do not have. */
-static void edge_warn_consul(json_t *warnings, const struct edge *edge,
-                             const struct result_cluster *c)
+static void edge_warn_consul(json_t *warnings, const struct edge *edge)
 {
     const struct edge_config *config = &edge->config;
     struct slice ns = edge_consul_ns(edge);
     char text[NS_SIZE_MAX + 120], next[NS_SIZE_MAX + 240];
 
-    edge_warn(warnings,
-              config->has_consul && !config->consul_ns && c->has_older_peer &&
-                  slice_equal(ns, slice_text(CONSUL_KV_NS)),
-              "consul-keys-split",
-              "a peer runs an older version, which does not use the namespace " CONSUL_KV_NS
-              " for Consul's keys, so its clients may see different keys",
-              "upgrade that peer, or set consul.namespace to " CONSUL_KV_NS " on all peers");
     if (!config->has_consul || ns.size == 0 || config->ordered(config->context, ns))
         return;
     (void)snprintf(
@@ -335,7 +327,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn_too_old(warnings, c);
     edge_warn_clock(warnings, c);
     edge_warn_future(warnings, c);
-    edge_warn_consul(warnings, edge, c);
+    edge_warn_consul(warnings, edge);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
               "unblock it with `DELETE /v1/self/block`");
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",

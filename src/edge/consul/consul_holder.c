@@ -83,10 +83,8 @@ static bool holder_released(struct flow *flow, const struct result *result)
 
     if (result->status == STATUS_OK && (flow->op.kind != OP_UPDATE || consul_is_committed(result)))
         return holder_next(flow, result);
-    if (!consul_is_read(result) && result->status != STATUS_PRECONDITION &&
-        result->status != STATUS_FOREIGN)
+    if (!consul_is_read(result) && result->status != STATUS_PRECONDITION)
         return false;
-    holders->has_old_peer |= result->status == STATUS_FOREIGN;
     if (holders->batches_at < holders->next)
         holders->batches_at = holders->next;
     holders->next = holders->at;
@@ -116,32 +114,6 @@ static void holder_add_parts(struct consul_keys *keys, const struct holder *hold
         consul_delay_start(keys, part.key, left_ms < lock.delay_ms ? left_ms : lock.delay_ms);
 }
 
-/* Releases a key with a conditional write, which older peers understand. No lock delay can be
- * stored while they are members, but no session can acquire the key either. */
-static bool holder_overwrite(struct flow *flow, const struct result_value *value)
-{
-    struct consul_keys *keys = consul_keys_of(flow);
-    SCRATCH uint8_t meta[META_SIZE_MAX];
-    struct op op = {.kind = OP_DELETE,
-                    .ns = keys->read.ns,
-                    .key = keys->holders.key,
-                    .condition = CONDITION_MATCH,
-                    .etags = {value->etag},
-                    .etag_count = 1,
-                    .kv.fence = FENCE_FREE};
-
-    if (consul_entry_of(value).lock.deletes)
-        return consul_next(flow, &op, holder_released);
-    if (!buffer_append(&keys->request, consul_meta_release(value->meta, meta).data,
-                       value->meta.size) ||
-        !buffer_append(&keys->request, value->body.data, value->body.size))
-        return consul_fail(flow, PROBLEM_OVERLOADED, "out of memory");
-    op.kind = OP_PUT;
-    op.kv.meta = slice_of(keys->request.data, value->meta.size);
-    op.kv.body = slice_of(op.kv.meta.data + op.kv.meta.size, value->body.size);
-    return consul_next(flow, &op, holder_released);
-}
-
 static bool holder_found(struct flow *flow, const struct result *result)
 {
     struct consul_keys *keys = consul_keys_of(flow);
@@ -153,8 +125,6 @@ static bool holder_found(struct flow *flow, const struct result *result)
     if (!value || !consul_id_equal(&lock.session, &keys->session.id))
         return holder_next(flow, result);
     keys->request.size = 0;
-    if (keys->holders.has_old_peer)
-        return holder_overwrite(flow, value);
     holder_add_parts(
         keys, &(struct holder){lock.session, value->revision, value->meta, keys->holders.key});
     return consul_commit(flow, holder_released);
@@ -168,7 +138,7 @@ static bool holder_release(struct flow *flow)
     size_t at = holders->at;
     struct holder holder;
 
-    if (at < holders->batches_at || holders->has_old_peer)
+    if (at < holders->batches_at)
         return holder_read_key(flow);
     keys->request.size = 0;
     for (unsigned i = 0; i < RELEASE_BATCH && holder_take(holders, &at, &holder); i++) {
@@ -185,9 +155,7 @@ static bool holder_timed(struct flow *flow, const struct result *result)
     struct consul_holders *holders = &consul_keys_of(flow)->holders;
     struct consul_delay delay = {0};
 
-    if (result->status == STATUS_FOREIGN)
-        holders->has_old_peer = true;
-    else if (!consul_delay_of(flow, result, &delay))
+    if (!consul_delay_of(flow, result, &delay))
         return false;
     holders->delay_ms = delay.left_ms;
     return holder_release(flow);
@@ -197,7 +165,6 @@ static bool holder_checked(struct flow *flow, const struct result *result)
 {
     struct consul_keys *keys = consul_keys_of(flow);
 
-    keys->holders.has_live |= keys->session.record != NULL;
     if (keys->session.record)
         return holder_next(flow, result);
     keys->holders.has_ended = true;
@@ -230,7 +197,7 @@ bool consul_holders_check(struct flow *flow, flow_step *done)
 
     keys->holders.done = done;
     keys->holders.next = keys->holders.batches_at = 0;
-    keys->holders.has_ended = keys->holders.has_live = keys->holders.has_old_peer = false;
+    keys->holders.has_ended = false;
     /* An eventually consistent key can name a session only if it was copied or restored. */
     if (!edge_is_strong(keys->edge, keys->read.ns))
         keys->holders.keys.size = 0;

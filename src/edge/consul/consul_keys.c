@@ -72,18 +72,14 @@ bool consul_fail(struct flow *flow, enum edge_problem problem, const char *detai
     return false;
 }
 
-bool consul_keys_refuse(struct edge_answer *answer, const struct result *result)
+bool consul_keys_refuse(struct edge_answer *answer)
 {
     const struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
     struct edge_fault fault;
 
-    if (keys->problem != PROBLEM_NONE)
-        edge_fault_set(&fault, keys->problem, keys->detail, NULL);
-    else if (result && result->status == STATUS_FOREIGN)
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
-                       "sessions and transactions are available once all peers are upgraded", NULL);
-    else
+    if (keys->problem == PROBLEM_NONE)
         return false;
+    edge_fault_set(&fault, keys->problem, keys->detail, NULL);
     edge_answer_fault(answer, &fault, NULL);
     return true;
 }

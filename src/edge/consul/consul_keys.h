@@ -83,8 +83,6 @@ struct consul_holders {
     uint32_t delay_ms; /* what is left of the lock delay of its session */
     unsigned attempts; /* to release it */
     bool has_ended;    /* the last check has found a session that has ended */
-    bool has_live;     /* and one that has not */
-    bool has_old_peer; /* SESSIONS_NAMESPACE has refused a request */
     bool is_optional;  /* a stale read continues if the check fails */
 };
 
@@ -104,7 +102,6 @@ struct consul_keys {
     struct consul_holders holders;
     uint32_t session_reads; /* since the last wait */
     bool is_settled;        /* the holders of what is being read have just been checked */
-    bool has_old_peer;      /* the namespace lock was refused for that reason */
     /* One key. */
     flow_step *resume; /* handles the result of `read` */
     struct op write;
@@ -137,7 +134,7 @@ bool consul_next(struct flow *flow, const struct op *op, flow_step *step);
 /* consul_fail ends a flow with a problem; `detail` is a constant. It returns false. */
 bool consul_fail(struct flow *flow, enum edge_problem problem, const char *detail);
 /* consul_keys_refuse answers with that problem and returns true, if there is one. */
-bool consul_keys_refuse(struct edge_answer *answer, const struct result *result);
+bool consul_keys_refuse(struct edge_answer *answer);
 /* consul_wait_ms returns the time for the next wait of a blocking query. The end of a session
  * changes no key by itself, so a query that `polls` for one waits a second at a time, or longer if
  * other queries poll for the same, or if it has read many sessions. */

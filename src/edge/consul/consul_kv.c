@@ -182,7 +182,7 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
     const struct consul_ask *ask = consul_ask_of(answer->slot);
     const struct result_value *value;
 
-    if (consul_keys_refuse(answer, result))
+    if (consul_keys_refuse(answer))
         return;
     value = consul_value_of(result);
     if (ask->is_keys || ask->is_recursive) {
@@ -205,26 +205,6 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
 
 /* --- writing */
 
-/* An older proposer rejects writes of a held key (FENCE_HELD in op.h). */
-static bool kv_refuse_held(struct flow *flow)
-{
-    return consul_fail(flow, PROBLEM_NOT_IMPLEMENTED,
-                       "a locked key cannot be changed until it is released or all peers are "
-                       "upgraded");
-}
-
-static bool kv_written(struct flow *flow, const struct result *result)
-{
-    const struct consul_ask *ask = consul_ask_of(flow->context);
-    struct consul_entry entry;
-
-    if (result->status != STATUS_PRECONDITION || result->value_count == 0)
-        return false;
-    entry = consul_entry_of(result->values);
-    return consul_is_held(&entry.lock) && (!ask->has_cas || ask->cas == entry.modified) &&
-           kv_refuse_held(flow);
-}
-
 /* The key was read. It is written now, unless it has another index than the client expects. */
 static bool kv_write_after(struct flow *flow, const struct result *result)
 {
@@ -244,7 +224,7 @@ static bool kv_write_after(struct flow *flow, const struct result *result)
         op.etags[op.etag_count++] = value->etag;
     }
     op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
-    return consul_next(flow, &op, kv_written);
+    return consul_next(flow, &op, NULL);
 }
 
 static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask)
@@ -341,8 +321,6 @@ static bool kv_tree_checked(struct flow *flow, const struct result *result)
     const struct consul_keys *keys = consul_keys_of(flow);
 
     (void)result;
-    if (keys->has_old_peer && keys->holders.has_live)
-        return kv_refuse_held(flow); /* the deletion would skip that key */
     return keys->last_size > 0 ? kv_tree_page(flow) : kv_tree_erase(flow);
 }
 
@@ -371,7 +349,6 @@ static bool kv_delete_tree(struct flow *flow, const struct result *result)
     if (consul_lock_has_failed(result))
         return false;
     keys->read.lock = result->status == STATUS_OK ? result->lock : 0;
-    keys->has_old_peer = result->status == STATUS_UNSUPPORTED;
     return edge_is_strong(keys->edge, keys->read.ns) ? kv_tree_page(flow) : kv_tree_erase(flow);
 }
 
@@ -403,7 +380,7 @@ void consul_kv_written(struct edge_answer *answer, const struct result *result)
 
     if (keys->txn)
         consul_txn_lock_reply(answer, result);
-    else if (consul_keys_refuse(answer, result))
+    else if (consul_keys_refuse(answer))
         return;
     else if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
         edge_answer_text(answer, 200, "application/json",

@@ -202,20 +202,13 @@ bool consul_lease_end(struct flow *flow, flow_step *done)
     return lease_end(flow, lease_ended);
 }
 
-/* While a peer is older, a failed check cannot end a session, so the session keeps its keys. */
-static bool lease_failed(struct flow *flow, const struct result *result)
-{
-    return result->status == STATUS_FOREIGN ? consul_keys_of(flow)->session.done(flow, result)
-                                            : lease_ended(flow, result);
-}
-
 static bool lease_confirmed(struct flow *flow, const struct result *result)
 {
     struct consul_session *session = &consul_keys_of(flow)->session;
 
     if (result->status == STATUS_MISSING) {
         session->waits = 0;
-        return lease_end(flow, lease_failed);
+        return lease_end(flow, lease_ended);
     }
     if (result->status == STATUS_OK && ++session->waits < CONFIRM_WAITS_MAX)
         return flow_continue(flow, &flow->op);
@@ -235,7 +228,7 @@ static bool lease_judge(struct flow *flow, const struct result *result)
 
     if (verdict == SESSION_FAILED_IF_DEAD && keys->session.waits < CONFIRM_WAITS_MAX)
         return consul_next(flow, &op, lease_confirmed);
-    return verdict == SESSION_FAILED ? lease_end(flow, lease_failed)
+    return verdict == SESSION_FAILED ? lease_end(flow, lease_ended)
                                      : keys->session.done(flow, result);
 }
 

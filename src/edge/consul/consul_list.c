@@ -17,7 +17,7 @@
 #define REPEATS_MAX 3u  /* passes before the lock is taken */
 #define WAKEUPS_MAX 8u  /* a query returns after so many events, even if nothing has changed */
 #define AFTER_LARGE 32u /* keys of the page after a large value, which is likely to be cut too */
-#define UNCOUNTED UINT32_MAX /* a cluster with cells or older peers cannot count at one instant */
+#define UNCOUNTED UINT32_MAX /* a cluster with cells cannot count at one instant */
 
 /* The op of the next page; the first if nothing was listed yet. */
 static void list_page(struct consul_ask *ask, struct op *op)

@@ -285,7 +285,7 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
     const struct catalog_instance *external;
     const struct catalog_peer *peer;
     char text[CONSUL_UUID_TEXT];
-    json_int_t delay_ns;
+    json_int_t delay_ns = 0;
     uint32_t ttl_ms;
     uint64_t id8;
     json_t *record;

@@ -294,7 +294,7 @@ void consul_session_reply(struct edge_answer *answer, const struct result *resul
     char id[CONSUL_UUID_TEXT];
     struct edge_fault fault;
 
-    if (consul_keys_refuse(answer, result))
+    if (consul_keys_refuse(answer))
         return;
     if (json_is_true(ask->keys.reply)) {
         edge_answer_text(answer, 200, "application/json", slice_text("true\n"));

@@ -441,7 +441,7 @@ static bool txn_locked_all(struct flow *flow, const struct result *result)
     if (result->status == STATUS_UNSUPPORTED || result->status == STATUS_NO_ORDER)
         return consul_fail(flow, PROBLEM_NOT_IMPLEMENTED,
                            "get-tree and delete-tree need the namespace lock, which clusters with "
-                           "cells or older peers do not have");
+                           "cells do not have");
     if (result->status != STATUS_OK)
         return false;
     consul_keys_of(flow)->read.lock = result->lock;

@@ -84,7 +84,7 @@ static void reply_document(struct edge_answer *answer, const struct consul_txn *
 /* Answers with the error and returns true, unless the transaction was evaluated to its end. */
 static bool reply_failure(struct edge_answer *answer, const struct result *result)
 {
-    return consul_keys_refuse(answer, result) ||
+    return consul_keys_refuse(answer) ||
            (!consul_ask_of(answer->slot)->keys.txn->is_done && consul_has_failed(answer, result));
 }
 

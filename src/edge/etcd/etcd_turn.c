@@ -130,12 +130,8 @@ static void turn_mark_refresh(struct edge *edge, const struct result *result)
 static bool turn_mark_again(struct http_slot *slot, struct etcd_ask *ask)
 {
     uint8_t room[128];
-    const struct edge_config *config = &ask->edge->config;
-    struct op op;
+    struct op op = turn_mark(ask, room, sizeof room);
 
-    /* An older peer would show other revisions than this one. */
-    ask->keeps_revisions |= config->upgraded && !config->upgraded(config->context);
-    op = turn_mark(ask, room, sizeof room);
     /* The body has to live until the op is given out: behind what the client wants. */
     ask->turn = TURN_MARK;
     if (!buffer_append(&slot->base.body, op.kv.body.data, op.kv.body.size))

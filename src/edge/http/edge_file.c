@@ -69,10 +69,7 @@ void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
         [FILE_CANCELLED] = {PROBLEM_BAD_REQUEST, "the upload was cancelled", ""},
     };
 
-    if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FOREIGN) {
-        edge_fault_set(fault, PROBLEM_CONFLICT, "some peers run a version without files", NULL);
-        edge_fault_hint(fault, "upgrade all peers", NULL);
-    } else if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FULL) {
+    if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FULL) {
         edge_fault_set(
             fault, PROBLEM_CONFLICT,
             "there are 256 buckets and other namespaces with settings, which is the limit", NULL);

@@ -187,9 +187,6 @@ static enum resp_verdict config_quota_stored(struct resp_call *call, const struc
     if (result->status == STATUS_BAD)
         return resp_fault(call, PROBLEM_CONFLICT,
                           "a database that keeps history cannot evict keys: set history=off first");
-    if (result->status == STATUS_FOREIGN)
-        return resp_fault(call, PROBLEM_CONFLICT,
-                          "a peer with an older version does not support eviction: upgrade it");
     if (result->status == STATUS_FULL)
         return resp_fault(call, PROBLEM_CONFLICT,
                           "at most 256 namespaces can have their own settings");

@@ -606,8 +606,7 @@ static enum resp_verdict run_failed(struct resp_call *call, const struct resp_ru
 {
     if (result->status == STATUS_FOREIGN && run->key_count > TXN_PARTS_MAX)
         (void)resp_fault(call, PROBLEM_TOO_LARGE,
-                         "a script may use at most 10,000 keys while a peer runs an older release, "
-                         "or if the cluster has cells");
+                         "a script may use at most 10,000 keys if the cluster has cells");
     else
         (void)(run->asked == RUN_COUNT ? resp_published : resp_refused)(call, result);
     return RESP_FAULT;

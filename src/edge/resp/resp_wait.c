@@ -11,10 +11,9 @@ static uint64_t wait_hash(struct slice key)
     return hash_xxh64(0, key.data, key.size);
 }
 
-/* The consumers of a group take turns, unless an older peer would ignore their group. */
+/* The consumers of a group take turns. */
 static void wait_read_stream(const struct resp_call *call, struct resp_run *run)
 {
-    const struct edge_config *config = &call->conn->edge->config;
     struct slice group;
     uint64_t us;
 
@@ -22,7 +21,7 @@ static void wait_read_stream(const struct resp_call *call, struct resp_run *run)
     if (!resp_stream_waits(call, &us, &group))
         return;
     run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
-    if (group.data && (!config->upgraded || config->upgraded(config->context))) {
+    if (group.data) {
         run->group = wait_hash(group) | UINT64_C(1) << 63;
         run->ticket.number = TICKET_NEW;
     }

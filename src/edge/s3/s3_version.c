@@ -57,8 +57,6 @@ bool s3_get_versioning(struct s3_request *request)
 
 static bool versioning_stored(struct s3_request *request)
 {
-    if (request->versioning.base.error.status == STATUS_FOREIGN)
-        return s3_fail(request, S3_InvalidRequest, "some peers run a version without history");
     if (request->versioning.base.error.status == STATUS_BAD)
         return s3_fail(request, S3_InvalidRequest,
                        "versioning cannot be combined with the namespace's eviction setting");

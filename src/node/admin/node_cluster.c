@@ -32,16 +32,13 @@ void node_query_member(struct node *node, const struct swim_view *view,
     node_lag_of(node, id8, &member->hints, &member->lag_ms);
 }
 
-/* Names the live peers that have a full disk or lost rows, and notes the last loss and whether a
- * peer runs an older release. */
+/* Names the live peers that have a full disk or lost rows, and notes the last loss. */
 static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 {
     cluster->last_loss_ms = node_last_loss_ms(node);
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
-        cluster->has_older_peer |=
-            view->rank == RANK_ALIVE && !(view->record->features & FEATURE_NOTIFY);
         if (view->rank == RANK_ALIVE && view->record->flags & SELF_LOST_ROWS)
             cluster->lost_rows = node_peer_name(node, id_prefix(&view->id));
         if (view->rank == RANK_ALIVE && view->record->flags & SELF_FULL &&

@@ -120,8 +120,7 @@ static void copies_ask(struct node *node)
         const struct swim_view *view = swim_at(node->swim, i);
         uint64_t id8 = id_prefix(&view->id);
 
-        if (id8 != node->self && view->record->features & FEATURE_MESH &&
-            node_peer_is_reachable(node, id8))
+        if (id8 != node->self && node_peer_is_reachable(node, id8))
             (void)node_send_plain(node, id8, &ask);
     }
 }

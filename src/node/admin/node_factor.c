@@ -80,7 +80,7 @@ static enum status factor_check_together(const struct node *node)
     for (uint32_t i = 0; i < place_count(node->place); i++)
         if (place_is_step(node->place, id_prefix(&place_at(node->place, i)->id)))
             return STATUS_NOT_OWNER;
-    return node_all_have(node, FEATURE_TOGETHER) ? STATUS_OK : STATUS_FOREIGN;
+    return node_is_upgraded(node) ? STATUS_OK : STATUS_FOREIGN;
 }
 
 /* Completes `own` with the placement that the namespace will have, and with what that implies. A

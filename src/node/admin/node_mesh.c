@@ -135,7 +135,6 @@ void node_mesh_begin(struct node *node, struct node_task *task)
 {
     struct frame head = {.priority = 1, .request = task->id};
     struct message ask = mesh_question(node, task);
-    uint32_t feature = task->op.kind == OP_CHANNELS ? FEATURE_CHANNELS : FEATURE_MESH;
     unsigned from = task->kind == TASK_SPAN ? task->span : 0, view = node_cell_view(node);
 
     node_task_go(task, STEP_LIST);
@@ -153,7 +152,7 @@ void node_mesh_begin(struct node *node, struct node_task *task)
             continue;
         if (mesh_reads_settings(&task->op))
             node_table_brief(node, id8, true); /* the peer responds with its newer settings */
-        if (member->record->features & feature && node_send(node, id8, &head, &ask))
+        if (node_send(node, id8, &head, &ask))
             task->mesh.open++;
         else
             task->mesh.silent++;
@@ -227,8 +226,7 @@ static void mesh_reply_client(struct node *node, const struct node_task *task)
 
 static void mesh_finish(struct node *node, struct node_task *task)
 {
-    bool lacks_majority = mesh_reads_settings(&task->op) && node_all_have(node, FEATURE_MESH) &&
-                          !mesh_has_majority(node, task);
+    bool lacks_majority = mesh_reads_settings(&task->op) && !mesh_has_majority(node, task);
 
     if (lacks_majority && task->kind != TASK_SPAN) {
         node_task_fail(node, task, STATUS_UNREACHABLE);

@@ -10,7 +10,7 @@
  *
  * All this runs under the namespace lock. Otherwise a key could be written after the check, and
  * two such changes at different peers could undo each other. For the second reason, every patch
- * takes the lock, and merges its settings with the stored ones only then. If an older peer or cells
+ * takes the lock, and merges its settings with the stored ones only then. If cells
  * rule out the lock, the second listing still shows that a quorum has received the patch. */
 #include "node_admin_impl.h"
 #include "bulk/node_bulk.h"
@@ -21,9 +21,6 @@
 
 #define SPACE_DEFAULT "_default"
 #define HISTORY_POLL_US INSTANT_MS(5)
-/* The peer switches Consul's keys to CONSUL_KV_NS once that is strong. This shares a feature bit,
- * because both features came in the same version. */
-#define FEATURE_CONSUL_KV_NS FEATURE_TXN_REPLICAS
 
 /* Returns a record's settings in the form in which a request names them. */
 static struct space_settings space_own(const struct space_record *record)
@@ -113,16 +110,6 @@ static bool space_will_keep_history(const struct node *node, const struct op *op
     return op->space.has_history ? op->space.history_ms > 0 : node_history_is_set(node, op->ns);
 }
 
-/* Returns whether a PUT turns eviction on, or changes its policy. */
-static bool space_starts_eviction(const struct node *node, const struct op *op)
-{
-    struct space_settings known;
-
-    node_space_settings(node, op->ns, &known);
-    return op->space.settings.eviction != EVICTION_NONE &&
-           op->space.settings.eviction != known.eviction;
-}
-
 /* Returns whether a patch resets `replicas` or `conflict=strong`, which only a value replaces. */
 static bool space_resets_placement(const struct node *node, const struct op *op)
 {
@@ -133,9 +120,8 @@ static bool space_resets_placement(const struct node *node, const struct op *op)
 }
 
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
- * were for one that has none. UNSUPPORTED: everything is to be strong. FOREIGN: a peer of an older
- * version would not know what is strong, or what to evict. BAD: eviction would free no space,
- * because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
+ * were for one that has none. UNSUPPORTED: everything is to be strong. BAD: eviction would free
+ * no space, because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
  * node_clock_may_misorder. */
 static enum status space_check(struct node *node, const struct op *op)
 {
@@ -155,14 +141,7 @@ static enum status space_check(struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (op->space.settings.eviction != EVICTION_NONE && space_will_keep_history(node, op))
         return STATUS_BAD;
-    if (space_starts_eviction(node, op) && !node_all_have(node, FEATURE_EVICT))
-        return STATUS_FOREIGN;
-    if (is_strong && slice_equal(op->ns, slice_text(CONSUL_KV_NS)) &&
-        !node_all_have(node, FEATURE_CONSUL_KV_NS))
-        return STATUS_FOREIGN;
-    if (slice_equal(op->ns, slice_text(CERTS_NAMESPACE)) && !node_all_have(node, FEATURE_CERTS))
-        return STATUS_FOREIGN;
-    return is_strong && !node_all_have(node, FEATURE_STRONG) ? STATUS_FOREIGN : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* Makes _default set `replicas`, so that listings and backups show a changed default. */

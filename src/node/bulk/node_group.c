@@ -147,16 +147,6 @@ static void group_route(struct node_outcome *sum, const struct node_outcome *row
     }
 }
 
-/* Returns whether the delete of a root has not counted the key. An older sequencer also counts the
- * root of an empty collection. */
-static bool group_was_absent(struct node *node, const struct op *op,
-                             const struct node_outcome *outcome)
-{
-    bool is_older = op->kv.is_emptied && !node_all_have(node, FEATURE_COPIES);
-
-    return outcome->is_created || (!op->kv.has_removed && (outcome->total == 0 || is_older));
-}
-
 static void group_sum(struct node *node, struct node_group *group, const struct op *op,
                       const struct node_outcome *outcome)
 {
@@ -167,7 +157,7 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
         /* The sequencer of the root decides whether the delete counts the key. */
         if (op->kind == OP_DELETE && op->kv.returns_value &&
             (op->kv.is_emptied || group->stage == GROUP_ERASE))
-            sum->is_created = group_was_absent(node, op, outcome);
+            sum->is_created = outcome->is_created || (!op->kv.has_removed && outcome->total == 0);
         else if (group->stage == GROUP_SWEEP && !group->is_root_sent && node_op_is_write(op) &&
                  outcome->total > 0)
             sum->is_created &= outcome->is_created;

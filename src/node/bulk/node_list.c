@@ -64,7 +64,7 @@ static void list_ask_all(struct node *node, struct node_task *task,
     if (task->op.kind == OP_LIST && (task->op.lock || task->op.list.with_unsettled))
         request->settled_min =
             (uint8_t)(quorum_required(CONSISTENCY_QUORUM, size) + (is_resizing ? extra : 0));
-    request->has_epochs = !task->op.lock && node_all_have(node, FEATURE_REPLICAS);
+    request->has_epochs = !task->op.lock;
     request->peers = peers;
     request->is_reachable = reachable;
     /* The partitions of a forgotten peer have fewer owners, so only list_covers can decide. */

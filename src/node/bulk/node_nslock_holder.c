@@ -305,8 +305,6 @@ enum status node_nslock_check(const struct node *node, const struct op *op)
     struct slice names = holder_changes_settings(op) ? SLICE_NONE : holder_names(op);
     struct place_cell next;
 
-    if (!node_all_have(node, FEATURE_NSLOCK))
-        return STATUS_UNSUPPORTED;
     while (names.size > 0)
         if (!node_is_ordered(node, node_nslock_next_name(&names)))
             return STATUS_UNSUPPORTED;

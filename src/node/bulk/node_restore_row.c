@@ -154,13 +154,10 @@ static bool restore_answer_is(struct node *node, const struct node_outcome *outc
            slice_equal(answer->values[0].body, slice_text(text));
 }
 
-/* A proposer of version 27d4c119 skips every key that was changed or deleted after the backup, and
- * does not report why. The key may be absent, so the restore fails with STATUS_FOREIGN. */
 void node_restore_changed(struct node *node, struct node_task *change,
                           const struct node_outcome *outcome)
 {
     struct node_task *child = node_task_find(node, change->parent);
-    bool is_live = change->op.kv.archived.type != TYPE_TOMBSTONE;
 
     node_task_end(node, change);
     if (!child)
@@ -169,13 +166,7 @@ void node_restore_changed(struct node *node, struct node_task *change,
         child->row.is_unfenced = true; /* the key has seen a later token, and keeps it */
         restore_propose(node, child);
     } else if (outcome->status == STATUS_OK && !outcome->is_created) {
-        bool is_kept = restore_answer_is(node, outcome, SAVED_KEPT);
-
-        if (is_kept || restore_answer_is(node, outcome, SAVED_SAME) ||
-            (!is_live && !child->op.restore.replace_id))
-            restore_leave(node, child, is_kept);
-        else
-            node_restore_ended(node, child, STATUS_FOREIGN);
+        restore_leave(node, child, restore_answer_is(node, outcome, SAVED_KEPT));
     } else {
         node_restore_ended(node, child, outcome->status);
     }

@@ -24,7 +24,6 @@ struct node_channels {
     unsigned notify;                 /* NOTIFY_* */
     struct node_note notes[NODE_NOTES_MAX];
     uint32_t note_count;
-    bool has_streams;       /* the peers send their events; otherwise watches are the only source */
     bool is_live;           /* subscribers have been promised every event */
     struct blob *wanted;    /* owned: the namespaces, as in NOTIFY_ASK; NULL: no streams run */
     uint32_t classes;       /* that were requested with them */

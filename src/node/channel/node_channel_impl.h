@@ -45,8 +45,6 @@ void node_listen_resume(struct node *node);
 
 /* node_event_class returns the NOTIFY_* bit of an event, or 0 if the number is that of no event. */
 unsigned node_event_class(uint8_t event);
-/* node_notify_is_possible returns whether all peers can send their events to this one. */
-bool node_notify_is_possible(struct node *node);
 /* node_notify_request asks all peers for the events of `wanted`, which is as in NOTIFY_ASK. */
 void node_notify_request(struct node *node, struct slice wanted, unsigned classes);
 /* node_notify_renew repeats that request. It must be called every second. */
@@ -79,7 +77,6 @@ enum status node_witness_receive(struct node *node, const struct message_publish
 /* node_witness_counts returns whether the peer of a placement record (or NULL) is a witness. */
 bool node_witness_counts(const struct place_record *record);
 /* node_witness_lacks returns whether a peer is reachable, but too old for a feature. */
-bool node_witness_lacks(struct node *node, uint64_t id8, uint32_t feature);
 struct node_witnesses node_witnesses(struct node *node);
 void node_witness_close(struct node *node);
 

@@ -4,10 +4,9 @@
  *   "__keyspace@0__:cart" gets the message "set", and "__keyevent@0__:set" the message "cart".
  *
  * Keyspace events come from the peers that commit the changes (node_notify.c). A watch of the
- * namespace (watch/node_watch.c) is the source of everything else: of tracking, of expiry in
- * eventual namespaces, and of all events while some peers run an older release. Nothing runs
- * without a subscriber. After a gap, subscribers are disconnected: Redis has no other way to report
- * one. */
+ * namespace (watch/node_watch.c) is the source of everything else: of tracking, and of expiry in
+ * eventual namespaces. Nothing runs without a subscriber. After a gap, subscribers are
+ * disconnected: Redis has no other way to report one. */
 #include "keyname.h"
 #include "node_channel_impl.h"
 #include "redis.h"
@@ -52,8 +51,7 @@ static bool notes_watch(struct node *node, struct node_note *note)
 
     if (classes != 0 && !note->is_keys && node_cell_depth(node) > 0)
         return false;
-    if (node->channels->has_streams)
-        classes &= node_space_is_strong(node, op.ns, SLICE_NONE) ? 0 : NOTIFY_EXPIRED;
+    classes &= node_space_is_strong(node, op.ns, SLICE_NONE) ? 0 : NOTIFY_EXPIRED;
     if (classes == 0 && !note->is_keys) {
         node_watch_stop(node, note->watch);
         note->watch = 0;
@@ -115,18 +113,7 @@ static void notes_update(struct node *node)
         heap_set(&node->timers, &channels->timer.in_timers,
                  ticks ? node->now + NOTES_TICK_US : INSTANT_NEVER);
     channels->is_ticking = ticks;
-    node_notify_request(node, channels->has_streams ? writer_done(&wanted) : SLICE_NONE,
-                        notes_classes(channels));
-}
-
-/* Chooses the source of the events. Some may be missed when it changes. */
-static void notes_choose(struct node *node)
-{
-    bool has_streams = node_notify_is_possible(node);
-
-    if (node->channels->is_ticking && node->channels->has_streams != has_streams)
-        node_notes_lost(node);
-    node->channels->has_streams = has_streams;
+    node_notify_request(node, writer_done(&wanted), notes_classes(channels));
 }
 
 /* Garbage collection reports expired keys, but pauses while a replica is down. Tracking clients
@@ -150,7 +137,6 @@ void node_notes_tick(struct node *node)
 {
     if (node->place && ++node->channels->tick_count % NOTES_FLUSH_TICKS == 0)
         notes_flush_tracking(node);
-    notes_choose(node);
     node->channels->is_ticking = false;
     notes_update(node);
     node_notify_renew(node);
@@ -197,7 +183,6 @@ bool node_notes_want(struct node *node, struct slice first, struct slice databas
     uint32_t before = channels->note_count;
     bool is_good = true;
 
-    notes_choose(node);
     for (size_t from = 0, to = 0; from < databases.size && is_good; from = ++to) {
         while (to < databases.size && databases.data[to] != ' ')
             to++;
@@ -253,7 +238,6 @@ unsigned node_notify_mask(const struct node *node)
 
 void node_notes_set(struct node *node, const struct op *op, ticket asker)
 {
-    notes_choose(node);
     node->channels->notify = op->notify.mask;
     notes_update(node);
     if (node->channels->confirm_until == 0 || !node_listen_delay(node, op, asker))
@@ -347,9 +331,8 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
         else if (result->watch.event == WATCH_RESET)
             notes_fail(node, note);
         else if (result->watch.key.size > 0 &&
-                 (!channels->has_streams ||
-                  (!node_space_is_strong(node, notes_ns(note), SLICE_NONE) &&
-                   node_notify_is_new_expiry(node, notes_ns(note), result))))
+                 !node_space_is_strong(node, notes_ns(note), SLICE_NONE) &&
+                 node_notify_is_new_expiry(node, notes_ns(note), result))
             notes_publish(node, note, result->watch.key, (uint8_t)event);
     }
 }

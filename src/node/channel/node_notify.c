@@ -290,14 +290,6 @@ static struct node_peer *notify_member(struct node *node, uint32_t index)
     return id8 != node->self && node_peer_is_reachable(node, id8) ? node_peer(node, id8) : NULL;
 }
 
-bool node_notify_is_possible(struct node *node)
-{
-    for (uint32_t i = 0; i < swim_count(node->swim); i++)
-        if (!(swim_at(node->swim, i)->record->features & FEATURE_NOTIFY) && notify_member(node, i))
-            return false;
-    return true;
-}
-
 static void notify_ask_all(struct node *node)
 {
     const struct node_channels *channels = node->channels;

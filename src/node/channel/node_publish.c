@@ -15,7 +15,7 @@
  *
  * A script's PUBLISH takes two requests. Before the commit, PUBLISH_CHECK checks for overload and
  * sends no message; PUBLISH_COUNT also counts the subscribers. That count takes the way of a
- * message, with the kind KIND_COUNT, which older peers ignore, and the real kind as its body.
+ * message, with the kind KIND_COUNT, and the real kind as its body.
  * After the commit, PUBLISH_COMMITTED sends the message, and is never refused in advance. */
 #include "node_channel_impl.h"
 
@@ -112,7 +112,6 @@ static void said_send(struct node *node, struct said *said, uint64_t to, unsigne
 static void said_pass_on(struct node *node, struct said *said, unsigned bits)
 {
     unsigned depth = node_cell_depth(node), near = bits > depth ? bits : depth;
-    uint32_t feature = said->message.publish.kind == KIND_COUNT ? FEATURE_COUNTS : FEATURE_CHANNELS;
     uint64_t *forwarders = node->channels->forwarders;
     struct message_publish own;
 
@@ -128,10 +127,7 @@ static void said_pass_on(struct node *node, struct said *said, unsigned bits)
         if (id8 == node->self || id8_prefix(id8, node->self) < near ||
             !node_peer_is_reachable(node, id8))
             continue;
-        if (view->record->features & feature)
-            said_send(node, said, id8, 0);
-        else if (said->task) /* an older release must not make PUBLISH fail */
-            said_count(node, said->task, id8, &(struct message_publish){0});
+        said_send(node, said, id8, 0);
     }
     said->message.publish.sequence = 0; /* each forwarder numbers it again */
     for (unsigned bucket = bits; bucket < depth; bucket++) {

@@ -122,12 +122,6 @@ bool node_witness_counts(const struct place_record *record)
            record->state != PLACE_GONE;
 }
 
-bool node_witness_lacks(struct node *node, uint64_t id8, uint32_t feature)
-{
-    return node_peer_is_reachable(node, id8) &&
-           !(swim_find(node->swim, id8)->record->features & feature);
-}
-
 struct node_witnesses node_witnesses(struct node *node)
 {
     struct node_witnesses witnesses = {0};
@@ -157,7 +151,7 @@ static void witness_verify(struct node *node, instant asked)
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
-        bool is_exempt = id8 == node->self || node_witness_lacks(node, id8, FEATURE_WITNESS);
+        bool is_exempt = id8 == node->self;
         const struct node_peer *peer = is_exempt ? NULL : node_peer(node, id8);
 
         if (!node_witness_counts(record) || !(is_exempt || (peer && peer->witness_asked >= asked)))
@@ -180,8 +174,7 @@ void node_witness_query(struct node *node)
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
 
-        if (id8 != node->self && node_peer_is_reachable(node, id8) &&
-            !node_witness_lacks(node, id8, FEATURE_WITNESS))
+        if (id8 != node->self && node_peer_is_reachable(node, id8))
             (void)node_send_plain(node, id8, &query);
     }
     witness_verify(node, node->now);

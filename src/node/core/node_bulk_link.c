@@ -45,8 +45,7 @@ static void bulk_dial(struct node *node, struct node_peer *peer)
 {
     const struct swim_view *view = swim_find(node->swim, peer->id8);
 
-    if (!view || !(view->record->features & FEATURE_BULK) || node->now < peer->bulk_retry_at ||
-        !node_bulk_link_may_open(node))
+    if (!view || node->now < peer->bulk_retry_at || !node_bulk_link_may_open(node))
         return;
     peer->bulk_out = node_link_dial(node, &view->address);
     if (!peer->bulk_out)

@@ -298,8 +298,6 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
 
     if (ack->target != from)
         return; /* it attests another's life, and tells no time */
-    if (ack->wall == 0 && sender->is_stream && !clock->is_known)
-        clock_agree(node, clock->own); /* of an older version: it goes by its own, and so do we */
     if (ack->wall == 0 || ack->wall > CRDT_EXPIRES_MAX || ack->agreed > CRDT_EXPIRES_MAX ||
         ack->sent > node->now || ack->sent < clock->jumped || way > WAY_US)
         return;

@@ -173,8 +173,8 @@ int32_t node_late_left(const struct node_late *late, uint32_t deadline_ms);
 
 /* A record as it travels. */
 struct message node_place_message(struct node *node, const struct place_record *record);
-/* Tells whether every peer of the list says of itself that it has a feature (FEATURE_*). */
-bool node_all_have(const struct node *node, uint32_t feature);
+/* Returns whether every peer of the placement list runs this release. */
+bool node_is_upgraded(const struct node *node);
 /* node_view_basis stands for the layout and who of its peers is there; never 0. */
 uint64_t node_view_basis(struct node *node, bool (*is_there)(struct node *node, uint64_t id8));
 /* How the placement list is made, for the list itself and for a copy to try things on. */
@@ -307,8 +307,10 @@ bool node_all_said(struct node *node, enum node_said what, uint64_t number,
                    const struct message *ask, instant *ask_at);
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
-/* Returns whether a peer with these features cannot be a replica, because a replication factor was
- * changed, history is on or there are certificates. node_peer_is_too_old returns the same for a
+/* Returns whether a peer runs this release, rather than an older one. */
+bool node_is_current(const struct self_record *record);
+/* Returns whether a peer with these features cannot be a member: it is older than the previous
+ * release, or it cannot read `together` namespaces. node_peer_is_too_old returns the same for a
  * known member. */
 bool node_is_too_old(const struct node *node, uint32_t features);
 bool node_peer_is_too_old(const struct node *node, uint64_t id8);

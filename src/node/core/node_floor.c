@@ -6,7 +6,7 @@
 static bool floor_is_void(const struct node *node, uint64_t floor)
 {
     return node->clocks.is_known && node_history_is_far(node, floor) &&
-           (node->history.on_count == 0 || node_all_have(node, FEATURE_REWIND));
+           (node->history.on_count == 0 || node_is_upgraded(node));
 }
 
 void node_history_save_floor(struct node *node)

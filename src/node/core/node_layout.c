@@ -32,17 +32,12 @@ void node_place_tell(struct node *node, uint64_t id8, const struct place_record 
 
 bool node_is_upgraded(const struct node *node)
 {
-    return node->place && node_all_have(node, FEATURE_WITNESS);
-}
-
-bool node_all_have(const struct node *node, uint32_t feature)
-{
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         const struct swim_view *view = swim_find(node->swim, id_prefix(&record->id));
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
-            !(view && view->record->features & feature))
+            !(view && node_is_current(view->record)))
             return false;
     }
     return true;

@@ -94,18 +94,21 @@ uint64_t node_any_down(struct node *node)
     return 0;
 }
 
+bool node_is_current(const struct self_record *record)
+{
+    return (record->features & RELEASE_CURRENT) == RELEASE_CURRENT;
+}
+
 bool node_is_too_old(const struct node *node, uint32_t features)
 {
-    return (!(features & FEATURE_REPLICAS) && node->place && place_factors(node->place) != 0) ||
-           (!(features & FEATURE_HISTORY) && node->history.on_count > 0) ||
-           (!(features & FEATURE_TOGETHER) && node->spaces &&
-            place_spaces_had_together(node->spaces)) ||
-           (!(features & FEATURE_CERTS) && node->has_certs);
+    bool needs_current = node->spaces && place_spaces_had_together(node->spaces);
+
+    return (~features & (RELEASE_PREVIOUS | (needs_current ? RELEASE_CURRENT : 0))) != 0;
 }
 
 bool node_peer_is_too_old(const struct node *node, uint64_t id8)
 {
-    const struct swim_view *view = node_is_too_old(node, 0) ? swim_find(node->swim, id8) : NULL;
+    const struct swim_view *view = swim_find(node->swim, id8);
 
     return view && node_is_too_old(node, view->record->features);
 }

@@ -142,7 +142,6 @@ void node_lists_digest(struct node *node)
 static void space_changed(struct node *node, const struct space_record *record)
 {
     ensure(node->spaces && node->place);
-    node->has_certs |= slice_equal(space_name(record), slice_text(CERTS_NAMESPACE));
     node->spaces_changed++;
     node_lists_digest(node);
     node_persist_soon(node);

@@ -164,8 +164,7 @@ struct node {
     const struct task_handlers *handlers; /* one row for each kind of task: node_dispatch.c */
     const struct node_above *above;       /* upward calls that do not continue a task */
     struct seal_keyring keyring;
-    bool has_certs; /* CERTS_NAMESPACE exists */
-    uint64_t self;  /* id8 */
+    uint64_t self; /* id8 */
     enum node_phase phase;
     /* the step that is running */
     instant now, started;           /* started: when the store was first open */
@@ -211,11 +210,10 @@ struct node {
     struct chunk_deletions *chunk_deletions; /* owned; NULL until it is used */
     struct chunk_cache *chunk_cache;         /* owned; NULL until it is used */
     struct strong_absent *absent;            /* owned; NULL: none was promised yet */
-    uint64_t named;           /* timestamp of the latest id that this peer gave a strong write */
-    struct list open_names;   /* tasks that have such an id, the oldest first */
-    struct list open_directs; /* the same for requests whose ids are kept in a log */
-    instant older_at;   /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */
-    instant names_kept; /* until then others may ask for a change under a name of ours */
+    uint64_t named;            /* timestamp of the latest id that this peer gave a strong write */
+    struct list open_names;    /* tasks that have such an id, the oldest first */
+    struct list open_directs;  /* the same for requests whose ids are kept in a log */
+    instant names_kept;        /* until then others may ask for a change under a name of ours */
     uint64_t incarnation_kept; /* persisted: a start goes above it */
     /* the cluster */
     struct founding_record founding;

@@ -120,8 +120,7 @@ struct task_coord {
         uint8_t flags;     /* TICKET_* bits */
         uint8_t outcome;   /* enum txn_wait_outcome, if it were woken now */
         bool is_released;
-        bool is_legacy; /* it comes from an older peer, which sends no tickets */
-    } wait;             /* of a client that will consume the new data (node_strong_queue.c) */
+    } wait; /* of a client that will consume the new data (node_strong_queue.c) */
     struct {
         bool is_known;
         uint64_t revision;

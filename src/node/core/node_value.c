@@ -73,11 +73,8 @@ static void *value_alloc(void *effects, size_t size)
 
 struct value_call node_value_call(struct node *node, uint64_t wall_ms)
 {
-    return (struct value_call){.wall_ms = wall_ms,
-                               .cache = &node->value_cache,
-                               .has_checksums = node_all_have(node, FEATURE_CHECKSUMS),
-                               .alloc = value_alloc,
-                               .context = node->fx};
+    return (struct value_call){
+        .wall_ms = wall_ms, .cache = &node->value_cache, .alloc = value_alloc, .context = node->fx};
 }
 
 uint64_t node_value_expiry(const struct node *node, struct slice ns, uint64_t wall_ms)

@@ -150,15 +150,11 @@ static inline size_t gc_bits_size(const struct gc_round *round)
 }
 
 /* Returns the partition's timestamp after a round. Nothing that any replica drops is newer. It is
- * kept as low as possible, because writes and transactions with older ids count as too old. A
- * replica of an older release also drops rows that are newer than the round's initiator proposed,
- * and only the clock covers those. */
+ * kept as low as possible, because writes and transactions with older ids count as too old. */
 static inline uint64_t gc_stamp(const struct node *node, const struct gc_round *round)
 {
     uint64_t stamp = sync_ballot(node->sync, round->partition)->stamp;
 
-    if (!node_all_have(node, FEATURE_GC_STAMP) && stamp < node->clock.last)
-        stamp = node->clock.last;
     return round->newest > stamp ? round->newest : stamp;
 }
 

@@ -11,8 +11,8 @@
 
 /* --- node_policies.c */
 
-/* Changes the policy of a namespace; a `keep_ms` of 0 turns it off. OK; FULL; FOREIGN: a peer is
- * older; UNSUPPORTED: the cluster has cells. */
+/* Changes the policy of a namespace; a `keep_ms` of 0 turns it off. OK; FULL; UNSUPPORTED: the
+ * cluster has cells. */
 enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_ms,
                             uint64_t bytes_max);
 /* Discards the history of a namespace, and starts it again if it is on. */

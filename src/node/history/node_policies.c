@@ -353,8 +353,6 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
 
     if (keep_ms == 0 && (!policy || policy->keep_ms == 0))
         return STATUS_OK;
-    if (keep_ms > 0 && !node_all_have(node, FEATURE_HISTORY))
-        return STATUS_FOREIGN;
     if (keep_ms > 0 && node_cell_depth(node) > 0)
         return STATUS_UNSUPPORTED;
     if (!policy && !(policy = policy_add(node, name)))

@@ -63,7 +63,7 @@ static void purge_heard(struct node *node, struct node_task *child,
         purge_run(node, task);
 }
 
-static void purge_scan(struct node *node, struct node_task *task)
+void node_purge_begin(struct node *node, struct node_task *task)
 {
     struct op op = node_past_op(task, OP_SCAN);
     uint8_t name[VERSION_NAME_MAX];
@@ -127,17 +127,9 @@ static void purge_run(struct node *node, struct node_task *task)
     if (past->open > 0 || node_past_fails(node, task))
         return;
     if (past->is_truncated)
-        purge_scan(node, task);
+        node_purge_begin(node, task);
     else if (past->count > 0 && !purge_is_erase(&task->op))
         node_task_pause_for(node, task, purge_pause_us(task));
     else
         node_finish(node, task, &(struct node_outcome){.is_unchanged = !task->coord.is_created});
-}
-
-void node_purge_begin(struct node *node, struct node_task *task)
-{
-    if (node_all_have(node, FEATURE_HISTORY))
-        purge_scan(node, task);
-    else
-        node_task_fail(node, task, STATUS_FOREIGN);
 }

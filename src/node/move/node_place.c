@@ -216,14 +216,11 @@ void node_place_resize(struct node *node, struct place_resize resize)
     place_put(node, &record);
 }
 
-/* Tells whether the settings name another host or zone than the record of ours, and every peer of
- * the list can read what that makes of it. */
+/* Returns whether the settings name another host or zone than this peer's record. */
 static bool place_is_labelled_anew(const struct node *node, const struct place_record *own)
 {
-    bool is_same =
-        label_equal(&own->host, &node->config.host) && label_equal(&own->zone, &node->config.zone);
-
-    return !is_same && node_all_have(node, FEATURE_LABELS);
+    return !label_equal(&own->host, &node->config.host) ||
+           !label_equal(&own->zone, &node->config.zone);
 }
 
 /* Begins to change what we weigh, where we stand, or the whole cell. Back to what counts ends such

@@ -48,8 +48,6 @@ enum status node_resize_check(struct node *node, struct place_resize resize)
 {
     if (place_cell(node->place)->epoch > 0)
         return STATUS_UNSUPPORTED;
-    if (!node_all_have(node, FEATURE_REPLICAS))
-        return STATUS_FOREIGN;
     if (node_place_state(node) != PLACE_ACTIVE || node->is_leaving || node->is_place_due ||
         place_replicas_planned(node->place, resize.class) !=
             place_replicas(node->place, resize.class))

@@ -138,8 +138,7 @@ void node_quota_tick(struct node *node)
             continue;
         evictor->has_sum &= evictor->is_active; /* one from before a move has the wrong parts */
         /* Also while this peer counts its rows, because the others evict meanwhile. */
-        evictor->is_active = node_all_have(node, FEATURE_EVICT) &&
-                             !node_history_is_set(node, node_evict_ns(evictor)) &&
+        evictor->is_active = !node_history_is_set(node, node_evict_ns(evictor)) &&
                              !node_space_is_moving(node, node_evict_ns(evictor));
     }
     if (!node_is_counted(node) || node_move_prepares(node, &quotas->timer))

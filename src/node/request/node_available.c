@@ -112,12 +112,10 @@ static void available_note_loss(struct node *node)
 
 static void available_report(struct node *node, uint64_t id8)
 {
-    const struct swim_view *view = swim_find(node->swim, id8);
     struct message report = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_LACKING}};
     uint8_t partitions[PARTITION_MAP_SIZE];
 
-    if (id8 == node->self || !node_peer_is_reachable(node, id8) ||
-        !(view->record->features & FEATURE_MESH))
+    if (id8 == node->self || !node_peer_is_reachable(node, id8))
         return;
     report.mesh.count = node_available_misses(node, node->self);
     if (available_own_digest(node) != 0)

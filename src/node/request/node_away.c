@@ -27,13 +27,12 @@ static struct slice away_etags(const struct op *op, uint8_t buffer[8 * OP_ETAGS_
     return slice_of(buffer, 8 * count);
 }
 
-/* An older peer accepts only the hash of an Idempotency-Key. */
+/* Returns the hash of an Idempotency-Key, followed by the key itself. */
 static struct slice away_idempotency(struct node *node, const struct op *op, uint64_t to)
 {
-    const struct swim_view *view = op->retry_text.size > 0 ? swim_find(node->swim, to) : NULL;
     struct writer out;
 
-    if (!view || !(view->record->features & FEATURE_RETRY_TEXT))
+    if (op->retry_text.size == 0 || !swim_find(node->swim, to))
         return op->idempotency;
     out = effects_writer(node->fx, op->idempotency.size + op->retry_text.size);
     write_slice(&out, op->idempotency);

@@ -28,13 +28,11 @@ static bool coord_may_misdate(struct node *node, const struct node_task *task)
 
 /* Returns whether a write must first read the values that it replaces, because this replica may
  * lack the latest. Other PUTs replace them afterwards (coord_writes_again). Under last-writer-wins
- * that is too late: a value that has lost looks the same as one that a client has deleted. Older
- * peers do not support that second write. */
+ * that is too late: a value that has lost looks the same as one that a client has deleted. */
 static bool coord_reads_replaced(const struct node *node, const struct op *op)
 {
     if (op->kind == OP_PUT)
-        return op->kv.context.size == 0 &&
-               (node_space_is_lww(node, op->ns, op->key) || !node_all_have(node, FEATURE_COPIES));
+        return op->kv.context.size == 0 && node_space_is_lww(node, op->ns, op->key);
     return op_is_update(op, UPDATE_FLAG) || op_is_update(op, UPDATE_REGISTER) ||
            op_is_update(op, UPDATE_MVREGISTER);
 }
@@ -129,8 +127,7 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
         return true;
     }
     if (!task->coord.has_siblings || task->coord.is_read_done || task->kind == TASK_RECORD ||
-        op->kind != OP_PUT || op->kv.context.size > 0 || !node_space_needs_quorum(node, op) ||
-        !node_all_have(node, FEATURE_COPIES))
+        op->kind != OP_PUT || op->kv.context.size > 0 || !node_space_needs_quorum(node, op))
         return false;
     task->coord.is_second = task->coord.is_behind_others = task->coord.was_sent = true;
     task->coord.is_written = task->coord.is_sent = false;

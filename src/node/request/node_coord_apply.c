@@ -14,8 +14,7 @@ static const struct crdt_context *coord_context_of(struct node *node, struct dot
     return &node->context;
 }
 
-/* Replaces all values, or only `old`, by a copy of `old` with the task's expiry. Older peers would
- * order a marked copy and its siblings differently, and last-writer-wins could then discard all. */
+/* Replaces all values, or only `old`, by a copy of `old` with the task's expiry. */
 static enum status coord_copy(struct node *node, struct node_task *task, struct crdt_object *object,
                               const struct crdt_value *old, bool replaces_all)
 {
@@ -29,8 +28,7 @@ static enum status coord_copy(struct node *node, struct node_task *task, struct 
     if (node_session_above(node, &task->op, &above) != STATUS_OK)
         return STATUS_SESSION;
     dot = task->coord.dot = node_actor_dot(node, task, above);
-    if (node_all_have(node, FEATURE_COPIES))
-        crdt_copy_mark(object, old, replaces_all, dot.actor, &meta);
+    crdt_copy_mark(object, old, replaces_all, dot.actor, &meta);
     write_slice(&meta, crdt_copy_meta(old));
     value.meta = writer_done(&meta);
     value.expires = task->coord.expires =
@@ -49,7 +47,7 @@ static enum status coord_retime(struct node *node, struct node_task *task,
     enum status status = STATUS_OK;
     struct crdt_value *values;
 
-    if (!node_object_is_split(seen) || !node_all_have(node, FEATURE_COPIES))
+    if (!node_object_is_split(seen))
         return coord_copy(node, task, object, &seen->values[at], true);
     values = effects_alloc(node->fx, count * sizeof(*values)); /* `seen` may be `object` */
     memcpy(values, seen->values, count * sizeof(*values));

@@ -21,7 +21,6 @@
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
 #define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
-#define FEATURE_SEQUENCER FEATURE_WITNESS /* same release */
 
 /* Tells whether an owner that was silent must be done before the next is asked. */
 static bool forward_takes_turns(const struct op *op)
@@ -128,21 +127,12 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
     return node_forward_all_own(node, owners) ? node->above->proposer(node, task) : 0;
 }
 
-static bool forward_is_older(const struct node *node, uint64_t id8)
-{
-    const struct swim_view *view = swim_find(node->swim, id8);
-
-    return id8 != node->self && view && !(view->record->features & FEATURE_SEQUENCER);
-}
-
 /* Returns whether an owner should not coordinate an eventual write. With a full disk, it would base
- * the write on an outdated row, as an older peer would base its reply to a sequenced write. If it
- * is draining, it may stop before it has replied. */
+ * the write on an outdated row. If it is draining, it may stop before it has replied. */
 static bool forward_is_unfit(struct node *node, const struct node_task *task, uint64_t id8)
 {
     return node_op_is_eventual_write(&task->op) &&
-           (node_peer_is_full(node, id8) || node_peer_is_draining(node, id8) ||
-            (node_is_sequenced(node, &task->op) && forward_is_older(node, id8)));
+           (node_peer_is_full(node, id8) || node_peer_is_draining(node, id8));
 }
 
 /* Returns whether an owner should be asked after all others. A sequencer that is recovering would

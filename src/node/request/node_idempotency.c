@@ -33,10 +33,8 @@
 
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
 #define IDEMPOTENCY_RELEASE_US INSTANT_S(2) /* for the write that releases a claim */
-#define IDEMPOTENCY_STALL_MS 2000u     /* past the request timeout; a retry may then take over */
-#define OLDER_TAKEOVER_US INSTANT_S(1) /* after which a peer may consider a coordinator gone */
-#define FEATURE_TAKEOVER_CLAIM FEATURE_TXN_REPLICAS /* same release */
-#define EXCLUSIVE_MARGIN_MS 5000u /* for writes in transit, and for clocks that differ */
+#define IDEMPOTENCY_STALL_MS 2000u /* past the request timeout; a retry may then take over */
+#define EXCLUSIVE_MARGIN_MS 5000u  /* for writes in transit, and for clocks that differ */
 
 /* The reply to a retry whose original result cannot be determined. */
 static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
@@ -241,14 +239,6 @@ static bool idempotency_is_stale(const struct node *node, const struct node_task
            crdt_stamp_ms(view->other_dot.stamp) + node->config.request_timeout_ms +
                    IDEMPOTENCY_STALL_MS <
                node_wall_ms(node);
-}
-
-bool node_idempotency_may_be_taken(const struct node *node, const struct node_task *task)
-{
-    return task->idempotency.claim.stamp != 0 && task->op.kv.once.stamp != 0 &&
-           (node->now >= task->started + OLDER_TAKEOVER_US ||
-            node->clocks.jumped >= task->started) &&
-           !node_all_have(node, FEATURE_TAKEOVER_CLAIM);
 }
 
 static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
@@ -499,8 +489,7 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         idempotency_claim(node, task);
         return NULL;
     }
-    if (idempotency_name_may_be_applied(task, outcome) ||
-        node_idempotency_may_be_taken(node, task)) {
+    if (idempotency_name_may_be_applied(task, outcome)) {
         struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};
 
         idempotency_put(node, task, &left, IDEMPOTENCY_NONE);

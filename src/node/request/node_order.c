@@ -65,6 +65,8 @@ enum status node_order_begin(struct node *node, struct node_task *task)
 {
     bool is_written = task->coord.is_written && task->coord.dot.stamp != 0;
 
+    if (task->kind == TASK_OP && task->op.kv.once.stamp != 0 && !node_is_ordered(node, task->op.ns))
+        return STATUS_LAYOUT; /* this cell still takes eventual writes, which a round would lose */
     if (!node_order_is_late(node, task))
         return task->kind == TASK_CLIENT && node_op_is_write(&task->op) &&
                        task->op.kv.once.stamp == 0 &&

@@ -293,9 +293,6 @@ void node_verify_finish(struct node *node, struct node_task *task);
 
 /* --- node_idempotency.c, node_record.c */
 
-/* Returns whether a write has stalled for so long that a peer of 27d4c119 may have taken it over.
- * Such a peer writes no claim of its own. */
-bool node_idempotency_may_be_taken(const struct node *node, const struct node_task *task);
 /* Returns the row name of a write's idempotency record. */
 struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX]);
 /* Returns whether such a row holds the result of its write. */

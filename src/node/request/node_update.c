@@ -210,13 +210,6 @@ static struct dot update_dot(struct node *node, struct node_task *task,
     return node_actor_dot(node, task, newest > above ? newest : above);
 }
 
-/* Returns a removal, or nothing while there are older peers, which would report it as an expiry. */
-static struct slice update_if_supported(const struct node *node, const struct writer *removal)
-{
-    return removal->size > 0 && node_all_have(node, FEATURE_REMOVALS) ? writer_done(removal)
-                                                                      : SLICE_NONE;
-}
-
 /* Makes the body of a delete's tombstone. PRECONDITION: the context is older than a counter, so it
  * is unknown how much the client has seen. */
 enum status node_update_removal(struct node *node, const struct op *op,
@@ -228,7 +221,7 @@ enum status node_update_removal(struct node *node, const struct op *op,
     if (!crdt_counter_removal(object, context, node_wall_ms(node), &out) &&
         op->kv.context.size > 0 && !op->kv.only_type)
         return STATUS_PRECONDITION;
-    *removal = update_if_supported(node, &out);
+    *removal = writer_done(&out);
     return STATUS_OK;
 }
 
@@ -236,7 +229,7 @@ enum status node_update_removal(struct node *node, const struct op *op,
 static enum status update_write_removal(struct node *node, struct node_task *task,
                                         struct crdt_object *object, const struct writer *removal)
 {
-    struct crdt_value tombstone = crdt_value_of_removal(update_if_supported(node, removal));
+    struct crdt_value tombstone = crdt_value_of_removal(writer_done(removal));
     struct dot dot;
 
     if (tombstone.body.size == 0)
@@ -342,7 +335,6 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
         status = node_update_removal(node, op, object, context, &update.removal);
     if (status != STATUS_OK)
         return status;
-    update.is_portable = update.type == CRDT_HLL && node_all_have(node, FEATURE_PORTABLE_HLL);
     task->coord.is_unchanged = update.type == CRDT_HLL && update_is_counted(node, task, object);
     task->coord.dot = update_dot(node, task, object, above);
     /* A root that node_roots.c restores was concurrent with any value that the key has now. */

@@ -75,9 +75,7 @@ void node_death_confirm(struct node *node, const struct op *op, ticket asker)
     struct op wait = {.kind = OP_SERVICE, .service.name = slice_text(" "), .wait_ms = ASK_MS};
     struct node_peer *subject = NULL;
 
-    /* Older peers do not answer, and no session can end while one is a member. */
-    if (node->phase == NODE_OPEN && node->place && node_all_have(node, FEATURE_WITNESS) &&
-        death_is_suspected(node, op->service.home))
+    if (node->phase == NODE_OPEN && node->place && death_is_suspected(node, op->service.home))
         subject = node_peer(node, op->service.home);
     if (subject && op->service.known_change >= subject->dead_below &&
         !death_inquire(node, op, subject)) {

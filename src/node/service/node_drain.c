@@ -193,7 +193,6 @@ static bool drain_ask(struct node *node, struct service_drain *drain)
     const struct message message = {
         .kind = MESSAGE_DRAIN,
         .drain = {.name = drain->name, .marked = drain->marked, .is_remote = drain->is_remote}};
-    uint32_t feature = drain->is_remote ? FEATURE_CELL_QUERIES : FEATURE_SERVICES;
     bool is_due = drain->ask_at <= node->now;
     bool is_open = node_cell_view(node) > 0 && drain_ask_cells(node, drain, is_due);
 
@@ -201,7 +200,7 @@ static bool drain_ask(struct node *node, struct service_drain *drain)
         const struct swim_view *view = swim_at(node->swim, i);
         uint64_t id8 = id_prefix(&view->id);
 
-        if (view->rank > RANK_SUSPECT || !(view->record->features & feature) ||
+        if (view->rank > RANK_SUSPECT || (drain->is_remote && !node_is_current(view->record)) ||
             id8_prefix(id8, node->self) < drain->bits || drain_is_quiet(drain, id8))
             continue;
         is_open = true;

@@ -340,7 +340,7 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
     if (node->services->has_agreed) /* a bare ping has the digest 0 */
         services_set_compared(node);
     if ((is_equal && node->services->has_compared) || !peer || peer->services_at > node->now ||
-        !view || !(view->record->features & FEATURE_SERVICES))
+        !view)
         return;
     peer->services_at = node->now + AGAIN_US;
     services_brief(node, id8, false);
@@ -379,7 +379,7 @@ void node_services_member(struct node *node, uint64_t id8)
         peer.is_failed = view->rank == RANK_DEAD && id8 != node->self;
         peer.is_scaler = view->record->features & FEATURE_SCALES;
     }
-    if (peer.is_alive && id8 != node->self && view->record->features & FEATURE_SERVICES)
+    if (peer.is_alive && id8 != node->self)
         services_learn(node, id8);
     if (id8 == node->self) {
         peer.address = node->config.addresses[0];

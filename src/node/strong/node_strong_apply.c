@@ -128,7 +128,7 @@ bool node_strong_is_new(struct node *node, struct node_task *task, uint64_t forg
 {
     if (task->op.kv.once.stamp > forgot)
         return true;
-    if (node_strong_may_be_duplicated(task) || node_idempotency_may_be_taken(node, task)) {
+    if (node_strong_may_be_duplicated(task)) {
         task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
         return false;
     }

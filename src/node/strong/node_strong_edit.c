@@ -15,20 +15,16 @@ static uint64_t edit_seed(const struct node_task *task)
 }
 
 /* Returns whether the answers may be longer than a value, so that they can hold the largest string.
- * Older peers cannot read such answers. A transaction checks that only when it locks the key. */
+ * With cells they may not. A transaction checks that only when it locks the key. */
 static bool edit_may_answer_long(const struct node *node, const struct node_task *task,
                                  const struct crdt_object *object)
 {
-    const struct swim_view *origin;
+    bool is_txn_apply = task->coord.wall_ms != 0 && !task->coord.is_quiet;
 
     if (object->value_count == 0 ||
         object->values[0].body.size < VALUE_SIZE_MAX - (ANSWERS_SIZE_MAX - VALUE_SIZE_MAX))
         return false;
-    if (task->coord.wall_ms != 0 && !task->coord.is_quiet) /* TXN_APPLY */
-        return true;
-    origin = task->kind == TASK_OP ? swim_find(node->swim, task->origin) : NULL;
-    return node_cell_depth(node) == 0 && node_all_have(node, FEATURE_LARGE_TXN) &&
-           (task->kind != TASK_OP || (origin && origin->record->features & FEATURE_LARGE_TXN));
+    return is_txn_apply || node_cell_depth(node) == 0;
 }
 
 enum status node_strong_run_steps(struct node *node, struct node_task *task,

@@ -68,14 +68,11 @@ static void queue_release(struct node_task *round, struct node_task *task, uint8
 
 static void queue_reserve(struct node *node, struct node_task *round, const struct task_wait *wait)
 {
-    round->round.reserved = (struct round_reservation){
-        .ticket = wait->ticket,
-        .name = wait->name,
-        .until = queue_claim_expiry(node),
-        .is_shared = wait->flags & TICKET_SHARES,
-        .is_open = wait->flags & TICKET_DEFERS,
-        /* The requests of an older peer carry no ticket, so the next change counts as its own. */
-        .is_used = wait->is_legacy};
+    round->round.reserved = (struct round_reservation){.ticket = wait->ticket,
+                                                       .name = wait->name,
+                                                       .until = queue_claim_expiry(node),
+                                                       .is_shared = wait->flags & TICKET_SHARES,
+                                                       .is_open = wait->flags & TICKET_DEFERS};
 }
 
 /* Keeps the position of a waiter until its next wait arrives. */
@@ -263,8 +260,7 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
                                           .name = message->name,
                                           .revision = (uint64_t)seen.number,
                                           .flags = own.flags,
-                                          .outcome = WAIT_NOT_NEEDED,
-                                          .is_legacy = own.number == 0};
+                                          .outcome = WAIT_NOT_NEEDED};
     if (seen.text.size == sizeof(uint64_t)) {
         task->coord.wait.group = (uint32_t)(bytes_load_u64(seen.text.data) >> 32);
         queue_confirm(&round->round, &task->coord.wait);

@@ -5,7 +5,7 @@
 #include "node_txn_impl.h"
 #include "rows.h"
 
-/* The value is: then u8 | hash of the request | struct row_retry, which older peers would reject */
+/* The value is: then u8 | hash of the request | struct row_retry */
 #define IDEMPOTENCY_VALUE_MAX                                                                      \
     (ROW_RETRY_TXN_AT + ROW_RETRY_SIZE + IDEMPOTENCY_SIZE_MAX + NS_SIZE_MAX)
 
@@ -26,28 +26,19 @@ static struct slice idempotency_value(const struct node *node, const struct op *
 
     write_u8(&out, false);
     write_bytes(&out, &hash, sizeof(hash));
-    if (node_all_have(node, FEATURE_RETRY_TEXT))
-        row_retry_write(&out, &retry);
+    row_retry_write(&out, &retry);
     return writer_done(&out);
 }
 
-/* Returns whether a peer of an older version may have stored an idempotency key that has not
- * expired yet. A peer that has just restarted may have been the last one to be upgraded. */
-static bool idempotency_may_be_older(const struct node *node)
-{
-    uint64_t ttl = INSTANT_MS(ROW_RETRY_TTL_MS);
-
-    return (node->older_at != 0 && node->now - node->older_at < ttl) ||
-           (node->boot_counter > 1 && node->now - node->started < ttl);
-}
-
-/* Older peers keep all idempotency keys in `_txn`. A request whose key belongs elsewhere checks and
- * writes it there too, unless that quorum is down and there has been no recent upgrade. */
+/* Version 0.1.0 and clusters with cells keep all idempotency keys in `_txn`. A request whose key
+ * belongs elsewhere checks and writes it there too, unless that quorum is down and this peer has
+ * run for so long that no key from before an upgrade is left. */
 static bool idempotency_needs_default(struct node *node, struct slice key)
 {
     struct txn_owners owners = node_txn_owners(node, txn_record_namespace(0), key);
 
-    return owners.reachable >= owners.quorum || idempotency_may_be_older(node);
+    return owners.reachable >= owners.quorum ||
+           (node->boot_counter > 1 && node->now - node->started < INSTANT_MS(ROW_RETRY_TTL_MS));
 }
 
 struct slice node_txn_with_idempotency(struct node *node, struct node_task *task)

@@ -59,12 +59,7 @@ uint8_t node_txn_replicas(const struct node *node, struct slice request)
 
         most = class > most ? class : most;
     }
-    /* An older peer would look for the record in `_txn`, and abort a committed transaction. The
-     * versions of peers in other cells are not known. */
-    return most > node->founding.replicas && node_cell_depth(node) == 0 &&
-                   node_all_have(node, FEATURE_TXN_REPLICAS)
-               ? (uint8_t)most
-               : 0;
+    return most > node->founding.replicas && node_cell_depth(node) == 0 ? (uint8_t)most : 0;
 }
 
 /* Returns the class for the record of a request: the one with the most replicas. Idempotency keys

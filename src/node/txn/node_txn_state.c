@@ -252,11 +252,9 @@ bool node_txn_has_capacity(const struct node *node)
     return !node->txns || node->txns->count < TXNS_FOR_CLIENTS;
 }
 
-/* The versions of peers in other cells are not known. */
 bool node_txn_is_recoverable(const struct node *node, uint32_t keys)
 {
-    return keys <= TXN_PARTS_MAX ||
-           (node_cell_depth(node) == 0 && node_all_have(node, FEATURE_LARGE_TXN));
+    return keys <= TXN_PARTS_MAX || node_cell_depth(node) == 0;
 }
 
 static uint64_t txn_hash(const struct txn_key *key)

@@ -71,6 +71,7 @@ static const char *restore_changed(const char *command, uint8_t from, uint8_t to
     assert_in_range(size, 10, sizeof bytes);
     memcpy(bytes, strchr(reply, ' ') + 1, size);
     *(uint8_t *)memchr(bytes, from, size) = to;
+    bytes_store_u64(bytes + size - 8, hash_xxh64(0, bytes, size - 8));
     args[3] = slice_of(bytes, size);
     call_new();
     snprintf(result, sizeof result, "%s", call_bytes(args, 4));

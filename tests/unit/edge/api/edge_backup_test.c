@@ -174,17 +174,3 @@ TEST(test_what_is_no_rows_is_refused)
     assert_has(client_take(&client), "HTTP/1.1 413 ");
     client_close(&client);
 }
-
-TEST(test_an_older_peer_is_named_as_the_cause)
-{
-    struct client client;
-
-    client_open(&client, NULL);
-    assert_true(client_ask(&client, "PUT /v1/snapshots/5be1f0a790c4d2e8", ""));
-    client_reply(&client, &(struct result){.kind = OP_SNAPSHOT, .status = STATUS_FOREIGN});
-    assert_has(client_take(&client), "a peer runs an older version");
-    assert_true(client_ask(&client, "POST /v1/restore", "Content-Length: 0\r\n"));
-    client_reply(&client, &(struct result){.kind = OP_RESTORE, .status = STATUS_FOREIGN});
-    assert_has(client_take(&client), "an older version skipped a strong key");
-    client_close(&client);
-}

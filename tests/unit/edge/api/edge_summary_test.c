@@ -175,8 +175,6 @@ TEST(test_consul_keys_that_are_not_strong_are_a_warning)
     assert_has(ask("GET /v1/cluster", &result), "gossamer namespaces convert default consul-kv");
     is_strong = true;
     assert_has(ask("GET /v1/cluster", &result), "\"warnings\":[]");
-    cluster.has_older_peer = true;
-    assert_has(ask("GET /v1/cluster", &result), "consul-keys-split");
     client_close(&client);
 }
 

@@ -245,31 +245,6 @@ static struct result_value held_value(void)
     return value;
 }
 
-TEST_ANEW(test_a_key_of_an_ended_session_is_released_beside_an_older_peer)
-{
-    struct result_value value = held_value();
-    const struct op *op = &consul.client.op;
-
-    is_strong = true;
-    consul.client.edge->config.consul_ns = "consul-kv";
-    consul.client.edge->config.ordered = ordered;
-    assert_true(client_ask(&consul.client, "GET /v1/kv/a", ""));
-    assert_true(found(&value));
-    assert_slice(op->ns, SESSIONS_NAMESPACE);
-    assert_true(found(NULL));
-    assert_int_equal(op->kv.update, UPDATE_TXN);
-    assert_true(failed(STATUS_FOREIGN));
-    assert_true(found(&value));
-    assert_int_equal(op->kind, OP_PUT);
-    assert_int_equal(op->condition, CONDITION_MATCH);
-    assert_int_equal(op->etags[0], 7);
-    assert_int_equal(op->kv.fence.actor, FENCE_FREE.actor);
-    assert_slice(op->kv.body, "v");
-    value.meta = op->kv.meta;
-    assert_int_equal(consul_entry_of(&value).lock.session.bytes[0], 0);
-    assert_int_equal(consul_entry_of(&value).lock.index, 1);
-}
-
 TEST_ANEW(test_few_of_many_equal_queries_poll_every_second)
 {
     struct result_value value = held_value();
@@ -401,22 +376,6 @@ TEST_ANEW(test_CL4_a_check_of_another_cell_is_not_taken_for_removed)
     catalog_set_cell(consul.catalog, (struct catalog_span){HOME, 2}, keep_on_disk, NULL);
     assert_int_equal(consul_record_judge(edge, record), SESSION_ALIVE);
     json_decref(record);
-}
-
-TEST_ANEW(test_a_write_that_an_older_peer_rejects_names_the_lock)
-{
-    struct result_value value = held_value();
-
-    is_strong = true;
-    consul.client.edge->config.ordered = ordered;
-    consul.client.edge->config.consul_ns = "consul-kv";
-    assert_true(consul_send(&consul, "PUT /v1/kv/a", "x"));
-    assert_true(found(NULL));
-    client_reply(&consul.client, &(struct result){.kind = OP_PUT,
-                                                  .status = STATUS_PRECONDITION,
-                                                  .value_count = 1,
-                                                  .values = &value});
-    assert_has(client_take(&consul.client), "a locked key cannot be changed");
 }
 
 TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)

@@ -21,7 +21,6 @@ struct owner {
     instant now;       /* when it answers */
     unsigned ops;      /* that commands have cost */
     unsigned pauses;   /* of scripts; they do not count as ops */
-    bool is_upgraded;  /* no peer runs 0.1.0 */
     bool was_absent;   /* the latest steps have created their key, or created it again */
     unsigned programs; /* that were run; they count as ops too */
     bool has_waiters;  /* at all keys, for the steps of programs */
@@ -90,7 +89,6 @@ static inline struct slice owner_edit(struct owner *owner, struct crdt_object *o
     struct redis_edit edit = {.wall_ms = owner->client.conn->edge->wall_ms,
                               .seed = 1,
                               .was_absent = &owner->was_absent,
-                              .has_checksums = owner->is_upgraded,
                               .alloc = owner_room,
                               .context = owner};
     struct dot dot = {CRDT_SHOWN_ACTOR, ++owner->stamp};
@@ -236,7 +234,6 @@ static inline enum status owner_program(struct owner *owner, struct slice progra
                                        .wall_ms = owner->client.conn->edge->wall_ms,
                                        .seed = owner->stamp,
                                        .cache = &owner->cache,
-                                       .has_checksums = owner->is_upgraded,
                                        .alloc = owner_room,
                                        .context = owner}};
     const struct value_keys access = {owner_keys_apply, owner_keys_expect, owner_keys_mark,

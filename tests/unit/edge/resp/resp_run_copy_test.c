@@ -120,7 +120,6 @@ TEST(test_a_value_keeps_its_metadata_under_another_name)
         struct owner *owner = owner_open();
         struct slice *kept = &owner_object(owner, slice_text("b"))->values->meta;
 
-        owner->is_upgraded = true;
         owner_says(owner, "SET a 1", "+OK\r\n");
         owner_object(owner, slice_text("a"))->values->meta = slice_of(meta, sizeof meta - 1);
         assert_true(owner_ask(owner, ROWS[i].command)[0] != '-');

@@ -215,12 +215,6 @@ bool node_is_recovering(const struct node *node)
     return false;
 }
 
-bool node_is_upgraded(const struct node *node)
-{
-    (void)node;
-    return true;
-}
-
 bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring)
 {
     (void)node;

@@ -190,14 +190,14 @@ TEST(test_older_peers_and_together_exclude_each_other)
     struct self_record *older =
         (struct self_record *)(uintptr_t)swim_find(node->swim, net->peers[2].node->self)->record;
 
-    older->features &= ~FEATURE_TOGETHER;
+    older->features &= ~RELEASE_CURRENT;
     assert_int_equal(set(net, "n", TOGETHER), STATUS_FOREIGN);
-    older->features |= FEATURE_TOGETHER;
+    older->features |= RELEASE_CURRENT;
     assert_int_equal(set(net, "a", PREFERRED), STATUS_OK); /* a default prevents no downgrade */
     assert_int_equal(shown(net, "a").placement, PLACEMENT_SPREAD);
     assert_int_equal(shown(net, "a").conflict, CONFLICT_STRONG);
-    assert_false(node_is_too_old(node, older->features & ~FEATURE_TOGETHER));
+    assert_false(node_is_too_old(node, older->features & ~RELEASE_CURRENT));
     assert_int_equal(set(net, "n", TOGETHER), STATUS_OK);
-    assert_true(node_is_too_old(node, older->features & ~FEATURE_TOGETHER));
+    assert_true(node_is_too_old(node, older->features & ~RELEASE_CURRENT));
     net_delete(net);
 }

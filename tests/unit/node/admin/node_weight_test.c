@@ -132,31 +132,6 @@ TEST(test_a_host_that_changed_counts_after_a_start)
     net_delete(net);
 }
 
-/* A peer of an older version could not read the record, and would act under another layout. */
-TEST(test_a_host_waits_until_all_can_read_it)
-{
-    struct net *net = net_formed(3, 2);
-    struct self_record *older;
-
-    net_kill(net, 2);
-    net->peers[2].host = "elsewhere";
-    net_boot(net, 2);
-    net_run(net, 100); /* it remembers the others */
-    for (unsigned i = 0; i < 100; i++) {
-        older = (struct self_record *)(uintptr_t)swim_find(net->peers[2].node->swim,
-                                                           net->peers[0].node->self)
-                    ->record;
-        older->features = 0;
-        net_run(net, 50);
-        assert_int_equal(state_of(net, 2), PLACE_ACTIVE);
-        assert_string_equal(record_of(net, 0, 2)->host.text, "peer-2");
-    }
-    older->features = FEATURE_LABELS;
-    net_run(net, 15000);
-    assert_string_equal(record_of(net, 0, 2)->host.text, "elsewhere");
-    net_delete(net);
-}
-
 TEST(test_who_may_not_change_its_weight)
 {
     struct net *net = net_formed(2, 1);

@@ -374,14 +374,6 @@ TEST(test_one_subscription_covers_several_databases)
     net_delete(net);
 }
 
-/* Makes the second peer believe that the first one cannot send events. */
-static void make_older(struct net *net)
-{
-    const struct swim_view *view = swim_find(net->peers[1].node->swim, net->peers[0].node->self);
-
-    ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_NOTIFY;
-}
-
 TEST(test_a_subscription_is_confirmed_when_all_peers_send_events)
 {
     struct net *net = net_formed(3, 3);
@@ -404,43 +396,6 @@ TEST(test_a_subscription_is_confirmed_when_all_peers_send_events)
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(node_notify_classes(net->peers[i].node, slice_text("n")), 0);
     net_delete(net);
-}
-
-/* A key is deleted, collected, and then read or watched, all before the watch reads it. */
-TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
-{
-    const struct edit_step steps[] = {
-        {.kind = EDIT_GET},
-        {.kind = EDIT_SET},
-        {.kind = EDIT_DELETE, .flags = EDIT_TTL, .number = EDIT_HOLD_MS}};
-    struct op strong = {.kind = OP_SPACE_PUT,
-                        .ns = slice_text("n"),
-                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
-
-    for (unsigned count = 1; count <= 3; count += 2) {
-        struct net *net = net_formed(3, 3);
-        struct node *node = net->peers[1].node;
-        uint8_t bytes[3 * EDIT_STEP_SIZE];
-        struct writer out = writer_over(bytes, sizeof(bytes));
-        struct op op = net_op(OP_UPDATE, "k", "");
-        ticket listener;
-
-        assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
-        net_run(net, 3000);
-        for (unsigned i = 0; i < count; i++)
-            edit_put(&out, &steps[i]);
-        op.kv.update = UPDATE_EDIT;
-        op.kv.body = writer_done(&out);
-        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-        make_older(net);
-        listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
-        net_run(net, 3000);
-        node_watch_note_one(node, node->watches->items[0], slice_text("k"),
-                            &(struct node_watch_row){.fingerprint = 1});
-        net_run(net, 3000);
-        assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "del"), 1);
-        net_delete(net);
-    }
 }
 
 /* Each attempt to collect the row reports its expiry. The last report may be read too late. */

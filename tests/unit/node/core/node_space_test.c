@@ -1,6 +1,6 @@
 /* node_space_test.c: settings of namespaces reach every peer, outlive it, and are acted on. */
 #include "bulk/node_nslock.h"
-#include "net.h"
+#include "cell_net.h"
 #include "room.h"
 
 static const struct net_reply *space_set(struct net *net, unsigned index, const char *ns,
@@ -225,24 +225,6 @@ TEST(test_Q8_a_patch_keeps_a_change_that_its_peer_has_missed)
         net_run(net, 200);
         assert_int_equal(holds(net, 1, "n").conflict, second.space.settings.conflict);
         assert_int_equal(holds(net, 1, "n").ttl_ms, brief.ttl_ms);
-        net_delete(net);
-    }
-}
-
-TEST(test_a_patch_needs_a_quorum_although_an_older_peer_rules_out_the_lock)
-{
-    for (unsigned is_default = 0; is_default < 2; is_default++) {
-        struct space_settings one = {.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ONE};
-        struct op patch = space_patch(is_default ? "_default" : "n", one);
-        struct net *net = net_formed(3, 3);
-        const struct swim_view *old = swim_find(net->peers[0].node->swim, net->peers[2].node->self);
-
-        ((struct self_record *)(uintptr_t)old->record)->features &= ~FEATURE_NSLOCK;
-        assert_int_equal(net_do(net, 0, &patch)->status, STATUS_OK);
-        assert_int_equal(holds(net, 1, "n").consistency, CONSISTENCY_ONE);
-        net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
-        assert_int_equal(node_nslock_check(net->peers[0].node, &patch), STATUS_UNSUPPORTED);
-        assert_int_equal(net_do(net, 0, &patch)->status, STATUS_DEADLINE);
         net_delete(net);
     }
 }
@@ -604,25 +586,6 @@ TEST(test_what_is_strong_outlives_a_cut_and_a_start)
     net_delete(net);
 }
 
-TEST(test_nothing_is_strong_beside_an_older_peer)
-{
-    struct net *net = net_formed(2, 1);
-    struct self_record *older = (struct self_record *)(uintptr_t)swim_find(net->peers[0].node->swim,
-                                                                           net->peers[1].node->self)
-                                    ->record;
-
-    older->features &= ~FEATURE_STRONG;
-    assert_int_equal(space_set(net, 0, "n", strong)->status, STATUS_FOREIGN);
-    assert_int_equal(space_set(net, 0, "n", lww)->status, STATUS_OK);
-    older->features |= FEATURE_STRONG;
-    assert_int_equal(space_set(net, 0, "n", strong)->status, STATUS_OK);
-    older->features &= ~FEATURE_TXN_REPLICAS;
-    assert_int_equal(space_set(net, 0, "consul-kv", strong)->status, STATUS_FOREIGN);
-    older->features |= FEATURE_TXN_REPLICAS;
-    assert_int_equal(space_set(net, 0, "consul-kv", strong)->status, STATUS_OK);
-    net_delete(net);
-}
-
 /* A restart moves the HLC ahead, and the second coordinator has seen neither that nor the value. */
 TEST(test_an_lww_write_replaces_an_earlier_one_with_a_later_timestamp)
 {
@@ -676,4 +639,23 @@ TEST(test_Q8_a_patch_survives_a_concurrent_switch_to_strong)
         assert_int_equal(holds(net, 2, ns).ttl_ms, brief.ttl_ms);
     }
     net_delete(net);
+}
+
+TEST(test_a_patch_needs_a_quorum_although_cells_rule_out_the_lock)
+{
+    for (unsigned is_default = 0; is_default < 2; is_default++) {
+        struct space_settings one = {.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ONE};
+        struct op patch = space_patch(is_default ? "_default" : "n", one);
+        struct net *net = cell_net_parted();
+
+        assert_int_equal(net_do(net, 0, &patch)->status, STATUS_OK);
+        net_run(net, 3000);
+        assert_int_equal(holds(net, 1, "n").consistency, CONSISTENCY_ONE);
+        for (unsigned i = 1; i < net->count; i++)
+            net->cut[0][i] = net->cut[i][0] = true;
+        assert_int_equal(node_nslock_check(net->peers[0].node, &patch), STATUS_NO_ORDER);
+        assert_int_equal(net_do(net, 0, &patch)->status, STATUS_DEADLINE);
+        net_delete(net);
+    }
+    net_cell_max = 0;
 }

@@ -154,25 +154,34 @@ static bool resize_is_marked(struct net *net, unsigned index)
     return is_found;
 }
 
-TEST(test_an_older_version_is_refused_after_a_change)
+TEST(test_a_change_marks_the_stores)
+{
+    struct net *net = net_formed(4, 3);
+
+    assert_false(resize_is_marked(net, 2));
+    assert_int_equal(resize_ask(net, 0, "_default", 4, true), STATUS_OK);
+    net_run(net, 20);
+    assert_true(resize_is_marked(net, 0) && resize_is_marked(net, 2));
+    net_delete(net);
+}
+
+TEST(test_a_peer_before_the_previous_release_is_refused)
 {
     struct net *net = net_formed(4, 3);
     struct node *node = net->peers[0].node;
     struct self_record *older =
         (struct self_record *)(uintptr_t)swim_find(node->swim, gc_id(net, 3))->record;
 
-    assert_false(resize_is_marked(net, 2));
-    assert_int_equal(resize_ask(net, 0, "_default", 4, true), STATUS_OK);
-    net_run(net, 20);
-    assert_true(resize_is_marked(net, 0) && resize_is_marked(net, 2));
-    net_run(net, 5000);
-    older->features &= ~FEATURE_REPLICAS;
+    older->features = RELEASE_PREVIOUS;
+    assert_true(node_peer_is_reachable(node, gc_id(net, 3)));
+    older->features = 63; /* as announced by 27d4c119 */
+    net_fill(net, 4, 8);
     net_run(net, 5000);
     assert_false(node_peer_is_reachable(node, gc_id(net, 3)));
     assert_int_equal(net->traces[TRACE_TOO_OLD], 1);
     assert_true(label_equal(&net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old,
                             &older->name));
-    older->features |= FEATURE_REPLICAS;
+    older->features = RELEASE_PREVIOUS;
     assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old.size, 0);
     net_delete(net);
 }
@@ -316,13 +325,7 @@ TEST(test_a_change_stays_listed_while_its_coordinator_is_down)
 TEST(test_a_change_that_is_not_safe_is_refused)
 {
     struct net *net = net_formed(5, 3);
-    struct self_record *older = (struct self_record *)(uintptr_t)swim_find(net->peers[0].node->swim,
-                                                                           net->peers[1].node->self)
-                                    ->record;
 
-    older->features &= ~FEATURE_REPLICAS;
-    assert_int_equal(resize_ask(net, 0, "_default", 5, true), STATUS_FOREIGN);
-    older->features |= FEATURE_REPLICAS;
     net_kill(net, 4);
     net_run(net, 20000);
     assert_int_equal(resize_ask(net, 0, "_default", 2, true), STATUS_PERMISSION);

@@ -340,19 +340,14 @@ TEST(test_a_peer_that_still_counts_its_rows_refuses_no_write)
     net_delete(net);
 }
 
-TEST(test_history_and_older_peers_rule_out_eviction)
+TEST(test_history_rules_out_eviction)
 {
     struct net *net = net_formed(2, 3);
     struct op op = settings_op(EVICTION_ANY_KEY, CONFLICT_SIBLINGS);
-    const struct swim_view *view = swim_find(net->peers[0].node->swim, net->peers[1].node->self);
 
     op.space.has_history = true;
     op.space.history_ms = 60000;
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_BAD);
-    op.space.has_history = false;
-    op.space.history_ms = 0;
-    ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_EVICT;
-    assert_int_equal(net_do(net, 0, &op)->status, STATUS_FOREIGN);
     net_delete(net);
 }
 

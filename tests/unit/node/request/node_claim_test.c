@@ -92,35 +92,30 @@ TEST(test_a_retry_succeeds_once_the_disks_have_space_again)
     net_delete(net);
 }
 
-/* While the coordinator stalls, retries succeed and later writes evict their names. A takeover by
- * an older peer may leave no claim or record, so the coordinator cannot rely on finding one. */
-TEST(test_a_stalled_write_claims_a_new_name_only_without_older_peers)
+/* While the coordinator stalls, retries succeed and later writes evict their names. */
+TEST(test_a_stalled_write_claims_a_new_name)
 {
-    unsigned succeeded[2] = {0};
+    unsigned succeeded = 0;
+    struct net *net = strong_net(3);
+    unsigned first = owner(net, 0), second = owner(net, 1);
+    struct op later = increment(0);
+    ticket last;
 
-    for (unsigned has_older = 0; has_older < 2; has_older++) {
-        struct net *net = strong_net(3);
-        unsigned first = owner(net, 0), second = owner(net, 1);
-        struct op later = increment(0);
-        ticket last;
-
-        net_fill(net, 3, 3);
-        strong_shows_feature(net, first, second, !has_older);
-        send_all(net, first, 1);
-        last = net->tickets;
-        net->peers[first].sleeps_until = net->now + INSTANT_S(20);
-        net_run(net, 5000);
-        send_all(net, second, 50);
-        for (uint8_t i = 0; i < 40; i++) {
-            later.idempotency = slice_of(&i, 1);
-            assert_int_equal(net_do(net, second, &later)->status, STATUS_OK);
-        }
-        net->peers[first].sleeps_until = net->now;
-        net_run(net, 3000);
-        for (unsigned i = 0; i < WRITES; i++)
-            succeeded[has_older] += net->answered[(last - i) % NET_ANSWERS] != 0;
-        assert_int_equal(strong_do(net, second, OP_GET, NULL)->number, WRITES + 40);
-        net_delete(net);
+    net_fill(net, 3, 3);
+    send_all(net, first, 1);
+    last = net->tickets;
+    net->peers[first].sleeps_until = net->now + INSTANT_S(20);
+    net_run(net, 5000);
+    send_all(net, second, 50);
+    for (uint8_t i = 0; i < 40; i++) {
+        later.idempotency = slice_of(&i, 1);
+        assert_int_equal(net_do(net, second, &later)->status, STATUS_OK);
     }
-    assert_true(succeeded[1] < succeeded[0]); /* the others have the outcome unknown */
+    net->peers[first].sleeps_until = net->now;
+    net_run(net, 3000);
+    for (unsigned i = 0; i < WRITES; i++)
+        succeeded += net->answered[(last - i) % NET_ANSWERS] != 0;
+    assert_int_equal(strong_do(net, second, OP_GET, NULL)->number, WRITES + 40);
+    assert_true(succeeded > WRITES / 2); /* the others have the outcome unknown */
+    net_delete(net);
 }

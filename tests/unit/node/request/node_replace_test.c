@@ -314,36 +314,6 @@ TEST_ANEW(test_S8_siblings_keep_their_order_if_one_is_a_copy)
     }
 }
 
-TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
-{
-    struct net *net = strong_net(3);
-    struct node *entry = net->peers[0].node;
-    struct node_task *change = NULL;
-    struct op op = {.kind = OP_RESTORE};
-    struct op scan = {.kind = OP_SCAN, .scan.is_onward = true, .ns = slice_text(LOCKS)};
-    ticket asked;
-
-    assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
-    assert_int_equal(net_do(net, 0, &scan)->status, STATUS_OK);
-    assert_int_equal(strong_do(net, 1, OP_DELETE, NULL)->status, STATUS_OK);
-    op.restore.rows = slice_of(net->packed, net->packed_size);
-    asked = net_ask(net, 0, &op);
-    for (uint32_t i = 0; i < entry->tasks.capacity; i++) {
-        struct node_task *task = pool_at(&entry->tasks, i);
-
-        if (task->id != 0 && task->kind != TASK_ROUND && task->op.kv.update == UPDATE_RESTORE)
-            change = task;
-    }
-    assert_non_null(change);
-    entry->fx = &net->fx;
-    /* An older proposer reports success, no write, and neither SAVED_SAME nor SAVED_KEPT. */
-    node_finish(entry, change, &(struct node_outcome){.status = STATUS_OK});
-    gc_flush(net, 0);
-    assert_int_equal(net->reply.ticket, asked);
-    assert_int_equal(net->reply.status, STATUS_FOREIGN);
-    net_delete(net);
-}
-
 TEST(test_S8_a_value_that_replaces_a_set_removes_its_members)
 {
     static const char member[] = "k\0\3m";

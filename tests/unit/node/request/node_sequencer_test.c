@@ -34,22 +34,6 @@ TEST(test_plain_increments_do_not_disturb_sequenced_ones)
     net_delete(net);
 }
 
-TEST(test_an_older_peer_is_the_last_choice_of_sequencer)
-{
-    struct net *net = net_formed(3, 3);
-    struct node *node = net->peers[0].node;
-    struct node_task task = {.kind = TASK_CLIENT, .op = increment(true)};
-    uint64_t before[SET_MAX], after[SET_MAX];
-    struct place_owners owners;
-
-    place_owners(node->place, 0, &owners);
-    assert_int_equal(node_forward_owners(node, &task, &owners, before), 2);
-    ((struct self_record *)(uintptr_t)swim_find(node->swim, before[0])->record)->features = 0;
-    assert_int_equal(node_forward_owners(node, &task, &owners, after), 2);
-    assert_true(after[0] == before[1] && after[1] == before[0]);
-    net_delete(net);
-}
-
 static void add_total(struct crdt_object *object, struct dot dot, uint8_t buffer[CRDT_UPDATE_ROOM])
 {
     const struct crdt_update update = {.type = CRDT_COUNTER, .arg = increment(true).kv.body};

@@ -46,21 +46,6 @@ TEST(test_a_put_replaces_a_value_that_it_has_missed)
     net_delete(net);
 }
 
-TEST(test_it_does_so_beside_an_older_peer)
-{
-    struct net *net = with_a_stale_peer();
-    const struct swim_view *older =
-        swim_find(net->peers[STALE].node->swim, net->peers[0].node->self);
-
-    ((struct self_record *)(uintptr_t)older->record)->features &= ~FEATURE_COPIES;
-    cut(net);
-    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
-    assert_int_equal(net_put(net, STALE, "k", "new")->status, STATUS_OK);
-    assert_int_equal(net_value(net, 1, "k")->values, 1);
-    assert_string_equal(net->reply.bodies[0], "new");
-    net_delete(net);
-}
-
 TEST(test_a_put_replaces_a_tombstone_that_it_has_missed)
 {
     struct net *net = with_a_stale_peer();

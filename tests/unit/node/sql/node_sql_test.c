@@ -22,14 +22,6 @@ static const char *rows(struct net *net, unsigned peer, const char *statement)
     return net->reply.bodies[0];
 }
 
-static void forget_feature(struct net *net, unsigned viewer, unsigned subject)
-{
-    const struct swim_view *view =
-        swim_find(net->peers[viewer].node->swim, net->peers[subject].node->self);
-
-    ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_SQL;
-}
-
 TEST(test_every_cell_counts)
 {
     struct net *net = cell_net_parted();
@@ -37,21 +29,6 @@ TEST(test_every_cell_counts)
     for (unsigned i = 0; i < 8; i += 3)
         assert_string_equal(rows(net, i, COUNT), "[40]\n");
     assert_true(net_metric(net, 0, METRIC_SQL_FETCHED) > 0);
-    net_delete(net);
-}
-
-TEST(test_older_peers_are_scanned)
-{
-    struct net *net = net_formed(3, 3);
-
-    net_fill(net, 3, 30);
-    forget_feature(net, 0, 1);
-    assert_string_equal(rows(net, 0, COUNT), "[30]\n");
-    assert_int_equal(net_metric(net, 0, METRIC_SQL_FETCHED), 0);
-    forget_feature(net, 0, 2);
-    assert_string_equal(rows(net, 0, COUNT), "[30]\n");
-    assert_true(net_metric(net, 0, METRIC_SQL_FETCHED) > 0);
-    assert_null(net->peers[1].node->sql);
     net_delete(net);
 }
 

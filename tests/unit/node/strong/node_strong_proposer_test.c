@@ -239,13 +239,13 @@ TEST(test_who_hears_late_of_an_order_keeps_it)
     for (unsigned late = 0; late < 3; late++) {
         struct net *net = net_formed(3, 3);
         unsigned first = (late + 1) % 3;
-        const struct swim_view *view =
-            swim_find(net->peers[first].node->swim, net->peers[late].node->self);
+        struct node *node = net->peers[first].node;
 
-        /* The namespace lock would keep the late peer out. */
-        ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_NSLOCK;
         net->cut[first][late] = net->cut[late][first] = true;
-        assert_int_equal(net_do(net, first, &op)->status, STATUS_OK);
+        node->fx = &net->fx; /* without the namespace lock, which would keep the late peer out */
+        assert_int_equal(node_space_write(node, op.ns, &op.space.settings, false), STATUS_OK);
+        net_step(net, &net->peers[first], &(struct event){.kind = EVENT_LINK_ROOM});
+        net_run(net, 10);
         assert_false(node_is_ordered(net->peers[late].node, slice_text(LOCKS)));
         assert_int_equal(strong_do(net, late, OP_PUT, "a")->status, STATUS_OK);
         net_run(net, 100);

@@ -39,17 +39,6 @@ NET_MAYBE struct net *strong_net_wide(uint8_t replicas)
     return net;
 }
 
-/* Sets whether `viewer` believes that `subject` has FEATURE_TXN_REPLICAS. */
-NET_MAYBE void strong_shows_feature(struct net *net, unsigned viewer, unsigned subject, bool has)
-{
-    const struct swim_view *view =
-        swim_find(net->peers[viewer].node->swim, net->peers[subject].node->self);
-    struct self_record *record = (struct self_record *)(uintptr_t)view->record;
-
-    record->features =
-        (record->features & ~FEATURE_TXN_REPLICAS) | (has ? FEATURE_TXN_REPLICAS : 0);
-}
-
 NET_MAYBE struct op strong_op(enum op_kind kind, const char *body)
 {
     struct op op = net_op(kind, "k", body);

@@ -100,16 +100,6 @@ TEST(test_keys_have_as_many_replicas_as_the_data)
     net_delete(net);
 }
 
-TEST(test_keys_written_before_an_upgrade_are_found)
-{
-    struct net *net = strong_net_wide(5);
-
-    strong_shows_feature(net, 0, 4, false);
-    send_all(net, 0, 'a', false);
-    send_all(net, 1, 'a', true);
-    net_delete(net);
-}
-
 /* By that clock, the record of the first attempt has expired. */
 TEST(test_a_peer_that_starts_with_a_wrong_clock_does_not_repeat_a_transaction)
 {

@@ -81,7 +81,7 @@ TEST(test_a_record_avoids_partitions_without_a_quorum)
     net_delete(net);
 }
 
-TEST(test_records_stay_where_an_older_peer_finds_them)
+TEST(test_records_have_fixed_names_and_the_most_replicas)
 {
     struct net *net = strong_net_wide(5);
     struct node *node = net->peers[0].node;
@@ -93,8 +93,6 @@ TEST(test_records_stay_where_an_older_peer_finds_them)
     assert_true(slice_equal(record.ns, slice_text("_txn")));
     assert_true(slice_equal(record.key, slice_text("0123456789abcdef1122334455667788")));
     assert_int_equal(node_txn_replicas(node, op.kv.body), 5);
-    strong_shows_feature(net, 0, 4, false);
-    assert_int_equal(node_txn_replicas(node, op.kv.body), 0);
     net_delete(net);
 }
 
