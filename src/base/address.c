@@ -3,6 +3,7 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
+#include "text.h"
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -70,15 +71,10 @@ char *address_format(const struct address *address, char text[ADDRESS_TEXT_MAX])
 /* Decimal digits without a leading zero, at most 65535. */
 static bool address_parse_port(struct slice text, uint16_t *port)
 {
-    uint32_t value = 0;
+    uint64_t value;
 
-    if (text.size < 1 || text.size > 5 || (text.size > 1 && text.data[0] == '0'))
+    if (!text_decimal(text, &value) || (text.size > 1 && text.data[0] == '0'))
         return false;
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return false;
-        value = value * 10 + (uint32_t)(text.data[i] - '0');
-    }
     *port = (uint16_t)value;
     return value <= UINT16_MAX;
 }

@@ -1,6 +1,7 @@
 /* jsonscan.c: each skip function returns the end of what begins at `at`, or NULL if that is not
  * well-formed. Bytes above ASCII are not checked. */
 #include "jsonscan.h"
+#include "field.h"
 
 #include <endian.h>
 
@@ -14,19 +15,9 @@ static const uint8_t *skip_space(const uint8_t *at, const uint8_t *end)
 /* Returns the value of four hex digits, or -1. */
 static int32_t read_hex4(const uint8_t *at, const uint8_t *end)
 {
-    int32_t value = 0;
+    uint64_t value;
 
-    for (unsigned i = 0; i < 4; i++) {
-        uint8_t c = at + i < end ? at[i] : 0, lower = c | 0x20;
-
-        if (c >= '0' && c <= '9')
-            value = value << 4 | (c - '0');
-        else if (lower >= 'a' && lower <= 'f')
-            value = value << 4 | (lower - 'a' + 10);
-        else
-            return -1;
-    }
-    return value;
+    return end - at >= 4 && field_hex(slice_of(at, 4), &value) == 4 ? (int32_t)value : -1;
 }
 
 /* Skips the bytes of a string up to a quote, backslash or control character. It tests eight bytes

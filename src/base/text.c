@@ -1,4 +1,4 @@
-/* text.c: UTF-8 validation, and the distance between words. */
+/* text.c: UTF-8 validation, ASCII words, lists and numbers (text.h). */
 #include "text.h"
 
 #include "field.h"
@@ -55,4 +55,66 @@ unsigned text_distance(struct slice a, struct slice b, unsigned max)
         }
     }
     return row[b.size] <= max ? row[b.size] : max + 1;
+}
+
+bool text_is_visible(struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] <= ' ' || text.data[i] > '~')
+            return false;
+    return true;
+}
+
+bool text_is_alnum(struct slice text, const char *others)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text_lower(text.data[i]);
+
+        if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && (c == 0 || !strchr(others, c)))
+            return false;
+    }
+    return true;
+}
+
+struct slice text_split(struct slice *text, uint8_t separator)
+{
+    const uint8_t *end = text->size > 0 ? memchr(text->data, separator, text->size) : NULL;
+    struct slice first = slice_of(text->data, end ? (size_t)(end - text->data) : text->size);
+
+    *text = end ? slice_of(end + 1, text->size - first.size - 1) : SLICE_NONE;
+    return first;
+}
+
+bool text_decimal(struct slice text, uint64_t *number)
+{
+    *number = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t digit = (uint8_t)(text.data[i] - '0');
+
+        if (digit > 9 || __builtin_mul_overflow(*number, 10, number) ||
+            __builtin_add_overflow(*number, digit, number))
+            return false;
+    }
+    return text.size > 0;
+}
+
+size_t text_take_digits(struct slice *text, uint64_t *number)
+{
+    size_t count = 0;
+
+    *number = 0;
+    for (; count < text->size && text->data[count] >= '0' && text->data[count] <= '9'; count++)
+        if (*number <= UINT64_MAX / 100)
+            *number = *number * 10 + (uint64_t)(text->data[count] - '0');
+    if (count > 0)
+        *text = slice_of(text->data + count, text->size - count);
+    return count;
+}
+
+bool text_hex(struct slice text, size_t digits, uint64_t *number)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (text_lower(text.data[i]) != text.data[i])
+            return false;
+    return field_hex(text, number) == digits && text.size == digits;
 }

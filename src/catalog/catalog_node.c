@@ -4,6 +4,7 @@
 
 #include "ensure.h"
 #include "hash.h"
+#include "text.h"
 
 uint32_t catalog_nodes(const struct catalog *catalog)
 {
@@ -36,10 +37,8 @@ uint64_t catalog_external_home(struct slice name)
     uint64_t home = name.size;
 
     for (size_t i = 0; i < name.size; i++) {
-        uint8_t letter = name.data[i];
+        uint8_t letter = text_lower(name.data[i]);
 
-        if (letter >= 'A' && letter <= 'Z')
-            letter |= 0x20;
         home = hash_xxh64(home, &letter, 1);
     }
     return home | 1; /* never ROUTE_HOME */

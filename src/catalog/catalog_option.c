@@ -5,6 +5,7 @@
 #include "catalog.h"
 #include "field.h"
 #include "hash.h"
+#include "text.h"
 
 #define DNS_NAME_MAX 253u
 #define DNS_LABEL_MAX 63u
@@ -13,21 +14,11 @@
 
 static const uint8_t mapped_prefix[MAPPED_BITS / 8] = {[10] = 0xff, [11] = 0xff};
 
-/* Removes and returns the text before the first `separator`, or all of it if there is none. */
-static struct slice option_split(struct slice *text, uint8_t separator)
-{
-    const uint8_t *end = text->size > 0 ? memchr(text->data, separator, text->size) : NULL;
-    struct slice first = slice_of(text->data, end ? (size_t)(end - text->data) : text->size);
-
-    *text = end ? slice_of(end + 1, text->size - first.size - 1) : SLICE_NONE;
-    return first;
-}
-
 bool route_line_next(struct slice *lines, struct slice *line)
 {
     if (lines->size == 0)
         return false;
-    *line = option_split(lines, '\n');
+    *line = text_split(lines, '\n');
     line->size -= line->size > 0 && line->data[line->size - 1] == '\r';
     return true;
 }
@@ -36,7 +27,7 @@ bool route_pair_next(struct slice *lines, struct slice *name, struct slice *valu
 {
     if (!route_line_next(lines, value))
         return false;
-    *name = option_split(value, ':');
+    *name = text_split(value, ':');
     while (value->size > 0 && value->data[0] == ' ')
         *value = slice_of(value->data + 1, value->size - 1);
     return true;
@@ -46,15 +37,8 @@ bool route_pair_next(struct slice *lines, struct slice *name, struct slice *valu
 
 static bool option_is_label(struct slice label)
 {
-    for (size_t i = 0; i < label.size; i++) {
-        uint8_t byte = label.data[i], lower = byte | 0x20;
-        bool is_inside = i > 0 && i + 1 < label.size;
-
-        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') &&
-            !(byte == '-' && is_inside))
-            return false;
-    }
-    return label.size > 0 && label.size <= DNS_LABEL_MAX;
+    return label.size > 0 && label.size <= DNS_LABEL_MAX && text_is_alnum(label, "-") &&
+           label.data[0] != '-' && label.data[label.size - 1] != '-';
 }
 
 bool route_is_dns_name(struct slice host)
@@ -64,7 +48,7 @@ bool route_is_dns_name(struct slice host)
     if (host.size == 0 || host.size > DNS_NAME_MAX || host.data[host.size - 1] == '.')
         return false;
     do {
-        label = option_split(&host, '.');
+        label = text_split(&host, '.');
         if (!option_is_label(label))
             return false;
     } while (host.size > 0);
@@ -78,11 +62,9 @@ bool route_is_redirect(struct slice url)
                                                                    : 0;
     const uint8_t *star;
 
-    if (url.size <= scheme || url.size > REDIRECT_MAX)
+    if (url.size <= scheme || url.size > REDIRECT_MAX || !text_is_visible(url) ||
+        memchr(url.data, '\\', url.size))
         return false;
-    for (size_t i = 0; i < url.size; i++)
-        if (url.data[i] <= ' ' || url.data[i] >= 0x7f || url.data[i] == '\\')
-            return false;
     if (scheme > 0 ? strchr("/?#*", url.data[scheme]) != NULL
                    : url.data[0] != '/' || slice_has_prefix(url, slice_text("//")))
         return false;
@@ -92,11 +74,6 @@ bool route_is_redirect(struct slice url)
 }
 
 /* --- headers and users */
-
-static bool option_is_name(struct slice name, const char *word)
-{
-    return name.size == strlen(word) && strncasecmp((const char *)name.data, word, name.size) == 0;
-}
 
 const char *route_header_check(struct slice name, struct slice value, bool is_request)
 {
@@ -117,9 +94,9 @@ const char *route_header_check(struct slice name, struct slice value, bool is_re
     if (!field_is_value(value))
         return "its value contains a control character";
     for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
-        if (option_is_name(name, reserved[i]))
+        if (text_is_word(name, reserved[i]))
             return "it controls the connection or the framing of the body";
-    if (!is_request || !option_is_name(name, "host"))
+    if (!is_request || !text_is_word(name, "host"))
         return NULL;
     for (size_t i = 0; i < value.size; i++)
         if (value.data[i] <= ' ' || value.data[i] >= 0x7f || strchr(",/@?#\\%", value.data[i]))
@@ -156,18 +133,13 @@ static void network_mask(uint8_t ip[16], unsigned bits)
 bool route_network_parse(struct slice text, struct route_network *network)
 {
     size_t size = text.size;
-    struct slice host = option_split(&text, '/');
+    struct slice host = text_split(&text, '/');
     struct address address;
-    unsigned bits = 0;
+    uint64_t bits = 0;
 
     if (host.size == 0 || !address_parse_host(host, &address) || text.size > 3 ||
-        (host.size < size && text.size == 0))
+        (host.size < size && !text_decimal(text, &bits)))
         return false;
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return false;
-        bits = bits * 10 + (unsigned)(text.data[i] - '0');
-    }
     bits = text.size == 0 ? 128 : bits + (address.family == 4 ? MAPPED_BITS : 0);
     if (bits > 128)
         return false;

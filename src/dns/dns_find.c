@@ -8,6 +8,7 @@
 
 #include "hash.h"
 #include "prng.h"
+#include "field.h"
 
 /* --- whom to tell */
 
@@ -245,13 +246,12 @@ static bool address_read(struct slice text, struct address *address)
     *address = (struct address){.family = text.size == 8 ? 4 : 6};
     if (text.size != 8 && text.size != 32)
         return false;
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t digit = text.data[i], letter = digit | 0x20u;
+    for (size_t i = 0; i < text.size / 2; i++) {
+        uint64_t byte;
 
-        if (!(digit >= '0' && digit <= '9') && !(letter >= 'a' && letter <= 'f'))
+        if (field_hex(slice_of(text.data + 2 * i, 2), &byte) != 2)
             return false;
-        digit = digit <= '9' ? digit - '0' : letter - 'a' + 10;
-        address->ip[i / 2] = (uint8_t)(address->ip[i / 2] << 4 | digit);
+        address->ip[i] = (uint8_t)byte;
     }
     return true;
 }

@@ -2,6 +2,7 @@
  * read here was written by this daemon, and checked before. */
 #include "field.h"
 #include "h2.h"
+#include "text.h"
 
 #define DIGITS_MAX 13u /* 2^52 bytes */
 
@@ -89,12 +90,10 @@ bool h2_trailers_next(struct slice *trailers, struct slice *name, struct slice *
     struct slice line;
 
     while (line_take(trailers, &line) == STATUS_OK) {
-        const uint8_t *colon = line.size > 0 ? memchr(line.data, ':', line.size) : NULL;
-
-        if (!colon || colon == line.data)
+        *name = text_split(&line, ':');
+        if (!line.data || name->size == 0)
             continue;
-        *name = slice_of(line.data, (size_t)(colon - line.data));
-        *value = slice_of(colon + 1, line.size - name->size - 1);
+        *value = line;
         while (value->size > 0 && value->data[0] == ' ')
             *value = slice_of(value->data + 1, value->size - 1);
         return true;

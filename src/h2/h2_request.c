@@ -6,6 +6,7 @@
  */
 #include "field.h"
 #include "h2.h"
+#include "text.h"
 
 #include <stdio.h>
 
@@ -159,11 +160,8 @@ static void parts_add(struct parts *parts, const struct field *field)
 
 static bool parts_length(const struct parts *parts, bool is_whole, struct h2_message *request)
 {
-    for (size_t i = 0; i < parts->length.size; i++) {
-        if (parts->length.data[i] < '0' || parts->length.data[i] > '9')
-            return false;
-        request->length = request->length * 10 + (uint64_t)(parts->length.data[i] - '0');
-    }
+    if (parts->length.size > 0 && !text_decimal(parts->length, &request->length))
+        return false;
     request->is_chunked = !is_whole && !parts->length.data;
     if (parts->length.data && (parts->length.size == 0 || parts->length.size > LENGTH_DIGITS_MAX))
         return false;

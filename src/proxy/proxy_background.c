@@ -6,8 +6,8 @@
 
 static bool background_repeats(const struct proxy_field *field)
 {
-    return field->known != PROXY_HOST && !proxy_is_word(field->name, "range") &&
-           !proxy_is_word(field->name, "if-range");
+    return field->known != PROXY_HOST && !text_is_word(field->name, "range") &&
+           !text_is_word(field->name, "if-range");
 }
 
 /* The request is parsed again, because the options of the route may have changed `head`. */

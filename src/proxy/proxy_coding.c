@@ -6,11 +6,7 @@
 /* Removes and returns the trimmed text before the first `separator`. */
 static struct slice coding_split(struct slice *text, uint8_t separator)
 {
-    const uint8_t *end = text->size > 0 ? memchr(text->data, separator, text->size) : NULL;
-    struct slice first = slice_of(text->data, end ? (size_t)(end - text->data) : text->size);
-
-    *text = end ? slice_of(end + 1, text->size - first.size - 1) : SLICE_NONE;
-    return proxy_trim(first);
+    return text_trim(text_split(text, separator));
 }
 
 bool proxy_list_has(const struct proxy_head *head, const char *name, const char *word)
@@ -18,8 +14,8 @@ bool proxy_list_has(const struct proxy_head *head, const char *name, const char 
     for (unsigned i = 0; i < head->count; i++) {
         struct slice list = head->fields[i].value;
 
-        while (list.size > 0 && proxy_is_word(head->fields[i].name, name))
-            if (proxy_is_word(coding_split(&list, ','), word))
+        while (list.size > 0 && text_is_word(head->fields[i].name, name))
+            if (text_is_word(coding_split(&list, ','), word))
                 return true;
     }
     return false;
@@ -32,7 +28,7 @@ static int coding_weight(struct slice parameter)
 
     if (parameter.size == 0)
         return 1000;
-    if (!proxy_is_word(coding_split(&parameter, '='), "q"))
+    if (!text_is_word(coding_split(&parameter, '='), "q"))
         return 0;
     for (size_t i = 0; i < parameter.size; i++) {
         if (i == 1 && parameter.data[i] == '.')
@@ -51,11 +47,11 @@ static int coding_find(const struct proxy_head *request, const char *coding)
     for (unsigned i = 0; i < request->count; i++) {
         struct slice list = request->fields[i].value;
 
-        while (list.size > 0 && proxy_is_word(request->fields[i].name, "accept-encoding")) {
+        while (list.size > 0 && text_is_word(request->fields[i].name, "accept-encoding")) {
             struct slice item = coding_split(&list, ',');
 
-            if (proxy_is_word(coding_split(&item, ';'), coding))
-                return coding_weight(proxy_trim(item));
+            if (text_is_word(coding_split(&item, ';'), coding))
+                return coding_weight(text_trim(item));
         }
     }
     return -1;
@@ -82,12 +78,12 @@ static bool coding_is_text(struct slice value)
     struct slice subtype = coding_split(&value, ';'), type = coding_split(&subtype, '/');
     struct slice base = coding_split(&subtype, '+'); /* leaves "xml" of "svg+xml" */
 
-    if (proxy_is_word(type, "text"))
-        return !proxy_is_word(base, "event-stream");
-    if (base.size >= 4 && proxy_is_word(slice_of(base.data, 4), "grpc"))
+    if (text_is_word(type, "text"))
+        return !text_is_word(base, "event-stream");
+    if (base.size >= 4 && text_is_word(slice_of(base.data, 4), "grpc"))
         return false;
     for (size_t i = 0; i < sizeof(subtypes) / sizeof(subtypes[0]); i++)
-        if (proxy_is_word(subtype.size > 0 ? subtype : base, subtypes[i]))
+        if (text_is_word(subtype.size > 0 ? subtype : base, subtypes[i]))
             return true;
     return false;
 }
@@ -98,7 +94,7 @@ bool proxy_describes_bytes(struct slice name)
                                         "content-digest",   "repr-digest",   "digest"};
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (proxy_is_word(name, names[i]))
+        if (text_is_word(name, names[i]))
             return true;
     return false;
 }
@@ -112,7 +108,7 @@ bool proxy_is_compressible(const struct proxy_head *response)
         return false;
     for (unsigned i = 0; i < response->count; i++)
         if (proxy_describes_bytes(response->fields[i].name) ||
-            proxy_is_word(response->fields[i].name, "trailer"))
+            text_is_word(response->fields[i].name, "trailer"))
             return false;
     return coding_is_text(proxy_value(response, "content-type")) &&
            !proxy_list_has(response, "cache-control", "no-transform");

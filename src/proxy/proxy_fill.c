@@ -66,7 +66,7 @@ static void visit_fill(struct proxy_visit *visit, struct proxy_head *head,
 /* The stored entity tag stays, because a weak one must not become strong. */
 static bool is_updated(const struct proxy_field *field)
 {
-    return field->known == PROXY_OTHER && !proxy_is_word(field->name, "etag");
+    return field->known == PROXY_OTHER && !text_is_word(field->name, "etag");
 }
 
 /* Section 4.3.4: fields of the news replace those of the copy. A tag that is another one says that

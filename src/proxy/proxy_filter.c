@@ -174,7 +174,7 @@ static bool filter_set_headers(struct proxy_head *head, struct slice headers)
 
     while (route_pair_next(&headers, &name, &value)) {
         if (head->status >= 400 &&
-            (proxy_is_word(name, "cache-control") || proxy_is_word(name, "expires")))
+            (text_is_word(name, "cache-control") || text_is_word(name, "expires")))
             continue;
         filter_remove(head, name);
         if (value.size > 0 && head->count == PROXY_FIELDS_MAX)
@@ -195,11 +195,11 @@ static void filter_write_fields(const struct proxy_filter *filter, const struct 
 
     for (unsigned i = 0; i < head->count; i++) {
         const struct proxy_field *field = &head->fields[i];
-        bool is_weakened = is_weak && proxy_is_word(field->name, "etag") &&
+        bool is_weakened = is_weak && text_is_word(field->name, "etag") &&
                            slice_has_prefix(field->value, slice_text("\""));
 
         if (is_coded && (field->known == PROXY_LENGTH || field->known == PROXY_CODING ||
-                         proxy_is_word(field->name, "accept-ranges")))
+                         text_is_word(field->name, "accept-ranges")))
             continue;
         write_slice(out, field->name);
         proxy_put_field(out, is_weakened ? ": W/" : ": ", field->value);

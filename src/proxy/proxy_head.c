@@ -10,11 +10,6 @@
     (UINT64_C(1) << 53) /* bytes: the largest integer that every reader agrees on                  \
                          */
 
-bool proxy_is_word(struct slice text, const char *word)
-{
-    return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
-}
-
 static uint8_t name_fold(uint8_t byte)
 {
     uint8_t lower = byte | 0x20;
@@ -95,31 +90,8 @@ static enum proxy_known field_known(struct slice name)
     for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if ((name.data[0] | 0x20) == rows[i].name[0] &&
             proxy_is_same_name(name, slice_text(rows[i].name)))
-            return proxy_is_word(name, rows[i].name) ? rows[i].known : PROXY_HOP;
+            return text_is_word(name, rows[i].name) ? rows[i].known : PROXY_HOP;
     return PROXY_OTHER;
-}
-
-struct slice proxy_trim(struct slice text)
-{
-    while (text.size > 0 && (text.data[0] == ' ' || text.data[0] == '\t'))
-        text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t'))
-        text.size--;
-    return text;
-}
-
-/* Takes the next word of a list with commas; false at its end. */
-static bool list_next(struct slice *list, struct slice *word)
-{
-    const uint8_t *comma = list->size ? memchr(list->data, ',', list->size) : NULL;
-    size_t size = comma ? (size_t)(comma - list->data) : list->size;
-
-    if (list->size == 0)
-        return false;
-    *word = proxy_trim(slice_of(list->data, size));
-    size += comma != NULL;
-    *list = slice_of(list->data + size, list->size - size);
-    return true;
 }
 
 static enum status field_length(struct proxy_head *head, struct slice value)
@@ -137,14 +109,14 @@ static enum status field_length(struct proxy_head *head, struct slice value)
 
 static enum status field_connection(struct proxy_head *head, struct slice list)
 {
-    struct slice word;
+    while (list.size > 0) {
+        struct slice word = text_trim(text_split(&list, ','));
 
-    while (list_next(&list, &word)) {
-        if (proxy_is_word(word, "close"))
+        if (text_is_word(word, "close"))
             head->is_closing = true;
-        else if (proxy_is_word(word, "upgrade"))
+        else if (text_is_word(word, "upgrade"))
             head->is_upgrade = true;
-        else if (word.size == 0 || proxy_is_word(word, "keep-alive") || proxy_is_word(word, "te"))
+        else if (word.size == 0 || text_is_word(word, "keep-alive") || text_is_word(word, "te"))
             continue;
         else if (head->named_count == PROXY_NAMED_MAX)
             return head_refuse(head, 400, "the Connection header lists more than 16 fields");
@@ -165,7 +137,7 @@ static enum status field_take(struct proxy_head *head, const struct proxy_field 
     case PROXY_LENGTH:
         return field_length(head, field->value);
     case PROXY_CODING:
-        if (head->is_chunked || !proxy_is_word(field->value, "chunked"))
+        if (head->is_chunked || !text_is_word(field->value, "chunked"))
             return head_refuse(head, 400, "Transfer-Encoding is not chunked");
         head->is_chunked = true;
         return STATUS_OK;
@@ -196,7 +168,7 @@ static enum status field_read(struct proxy_head *head, struct slice line)
         return head_refuse(head, 400, "invalid header name");
     field->line = line;
     field->name = slice_of(line.data, (size_t)(colon - line.data));
-    field->value = proxy_trim(slice_of(colon + 1, line.size - field->name.size - 1));
+    field->value = text_trim(slice_of(colon + 1, line.size - field->name.size - 1));
     if (!field_is_value(field->value))
         return head_refuse(head, 400, "a header field contains a control character");
     field->known = field_known(field->name);
@@ -275,9 +247,9 @@ static struct slice host_of(struct slice authority)
 /* Returns the size of "http://" or "https://", in any case, at the start of a target, or 0. */
 static size_t target_scheme_size(struct slice target)
 {
-    if (target.size >= 7 && proxy_is_word(slice_of(target.data, 7), "http://"))
+    if (target.size >= 7 && text_is_word(slice_of(target.data, 7), "http://"))
         return 7;
-    return target.size >= 8 && proxy_is_word(slice_of(target.data, 8), "https://") ? 8 : 0;
+    return target.size >= 8 && text_is_word(slice_of(target.data, 8), "https://") ? 8 : 0;
 }
 
 /* "http://shop.example/path" says the host itself, and Host nothing (RFC 9112 section 3.2.2). */
@@ -329,7 +301,7 @@ static enum status request_line(struct proxy_head *head, struct slice line)
                                "the request target contains a byte that must be percent-encoded");
     if (!version_read(head, slice_of(last + 1, line.size - (size_t)(last - line.data) - 1)))
         return head_refuse(head, 505, "unsupported HTTP version");
-    if (proxy_is_word(head->method, "CONNECT"))
+    if (text_is_word(head->method, "CONNECT"))
         return head_refuse(head, 501, "CONNECT is not supported: this is not a forward proxy");
     return STATUS_OK;
 }
@@ -383,7 +355,7 @@ void proxy_field_drop(struct proxy_head *head, const char *name)
     unsigned kept = 0;
 
     for (unsigned i = 0; i < head->count; i++)
-        if (!proxy_is_word(head->fields[i].name, name))
+        if (!text_is_word(head->fields[i].name, name))
             head->fields[kept++] = head->fields[i];
     head->count = kept;
 }
@@ -405,12 +377,12 @@ bool proxy_authenticates_connection(const struct proxy_head *head)
     for (unsigned i = 0; i < head->count; i++) {
         const struct proxy_field *field = &head->fields[i];
 
-        if (!proxy_is_word(field->name, "authorization") &&
+        if (!text_is_word(field->name, "authorization") &&
             !proxy_is_same_name(field->name, slice_text("proxy-authorization")))
             continue;
         for (unsigned k = 0; k < sizeof(schemes) / sizeof(schemes[0]); k++)
             if (field->value.size >= strlen(schemes[k]) &&
-                proxy_is_word(slice_of(field->value.data, strlen(schemes[k])), schemes[k]))
+                text_is_word(slice_of(field->value.data, strlen(schemes[k])), schemes[k]))
                 return true;
     }
     return false;

@@ -59,7 +59,7 @@ static void values_write(const struct proxy_head *head, const char *name, struct
     unsigned count = 0;
 
     for (unsigned i = 0; i < head->count; i++)
-        if (proxy_is_word(head->fields[i].name, name)) {
+        if (text_is_word(head->fields[i].name, name)) {
             proxy_put_text(out, count++ > 0 ? "\n" : "");
             write_slice(out, head->fields[i].value);
         }
@@ -148,14 +148,11 @@ void proxy_vary_write(const struct proxy_head *answer, struct writer *out)
     for (unsigned i = 0; i < answer->count; i++) {
         struct slice list = answer->fields[i].value;
 
-        if (!proxy_is_word(answer->fields[i].name, "vary"))
+        if (!text_is_word(answer->fields[i].name, "vary"))
             continue;
-        for (size_t at = 0, size; at < list.size; at += size + 1) {
-            const uint8_t *comma = memchr(list.data + at, ',', list.size - at);
-            struct slice name;
+        while (list.size > 0) {
+            struct slice name = text_trim(text_split(&list, ','));
 
-            size = (comma ? (size_t)(comma - list.data) : list.size) - at;
-            name = proxy_trim(slice_of(list.data + at, size));
             write_slice(out, name);
             if (name.size > 0)
                 write_u8(out, '\n');
@@ -172,6 +169,6 @@ struct slice proxy_asker(const struct proxy_ask *ask)
             text = ask->head->fields[i].value;
     for (size_t i = text.size; i > 0; i--)
         if (text.data[i - 1] == ',')
-            return proxy_trim(slice_of(text.data + i, text.size - i));
+            return text_trim(slice_of(text.data + i, text.size - i));
     return text;
 }

@@ -34,11 +34,11 @@ static struct slice credentials_read(const struct proxy_head *head, uint8_t buff
     size_t size;
 
     for (unsigned i = 0; i < head->count; i++)
-        count += proxy_is_word(head->fields[i].name, "authorization");
+        count += text_is_word(head->fields[i].name, "authorization");
     if (count != 1 || value.size <= strlen(SCHEME) ||
-        !proxy_is_word(slice_of(value.data, strlen(SCHEME)), SCHEME))
+        !text_is_word(slice_of(value.data, strlen(SCHEME)), SCHEME))
         return SLICE_NONE;
-    value = proxy_trim(slice_of(value.data + strlen(SCHEME), value.size - strlen(SCHEME)));
+    value = text_trim(slice_of(value.data + strlen(SCHEME), value.size - strlen(SCHEME)));
     if (sodium_base642bin(buffer, CREDENTIALS_MAX, (const char *)value.data, value.size, NULL,
                           &size, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
         return SLICE_NONE;

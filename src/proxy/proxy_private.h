@@ -6,6 +6,7 @@
 #include "bucket.h"
 #include "map.h"
 #include "proxy.h"
+#include "text.h"
 
 /* A service that a route names, with the instances that may get requests. */
 struct proxy_service {
@@ -65,11 +66,6 @@ struct proxy {
 };
 
 /* --- proxy_head.c */
-
-/* Without the spaces around it. */
-struct slice proxy_trim(struct slice text);
-/* Whether a text is a word, whatever its case. */
-bool proxy_is_word(struct slice text, const char *word);
 
 /* Whether two header names are the same to CGI, WSGI, Rack and PHP, which ignore case and turn
  * punctuation into "_". */

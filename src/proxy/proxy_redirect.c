@@ -19,14 +19,7 @@ void proxy_acme_account(struct proxy *proxy, struct slice thumbprint)
 
 static bool acme_is_token(struct slice token)
 {
-    for (size_t i = 0; i < token.size; i++) {
-        uint8_t byte = token.data[i], lower = byte | 0x20;
-
-        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && byte != '-' &&
-            byte != '_')
-            return false;
-    }
-    return token.size > 0 && token.size <= TOKEN_MAX;
+    return token.size > 0 && token.size <= TOKEN_MAX && text_is_alnum(token, "-_");
 }
 
 static bool acme_has_host(const struct proxy *proxy, struct slice host)
@@ -86,9 +79,8 @@ static void location_end(struct proxy_admission *admission, unsigned status, str
 static struct slice forwarded_scheme(const struct proxy_ask *ask)
 {
     struct slice value = ask->is_trusted ? proxy_value(ask->head, "x-forwarded-proto") : SLICE_NONE;
-    const uint8_t *comma = value.size > 0 ? memchr(value.data, ',', value.size) : NULL;
 
-    return comma ? proxy_trim(slice_of(value.data, (size_t)(comma - value.data))) : value;
+    return text_trim(text_split(&value, ','));
 }
 
 bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
@@ -99,7 +91,7 @@ bool proxy_https_respond(const struct proxy *proxy, const struct route *route,
     uint16_t port = route->https_port ? route->https_port : scheme.size ? 443 : proxy->https_port;
     struct writer out;
 
-    if (scheme.size > 0 ? proxy_is_word(scheme, "https") || proxy_is_word(scheme, "wss")
+    if (scheme.size > 0 ? text_is_word(scheme, "https") || text_is_word(scheme, "wss")
                         : ask->is_tls)
         return false;
     if (ask->head->host.size == 0) {

@@ -10,7 +10,7 @@ static bool site_reads(struct slice name)
                                         "if-none-match", "if-range",        "range"};
 
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (proxy_is_word(name, names[i]))
+        if (text_is_word(name, names[i]))
             return true;
     return false;
 }

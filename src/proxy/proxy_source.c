@@ -9,23 +9,13 @@
 
 #include "hash.h"
 #include "proxy.h"
+#include "text.h"
 
 #define SOURCE_LINE_MAX 107u /* bytes of version 1, with its end */
 #define HEAD_SIZE 16u        /* of version 2, before the addresses */
 
 static const uint8_t signature[12] = {'\r', '\n', '\r', '\n', 0,   '\r',
                                       '\n', 'Q',  'U',  'I',  'T', '\n'};
-
-/* The next word of a line, without the space behind it. */
-static struct slice word_next(struct slice *line)
-{
-    const uint8_t *end = line->size ? memchr(line->data, ' ', line->size) : NULL;
-    struct slice word = slice_of(line->data, end ? (size_t)(end - line->data) : line->size);
-    size_t size = word.size + (end != NULL);
-
-    *line = slice_of(line->data + size, line->size - size);
-    return word;
-}
 
 static enum status line_read(struct slice bytes, struct address *from, size_t *size)
 {
@@ -41,13 +31,13 @@ static enum status line_read(struct slice bytes, struct address *from, size_t *s
     if (*size < 15 || end[-1] != '\r')
         return STATUS_BAD;
     line = slice_of(bytes.data + 6, *size - 8);
-    kind = word_next(&line);
+    kind = text_split(&line, ' ');
     if (slice_equal(kind, slice_text("UNKNOWN")))
         return STATUS_OK;
     is_v6 = slice_equal(kind, slice_text("TCP6"));
-    source = word_next(&line);
-    (void)word_next(&line);
-    port = word_next(&line);
+    source = text_split(&line, ' ');
+    (void)text_split(&line, ' ');
+    port = text_split(&line, ' ');
     if ((!is_v6 && !slice_equal(kind, slice_text("TCP4"))) || source.size >= ADDRESS_TEXT_MAX - 8 ||
         port.size > 5 || line.size == 0)
         return STATUS_BAD;

@@ -43,23 +43,20 @@ struct slice proxy_list_next(struct slice *list)
     size += size < list->size;
     if (size > 0)
         *list = slice_of(list->data + size, list->size - size);
-    return proxy_trim(part);
+    return text_trim(part);
 }
 
 /* Seconds; 0 where it is no number, so that the answer is old at once (section 4.2.1). */
 static uint32_t seconds_of(struct slice text)
 {
-    uint64_t seconds = 0;
+    uint64_t seconds;
 
     if (text.size >= 2 && text.data[0] == '"')
         text = slice_of(text.data + 1, text.size - 2);
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return 0;
-        seconds = seconds * 10 + (uint64_t)(text.data[i] - '0');
-        seconds = seconds < SECONDS_MAX ? seconds : SECONDS_MAX;
-    }
-    return (uint32_t)seconds;
+    (void)text_take_digits(&text, &seconds);
+    if (text.size > 0)
+        return 0;
+    return (uint32_t)(seconds < SECONDS_MAX ? seconds : SECONDS_MAX);
 }
 
 static void control_take(struct proxy_control *control, struct slice part)
@@ -70,7 +67,7 @@ static void control_take(struct proxy_control *control, struct slice part)
     for (unsigned i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         enum proxy_word word = words[i].word;
 
-        if (!proxy_is_word(name, words[i].name) || control->said >> word & 1)
+        if (!text_is_word(name, words[i].name) || control->said >> word & 1)
             continue; /* of two the first counts */
         control->said |= 1u << word;
         if (mark)
@@ -87,7 +84,7 @@ static struct proxy_control control_read(const struct proxy_head *head, const ch
     for (unsigned i = 0; i < head->count; i++) {
         struct slice list = head->fields[i].value;
 
-        while (proxy_is_word(head->fields[i].name, name) && list.size > 0)
+        while (text_is_word(head->fields[i].name, name) && list.size > 0)
             control_take(&control, proxy_list_next(&list));
     }
     return control;
@@ -117,7 +114,7 @@ static bool targeted_take(struct proxy_control *control, const struct proxy_memb
         bool is_duration = word == WORD_MAX_AGE || word == WORD_S_MAXAGE ||
                            word == WORD_STALE_ERROR || word == WORD_STALE_WHILE;
 
-        if (!proxy_is_word(member->key, words[i].name))
+        if (!text_is_word(member->key, words[i].name))
             continue;
         if (is_duration &&
             (value.data[0] < '0' || value.data[0] > '9' || memchr(value.data, '.', value.size)))
@@ -139,7 +136,7 @@ static bool targeted_read(const struct proxy_head *answer, struct proxy_control 
     for (unsigned i = 0; i < answer->count; i++) {
         struct slice text = answer->fields[i].value;
 
-        while (proxy_is_word(answer->fields[i].name, TARGETED) && text.size > 0) {
+        while (text_is_word(answer->fields[i].name, TARGETED) && text.size > 0) {
             if (!proxy_dictionary_next(&text, &member) || !targeted_take(control, &member))
                 return false;
             has_member = true;
@@ -178,7 +175,7 @@ uint8_t proxy_shown_by(const struct proxy_head *request)
 
         if (field->known == PROXY_COOKIE && !is_our_cookie(field->value))
             shown |= SHOWN_COOKIE;
-        if (proxy_is_word(field->name, "authorization"))
+        if (text_is_word(field->name, "authorization"))
             shown |= SHOWN_PASSWORD;
     }
     return shown;
@@ -210,12 +207,12 @@ static bool vary_read(const struct proxy_head *answer, struct proxy_terms *terms
     for (unsigned i = 0; i < answer->count; i++) {
         struct slice list = answer->fields[i].value;
 
-        while (proxy_is_word(answer->fields[i].name, "vary") && list.size > 0) {
+        while (text_is_word(answer->fields[i].name, "vary") && list.size > 0) {
             struct slice name = proxy_list_next(&list);
 
-            terms->is_by_cookie |= proxy_is_word(name, "cookie");
-            if (proxy_is_word(name, "*") || proxy_is_word(name, "x-forwarded-for") ||
-                proxy_is_word(name, "x-real-ip") || proxy_is_word(name, "forwarded"))
+            terms->is_by_cookie |= text_is_word(name, "cookie");
+            if (text_is_word(name, "*") || text_is_word(name, "x-forwarded-for") ||
+                text_is_word(name, "x-real-ip") || text_is_word(name, "forwarded"))
                 return false;
         }
     }

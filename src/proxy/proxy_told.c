@@ -126,13 +126,9 @@ void proxy_cache_lines(const struct proxy_visit *visit, instant now, struct writ
 /* Digits at the beginning; false: there are none, or too many. */
 static bool digits_next(struct slice *text, uint64_t *number)
 {
-    size_t size = 0;
+    size_t count = text_take_digits(text, number);
 
-    *number = 0;
-    for (; size < text->size && text->data[size] >= '0' && text->data[size] <= '9'; size++)
-        *number = *number * 10 + (uint64_t)(text->data[size] - '0');
-    *text = slice_of(text->data + size, text->size - size);
-    return size > 0 && size <= 18;
+    return count > 0 && count <= 18;
 }
 
 /* Who wants several parts, or what makes no sense, gets all of it, as section 14.2 allows. */
@@ -142,7 +138,7 @@ struct proxy_part proxy_part_of(struct slice range, uint64_t size)
     uint64_t first, last;
     bool has_first, has_last;
 
-    if (range.size < 8 || !proxy_is_word(slice_of(range.data, 6), "bytes="))
+    if (range.size < 8 || !text_is_word(slice_of(range.data, 6), "bytes="))
         return all;
     range = slice_of(range.data + 6, range.size - 6);
     has_first = digits_next(&range, &first);

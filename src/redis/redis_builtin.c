@@ -1,6 +1,7 @@
 /* redis_builtin.c: finds the Lua scripts that implement commands with several keys. In
  * builtins.lua, each script is between a line `--- name name ...` and the next such line. */
 #include "redis.h"
+#include "text.h"
 
 extern const char redis_builtins[], redis_builtins_end[];
 
@@ -8,16 +9,9 @@ extern const char redis_builtins[], redis_builtins_end[];
 
 static bool builtin_is_named(struct slice line, struct slice name)
 {
-    size_t at = 0;
-
-    while (at < line.size) {
-        const uint8_t *end = memchr(line.data + at, ' ', line.size - at);
-        size_t size = end ? (size_t)(end - line.data) - at : line.size - at;
-
-        if (slice_equal(slice_of(line.data + at, size), name))
+    while (line.size > 0)
+        if (slice_equal(text_split(&line, ' '), name))
             return true;
-        at += size + 1;
-    }
     return false;
 }
 

@@ -6,6 +6,7 @@
 
 #include "prng.h"
 #include "redis_room.h"
+#include "text.h"
 
 #define NUMBER_DIGITS 17 /* behind the point */
 
@@ -194,18 +195,7 @@ uint64_t redis_draw(const struct redis_call *call, uint64_t turn, uint64_t bound
     return prng_below(&prng, bound);
 }
 
-int redis_word_compare(struct slice text, const char *word)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        int c = text.data[i] >= 'A' && text.data[i] <= 'Z' ? text.data[i] | 32 : text.data[i];
-
-        if (!word[i] || c != word[i])
-            return word[i] ? c - word[i] : 1;
-    }
-    return word[text.size] ? -1 : 0;
-}
-
 bool redis_word(struct slice text, const char *word)
 {
-    return redis_word_compare(text, word) == 0;
+    return text_word_compare(text, word) == 0;
 }

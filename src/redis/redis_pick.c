@@ -2,6 +2,7 @@
 #include "glob.h"
 #include "hash.h"
 #include "redis_room.h"
+#include "text.h"
 
 #define PIECE_LEAST 32768u    /* bytes of entries that one call looks at, if there are so many */
 #define PIECE_MOST (1u << 20) /* and whatever its COUNT is */
@@ -18,18 +19,9 @@
 /* By the rules of strtoul: nothing is 0. */
 static bool pick_cursor(struct slice text, uint64_t *cursor)
 {
-    size_t at = text.size > 0 && (text.data[0] == '-' || text.data[0] == '+');
-    uint64_t number = 0;
-
-    if (at == 1 && text.size == 1)
-        return false;
-    for (; at < text.size; at++)
-        if (text.data[at] < '0' || text.data[at] > '9' ||
-            __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, text.data[at] - '0', &number))
-            return false;
-    *cursor = number;
-    return true;
+    if (text.size > 1 && (text.data[0] == '-' || text.data[0] == '+'))
+        text = slice_of(text.data + 1, text.size - 1);
+    return text_decimal(text, cursor) || text.size == 0;
 }
 
 /* Reads MATCH and COUNT; false: an error is replied. */

@@ -286,7 +286,5 @@ bool redis_double(struct slice text, double *number);
 uint64_t redis_draw(const struct redis_call *call, uint64_t turn, uint64_t bound);
 /* redis_word compares an argument with a word in lower case. */
 bool redis_word(struct slice text, const char *word);
-/* redis_word_compare orders the two as strcasecmp does. */
-int redis_word_compare(struct slice text, const char *word);
 
 #endif

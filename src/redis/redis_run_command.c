@@ -5,6 +5,7 @@
 #include "keyname.h"
 #include "redis_run.h"
 #include "txn.h"
+#include "text.h"
 
 #define STEP_WORK 50u /* units (script.h) of a step, besides its command */
 
@@ -22,8 +23,8 @@ const struct run_command *run_command_at(size_t index)
 
 static int run_compare(const void *name, const void *command)
 {
-    return redis_word_compare(*(const struct slice *)name,
-                              ((const struct run_command *)command)->name);
+    return text_word_compare(*(const struct slice *)name,
+                             ((const struct run_command *)command)->name);
 }
 
 const struct run_command *run_command_find(struct slice name)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "redis_stream.h"
+#include "text.h"
 
 #define LONG 255u
 #define BAD_ID "ERR Invalid stream ID specified as stream command argument"
@@ -14,15 +15,9 @@
 /* By the rules of C's strtoull: a plus and zeros may stand in front. */
 static bool say_number(struct slice text, uint64_t *number)
 {
-    size_t at = text.size > 1 && text.data[0] == '+';
-
-    *number = 0;
-    for (size_t i = at; i < text.size; i++)
-        if (text.data[i] < '0' || text.data[i] > '9' ||
-            __builtin_mul_overflow(*number, 10, number) ||
-            __builtin_add_overflow(*number, text.data[i] - '0', number))
-            return false;
-    return text.size > at;
+    if (text.size > 1 && text.data[0] == '+')
+        text = slice_of(text.data + 1, text.size - 1);
+    return text_decimal(text, number);
 }
 
 bool stream_parse(struct slice text, unsigned flags, stream_id *id)

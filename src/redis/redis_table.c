@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "redis_room.h"
+#include "text.h"
 
 #define ARGS_MAX 1048576u
 
@@ -26,8 +27,8 @@ static const struct redis_command COMMANDS[] = {
 
 static int table_compare(const void *name, const void *command)
 {
-    return redis_word_compare(*(const struct slice *)name,
-                              ((const struct redis_command *)command)->name);
+    return text_word_compare(*(const struct slice *)name,
+                             ((const struct redis_command *)command)->name);
 }
 
 static const struct redis_command *table_command(struct slice name)

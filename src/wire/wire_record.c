@@ -4,6 +4,7 @@
  * proto/record.md. */
 #include "ensure.h"
 #include "wire.h"
+#include "text.h"
 
 #define WIRE_SELF_MAGIC "gos-self-1"
 #define WIRE_PLACE_MAGIC "gos-place-1"
@@ -54,20 +55,11 @@ static enum status wire_record_end(struct writer *out, const struct writer *befo
     return STATUS_FULL;
 }
 
-/* Visible ASCII: it can stand in a header, in JSON and on a terminal. */
-static bool wire_text_is_visible(struct slice text)
-{
-    for (size_t i = 0; i < text.size; i++)
-        if (text.data[i] < 0x21 || text.data[i] > 0x7e)
-            return false;
-    return true;
-}
-
 /* A host or zone. */
 static bool wire_label_is_valid(const struct label *label)
 {
     return label->size <= NAME_SIZE_MAX &&
-           wire_text_is_visible(slice_of((const uint8_t *)label->text, label->size));
+           text_is_visible(slice_of((const uint8_t *)label->text, label->size));
 }
 
 static bool wire_tags_are_valid(struct slice tags)
@@ -78,7 +70,7 @@ static bool wire_tags_are_valid(struct slice tags)
         struct slice tag = read_slice(&in, read_u8(&in));
 
         if (in.is_bad || tag.size < 2 || tag.data[0] == '=' || !memchr(tag.data, '=', tag.size) ||
-            !wire_text_is_visible(tag))
+            !text_is_visible(tag))
             return false;
     }
     return tags.size <= TAGS_SIZE_MAX;
@@ -312,14 +304,8 @@ static bool wire_space_name_is_valid(struct slice name)
         slice_equal(name, slice_text(CERTS_NAMESPACE)) ||
         slice_equal(name, slice_text(LOG_NAMESPACE)))
         return true;
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t c = name.data[i];
-        bool is_word = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-
-        if (!is_word && (i == 0 || (c != '.' && c != '_' && c != '-')))
-            return false;
-    }
-    return name.size >= 1 && name.size <= NS_SIZE_MAX;
+    return name.size >= 1 && name.size <= NS_SIZE_MAX &&
+           text_is_alnum(slice_of(name.data, 1), "") && text_is_alnum(name, "._-");
 }
 
 static uint8_t wire_space_placement(const struct space_settings *own)

@@ -24,15 +24,7 @@ static bool edge_backup_timeout(struct edge_call *call)
 /* Reads 16 hexadecimal digits, which must not all be zero. */
 static bool edge_backup_number(struct slice text, uint64_t *number)
 {
-    *number = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t c = text.data[i];
-
-        if ((c < '0' || c > '9') && (c < 'a' || c > 'f'))
-            return false;
-        *number = *number << 4 | (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
-    }
-    return text.size == 16 && *number != 0;
+    return text_hex(text, 16, number) && *number != 0;
 }
 
 /* --- snapshots */
@@ -154,14 +146,15 @@ static bool edge_backup_after(struct edge_call *call)
 static bool edge_backup_partition(struct edge_call *call)
 {
     struct slice text;
+    uint64_t partition;
 
     call->op->scan.is_onward = !edge_query_get(call, "partition", &text);
-    for (size_t i = 0; !call->op->scan.is_onward && i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' || i >= 6)
-            return false;
-        call->op->scan.partition = call->op->scan.partition * 10 + (uint32_t)(text.data[i] - '0');
-    }
-    return call->op->scan.is_onward || text.size > 0;
+    if (call->op->scan.is_onward)
+        return true;
+    if (text.size > 6 || !text_decimal(text, &partition))
+        return false;
+    call->op->scan.partition = (uint32_t)partition;
+    return true;
 }
 
 /* One row alone, by its name: a key, and perhaps a path behind a zero byte. */

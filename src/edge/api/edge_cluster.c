@@ -203,23 +203,14 @@ enum edge_verdict edge_cluster_block(struct edge_call *call)
     return edge_cluster_op(call, OP_BLOCK);
 }
 
-static bool edge_is_seed_char(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '-' || c == '_' || c == ':' || c == '[' || c == ']' || c == '~';
-}
-
 /* Appends one text to the comma separated list; false when it is no seed or name. */
 static bool edge_list_add(struct buffer *list, const json_t *item)
 {
     const char *text = json_string_value(item);
     size_t size = text ? json_string_length(item) : 0;
 
-    for (size_t i = 0; i < size; i++)
-        if (!edge_is_seed_char((uint8_t)text[i]))
-            return false;
-    return size > 0 && size <= 255 && (list->size == 0 || buffer_append(list, ",", 1)) &&
-           buffer_append(list, text, size);
+    return size > 0 && size <= 255 && text_is_alnum(slice_of(text, size), ".-_:[]~") &&
+           (list->size == 0 || buffer_append(list, ",", 1)) && buffer_append(list, text, size);
 }
 
 /* {"name":["a","b"]} and nothing else becomes "a,b" in op.key, kept in the slot's echo buffer. */

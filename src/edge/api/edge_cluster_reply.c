@@ -121,16 +121,13 @@ static json_t *edge_tags_json(struct slice tags)
     json_t *object = json_object();
 
     while (reader_left(&in) > 0) {
-        struct slice tag = read_slice(&in, read_u8(&in));
-        const uint8_t *mark = tag.size ? memchr(tag.data, '=', tag.size) : NULL;
+        struct slice value = read_slice(&in, read_u8(&in)), name = text_split(&value, '=');
         char key[TAGS_SIZE_MAX];
 
-        if (!mark)
+        if (!value.data)
             break;
-        edge_text_copy(key, sizeof key, slice_of(tag.data, (size_t)(mark - tag.data)));
-        edge_json_put(
-            object, key,
-            json_stringn((const char *)mark + 1, tag.size - (size_t)(mark + 1 - tag.data)));
+        edge_json_put(object, edge_text_copy(key, sizeof key, name),
+                      json_stringn((const char *)value.data, value.size));
     }
     return object;
 }
@@ -252,16 +249,11 @@ void edge_rtt_reply(struct edge_answer *answer, const struct result *result)
 /* A name, an id, or at least 4 hex digits at the start of one. */
 static bool edge_member_fits(const struct result_member *member, struct slice filter)
 {
-    bool is_id = filter.size >= 4 && filter.size <= EDGE_ID_TEXT;
+    char id[EDGE_ID_TEXT];
 
-    if (slice_equal(filter, slice_of(member->name.text, member->name.size)))
-        return true;
-    for (size_t i = 0; is_id && i < filter.size; i++) {
-        unsigned digit = member->id.bytes[i / 2] >> (i % 2 ? 0 : 4) & 15;
-
-        is_id = filter.data[i] == (uint8_t) "0123456789abcdef"[digit];
-    }
-    return is_id;
+    field_put_hex(member->id.bytes, NODE_ID_SIZE, id);
+    return slice_equal(filter, slice_of(member->name.text, member->name.size)) ||
+           (filter.size >= 4 && slice_has_prefix(slice_of(id, sizeof id), filter));
 }
 
 static void edge_member_ambiguous(struct edge_answer *answer, const struct result *result)

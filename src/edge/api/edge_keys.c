@@ -7,9 +7,7 @@
 /* An id of four hex digits in the path, and whether the step is forced. */
 static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
 {
-    static const char digits[] = "0123456789abcdef";
-    struct slice text = call->parts[0];
-    unsigned id = 0;
+    uint64_t id;
     int force = 0;
 
     edge_kv_kind(call, OP_KEYS);
@@ -19,15 +17,10 @@ static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
     force = edge_query_choice(call, "force", "false true");
     if (force == -2)
         return VERDICT_FAULT;
-    for (size_t i = 0; i < text.size; i++) {
-        const char *digit = memchr(digits, text.data[i], 16);
-
-        if (!digit || text.size != 4)
-            return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "the id of an encryption key must be four hex digits, as shown "
-                                   "by `GET /v1/cluster/keys`");
-        id = id << 4 | (unsigned)(digit - digits);
-    }
+    if (!text_hex(call->parts[0], 4, &id))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the id of an encryption key must be four hex digits, as shown "
+                               "by `GET /v1/cluster/keys`");
     call->op->keys.id = (uint16_t)id;
     call->op->keys.is_forced = force == 1;
     return VERDICT_OP;

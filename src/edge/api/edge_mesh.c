@@ -4,18 +4,6 @@
 
 #include "edge_api_impl.h"
 
-/* The number of a sample, or 0. */
-static bool mesh_number(struct slice text, uint64_t *number)
-{
-    bool is_good = text.size > 0 && text.size <= 12;
-
-    for (size_t i = 0; is_good && i < text.size; i++) {
-        is_good = text.data[i] >= '0' && text.data[i] <= '9';
-        *number = *number * 10 + (uint64_t)(text.data[i] - '0');
-    }
-    return is_good;
-}
-
 enum edge_verdict edge_mesh(struct edge_call *call)
 {
     struct slice since;
@@ -23,7 +11,8 @@ enum edge_verdict edge_mesh(struct edge_call *call)
     edge_kv_kind(call, OP_MESH);
     call->slot->is_verbose = edge_auth_is_admin(call); /* whoever may see all keys hears names */
     call->op->mesh.with_history = edge_query_get(call, "since", &since);
-    if (call->op->mesh.with_history && !mesh_number(since, &call->op->mesh.since))
+    if (call->op->mesh.with_history &&
+        (since.size > 12 || !text_decimal(since, &call->op->mesh.since)))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`since` must be a sample number or 0");
     return VERDICT_OP;
 }

@@ -55,24 +55,15 @@ struct example {
     struct slice path, query, body;
 };
 
-static struct slice example_take(struct slice *text, char end)
-{
-    const uint8_t *mark = text->size ? memchr(text->data, end, text->size) : NULL;
-    struct slice part = mark ? slice_of(text->data, (size_t)(mark - text->data)) : *text;
-
-    *text = mark ? slice_of(mark + 1, text->size - part.size - 1) : SLICE_NONE;
-    return part;
-}
-
 static struct example example_read(const struct edge_route *route)
 {
     struct slice text = slice_text(route->example ? route->example : ""), target;
     struct example example;
 
-    (void)example_take(&text, ' '); /* the statuses */
-    target = example_take(&text, ' ');
+    (void)text_split(&text, ' '); /* the statuses */
+    target = text_split(&text, ' ');
     example.body = text;
-    example.path = example_take(&target, '?');
+    example.path = text_split(&target, '?');
     example.query = target;
     return example;
 }
@@ -149,7 +140,7 @@ static void schema_add_field(json_t *schema, const struct schema_row *row,
     char name[OPENAPI_NAME_MAX];
 
     for (;;) {
-        edge_text_copy(name, sizeof name, example_take(&path, '.'));
+        edge_text_copy(name, sizeof name, text_split(&path, '.'));
         if (!path.size)
             break;
         schema = schema_element(json_object_get(json_object_get(schema, "properties"), name));
@@ -287,9 +278,9 @@ static json_t *openapi_params(const struct edge_route *route, const struct examp
         struct slice query = example->query, value = SLICE_NONE;
 
         while (query.size) {
-            struct slice pair = example_take(&query, '&');
+            struct slice pair = text_split(&query, '&');
 
-            if (slice_equal(example_take(&pair, '='), word))
+            if (slice_equal(text_split(&pair, '='), word))
                 value = pair;
         }
         openapi_param(params, route, word, "query", value);

@@ -27,11 +27,10 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
     struct slice id = call->parts[0];
 
     edge_kv_kind(call, OP_SERVICE);
-    for (size_t i = 0; i < id.size; i++)
-        if (id.size > SERVICE_ID_MAX || id.data[i] <= ' ' || id.data[i] >= 0x7f)
-            return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "a route id must be 1 to 128 visible ASCII characters; "
-                                   "percent-encode a non-ASCII path, or choose an id with --id");
+    if (id.size > SERVICE_ID_MAX || !text_is_visible(id))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "a route id must be 1 to 128 visible ASCII characters; "
+                               "percent-encode a non-ASCII path, or choose an id with --id");
     call->slot->key = call->op->service.id = edge_call_copy(call, id);
     call->op->service.step = SERVICE_ROUTE;
     call->op->service.is_enabled = is_on;
@@ -68,8 +67,7 @@ static const char *proxy_host(struct slice text, struct slice *host)
     else if (text.data[0] == '[' && text.data[text.size - 1] == ']')
         rest = slice_of(text.data + 1, text.size - 2);
     for (size_t i = 0; i < text.size; i++)
-        if (bytes[i] >= 'A' && bytes[i] <= 'Z')
-            bytes[i] |= 0x20;
+        bytes[i] = text_lower(bytes[i]);
     for (size_t i = 0; i < rest.size; i++)
         if (!strchr("abcdefghijklmnopqrstuvwxyz0123456789-._~%", rest.data[i]) &&
             !(rest.data[i] == ':' && text.data[0] == '[' && rest.data != text.data))
@@ -82,20 +80,14 @@ static const char *proxy_host(struct slice text, struct slice *host)
 static const char *proxy_rate(struct slice text, struct route *route)
 {
     static const char wanted[] = "a request rate per client, such as 100/s or 10/m";
-    uint32_t number = 0;
-    size_t at = 0;
+    uint64_t number;
 
-    for (; at < text.size && text.data[at] >= '0' && text.data[at] <= '9'; at++) {
-        number = number * 10 + (uint32_t)(text.data[at] - '0');
-        if (number > RATE_MAX)
-            return wanted;
-    }
-    text = slice_of(text.data + at, text.size - at);
-    if (number == 0 ||
+    (void)text_take_digits(&text, &number);
+    if (number == 0 || number > RATE_MAX ||
         (!slice_equal(text, slice_text("/s")) && !slice_equal(text, slice_text("/m"))))
         return wanted;
-    route->rate = text.data[1] == 's' ? number * 60 : number;
-    route->burst = route->burst ? route->burst : number;
+    route->rate = (uint32_t)(text.data[1] == 's' ? number * 60 : number);
+    route->burst = route->burst ? route->burst : (uint32_t)number;
     return NULL;
 }
 

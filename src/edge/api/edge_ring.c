@@ -148,39 +148,25 @@ static bool preview_change(struct edge_call *call, struct slice name, uint16_t w
 /* A comma separated list: names, or with `has_weight` name:weight. */
 static bool preview_list(struct edge_call *call, struct slice list, bool has_weight)
 {
-    for (size_t from = 0, at = 0; at <= list.size; at++) {
-        struct slice item = slice_of(list.data + from, at - from), name = item;
-        const uint8_t *colon;
+    do {
+        struct slice item = text_split(&list, ','), name = text_split(&item, ':');
         uint16_t weight = 0;
 
-        if (at < list.size && list.data[at] != ',')
-            continue;
-        from = at + 1;
-        colon = item.size ? memchr(item.data, ':', item.size) : NULL;
-        if (has_weight != (colon != NULL))
+        if (has_weight != (item.data != NULL) ||
+            (has_weight && !edge_weight_parse(item, &weight)) ||
+            !preview_change(call, name, weight))
             return false;
-        if (colon) {
-            name.size = (size_t)(colon - item.data);
-            if (!edge_weight_parse(slice_of(colon + 1, item.size - name.size - 1), &weight))
-                return false;
-        }
-        if (!preview_change(call, name, weight))
-            return false;
-    }
+    } while (list.data);
     return true;
 }
 
 enum edge_verdict edge_preview(struct edge_call *call)
 {
     struct slice value;
-    uint32_t add = 0;
-    bool has_add = edge_query_get(call, "add", &value);
-    bool is_good = !has_add || (value.size > 0 && value.size <= 2);
+    uint64_t add = 0;
+    bool is_good =
+        !edge_query_get(call, "add", &value) || (value.size <= 2 && text_decimal(value, &add));
 
-    for (size_t i = 0; is_good && has_add && i < value.size; i++) {
-        is_good = value.data[i] >= '0' && value.data[i] <= '9';
-        add = add * 10 + value.data[i] - '0';
-    }
     if (is_good && edge_query_get(call, "remove", &value))
         is_good = preview_list(call, value, false);
     if (is_good && edge_query_get(call, "weight", &value))
@@ -190,7 +176,7 @@ enum edge_verdict edge_preview(struct edge_call *call)
             call, PROBLEM_BAD_REQUEST,
             "specify the change to preview with `add=N`, `remove=PEER,..` or `weight=PEER:N,..`");
     call->op->kind = call->slot->kind = OP_PREVIEW;
-    call->op->preview.added_peers = add;
+    call->op->preview.added_peers = (uint32_t)add;
     call->op->preview.weights = slice_of(call->slot->base.body.data, call->slot->base.body.size);
     return VERDICT_OP;
 }

@@ -567,18 +567,16 @@ static bool edge_route_idempotency(struct edge_call *call)
 {
     enum edge_field field = edge_route_idempotency_field(call);
     struct slice key = call->head->fields[field];
-    bool is_good = key.size >= 1 && key.size <= IDEMPOTENCY_SIZE_MAX;
 
     if (!call->head->seen[field] || (call->head->method & EDGE_SAFE))
         return true;
-    for (size_t i = 0; i < key.size; i++)
-        is_good = is_good && key.data[i] > 0x20 && key.data[i] < 0x7f;
-    if (is_good)
-        call->op->idempotency = edge_call_copy(call, key);
-    else
+    if (key.size < 1 || key.size > IDEMPOTENCY_SIZE_MAX || !text_is_visible(key)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "Idempotency-Key must be 1 to 128 visible ASCII characters");
-    return is_good;
+        return false;
+    }
+    call->op->idempotency = edge_call_copy(call, key);
+    return true;
 }
 
 /* How the owners of this one request are chosen: for tests and for whoever looks for a fault. */

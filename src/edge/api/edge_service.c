@@ -117,13 +117,11 @@ static bool service_parts(struct edge_call *call)
     slot->filter = edge_call_copy(call, call->parts[0]);
     slot->key = edge_call_copy(call, call->parts[1]);
     call->op->service.id = slot->key;
-    for (size_t i = 0; i < slot->key.size; i++)
-        if (slot->key.size > SERVICE_ID_MAX || slot->key.data[i] <= ' ' ||
-            slot->key.data[i] >= 0x7f) {
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "an instance id must be 1 to 128 visible ASCII characters");
-            return false;
-        }
+    if (slot->key.size > SERVICE_ID_MAX || !text_is_visible(slot->key)) {
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "an instance id must be 1 to 128 visible ASCII characters");
+        return false;
+    }
     return true;
 }
 

@@ -100,12 +100,7 @@ static bool value_duration(const json_t *value, uint64_t low_ms, uint64_t high_m
 /* No spaces: such a text stands in a line of a request, or is an address. */
 static bool value_word(const json_t *value, size_t max, struct slice *text)
 {
-    if (!value_text(value, max, text))
-        return false;
-    for (size_t i = 0; i < text->size; i++)
-        if (text->data[i] <= ' ' || text->data[i] >= 0x7f)
-            return false;
-    return true;
+    return value_text(value, max, text) && text_is_visible(*text);
 }
 
 /* --- checks */

@@ -8,16 +8,12 @@
 
 static bool sql_parse_split(struct edge_call *call)
 {
-    const uint8_t *slash;
     struct slice text;
     int64_t split, splits;
 
     if (!edge_query_get(call, "split", &text))
         return true;
-    slash = text.size ? memchr(text.data, '/', text.size) : NULL;
-    if (slash && edge_number_parse(slice_of(text.data, (size_t)(slash - text.data)), &split) &&
-        edge_number_parse(slice_of(slash + 1, text.size - (size_t)(slash - text.data) - 1),
-                          &splits) &&
+    if (edge_number_parse(text_split(&text, '/'), &split) && edge_number_parse(text, &splits) &&
         split >= 0 && split < splits && splits <= SPLITS_MAX) {
         call->op->sql.split = (uint32_t)split;
         call->op->sql.splits = (uint32_t)splits;
@@ -254,7 +250,7 @@ enum edge_verdict edge_index_change(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the name of a field must be text of at most 128 bytes");
     for (uint8_t *c = (uint8_t *)field.data; c < field.data + field.size; c++)
-        *c = *c >= 'A' && *c <= 'Z' ? *c | 0x20 : *c;
+        *c = text_lower(*c);
     if (edge_words_have("key value modified size expires", field))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "a built-in column cannot have an index; `key` needs none, and "

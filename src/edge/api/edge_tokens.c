@@ -49,18 +49,9 @@ static bool tokens_is_last_admin(const struct edge_call *call, uint64_t id)
 
 enum edge_verdict edge_tokens_revoke(struct edge_call *call)
 {
-    static const char digits[] = "0123456789abcdef";
-    struct slice text = call->parts[0];
-
-    for (size_t i = 0; i < text.size; i++) {
-        const char *digit = memchr(digits, text.data[i], 16);
-
-        if (!digit || text.size != 16)
-            return edge_call_fault(
-                call, PROBLEM_BAD_REQUEST,
-                "a token id must be 16 hex digits, as shown by `GET /v1/tokens`");
-        call->op->tokens.id = call->op->tokens.id << 4 | (uint64_t)(digit - digits);
-    }
+    if (!text_hex(call->parts[0], 16, &call->op->tokens.id))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "a token id must be 16 hex digits, as shown by `GET /v1/tokens`");
     if (tokens_is_last_admin(call, call->op->tokens.id)) {
         edge_fault_set(call->fault, PROBLEM_CONFLICT,
                        "this is the last token with the scope admin, which is needed to create and "

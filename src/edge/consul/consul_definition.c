@@ -135,11 +135,8 @@ static bool definition_warning(struct edge_call *call, const json_t *json, uint8
 
 static bool header_is_good(struct slice name, struct slice value)
 {
-    bool is_good = name.size > 0 && field_is_value(value);
-
-    for (size_t i = 0; i < name.size; i++)
-        is_good = is_good && name.data[i] > 0x20 && name.data[i] < 0x7f && name.data[i] != ':';
-    return is_good;
+    return name.size > 0 && text_is_visible(name) && !memchr(name.data, ':', name.size) &&
+           field_is_value(value);
 }
 
 /* {"Accept": ["a", "b"]} becomes lines. */

@@ -160,19 +160,6 @@ void consul_entry_put(struct edge_out *out, struct slice key, const struct consu
     EDGE_PUT(out, "}");
 }
 
-bool consul_unsigned(struct slice text, uint64_t *number)
-{
-    *number = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        unsigned digit = (unsigned)text.data[i] - '0';
-
-        if (digit > 9 || *number > (UINT64_MAX - digit) / 10)
-            return false;
-        *number = *number * 10 + digit;
-    }
-    return text.size > 0;
-}
-
 static bool entry_is_hyphen(size_t at)
 {
     return at == 8 || at == 13 || at == 18 || at == 23;

@@ -187,8 +187,6 @@ struct slice consul_meta_release(struct slice meta, uint8_t buffer[META_SIZE_MAX
 void consul_entry_put(struct edge_out *out, struct slice key, const struct consul_entry *entry,
                       struct slice value);
 void consul_name_put(struct edge_out *out, struct slice key);
-/* consul_unsigned parses a decimal number from 0 to 2^64 - 1. */
-bool consul_unsigned(struct slice text, uint64_t *number);
 /* consul_id_read parses a UUID. For any other text it returns false, and gives an id that no
  * session has; that of the empty text is zero. */
 bool consul_id_read(struct slice text, struct consul_id *id);

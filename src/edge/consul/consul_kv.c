@@ -253,7 +253,7 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
 
     if (!ask)
         return VERDICT_FAULT;
-    if (ask->flags.size > 0 && !consul_unsigned(ask->flags, &ask->keys.flags))
+    if (ask->flags.size > 0 && !text_decimal(ask->flags, &ask->keys.flags))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the parameter flags must be a number from 0 to 2^64 - 1");
     if (ask->has_cas + ask->has_acquire + ask->has_release > 1)

@@ -122,9 +122,7 @@ static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
 /* One "name=value" of the query; false: call->fault. */
 static bool param_read(struct edge_call *call, struct consul_ask *ask, struct slice pair)
 {
-    const uint8_t *mark = memchr(pair.data, '=', pair.size);
-    struct slice name = {pair.data, mark ? (size_t)(mark - pair.data) : pair.size};
-    struct slice raw = mark ? slice_of(mark + 1, pair.size - name.size - 1) : SLICE_NONE, value;
+    struct slice raw = pair, name = text_split(&raw, '='), value;
     size_t row = 0;
 
     while (row < PARAM_COUNT && !slice_equal(name, slice_text(params[row].name)))
@@ -174,12 +172,10 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
         return NULL;
     }
     while (left.size > 0) {
-        const uint8_t *mark = memchr(left.data, '&', left.size);
-        size_t size = mark ? (size_t)(mark - left.data) : left.size;
+        struct slice pair = text_split(&left, '&');
 
-        if (size > 0 && !param_read(call, ask, slice_of(left.data, size)))
+        if (pair.size > 0 && !param_read(call, ask, pair))
             return NULL;
-        left = slice_of(left.data + size + (mark != NULL), left.size - size - (mark != NULL));
     }
     if (ask->wait_ms == 0)
         ask->wait_ms = WAIT_DEFAULT_MS;

@@ -65,27 +65,15 @@ static bool edge_host_split(struct slice host, struct slice *name)
 
 static bool edge_is_name(struct slice name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t c = name.data[i] | 0x20;
-
-        if (!(c >= 'a' && c <= 'z') && !edge_is_digit(name.data[i]) && name.data[i] != '-' &&
-            name.data[i] != '.' && name.data[i] != '_')
-            return false;
-    }
-    return name.size > 0 && name.size <= 255;
-}
-
-static bool edge_name_equal(struct slice name, const char *text)
-{
-    return strlen(text) == name.size && strncasecmp(text, (const char *)name.data, name.size) == 0;
+    return name.size > 0 && name.size <= 255 && text_is_alnum(name, "-._");
 }
 
 static bool edge_host_is_listed(const struct edge_config *config, struct slice name)
 {
-    if (edge_name_equal(name, "localhost") || edge_is_ipv4(name))
+    if (text_is_word(name, "localhost") || edge_is_ipv4(name))
         return true;
     for (uint32_t i = 0; i < config->host_count; i++)
-        if (strcmp(config->hosts[i], "*") == 0 || edge_name_equal(name, config->hosts[i]))
+        if (strcmp(config->hosts[i], "*") == 0 || text_is_word(name, config->hosts[i]))
             return true;
     return false;
 }

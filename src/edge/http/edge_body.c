@@ -60,19 +60,12 @@ void edge_body_close(struct edge_body *body)
     buffer_close(&body->bytes);
 }
 
-static bool edge_is_hex(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
-
 /* At most 16 digits, then nothing or an extension, with spaces before it. */
 static bool edge_is_chunk_line(const uint8_t *line, size_t size)
 {
-    size_t digits = 0, at;
+    uint64_t length;
+    size_t digits = field_hex(slice_of(line, size), &length), at = digits;
 
-    while (digits < size && edge_is_hex(line[digits]))
-        digits++;
-    at = digits;
     while (at < size && (line[at] == ' ' || line[at] == '\t'))
         at++;
     return digits > 0 && digits <= 16 && (digits == size || (at < size && line[at] == ';'));

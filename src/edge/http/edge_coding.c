@@ -23,18 +23,6 @@ const char *edge_coding_name(enum edge_coding coding)
     return CODING_NAMES[coding];
 }
 
-/* Takes the next element off a list and trims it. */
-static struct slice accept_next(struct slice *list)
-{
-    const uint8_t *comma = memchr(list->data, ',', list->size);
-    struct slice part = {list->data, comma ? (size_t)(comma - list->data) : list->size};
-
-    *list = comma ? slice_of(comma + 1, list->size - part.size - 1) : SLICE_NONE;
-    while (part.size && (*part.data == ' ' || *part.data == '\t'))
-        part = slice_of(part.data + 1, part.size - 1);
-    return part;
-}
-
 /* The weight of an element in thousandths (RFC 9110 section 12.4.2). */
 static unsigned accept_weight(struct slice part)
 {
@@ -61,7 +49,7 @@ enum edge_coding edge_coding_asked(struct slice accept)
     unsigned most = 0;
 
     while (accept.size) {
-        struct slice part = accept_next(&accept);
+        struct slice part = text_trim(text_split(&accept, ','));
         unsigned weight = accept_weight(part);
 
         for (enum edge_coding coding = CODING_GZIP; coding <= CODING_ZSTD; coding++) {

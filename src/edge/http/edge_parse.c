@@ -32,24 +32,10 @@ static bool edge_name_is(struct slice name, const char *lower, size_t size)
 {
     if (name.size < size)
         return false;
-    for (size_t i = 0; i < size; i++) {
-        uint8_t c = name.data[i];
-
-        if ((c >= 'A' && c <= 'Z' ? c | 0x20 : c) != (uint8_t)lower[i])
+    for (size_t i = 0; i < size; i++)
+        if (text_lower(name.data[i]) != (uint8_t)lower[i])
             return false;
-    }
     return true;
-}
-
-static struct slice edge_trim(const char *text, size_t size)
-{
-    while (size && (text[0] == ' ' || text[0] == '\t')) {
-        text++;
-        size--;
-    }
-    while (size && (text[size - 1] == ' ' || text[size - 1] == '\t'))
-        size--;
-    return slice_of(text, size);
 }
 
 static int edge_on_field(llhttp_t *parser, const char *text, size_t size)
@@ -106,22 +92,16 @@ static int edge_head_join(struct edge_head *head, struct slice *field, struct sl
 /* Returns whether a Connection header lists "close". llhttp misses it if a tab follows. */
 static bool edge_lists_close(struct slice list)
 {
-    for (size_t start = 0, end = 0; start < list.size; start = ++end) {
-        struct slice word;
-
-        while (end < list.size && list.data[end] != ',')
-            end++;
-        word = edge_trim((const char *)list.data + start, end - start);
-        if (word.size == 5 && edge_name_is(word, "close", 5))
+    while (list.size > 0)
+        if (text_word_compare(text_trim(text_split(&list, ',')), "close") == 0)
             return true;
-    }
     return false;
 }
 
 static int edge_on_value(llhttp_t *parser, const char *text, size_t size)
 {
     struct edge_head *head = parser->data;
-    struct slice value = edge_trim(text, size);
+    struct slice value = text_trim(slice_of(text, size));
 
     for (unsigned i = 0; i < EDGE_FIELD_COUNT; i++) {
         if (EDGE_FIELD_ROWS[i].size != head->name.size ||
@@ -160,15 +140,7 @@ static const llhttp_settings_t EDGE_HEAD_SETTINGS = {
 /* 1*DIGIT up to 2^53, the largest integer every reader agrees on. */
 static bool edge_parse_length(struct slice text, uint64_t *length)
 {
-    *length = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return false;
-        *length = *length * 10 + (uint64_t)(text.data[i] - '0');
-        if (*length > (UINT64_C(1) << 53))
-            return false;
-    }
-    return text.size > 0;
+    return text_decimal(text, length) && *length <= UINT64_C(1) << 53;
 }
 
 static bool edge_head_frame(struct edge_head *head)

@@ -57,19 +57,11 @@ json_t *edge_json_version(struct dot id)
 
 bool edge_version_read(struct slice text, struct dot *id)
 {
-    static const char digits[16] = "0123456789abcdef";
-
     *id = (struct dot){0};
     if (text.size < TIME_DIGITS + 2 || text.data[TIME_DIGITS] != '-')
         return false;
-    for (size_t i = 0; i < TIME_DIGITS; i++) {
-        const char *digit = memchr(digits, text.data[i], sizeof digits);
-
-        if (!digit)
-            return false;
-        id->stamp = id->stamp << 4 | (uint64_t)(digit - digits);
-    }
-    return edge_decimal(slice_of(text.data + TIME_DIGITS + 1, text.size - TIME_DIGITS - 1),
+    return text_hex(slice_of(text.data, TIME_DIGITS), TIME_DIGITS, &id->stamp) &&
+           edge_decimal(slice_of(text.data + TIME_DIGITS + 1, text.size - TIME_DIGITS - 1),
                         &id->actor) &&
            id->stamp < INT64_MAX && (id->stamp != 0 || id->actor != 0);
 }

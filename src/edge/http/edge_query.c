@@ -96,15 +96,12 @@ static void edge_query_refuse(struct edge_call *call, struct slice name)
 
 static bool edge_query_one(struct edge_call *call, struct slice pair)
 {
-    const uint8_t *mark = pair.size ? memchr(pair.data, '=', pair.size) : NULL;
-    size_t name_size = mark ? (size_t)(mark - pair.data) : pair.size;
+    struct slice name = text_split(&pair, '=');
     struct buffer *text = &call->slot->base.text;
     struct edge_param param;
 
-    if (!edge_percent_decode(text, slice_of(pair.data, name_size), ' ', &param.name) ||
-        !edge_percent_decode(text,
-                             mark ? slice_of(mark + 1, pair.size - name_size - 1) : SLICE_NONE, ' ',
-                             &param.value)) {
+    if (!edge_percent_decode(text, name, ' ', &param.name) ||
+        !edge_percent_decode(text, pair, ' ', &param.value)) {
         edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the query",
                        NULL);
         return false;
@@ -131,12 +128,10 @@ bool edge_query_parse(struct edge_call *call)
 
     call->param_count = call->letters = 0;
     while (left.size) {
-        const uint8_t *mark = memchr(left.data, '&', left.size);
-        size_t size = mark ? (size_t)(mark - left.data) : left.size;
+        struct slice pair = text_split(&left, '&');
 
-        if (size && !edge_query_one(call, slice_of(left.data, size)))
+        if (pair.size && !edge_query_one(call, pair))
             return false;
-        left = slice_of(left.data + size + (mark != NULL), left.size - size - (mark != NULL));
     }
     timing = edge_query_choice(call, "timing", "true false");
     call->slot->is_timed = timing == 0;
@@ -175,17 +170,6 @@ int edge_query_choice(struct edge_call *call, const char *name, const char *word
     return -2;
 }
 
-/* Reads the digits at the start of `text`, but at most 18. Returns how many it has read. */
-static size_t edge_digits(struct slice text, uint64_t *number)
-{
-    size_t at = 0;
-
-    *number = 0;
-    for (; at < text.size && at < 18 && text.data[at] >= '0' && text.data[at] <= '9'; at++)
-        *number = *number * 10 + (uint64_t)(text.data[at] - '0');
-    return at;
-}
-
 static const struct {
     const char *unit;
     uint64_t ms;
@@ -194,10 +178,11 @@ static const struct {
 bool edge_duration_ms(struct slice text, uint64_t *ms)
 {
     uint64_t number;
-    size_t digits = edge_digits(text, &number);
-    struct slice unit = {text.data + digits, text.size - digits};
+    struct slice unit = text;
+    size_t digits = text_take_digits(&unit, &number);
 
-    for (size_t i = 0; digits && i < sizeof EDGE_UNITS / sizeof EDGE_UNITS[0]; i++) {
+    for (size_t i = 0; digits > 0 && digits <= 18 && i < sizeof EDGE_UNITS / sizeof EDGE_UNITS[0];
+         i++) {
         if (!slice_equal(unit, slice_text(EDGE_UNITS[i].unit)))
             continue;
         *ms = number * EDGE_UNITS[i].ms;
@@ -269,7 +254,7 @@ bool edge_query_number(struct edge_call *call, const char *name, uint32_t max, u
 
     if (!edge_query_get(call, name, &value))
         return true;
-    if (edge_digits(value, &wide) == value.size && wide >= 1 && wide <= max) {
+    if (value.size <= 18 && text_decimal(value, &wide) && wide >= 1 && wide <= max) {
         *number = (uint32_t)wide;
         return true;
     }

@@ -3,19 +3,6 @@
 #include <strings.h>
 #include "edge_http.h"
 
-/* Takes digits off `text`; false when there are none. Numbers beyond any size stop growing. */
-static bool range_number(struct slice *text, uint64_t *number)
-{
-    size_t at = 0;
-
-    *number = 0;
-    for (; at < text->size && text->data[at] >= '0' && text->data[at] <= '9'; at++)
-        if (*number <= UINT64_MAX / 100)
-            *number = *number * 10 + (uint64_t)(text->data[at] - '0');
-    *text = slice_of(text->data + at, text->size - at);
-    return at > 0;
-}
-
 /* Takes one character off `text`; false when another stands there. */
 static bool range_mark(struct slice *text, char mark)
 {
@@ -35,10 +22,10 @@ static bool range_parse(struct slice text, uint64_t size, uint64_t *first, uint6
     if (text.size < 7 || strncasecmp((const char *)text.data, "bytes=", 6) != 0)
         return false;
     text = slice_of(text.data + 6, text.size - 6);
-    has_first = range_number(&text, first);
+    has_first = text_take_digits(&text, first);
     if (!range_mark(&text, '-'))
         return false;
-    has_last = range_number(&text, &last);
+    has_last = text_take_digits(&text, &last);
     if (text.size > 0 || !(has_first || has_last) || (has_first && has_last && last < *first))
         return false;
     *end = has_first && has_last && last < size ? last + 1 : size;
@@ -64,9 +51,9 @@ bool edge_range_is_whole(struct slice text)
     if (text.size < 6 || strncasecmp((const char *)text.data, "bytes ", 6) != 0)
         return false;
     text = slice_of(text.data + 6, text.size - 6);
-    return range_number(&text, &first) && range_mark(&text, '-') && range_number(&text, &last) &&
-           range_mark(&text, '/') && range_number(&text, &size) && text.size == 0 && first == 0 &&
-           last + 1 == size;
+    return text_take_digits(&text, &first) && range_mark(&text, '-') &&
+           text_take_digits(&text, &last) && range_mark(&text, '/') &&
+           text_take_digits(&text, &size) && text.size == 0 && first == 0 && last + 1 == size;
 }
 
 unsigned edge_range_select(struct slice range, uint64_t *first, uint64_t *end)

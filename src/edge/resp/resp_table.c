@@ -18,18 +18,6 @@ const struct resp_command *resp_command_at(size_t index)
     return index < RESP_COMMAND_COUNT ? &RESP_COMMANDS[index] : NULL;
 }
 
-/* Orders a name in any case and one in lower case: most differ at once. */
-static int resp_command_order(struct slice name, const char *lower)
-{
-    for (size_t i = 0; i < name.size; i++) {
-        int c = name.data[i] >= 'A' && name.data[i] <= 'Z' ? name.data[i] | 0x20 : name.data[i];
-
-        if (!lower[i] || c != lower[i])
-            return lower[i] ? c - lower[i] : 1;
-    }
-    return lower[name.size] ? -1 : 0;
-}
-
 /* The one that is wanted is found by halving. */
 const struct resp_command *resp_command_find(struct slice name)
 {
@@ -37,7 +25,7 @@ const struct resp_command *resp_command_find(struct slice name)
 
     while (low < high) {
         const struct resp_command *command = &RESP_COMMANDS[(low + high) / 2];
-        int order = resp_command_order(name, command->name);
+        int order = text_word_compare(name, command->name);
 
         if (order == 0)
             return command;

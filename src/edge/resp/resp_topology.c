@@ -108,11 +108,8 @@ static void sentinel_split(struct sentinel_at *at, const struct address *address
 
 static struct slice sentinel_run_id(const struct node_id *id, char text[RUN_ID_SIZE])
 {
-    static const char digits[] = "0123456789abcdef";
-
-    for (unsigned i = 0; i < RUN_ID_SIZE; i++)
-        text[i] = digits[id->bytes[i / 2] >> (i % 2 ? 0 : 4) & 15];
-    return slice_of((const uint8_t *)text, RUN_ID_SIZE);
+    field_put_hex(id->bytes, RUN_ID_SIZE / 2, text);
+    return slice_of(text, RUN_ID_SIZE);
 }
 
 /* --- peers */

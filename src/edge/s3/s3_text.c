@@ -40,10 +40,10 @@ struct slice s3_get(const struct s3_pairs *pairs, const char *name)
 
 struct slice s3_split(struct slice *text, char mark)
 {
-    const uint8_t *found = text->size > 0 ? memchr(text->data, mark, text->size) : NULL;
-    struct slice before = slice_of(text->data, found ? (size_t)(found - text->data) : text->size);
+    struct slice before = text_split(text, (uint8_t)mark);
 
-    *text = found ? slice_of(found + 1, text->size - before.size - 1) : slice_text("");
+    if (!text->data)
+        *text = slice_text("");
     return before;
 }
 

@@ -188,21 +188,11 @@ static bool find_on_inventory(struct flow *flow, const struct result *result)
 
 /* --- the request */
 
-/* Removes the bytes before the first `mark`, and that mark, from `text`. Returns those bytes. */
-static struct slice find_split(struct slice *text, char mark)
-{
-    const uint8_t *at = text->size > 0 ? memchr(text->data, mark, text->size) : NULL;
-    struct slice first = at ? slice_of(text->data, (size_t)(at - text->data)) : *text;
-
-    *text = at ? slice_of(at + 1, text->size - first.size - 1) : SLICE_NONE;
-    return first;
-}
-
 /* edge_coding_asked alone would prefer zstd, which deployments do not have. */
 static bool find_accepts_gzip(struct slice list)
 {
     while (list.size > 0)
-        if (edge_coding_asked(find_split(&list, ',')) == CODING_GZIP)
+        if (edge_coding_asked(text_split(&list, ',')) == CODING_GZIP)
             return true;
     return false;
 }
@@ -213,9 +203,9 @@ static bool find_parse(struct site_request *request, struct edge_call *call)
 
     if (!(call->head->method & (EDGE_GET | EDGE_HEAD)))
         return find_fail(request, 405, "a site only accepts GET and HEAD\n");
-    (void)find_split(&rest, '/');
-    host = find_split(&rest, '/');
-    if (!site_is_host(host) || !site_is_id(find_split(&rest, '/')) || !rest.data ||
+    (void)text_split(&rest, '/');
+    host = text_split(&rest, '/');
+    if (!site_is_host(host) || !site_is_id(text_split(&rest, '/')) || !rest.data ||
         !edge_percent_decode(&call->slot->base.text, rest, '+', &request->path))
         return find_fail(request, 400, "the path is not correctly encoded\n");
     request->deployment = slice_of(host.data, host.size + 1 + SITE_ID_SIZE);

@@ -88,30 +88,17 @@ bool edge_etag_parse(struct slice text, uint64_t *etag)
 bool edge_number_parse(struct slice text, int64_t *number)
 {
     bool is_negative = text.size > 0 && text.data[0] == '-';
-    uint64_t value = 0, max = (uint64_t)INT64_MAX + is_negative;
+    uint64_t value;
 
-    if (text.size == is_negative || text.size > 20u)
+    if (text.size == 0 || text.size > 20u ||
+        !text_decimal(slice_of(text.data + is_negative, text.size - is_negative), &value) ||
+        value > (uint64_t)INT64_MAX + is_negative)
         return false;
-    for (size_t i = is_negative; i < text.size; i++) {
-        unsigned digit = (unsigned)text.data[i] - '0';
-
-        if (digit > 9 || value > (max - digit) / 10)
-            return false;
-        value = value * 10 + digit;
-    }
     *number = is_negative ? (int64_t)(0 - value) : (int64_t)value;
     return true;
 }
 
 bool edge_decimal(struct slice text, uint64_t *number)
 {
-    *number = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t digit = (uint8_t)(text.data[i] - '0');
-
-        if (digit > 9 || *number > (UINT64_MAX - digit) / 10)
-            return false;
-        *number = *number * 10 + digit;
-    }
-    return true;
+    return text_decimal(text, number) || text.size == 0;
 }

@@ -36,22 +36,15 @@ void edge_json_key(json_t *object, struct slice name)
         edge_json_put(object, "key_b64", key_told(key, edge_put_base64_padded));
 }
 
-static bool edge_is_ns_char(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
 bool edge_ns_check(struct edge_fault *fault, struct slice raw)
 {
-    bool is_good = raw.size >= 1 && raw.size <= NS_SIZE_MAX;
+    bool is_good = raw.size >= 1 && raw.size <= NS_SIZE_MAX &&
+                   text_is_alnum(slice_of(raw.data, 1), "") && text_is_alnum(raw, "._-");
 
     if (raw.size && raw.data[0] == '_') {
         edge_fault_set(fault, PROBLEM_FORBIDDEN, "namespaces that begin with _ are reserved", NULL);
         return false;
     }
-    for (size_t i = 0; is_good && i < raw.size; i++)
-        is_good = edge_is_ns_char(raw.data[i]) ||
-                  (i > 0 && (raw.data[i] == '.' || raw.data[i] == '_' || raw.data[i] == '-'));
     if (!is_good) {
         edge_fault_set(
             fault, PROBLEM_BAD_REQUEST,

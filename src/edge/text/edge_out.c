@@ -159,17 +159,12 @@ void edge_put_json(struct edge_out *out, struct slice text)
     EDGE_PUT(out, "\"");
 }
 
-/* The unreserved characters of RFC 3986 section 2.3, and "/" which needs no escape in a key. */
-static bool edge_is_plain(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_' || c == '~' || c == '/';
-}
-
 void edge_put_escaped(struct edge_out *out, struct slice text)
 {
     for (size_t i = 0; i < text.size; i++) {
-        if (edge_is_plain(text.data[i])) {
+        /* The unreserved characters of RFC 3986 section 2.3, and "/", which needs no escape in a
+         * key. */
+        if (text_is_alnum(slice_of(&text.data[i], 1), "-._~/")) {
             edge_put(out, &text.data[i], 1);
             continue;
         }

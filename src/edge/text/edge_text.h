@@ -10,6 +10,7 @@
 #include "edge_problem.h"
 #include "edge_proxy_option.h"
 #include "field.h"
+#include "text.h"
 
 /* --- edge_path.c */
 /* edge_percent_decode appends the decoded text to `text`, whose room must suffice; "+" becomes

@@ -14,6 +14,7 @@
 
 #include "net/host_tls_client.h"
 #include "proxy.h"
+#include "text.h"
 
 #define CONNECT_MS 3000 /* to each address */
 
@@ -225,20 +226,13 @@ static void https_on_finished(struct ev_loop *loop, ev_async *watcher, int event
     host_https_cancel(request);
 }
 
-static bool https_is_visible(const char *text)
-{
-    while (*text > ' ' && *text <= '~')
-        text++;
-    return *text == 0;
-}
-
 static bool https_write(struct host_https *request, const char *url, struct slice body)
 {
     const char *authority = url + strlen("https://"), *path = authority + strcspn(authority, "/");
     char head[4096];
     int size, is_tls = 0;
 
-    if (!https_is_visible(url) ||
+    if (!text_is_visible(slice_text(url)) ||
         !OSSL_HTTP_parse_url(url, &is_tls, NULL, &request->host, &request->port, NULL, NULL, NULL,
                              NULL) ||
         !is_tls)

@@ -12,6 +12,7 @@
 #include "hash.h"
 #include "os/host_network.h"
 #include "seal.h"
+#include "text.h"
 
 #define NUMBER_DIGITS_MAX 15 /* far from overflow, also after the unit */
 
@@ -39,14 +40,10 @@ bool host_value_is_list(enum host_kind kind)
 /* Reads leading digits; returns what follows them, NULL when there are none or too many. */
 static const char *host_digits(const char *text, uint64_t *number)
 {
-    size_t count = strspn(text, "0123456789");
+    struct slice rest = slice_text(text);
+    size_t count = text_take_digits(&rest, number);
 
-    if (count == 0 || count > NUMBER_DIGITS_MAX)
-        return NULL;
-    *number = 0;
-    for (size_t i = 0; i < count; i++)
-        *number = *number * 10 + (uint64_t)(text[i] - '0');
-    return text + count;
+    return count == 0 || count > NUMBER_DIGITS_MAX ? NULL : text + count;
 }
 
 /* Writes a number with the largest unit that divides it. */
@@ -212,10 +209,7 @@ static bool host_parse_tag(const char *text, char *why)
     size_t size = strlen(text), name = strcspn(text, "=");
 
     snprintf(why, HOST_WHY_SIZE, "expected key=value in printable ASCII, such as role=cache");
-    for (size_t i = 0; i < size; i++)
-        if (text[i] <= ' ' || text[i] > '~')
-            return false;
-    return name >= 1 && name < size;
+    return text_is_visible(slice_text(text)) && name >= 1 && name < size;
 }
 
 static bool host_parse_label(const char *text, char *why)

@@ -12,6 +12,7 @@
 #include "hash.h"
 #include "host_tls_impl.h"
 #include "os/host_secret.h"
+#include "text.h"
 
 #define SERVER_NAME_MAX 253u /* bytes of a DNS name */
 #define ISSUERS_MAX 64       /* shared intermediate certificates; further ones are not shared */
@@ -161,7 +162,7 @@ static struct slice hello_name(SSL *ssl, char into[SERVER_NAME_MAX])
         size - 5 > SERVER_NAME_MAX)
         return slice_of(into, 0);
     for (size_t i = 5; i < size; i++)
-        into[i - 5] = (char)(bytes[i] >= 'A' && bytes[i] <= 'Z' ? bytes[i] + 'a' - 'A' : bytes[i]);
+        into[i - 5] = (char)text_lower(bytes[i]);
     return slice_of(into, size - 5);
 }
 

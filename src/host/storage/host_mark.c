@@ -13,6 +13,7 @@
 #include "bytes.h"
 #include "hash.h"
 #include "os/host_file.h"
+#include "text.h"
 
 #define MARK_NAME "mark"
 #define MARK_MAGIC "GOSMARK1"
@@ -79,12 +80,12 @@ enum status host_mark_read(const char *directory, struct host_mark *mark)
 static uint64_t host_mark_number(struct slice name)
 {
     size_t at = sizeof MANIFEST_PREFIX - 1;
-    uint64_t number = 0;
+    uint64_t number;
 
     if (!slice_has_prefix(name, slice_text(MANIFEST_PREFIX)))
         return 0;
-    for (; at < name.size && name.data[at] >= '0' && name.data[at] <= '9'; at++)
-        number = number * 10 + (uint64_t)(name.data[at] - '0');
+    name = slice_of(name.data + at, name.size - at);
+    (void)text_take_digits(&name, &number);
     return number;
 }
 
