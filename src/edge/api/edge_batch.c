@@ -303,10 +303,9 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
     struct edge_out out;
     size_t path;
 
-    if (ns.size == 0 || memchr(ns.data, '/', ns.size)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "`ns` must be the name of a namespace");
-        return false;
-    }
+    if (ns.size == 0 || memchr(ns.data, '/', ns.size))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`ns` must be the name of a namespace");
     edge_out_begin(&out, target, 256);
     edge_put_text(&out, verb->path);
     edge_put_escaped(&out, ns);
@@ -318,10 +317,8 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
         edge_put_escaped(&out, ttl);
     }
     if (!edge_out_end(&out, 0) ||
-        !buffer_reserve(&call->slot->base.text, 3 * (target->size + CONTEXT_SIZE_MAX + 1024))) {
-        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
-        return false;
-    }
+        !buffer_reserve(&call->slot->base.text, 3 * (target->size + CONTEXT_SIZE_MAX + 1024)))
+        return edge_refuse(call->fault, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
     head->path = slice_of(target->data, path);
     head->query = slice_of(target->data + path, target->size - path);
     return true;
@@ -336,13 +333,10 @@ static bool batch_fields(struct edge_call *call, const struct edge_batch *batch,
     uint8_t name[IDEMPOTENCY_SIZE_MAX + 4];
     struct writer out = writer_over(name, sizeof name);
 
-    if (!field_is_value(type) || type.size > EDGE_TYPE_SIZE_MAX ||
-        context.size > CONTEXT_SIZE_MAX) {
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+    if (!field_is_value(type) || type.size > EDGE_TYPE_SIZE_MAX || context.size > CONTEXT_SIZE_MAX)
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "`type` must be a content type, and `context` must be the causal context from a read");
-        return false;
-    }
     head->fields[EDGE_FIELD_AUTHORIZATION] = batch->authorization;
     head->fields[EDGE_FIELD_CONTENT_TYPE] = type;
     head->fields[EDGE_FIELD_CONTEXT] = context;
@@ -366,21 +360,19 @@ static bool batch_data(struct edge_call *call, struct edge_batch *batch, struct 
     buffer_clear(&batch->data, EDGE_KEEP_MAX);
     *data = batch_text(batch->op, "data");
     if ((text != NULL) + (code != NULL) + (update != NULL) != 1)
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "a `put` operation needs `data` or `data_b64`, and a `crdt` operation needs `update`");
-    else if (code && !edge_base64_plain(&batch->data, batch_text(batch->op, "data_b64"), data))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "data_b64 is not padded base64");
-    else if (update && !edge_json_dump(&batch->data, update))
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the update");
-    else if (data->size > call->edge->config.value_max)
-        (void)edge_call_fault(call, PROBLEM_TOO_LARGE, "the value is larger than http.value_max");
-    else {
-        if (update)
-            *data = slice_of(batch->data.data, batch->data.size);
-        return true;
-    }
-    return false;
+    if (code && !edge_base64_plain(&batch->data, batch_text(batch->op, "data_b64"), data))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "data_b64 is not padded base64");
+    if (update && !edge_json_dump(&batch->data, update))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory for the update");
+    if (data->size > call->edge->config.value_max)
+        return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
+                           "the value is larger than http.value_max");
+    if (update)
+        *data = slice_of(batch->data.data, batch->data.size);
+    return true;
 }
 
 /* Runs the present operation through the door of its route. False: call->fault. */
@@ -423,11 +415,9 @@ static bool batch_timed(struct edge_conn *conn)
 
     http_conn(conn)->op.consistency = batch->consistency;
     http_conn(conn)->op.sloppy = batch->sloppy;
-    if (instant_is_due(batch->deadline, conn->now)) {
-        edge_fault_set(&conn->edge->fault, PROBLEM_QUORUM_TIMEOUT,
-                       "the batch timed out before this operation started", NULL);
-        return false;
-    }
+    if (instant_is_due(batch->deadline, conn->now))
+        return edge_refuse(&conn->edge->fault, PROBLEM_QUORUM_TIMEOUT,
+                           "the batch timed out before this operation started");
     if (batch->timeout_ms)
         http_conn(conn)->op.timeout_ms = (uint32_t)((batch->deadline - conn->now) / 1000 + 1);
     return true;

@@ -122,11 +122,9 @@ static bool edge_cluster_target(struct edge_call *call)
 {
     struct slice ns;
 
-    if (!edge_query_get(call, "ns", &ns) || !edge_query_get(call, "key", &call->op->key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the parameters `ns` and `key` are required");
-        return false;
-    }
+    if (!edge_query_get(call, "ns", &ns) || !edge_query_get(call, "key", &call->op->key))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "the parameters `ns` and `key` are required");
     if (!edge_path_ns(call, ns, &call->op->ns) || !edge_call_key(call, &call->op->key))
         return false;
     call->slot->ns = call->op->ns;

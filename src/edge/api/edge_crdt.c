@@ -1,6 +1,4 @@
 /* edge_crdt.c: requests for keys of CRDT types become ops (docs/reference/clients.md#types). */
-#include <stdlib.h>
-
 #include "edge_crdt.h"
 
 /* ?ttl= makes an op of its own, which gives the key a time to live; with a change it is a part of
@@ -22,16 +20,13 @@ static bool crdt_may_end(struct edge_call *call, bool is_collection)
     if (call->op->kv.update != UPDATE_EXPIRY)
         return true;
     if (call->op->kv.ttl_ms == 0)
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "`ttl=none` cannot be combined with an update of the value: send two requests");
-    else if (is_collection)
-        (void)edge_call_fault(
-            call, PROBLEM_NOT_IMPLEMENTED,
-            "sets and maps cannot expire, because each member is stored separately");
-    else
-        return true;
-    return false;
+    if (is_collection)
+        return edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED,
+                           "sets and maps cannot expire, because each member is stored separately");
+    return true;
 }
 
 /* One change of one row is an op by itself; several are a list, and the core makes an op of each.
@@ -140,19 +135,16 @@ static bool crdt_cursor(struct edge_call *call)
          !edge_base64_decode(&call->slot->base.text, slice_of(next.data + 3, next.size - 3),
                              &call->op->collection.after) ||
          call->op->collection.after.size > PATH_SIZE_MAX))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the parameter `next` must be the cursor from the previous page");
-    else if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "`start_after` must be a member or a field name");
-    else if (has_next && has_start)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "`next` and `start_after` cannot be combined");
-    else {
-        call->op->collection.start_after = has_start ? start : SLICE_NONE;
-        return true;
-    }
-    return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "the parameter `next` must be the cursor from the previous page");
+    if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`start_after` must be a member or a field name");
+    if (has_next && has_start)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`next` and `start_after` cannot be combined");
+    call->op->collection.start_after = has_start ? start : SLICE_NONE;
+    return true;
 }
 
 /* `key 0 path` in the slot's echo buffer; of a field only the path. */
@@ -163,20 +155,16 @@ static bool crdt_place(struct edge_call *call, enum value_type type, struct slic
     uint8_t zero = 0, kind = (uint8_t)type;
     bool is_member = type == TYPE_SET;
 
-    if (text.size == 0 || text.size > KEY_SIZE_MAX || !edge_is_utf8(text)) {
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+    if (text.size == 0 || text.size > KEY_SIZE_MAX || !edge_is_utf8(text))
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "a member or field name must be 1 to 1024 bytes of UTF-8 without control characters");
-        return false;
-    }
     if (!(is_member ? buffer_append(echo, call->op->key.data, call->op->key.size) &&
                           buffer_append(echo, &zero, 1)
                     : true) ||
         !buffer_append(echo, &kind, 1) || !buffer_append(echo, text.data, text.size) ||
-        !(is_member || buffer_append(echo, &zero, 1))) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
-        return false;
-    }
+        !(is_member || buffer_append(echo, &zero, 1)))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory for the request");
     *name = slice_of(echo->data, echo->size);
     return true;
 }
@@ -203,10 +191,10 @@ static bool crdt_element_read(struct flow *flow, const struct result *result)
 
 static enum edge_verdict crdt_read_element(struct edge_call *call, enum value_type type)
 {
-    struct edge_crdt_read *read = call->slot->route_data = calloc(1, sizeof *read);
+    struct edge_crdt_read *read = edge_call_state(call, sizeof *read);
 
     if (!read)
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+        return VERDICT_FAULT;
     call->slot->wanted_type = type;
     return edge_call_steps(call, &read->flow, crdt_element_read);
 }

@@ -12,18 +12,9 @@ unsigned edge_type_find(struct slice name)
     return TYPE_COUNT;
 }
 
-static bool body_fault(struct edge_changes *changes, const char *detail, const char *hint)
-{
-    (void)edge_call_fault(changes->call, PROBLEM_BAD_REQUEST, detail);
-    if (hint)
-        edge_fault_hint(changes->call->fault, hint, NULL);
-    return false;
-}
-
 static bool body_too_large(struct edge_changes *changes, const char *detail)
 {
-    (void)edge_call_fault(changes->call, PROBLEM_TOO_LARGE, detail);
-    return false;
+    return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE, detail);
 }
 
 /* --- the list */
@@ -81,8 +72,8 @@ static bool body_name(struct edge_changes *changes, struct slice name)
     if (name.size > KEY_SIZE_MAX)
         return body_too_large(changes, "a member or field name may have at most 1024 bytes");
     if (name.size == 0 || !edge_is_utf8(name))
-        return body_fault(
-            changes,
+        return edge_call_invalid(
+            changes->call,
             "a member or field name must be 1 to 1024 bytes of UTF-8 without control characters",
             NULL);
     return true;
@@ -115,7 +106,8 @@ static bool body_counter(struct edge_changes *changes, const json_t *update)
     if (!add)
         return false;
     if (!json_is_integer(add))
-        return body_fault(changes, "the `add` field of a counter must be a 64-bit integer", NULL);
+        return edge_call_invalid(changes->call,
+                                 "the `add` field of a counter must be a 64-bit integer", NULL);
     bytes_store_u64(arg, (uint64_t)json_integer_value(add));
     return edge_crdt_add(changes, TYPE_COUNTER, slice_of(arg, sizeof arg));
 }
@@ -125,7 +117,7 @@ static bool body_flag(struct edge_changes *changes, const json_t *update)
     uint8_t arg = json_is_true(update);
 
     if (!json_is_boolean(update))
-        return body_fault(changes, "a flag must be true or false", NULL);
+        return edge_call_invalid(changes->call, "a flag must be true or false", NULL);
     return edge_crdt_add(changes, TYPE_FLAG, slice_of(&arg, 1));
 }
 
@@ -136,7 +128,7 @@ static bool body_register(struct edge_changes *changes, const json_t *update, en
     if (!set)
         return false;
     if (!json_is_string(set))
-        return body_fault(changes, "a register holds a string", NULL);
+        return edge_call_invalid(changes->call, "a register holds a string", NULL);
     return edge_crdt_add(changes, type, body_text(set));
 }
 
@@ -150,7 +142,8 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
     if (!add)
         return false;
     if (!is_good)
-        return body_fault(changes, "the `add` field of an hll must be a list of strings", NULL);
+        return edge_call_invalid(changes->call,
+                                 "the `add` field of an hll must be a list of strings", NULL);
     buffer_init(&arg, CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX));
     json_array_foreach(add, i, item)
     {
@@ -184,12 +177,12 @@ static bool body_members(struct edge_changes *changes, const json_t *list, enum 
     size_t i;
 
     if (list && !json_is_array(list))
-        return body_fault(changes,
-                          "the `add` and `remove` fields of a set must be lists of strings", NULL);
+        return edge_call_invalid(
+            changes->call, "the `add` and `remove` fields of a set must be lists of strings", NULL);
     json_array_foreach(list, i, item)
     {
         if (!json_is_string(item))
-            return body_fault(changes, "set members must be strings", NULL);
+            return edge_call_invalid(changes->call, "set members must be strings", NULL);
         if (!edge_crdt_member(changes, type, body_text(item)))
             return false;
     }
@@ -220,10 +213,9 @@ static bool body_knows(struct edge_changes *changes, const json_t *update, const
     if (json_is_object(update) && json_object_size(update) == (size_t)(a != NULL) + (b != NULL))
         return true;
     edge_text_copy(text, sizeof text, slice_text(first));
-    (void)edge_call_fault(changes->call, PROBLEM_UNKNOWN_PARAMETER,
-                          "an update of this type may have only the fields \"", text, "\" and \"",
-                          second, "\"");
-    return false;
+    return edge_refuse(changes->call->fault, PROBLEM_UNKNOWN_PARAMETER,
+                       "an update of this type may have only the fields \"", text, "\" and \"",
+                       second, "\"");
 }
 
 static bool body_set(struct edge_changes *changes, const json_t *update)
@@ -236,7 +228,8 @@ static bool body_set(struct edge_changes *changes, const json_t *update)
         !body_members(changes, add, TYPE_VALUE) || !body_members(changes, remove, TYPE_TOMBSTONE))
         return false;
     if (body_overlaps(add, remove))
-        return body_fault(changes, "one request cannot both add and remove a member", NULL);
+        return edge_call_invalid(changes->call, "one request cannot both add and remove a member",
+                                 NULL);
     return changes->count > before || changes->place.size > 0 ||
            edge_crdt_add(changes, TYPE_SET, SLICE_NONE);
 }
@@ -269,10 +262,10 @@ static bool body_map(struct edge_changes *changes, const json_t *update)
     if (!body_knows(changes, update, "update", "remove"))
         return false;
     if ((fields && !json_is_object(fields)) || (remove && !json_is_array(remove)))
-        return body_fault(changes, "a map takes {\"update\":{field: ...},\"remove\":[field]}",
-                          NULL);
+        return edge_call_invalid(changes->call,
+                                 "a map takes {\"update\":{field: ...},\"remove\":[field]}", NULL);
     if (++changes->place.depth > CRDT_LEVELS_MAX)
-        return body_fault(changes, "maps nest at most 8 levels deep", NULL);
+        return edge_call_invalid(changes->call, "maps nest at most 8 levels deep", NULL);
     json_object_foreach(fields, field, item)
     {
         if (!body_field(changes, slice_text(field), item))
@@ -281,8 +274,9 @@ static bool body_map(struct edge_changes *changes, const json_t *update)
     json_array_foreach(remove, i, item)
     {
         if (!json_is_string(item) || json_object_get(fields, json_string_value(item)))
-            return body_fault(changes,
-                              "fields to remove must be strings, and cannot also be updated", NULL);
+            return edge_call_invalid(changes->call,
+                                     "fields to remove must be strings, and cannot also be updated",
+                                     NULL);
         if (!body_field(changes, body_text(item), NULL))
             return false;
     }
@@ -314,8 +308,8 @@ static bool body_typed(struct edge_changes *changes, unsigned type, const json_t
     case TYPE_REDIS:
         break;
     }
-    return body_fault(changes, "unknown type name",
-                      "types: counter flag register mvregister set map hll");
+    return edge_call_invalid(changes->call, "unknown type name",
+                             "types: counter flag register mvregister set map hll");
 }
 
 /* {"type": update}. Inside a map a simple child's row is named by its type. */
@@ -328,8 +322,8 @@ static bool body_update(struct edge_changes *changes, const json_t *json)
     bool is_good;
 
     if (!json_is_object(json) || json_object_size(json) != 1)
-        return body_fault(changes, "an update must be an object with exactly one type",
-                          "for example {\"counter\":{\"add\":1}}");
+        return edge_call_invalid(changes->call, "an update must be an object with exactly one type",
+                                 "for example {\"counter\":{\"add\":1}}");
     type = edge_type_find(slice_text(json_object_iter_key(first)));
     if (changes->place.size > 0 && type >= TYPE_COUNTER && type < TYPE_COUNT &&
         !place_push_byte(changes, type))
@@ -358,8 +352,8 @@ bool edge_crdt_short(struct edge_changes *changes)
         if (!edge_query_get(changes->call, names[i], i < at ? &value : &other))
             continue;
         if (at < 4)
-            return body_fault(changes, "the query string can hold only one update",
-                              "send several as JSON");
+            return edge_call_invalid(changes->call, "the query string can hold only one update",
+                                     "send several as JSON");
         at = i;
     }
     if (at == 4)
@@ -371,12 +365,14 @@ bool edge_crdt_short(struct edge_changes *changes)
                                                                       : (unsigned)TYPE_REGISTER;
 
         if (type != TYPE_REGISTER && type != TYPE_MVREGISTER)
-            return body_fault(
-                changes, "the parameter `set` applies only to a register or an mvregister", NULL);
+            return edge_call_invalid(
+                changes->call, "the parameter `set` applies only to a register or an mvregister",
+                NULL);
         return edge_crdt_add(changes, (enum value_type)type, value);
     }
     if (!edge_number_parse(value, &number))
-        return body_fault(changes, "the parameter `add` must be a 64-bit integer", NULL);
+        return edge_call_invalid(changes->call, "the parameter `add` must be a 64-bit integer",
+                                 NULL);
     bytes_store_u64(arg, (uint64_t)number);
     return edge_crdt_add(changes, TYPE_COUNTER, slice_of(arg, sizeof arg));
 }

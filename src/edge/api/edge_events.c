@@ -66,10 +66,8 @@ static bool events_topics(struct edge_call *call)
     }
     if (list.size == 0 && call->slot->wanted)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "`topics` must be a comma-separated list of event topics");
-    edge_fault_hint(call->fault, "allowed: members,ring,jobs,config,store", NULL);
-    return false;
+    return edge_call_invalid(call, "`topics` must be a comma-separated list of event topics",
+                             "allowed: members,ring,jobs,config,store");
 }
 
 static bool event_is_wanted(const struct edge_answer *answer, const struct result_event *event)

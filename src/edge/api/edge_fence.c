@@ -1,6 +1,5 @@
 /* edge_fence.c: starts the guarded writes of flow.h, and renders their errors. A write is fenced by
  * ?fence=NS/NAME:TOKEN or the same in If-Fence, and is guarded by date by If-Unmodified-Since. */
-#include <stdlib.h>
 #include "edge_api_impl.h"
 
 /* A client that may not read the lock must not be able to guess its tokens. */
@@ -9,9 +8,8 @@ static bool fence_may(struct edge_call *call, const struct flow_guard *fence)
     if (!call->token || ((edge_auth_granted(call->token) & TOKEN_READ) &&
                          token_covers(call->token, fence->ns, fence->name)))
         return true;
-    (void)edge_call_fault(call, PROBLEM_FORBIDDEN,
-                          "the parameter `fence` needs an API token that may read the lock");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                       "the parameter `fence` needs an API token that may read the lock");
 }
 
 static bool fence_split(struct edge_call *call, struct slice text, struct flow_guard *fence)
@@ -42,25 +40,22 @@ bool edge_fence_parse(struct edge_call *call)
             return true;
         text = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_FENCE]);
     } else if (call->head->seen[EDGE_FIELD_IF_FENCE]) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the parameter `fence` and the header If-Fence cannot be combined");
-        return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "the parameter `fence` and the header If-Fence cannot be combined");
     }
-    fence = call->slot->route_data = calloc(1, sizeof *fence);
+    fence = edge_call_state(call, sizeof *fence);
     if (!fence)
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
-    else if (!fence_split(call, text, fence))
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+        return false;
+    if (!fence_split(call, text, fence))
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "a fence must have the form NS/NAME:TOKEN and name a lock that the client holds");
-    else if (call->slot->unmodified)
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+    if (call->slot->unmodified)
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "the parameter `fence` cannot be combined with If-Unmodified-Since: use If-Match");
-    else
-        return edge_path_ns(call, fence->ns, &fence->ns) &&
-               edge_key_check(call->fault, fence->name) && fence_may(call, fence);
-    return false;
+    return edge_path_ns(call, fence->ns, &fence->ns) && edge_key_check(call->fault, fence->name) &&
+           fence_may(call, fence);
 }
 
 enum edge_verdict edge_guard_write(struct edge_call *call, enum edge_verdict verdict)
@@ -70,8 +65,8 @@ enum edge_verdict edge_guard_write(struct edge_call *call, enum edge_verdict ver
 
     if (verdict != VERDICT_OP || (!guard && !slot->unmodified))
         return verdict;
-    if (!guard && !(guard = slot->route_data = calloc(1, sizeof *guard)))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    if (!guard && !(guard = edge_call_state(call, sizeof *guard)))
+        return VERDICT_FAULT;
     if (call->op->kind == OP_PUT) /* the body of any other write is not in the input buffer */
         call->op->kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     slot->kind = call->op->kind;

@@ -48,11 +48,9 @@ bool edge_kv_context(struct edge_call *call)
 {
     struct slice context = call->head->fields[EDGE_FIELD_CONTEXT];
 
-    if (context.size > CONTEXT_SIZE_MAX) {
-        (void)edge_call_fault(call, PROBLEM_INVALID_CONTEXT,
-                              "Gossamer-Context is longer than 2048 bytes");
-        return false;
-    }
+    if (context.size > CONTEXT_SIZE_MAX)
+        return edge_refuse(call->fault, PROBLEM_INVALID_CONTEXT,
+                           "Gossamer-Context is longer than 2048 bytes");
     call->op->kv.context = edge_call_copy(call, context);
     return true;
 }
@@ -70,12 +68,10 @@ static bool edge_kv_form(struct edge_call *call)
         return true;
     if (value.size == 13 && value.data[0] == '"' && value.data[12] == '"')
         value = slice_of(value.data + 1, 11);
-    if (form == 0 || !edge_etag_parse(value, &call->slot->wanted)) {
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
+    if (form == 0 || !edge_etag_parse(value, &call->slot->wanted))
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST,
             "`sibling` must be one entity tag, and cannot be combined with `siblings`");
-        return false;
-    }
     call->slot->form = FORM_ONE;
     return true;
 }
@@ -238,10 +234,8 @@ static bool edge_kv_behind(struct edge_call *call)
     uint8_t *room = buffer_reserve(&call->slot->base.body, KEY_SIZE_MAX);
     struct slice prefix = call->op->list.after;
 
-    if (!room) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
-        return false;
-    }
+    if (!room)
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory for the request");
     memset(room, 0xff, KEY_SIZE_MAX);
     memcpy(room, prefix.data, prefix.size);
     call->op->list.after = slice_of(room, KEY_SIZE_MAX);
@@ -261,17 +255,15 @@ static bool edge_kv_cursor(struct edge_call *call)
     if (has_start)
         call->op->list.after = start_after;
     if (has_next && has_start)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "`next` and `start_after` cannot be combined");
-    else if (!is_good || (call->op->list.after.size > 0 &&
-                          memchr(call->op->list.after.data, 0, call->op->list.after.size)))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "`next` or `start_after` is not a valid listing position");
-    else if (call->op->list.after.size > KEY_SIZE_MAX)
-        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
-    else
-        return !is_prefix || edge_kv_behind(call);
-    return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`next` and `start_after` cannot be combined");
+    if (!is_good || (call->op->list.after.size > 0 &&
+                     memchr(call->op->list.after.data, 0, call->op->list.after.size)))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`next` or `start_after` is not a valid listing position");
+    if (call->op->list.after.size > KEY_SIZE_MAX)
+        return edge_refuse(call->fault, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
+    return !is_prefix || edge_kv_behind(call);
 }
 
 enum edge_verdict edge_kv_list(struct edge_call *call)
@@ -322,9 +314,8 @@ enum edge_verdict edge_kv_erase(struct edge_call *call)
         return VERDICT_FAULT;
     if (edge_query_get(call, "confirm", &confirm) && slice_equal(confirm, op->ns))
         return VERDICT_OP;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "this deletes many keys, so confirm=", "NAMESPACE is required");
-    return VERDICT_FAULT;
+    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                           "this deletes many keys, so confirm=", "NAMESPACE is required");
 }
 
 /* --- keys that are made here: for a POST, and for one that may come twice. */

@@ -1,6 +1,5 @@
 /* edge_lock.c: the routes of /v1/locks. Each parses its request into a lock flow (flow.h), and
  * renders the outcome. */
-#include <stdlib.h>
 #include "edge_api_impl.h"
 #include "hash.h"
 
@@ -30,11 +29,9 @@ static struct flow_lock *lock_parse(struct edge_call *call)
     call->op->ns = slot->ns;
     call->op->key = slot->key;
     call->op->session = SLICE_NONE;
-    request = slot->route_data = calloc(1, sizeof *request);
-    if (!request) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    request = edge_call_state(call, sizeof *request);
+    if (!request)
         return NULL;
-    }
     request->may_read = !call->token || (edge_auth_granted(call->token) & TOKEN_READ);
     return &request->lock;
 }

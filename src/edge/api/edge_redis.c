@@ -166,7 +166,7 @@ static bool redis_argument(struct edge_call *call, const json_t *item, struct bu
     if (json_is_integer(item)) {
         snprintf(number, sizeof number, "%lld", (long long)json_integer_value(item));
         if (!buffer_append(kept, number, strlen(number)))
-            return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory") == VERDICT_OP;
+            return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
         *argument = slice_of(kept->data, kept->size);
         return true;
     }
@@ -174,9 +174,8 @@ static bool redis_argument(struct edge_call *call, const json_t *item, struct bu
         edge_base64_plain(kept, slice_of(json_string_value(code), json_string_length(code)),
                           argument))
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "an argument must be a string, an integer or {\"b64\":\"...\"}");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "an argument must be a string, an integer or {\"b64\":\"...\"}");
 }
 
 /* One command, with the key where it belongs. */

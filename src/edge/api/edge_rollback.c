@@ -1,6 +1,4 @@
 /* edge_rollback.c: POST /v1/rollback/NS (docs/how-to/undo.md). */
-#include <stdlib.h>
-
 #include "edge_api_impl.h"
 #include "keyname.h"
 
@@ -25,9 +23,9 @@ enum edge_verdict edge_rollback(struct edge_call *call)
         return VERDICT_FAULT;
     call->op->ns = call->slot->ns;
     call->op->rollback = (struct op_rollback){0};
-    request = call->slot->route_data = calloc(1, sizeof *request);
+    request = edge_call_state(call, sizeof *request);
     if (!request)
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+        return VERDICT_FAULT;
     request->has_token = call->token != NULL;
     if (call->token)
         request->token = *call->token;

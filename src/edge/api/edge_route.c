@@ -469,15 +469,11 @@ static bool edge_route_session(struct edge_call *call)
 {
     struct slice session = call->head->fields[EDGE_FIELD_SESSION];
 
-    if (session.size > SESSION_SIZE_MAX) {
-        (void)edge_call_fault(call, PROBLEM_INVALID_SESSION,
-                              "Gossamer-Session is longer than 1024 bytes");
-        return false;
-    }
-    if (call->head->seen[EDGE_FIELD_SESSION] && session.size == 0) {
-        (void)edge_call_fault(call, PROBLEM_INVALID_SESSION, "Gossamer-Session is empty");
-        return false;
-    }
+    if (session.size > SESSION_SIZE_MAX)
+        return edge_refuse(call->fault, PROBLEM_INVALID_SESSION,
+                           "Gossamer-Session is longer than 1024 bytes");
+    if (call->head->seen[EDGE_FIELD_SESSION] && session.size == 0)
+        return edge_refuse(call->fault, PROBLEM_INVALID_SESSION, "Gossamer-Session is empty");
     call->op->session = edge_call_copy(call, session);
     return true;
 }
@@ -487,9 +483,8 @@ bool edge_is_in_time(struct edge *edge, const struct http_slot *slot)
     if (slot->deadline_ms == 0 ||
         (edge->wall_ms <= slot->deadline_ms && edge->unconfirmed_ms <= slot->deadline_ms))
         return true;
-    edge_fault_set(&edge->fault, PROBLEM_REQUEST_TIMEOUT,
-                   "the request arrived after its Gossamer-Deadline", NULL);
-    return false;
+    return edge_refuse(&edge->fault, PROBLEM_REQUEST_TIMEOUT,
+                       "the request arrived after its Gossamer-Deadline");
 }
 
 void edge_limit_timeout(const struct http_slot *slot, struct op *op)
@@ -505,9 +500,8 @@ static bool edge_route_deadline(struct edge_call *call)
     if (edge_decimal(call->head->fields[EDGE_FIELD_DEADLINE], &call->slot->deadline_ms) &&
         call->slot->deadline_ms > 0)
         return edge_is_in_time(call->edge, call->slot);
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "Gossamer-Deadline must be a time in milliseconds since 1970");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "Gossamer-Deadline must be a time in milliseconds since 1970");
 }
 
 /* A fence that nobody looks at would protect nothing. */
@@ -541,11 +535,9 @@ static bool edge_route_conditions(struct edge_call *call)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (call->head->seen[rows[i].field] &&
             edge_words_have(rows[i].patterns, slice_text(call->route->pattern)) ==
-                rows[i].is_refused) {
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "this route does not support the header ", rows[i].name);
-            return false;
-        }
+                rows[i].is_refused)
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                               "this route does not support the header ", rows[i].name);
     return true;
 }
 
@@ -570,11 +562,9 @@ static bool edge_route_idempotency(struct edge_call *call)
 
     if (!call->head->seen[field] || (call->head->method & EDGE_SAFE))
         return true;
-    if (key.size < 1 || key.size > IDEMPOTENCY_SIZE_MAX || !text_is_visible(key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "Idempotency-Key must be 1 to 128 visible ASCII characters");
-        return false;
-    }
+    if (key.size < 1 || key.size > IDEMPOTENCY_SIZE_MAX || !text_is_visible(key))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "Idempotency-Key must be 1 to 128 visible ASCII characters");
     call->op->idempotency = edge_call_copy(call, key);
     return true;
 }
@@ -586,14 +576,12 @@ static bool edge_route_balance(struct edge_call *call)
         return true;
     call->op->balance = edge_space_policy(call->head->fields[EDGE_FIELD_BALANCE]);
     if (!edge_auth_is_admin(call))
-        (void)edge_call_fault(call, PROBLEM_FORBIDDEN,
-                              "the header Gossamer-Balance needs a token with the scope admin");
-    else if (call->op->balance == BALANCE_DEFAULT)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the header Gossamer-Balance does not name a known balancing policy");
-    else
-        return true;
-    return false;
+        return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                           "the header Gossamer-Balance needs a token with the scope admin");
+    if (call->op->balance == BALANCE_DEFAULT)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "the header Gossamer-Balance does not name a known balancing policy");
+    return true;
 }
 
 /* A part of a body must never replace the whole (RFC 9110 section 14.5). What begins anew, as

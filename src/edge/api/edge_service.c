@@ -109,19 +109,15 @@ static bool service_parts(struct edge_call *call)
     struct http_slot *slot = call->slot;
 
     edge_kv_kind(call, OP_SERVICE);
-    if (!service_name_is_good(call->parts[0]) || !edge_is_utf8(call->parts[0])) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a service name must be 1 to 128 bytes without spaces");
-        return false;
-    }
+    if (!service_name_is_good(call->parts[0]) || !edge_is_utf8(call->parts[0]))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "a service name must be 1 to 128 bytes without spaces");
     slot->filter = edge_call_copy(call, call->parts[0]);
     slot->key = edge_call_copy(call, call->parts[1]);
     call->op->service.id = slot->key;
-    if (slot->key.size > SERVICE_ID_MAX || !text_is_visible(slot->key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "an instance id must be 1 to 128 visible ASCII characters");
-        return false;
-    }
+    if (slot->key.size > SERVICE_ID_MAX || !text_is_visible(slot->key))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "an instance id must be 1 to 128 visible ASCII characters");
     return true;
 }
 
@@ -224,12 +220,11 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
                         NULL);
         return VERDICT_FAULT;
     }
-    if (count > 1 && peer.size > 0) {
-        edge_fault_set(call->fault, PROBLEM_CONFLICT,
-                       "several peers of this name have the instance; name the dead one as ",
-                       service_full_name(service_home(call->edge, instance), full), NULL);
-        return VERDICT_FAULT;
-    }
+    if (count > 1 && peer.size > 0)
+        return edge_call_fault(
+            call, PROBLEM_CONFLICT,
+            "several peers of this name have the instance; name the dead one as ",
+            service_full_name(service_home(call->edge, instance), full));
     if (count > 1) {
         (void)edge_call_fault(call, PROBLEM_CONFLICT,
                               "several peers have an instance with this id");

@@ -38,9 +38,8 @@ struct draft_field {
 
 static bool draft_refuse(struct draft *draft, const char *name, const char *wanted)
 {
-    edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST, "the field \"", draft->where, name,
-                   "\" must be ", wanted, NULL);
-    return false;
+    return edge_refuse(draft->fault, PROBLEM_BAD_REQUEST, "the field \"", draft->where, name,
+                       "\" must be ", wanted);
 }
 
 static bool draft_object(struct draft *draft, const json_t *object,
@@ -107,12 +106,10 @@ static bool value_word(const json_t *value, size_t max, struct slice *text)
 
 static bool check_kind(struct draft *draft, enum check_kind kind)
 {
-    if (draft->check.kind != 0) {
-        edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST,
-                       "a check must have exactly one of http, tcp, grpc and ttl: ", draft->where,
-                       " has several; list them as separate checks", NULL);
-        return false;
-    }
+    if (draft->check.kind != 0)
+        return edge_refuse(draft->fault, PROBLEM_BAD_REQUEST,
+                           "a check must have exactly one of http, tcp, grpc and ttl: ",
+                           draft->where, " has several; list them as separate checks");
     draft->check.kind = kind;
     return true;
 }
@@ -479,11 +476,9 @@ static bool draft_write(struct draft *draft, struct edge_service_said *said)
     if (!draft_has_port(draft))
         return false;
     service_write(&draft->service, &out);
-    if (out.is_full || draft->tags.is_full || draft->meta.is_full || draft->checks.is_full) {
-        edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST, "a registration may have at most ",
-                       edge_text_number(max, SERVICE_RECORD_MAX), " bytes", NULL);
-        return false;
-    }
+    if (out.is_full || draft->tags.is_full || draft->meta.is_full || draft->checks.is_full)
+        return edge_refuse(draft->fault, PROBLEM_BAD_REQUEST, "a registration may have at most ",
+                           edge_text_number(max, SERVICE_RECORD_MAX), " bytes");
     said->size = out.size;
     return true;
 }
@@ -495,10 +490,8 @@ bool edge_service_say(const json_t *object, struct edge_service_said *said,
     bool is_good;
 
     *fault = (struct edge_fault){.problem = PROBLEM_NONE};
-    if (!draft) {
-        edge_fault_set(fault, PROBLEM_OVERLOADED, "out of memory", NULL);
-        return false;
-    }
+    if (!draft)
+        return edge_refuse(fault, PROBLEM_OVERLOADED, "out of memory");
     draft->fault = fault;
     draft->file = said->file;
     draft->service.weight = 1;
@@ -529,8 +522,7 @@ static bool file_service(const json_t *object, struct edge_service_said *said,
         return false;
     if (said->name.size > 0)
         return true;
-    edge_fault_set(fault, PROBLEM_BAD_REQUEST, "a service needs a name", NULL);
-    return false;
+    return edge_refuse(fault, PROBLEM_BAD_REQUEST, "a service needs a name");
 }
 
 /* Who names no id gets that of the command line: "web-8080". */

@@ -19,9 +19,8 @@ static bool sql_parse_split(struct edge_call *call)
         call->op->sql.splits = (uint32_t)splits;
         return true;
     }
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "`split` must be I/N, with 0 <= I < N <= 4096");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "`split` must be I/N, with 0 <= I < N <= 4096");
 }
 
 enum edge_verdict edge_sql(struct edge_call *call)

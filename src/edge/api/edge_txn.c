@@ -17,14 +17,6 @@ struct txn_in {
     bool has_grant;      /* in the present list */
 };
 
-static bool txn_fault(struct txn_in *in, const char *detail, const char *hint)
-{
-    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, detail);
-    if (hint)
-        edge_fault_hint(in->call->fault, hint, NULL);
-    return false;
-}
-
 struct slice edge_txn_text(const json_t *object, const char *name)
 {
     const json_t *value = json_object_get(object, name);
@@ -70,12 +62,14 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
     buffer_clear(&in->bytes, EDGE_KEEP_MAX);
     *data = edge_txn_text(part, "data");
     if (json_is_number(text))
-        return txn_fault(in, "`data` must be a string: put the number in quotes", NULL);
+        return edge_call_invalid(in->call, "`data` must be a string: put the number in quotes",
+                                 NULL);
     if ((code != NULL) == (text != NULL) || (text && !json_is_string(text)))
-        return txn_fault(
-            in, "give the value either as a string in \"data\" or as base64 in \"data_b64\"", NULL);
+        return edge_call_invalid(
+            in->call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
+            NULL);
     if (code && !edge_base64_plain(&in->bytes, edge_txn_text(part, "data_b64"), data))
-        return txn_fault(in, "data_b64 is not padded base64", NULL);
+        return edge_call_invalid(in->call, "data_b64 is not padded base64", NULL);
     return true;
 }
 
@@ -88,7 +82,7 @@ static bool txn_range(struct txn_in *in, const json_t *part, const char *field,
 
     if (!json_is_string(json_object_get(part, field)) || name.size > TABLE_NAME_MAX ||
         (name.size == 0 && !is_prefix))
-        return txn_fault(in, "an entry name must have 1 to 1024 bytes", NULL);
+        return edge_call_invalid(in->call, "an entry name must have 1 to 1024 bytes", NULL);
     *range = is_prefix ? table_range_of(name, room) : (struct table_range){name, SLICE_NONE};
     return true;
 }
@@ -115,7 +109,7 @@ static bool txn_relation(struct txn_in *in, const json_t *part, struct table_con
             test->relation = (enum table_relation)i;
             return true;
         }
-    return txn_fault(in, "\"is\" must be one of = != < >", NULL);
+    return edge_call_invalid(in->call, "\"is\" must be one of = != < >", NULL);
 }
 
 static bool txn_test(struct txn_in *in, const json_t *part)
@@ -129,7 +123,7 @@ static bool txn_test(struct txn_in *in, const json_t *part)
         !txn_range(in, part, "name", &test.range, room) || !txn_relation(in, part, &test))
         return false;
     if (exists && test.relation != TABLE_EQUAL)
-        return txn_fault(in, "`exists` can only be compared with =", NULL);
+        return edge_call_invalid(in->call, "`exists` can only be compared with =", NULL);
     if (json_is_boolean(exists))
         test.relation = json_is_true(exists) ? TABLE_GREATER : TABLE_EQUAL;
     for (unsigned i = 0; i < sizeof TXN_FIELDS / sizeof *TXN_FIELDS; i++) {
@@ -139,8 +133,9 @@ static bool txn_test(struct txn_in *in, const json_t *part)
         count++;
         test.field = TXN_FIELDS[i].field;
         if (!edge_txn_number(value, &test.number))
-            return txn_fault(
-                in, "versions, revisions and leases must be numbers, with or without quotes", NULL);
+            return edge_call_invalid(
+                in->call, "versions, revisions and leases must be numbers, with or without quotes",
+                NULL);
     }
     if (json_object_get(part, "data") || json_object_get(part, "data_b64")) {
         count++;
@@ -149,10 +144,10 @@ static bool txn_test(struct txn_in *in, const json_t *part)
             return false;
     }
     if (exists && !json_is_boolean(exists))
-        return txn_fault(in, "`exists` must be true or false, without quotes", NULL);
+        return edge_call_invalid(in->call, "`exists` must be true or false, without quotes", NULL);
     if (count != 1)
-        return txn_fault(in, "a condition must compare exactly one field",
-                         "exists, data, data_b64, version, created, changed or lease");
+        return edge_call_invalid(in->call, "a condition must compare exactly one field",
+                                 "exists, data, data_b64, version, created, changed or lease");
     table_build_if(&in->ask, &test);
     return true;
 }
@@ -166,12 +161,13 @@ static bool txn_lease(struct txn_in *in, const json_t *value, struct table_op *a
         return true;
     if (json_is_string(value) && strcmp(json_string_value(value), "new") == 0) {
         if (!in->has_grant)
-            return txn_fault(
-                in, "the lease \"new\" requires an earlier `grant` operation in the same request",
+            return edge_call_invalid(
+                in->call,
+                "the lease \"new\" requires an earlier `grant` operation in the same request",
                 "{\"grant\":\"10s\"}");
         act->flags |= TABLE_SEQUENTIAL;
     } else if (!edge_txn_number(value, &act->lease) || act->lease == 0)
-        return txn_fault(in, "a lease must be a number or \"new\"", NULL);
+        return edge_call_invalid(in->call, "a lease must be a number or \"new\"", NULL);
     return true;
 }
 
@@ -220,7 +216,7 @@ static bool txn_grant(struct txn_in *in, const json_t *part, struct table_op *ac
         return false;
     if (!edge_duration_ms(edge_txn_text(part, "grant"), &ttl) || ttl < TABLE_TTL_MIN_MS ||
         ttl > TABLE_TTL_MAX_MS)
-        return txn_fault(in, "a lease must last from 1s to 7d", NULL);
+        return edge_call_invalid(in->call, "a lease must last from 1s to 7d", NULL);
     act->ttl_ms = (uint32_t)ttl;
     in->has_grant = true;
     return true;
@@ -235,7 +231,7 @@ static bool txn_renew(struct txn_in *in, const json_t *part, struct table_op *ac
     return txn_knows(in, part, renew ? "renew" : "revoke") &&
            txn_lease(in, renew ? renew : json_object_get(part, "revoke"), act) &&
            (!(act->flags & TABLE_SEQUENTIAL) ||
-            txn_fault(in, "the lease \"new\" cannot be renewed or revoked", NULL));
+            edge_call_invalid(in->call, "the lease \"new\" cannot be renewed or revoked", NULL));
 }
 
 static bool txn_act(struct txn_in *in, const json_t *part)
@@ -256,9 +252,9 @@ static bool txn_act(struct txn_in *in, const json_t *part)
         table_build_op(&in->ask, &act);
         return true;
     }
-    return txn_fault(in,
-                     "an operation must be `put`, `get`, `delete`, `grant`, `renew` or `revoke`",
-                     "{\"put\":\"name\",\"data\":\"value\"}");
+    return edge_call_invalid(
+        in->call, "an operation must be `put`, `get`, `delete`, `grant`, `renew` or `revoke`",
+        "{\"put\":\"name\",\"data\":\"value\"}");
 }
 
 /* --- the document */
@@ -270,12 +266,13 @@ static bool txn_list(struct txn_in *in, const json_t *list,
     size_t i;
 
     if (list && (!json_is_array(list) || json_array_size(list) > TABLE_OPS_MAX))
-        return txn_fault(in, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
+        return edge_call_invalid(
+            in->call, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
     json_array_foreach(list, i, part)
     {
         if (!json_is_object(part))
-            return txn_fault(in, "`if`, `then` and `else` must be lists of up to 128 objects",
-                             NULL);
+            return edge_call_invalid(
+                in->call, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
         if (!read(in, part))
             return false;
     }
@@ -293,7 +290,7 @@ static bool txn_read(struct txn_in *in, const json_t *document)
     table_build_else(&in->ask);
     in->has_grant = false;
     return txn_list(in, json_object_get(document, "else"), txn_act) &&
-           (!in->ask.out.is_full || txn_fault(in, "the request is too long", NULL));
+           (!in->ask.out.is_full || edge_call_invalid(in->call, "the request is too long", NULL));
 }
 
 bool edge_txn_compile(struct edge_call *call, struct slice table, const json_t *document,

@@ -25,14 +25,6 @@ struct keys_order {
     struct writer out; /* over the bytes behind this */
 };
 
-static bool keys_fault(struct edge_call *call, const char *detail, const char *hint)
-{
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, detail);
-    if (hint)
-        edge_fault_hint(call->fault, hint, NULL);
-    return false;
-}
-
 /* --- one document for each key or table */
 
 /* The name of the key, or NULL. */
@@ -56,7 +48,7 @@ static json_t *keys_document(struct edge_call *call, json_t *documents, const js
     json_t *document;
 
     if (!name) {
-        (void)keys_fault(
+        (void)edge_call_invalid(
             call,
             "each condition or operation must name a key, or a \"table\" and one of its entries",
             "{\"put\":\"key\",\"data\":\"value\"}");
@@ -85,8 +77,8 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
         const json_t *items = json_object_get(whole, LISTS[list]);
 
         if (items && (!json_is_array(items) || json_array_size(items) > TABLE_OPS_MAX))
-            return keys_fault(call, "`if`, `then` and `else` must be lists of up to 128 objects",
-                              NULL);
+            return edge_call_invalid(
+                call, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
         json_array_foreach(items, i, item)
         {
             bool is_table = json_object_get(item, "table") != NULL;
@@ -130,9 +122,9 @@ static bool keys_data(struct edge_call *call, const json_t *item, struct buffer 
     *data = edge_txn_text(item, "data");
     return ((code != NULL) != (text != NULL) && (!text || json_is_string(text)) &&
             (!code || edge_base64_plain(bytes, edge_txn_text(item, "data_b64"), data))) ||
-           keys_fault(call,
-                      "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
-                      NULL);
+           edge_call_invalid(
+               call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
+               NULL);
 }
 
 static bool keys_test(struct edge_call *call, const json_t *item, struct buffer *bytes,
@@ -143,17 +135,19 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
     uint64_t number = 0;
 
     if (!keys_is(item, "name exists revision data data_b64") || json_object_size(item) != 2)
-        return keys_fault(call, "a condition on a key must compare exactly one field",
-                          "exists, data, data_b64 or revision");
+        return edge_call_invalid(call, "a condition on a key must compare exactly one field",
+                                 "exists, data, data_b64 or revision");
     if (exists) {
         step->kind = EDIT_IF_EXISTS;
         step->flags = json_is_true(exists) ? 0 : EDIT_NX;
-        return json_is_boolean(exists) || keys_fault(call, "`exists` must be true or false", NULL);
+        return json_is_boolean(exists) ||
+               edge_call_invalid(call, "`exists` must be true or false", NULL);
     }
     if (revision) {
         step->kind = EDIT_IF_REVISION;
         if (!edge_txn_number(revision, &number) || number > INT64_MAX)
-            return keys_fault(call, "a revision must be a number, with or without quotes", NULL);
+            return edge_call_invalid(call, "a revision must be a number, with or without quotes",
+                                     NULL);
         step->number = (int64_t)number;
         if (number == 0) /* absent, whether or not a tombstone is left */
             *step = (struct edit_step){.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
@@ -191,7 +185,7 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
             step->flags = EDIT_TTL;
             if (!edge_duration_ms(edge_txn_text(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
                 ttl > TTL_MAX_MS)
-                return keys_fault(
+                return edge_call_invalid(
                     call, "`ttl` must be none, or a duration such as 2h of at least 1s", NULL);
             step->number = (int64_t)ttl;
         }
@@ -202,8 +196,8 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
     if (json_object_get(item, "delete"))
         edge_audit_keys(call->conn, http_conn(call->conn)->token, call->op->ns, 1);
     return keys_is(item, "get delete") ||
-           keys_fault(call, "an operation on a key must be `put`, `get` or `delete`",
-                      "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");
+           edge_call_invalid(call, "an operation on a key must be `put`, `get` or `delete`",
+                             "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");
 }
 
 static bool keys_steps(struct edge_call *call, const json_t *items, bool is_test,
@@ -256,7 +250,7 @@ static bool keys_part(struct edge_call *call, const json_t *document, struct wri
         is_good = is_good && keys_steps(call, json_object_get(whole, "else"), false, work);
     part->other = slice_of(work->data + from, work->size - from);
     json_decref(whole);
-    return is_good && (!work->is_full || keys_fault(call, "the request is too long", NULL));
+    return is_good && (!work->is_full || edge_call_invalid(call, "the request is too long", NULL));
 }
 
 static bool keys_request(struct edge_call *call, json_t *documents, size_t size,
@@ -265,8 +259,8 @@ static bool keys_request(struct edge_call *call, json_t *documents, size_t size,
     void *room = malloc(size);
     struct writer work = writer_over(room, room ? size : 0);
     struct txn_part part;
-    bool is_good =
-        json_object_size(documents) > 0 || keys_fault(call, "the transaction is empty", NULL);
+    bool is_good = json_object_size(documents) > 0 ||
+                   edge_call_invalid(call, "the transaction is empty", NULL);
     const char *id;
     json_t *document;
     unsigned at = 0;
@@ -309,7 +303,7 @@ enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
         order->out = writer_over(order + 1, 2 * size);
     is_good = is_good &&
               (keys_is(whole, "if then else") ||
-               keys_fault(call, "allowed fields: if then else", NULL)) &&
+               edge_call_invalid(call, "allowed fields: if then else", NULL)) &&
               keys_sort(call, documents, whole, order) &&
               keys_request(call, documents, size, order);
     json_decref(documents);

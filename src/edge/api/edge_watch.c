@@ -47,11 +47,9 @@ static bool edge_watch_cursor(struct edge_call *call)
     else if (!edge_query_get(call, "since", &text))
         return true;
     if (!slice_has_prefix(text, slice_text("w1.")) ||
-        !edge_cursor_read(call, slice_of(text.data + 3, text.size - 3), &call->op->watch.cursor)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "`since` or Last-Event-ID is not the id of an event");
-        return false;
-    }
+        !edge_cursor_read(call, slice_of(text.data + 3, text.size - 3), &call->op->watch.cursor))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`since` or Last-Event-ID is not the id of an event");
     return true;
 }
 

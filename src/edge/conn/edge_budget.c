@@ -77,11 +77,10 @@ bool edge_budget_keeps(struct edge_conn *conn, size_t kept, size_t more)
     if (conn->edge->held + more <= EDGE_BUDGET - EDGE_BUDGET / 4)
         return true;
     metric_add(conn->edge->config.metrics[0], METRIC_REJECTED, 1);
-    edge_fault_set(&conn->edge->fault, PROBLEM_OVERLOADED,
-                   "client requests are using too much memory at this peer: try again later, or "
-                   "send smaller requests",
-                   NULL);
-    return false;
+    return edge_refuse(
+        &conn->edge->fault, PROBLEM_OVERLOADED,
+        "client requests are using too much memory at this peer: try again later, or "
+        "send smaller requests");
 }
 
 static bool budget_only_read(const struct edge_conn *conn, uint32_t slot,

@@ -28,11 +28,9 @@ bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice
 {
     if (!file_key_is_internal(key) || !edge_is_strong(edge, ns))
         return true;
-    edge_fault_set(fault, PROBLEM_TYPE_MISMATCH,
-                   "The key holds a part of a large file, or a setting of its bucket: use "
-                   "/v1/files, S3 or `gossamer file`",
-                   NULL);
-    return false;
+    return edge_refuse(fault, PROBLEM_TYPE_MISMATCH,
+                       "The key holds a part of a large file, or a setting of its bucket: use "
+                       "/v1/files, S3 or `gossamer file`");
 }
 
 struct slice edge_setting_text(const struct edge *edge, const char *key)

@@ -63,9 +63,8 @@ bool consul_text(struct edge_call *call, const json_t *object, const char *name,
         *text = slice_of(json_string_value(value), json_string_length(value));
         return true;
     }
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name, " must be a string of at most ",
-                          edge_text_number(most, max), " bytes");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, name, " must be a string of at most ",
+                       edge_text_number(most, max), " bytes");
 }
 
 /* Empty values say nothing, as Go and Java write what was not set. */
@@ -101,9 +100,8 @@ static bool definition_duration(struct edge_call *call, const json_t *json, cons
         *ms = (uint32_t)(number / 1000000);
         return true;
     }
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name,
-                          " must be a duration such as 10s, 1m30s or 500ms");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, name,
+                       " must be a duration such as 10s, 1m30s or 500ms");
 }
 
 /* How many results in a row change the state. */
@@ -116,8 +114,7 @@ static bool definition_row(struct edge_call *call, const json_t *json, const cha
     *count = number > 0 ? (uint8_t)number : 1;
     if ((!value || json_is_integer(value)) && number >= 0 && number <= UINT8_MAX)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name, " must be a number from 0 to 255");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, name, " must be a number from 0 to 255");
 }
 
 /* Consul's default is to warn no earlier than a check becomes critical, which is all that the
@@ -128,9 +125,8 @@ static bool definition_warning(struct edge_call *call, const json_t *json, uint8
 
     if (warns <= 0 || warns >= fails)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "FailuresBeforeWarning below FailuresBeforeCritical is not supported");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "FailuresBeforeWarning below FailuresBeforeCritical is not supported");
 }
 
 static bool header_is_good(struct slice name, struct slice value)
@@ -147,20 +143,16 @@ static bool definition_headers(struct edge_call *call, const json_t *json, struc
 
     json_object_foreach(fields, name, values)
     {
-        if (!json_is_array(values) && !json_is_null(values)) {
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "each field of Header must be a list of strings");
-            return false;
-        }
+        if (!json_is_array(values) && !json_is_null(values))
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                               "each field of Header must be a list of strings");
         for (size_t i = 0; i < json_array_size(values); i++) {
             const json_t *value = json_array_get(values, i);
             struct slice text = slice_of(json_string_value(value), json_string_length(value));
 
-            if (!json_is_string(value) || !header_is_good(slice_text(name), text)) {
-                (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                      "Header has a field that HTTP does not allow");
-                return false;
-            }
+            if (!json_is_string(value) || !header_is_good(slice_text(name), text))
+                return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                                   "Header has a field that HTTP does not allow");
             write_slice(out, slice_text(name));
             write_slice(out, slice_text(": "));
             write_slice(out, text);
@@ -190,24 +182,19 @@ static bool definition_kind(struct edge_call *call, const json_t *json, char url
                             struct service_check *check)
 {
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (is_set(consul_field(json, others[i]))) {
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "a check of type ", others[i],
-                                  " is not supported; use HTTP, TCP, GRPC or TTL");
-            return false;
-        }
+        if (is_set(consul_field(json, others[i])))
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "a check of type ", others[i],
+                               " is not supported; use HTTP, TCP, GRPC or TTL");
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && !check->kind; i++)
         if (is_set(consul_field(json, kinds[i].name)))
             check->kind = kinds[i].kind;
-    if (!check->kind) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "a check needs HTTP, TCP, GRPC or TTL");
-        return false;
-    }
+    if (!check->kind)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "a check needs HTTP, TCP, GRPC or TTL");
     for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
-        if (is_set(consul_field(json, unsupported[i]))) {
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, unsupported[i],
-                                  " is not supported in checks");
-            return false;
-        }
+        if (is_set(consul_field(json, unsupported[i])))
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, unsupported[i],
+                               " is not supported in checks");
     if (check->kind == CHECK_TTL)
         return definition_duration(call, json, "TTL", &check->interval_ms);
     if (check->kind == CHECK_GRPC)
@@ -228,11 +215,9 @@ static bool definition_times(struct edge_call *call, const json_t *json,
         !definition_duration(call, json, "Timeout", &check->timeout_ms) ||
         !definition_duration(call, json, "DeregisterCriticalServiceAfter", &gone_ms))
         return false;
-    if (check->interval_ms == 0 || (check->kind != CHECK_TTL && ttl_ms > 0)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a check needs the field Interval or the field TTL, but not both");
-        return false;
-    }
+    if (check->interval_ms == 0 || (check->kind != CHECK_TTL && ttl_ms > 0))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "a check needs the field Interval or the field TTL, but not both");
     if (check->kind != CHECK_TTL && check->interval_ms < INTERVAL_MIN_MS)
         check->interval_ms = INTERVAL_MIN_MS;
     if (check->timeout_ms == 0)
@@ -257,8 +242,8 @@ static bool definition_first(struct edge_call *call, const json_t *json, enum he
     *first = HEALTH_CRITICAL;
     if (status.size == 0)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Status must be passing, warning or critical");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "Status must be passing, warning or critical");
 }
 
 /* Names that Consul gives to checks without. */
@@ -332,8 +317,7 @@ bool consul_check_id(struct edge_call *call, const json_t *json, struct slice *i
         if (id->size > 0)
             return true;
     }
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing check name");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "Missing check name");
 }
 
 bool consul_static_check(struct edge_call *call, const json_t *json, struct consul_definitions *all)
@@ -347,10 +331,8 @@ bool consul_static_check(struct edge_call *call, const json_t *json, struct cons
         !consul_text(call, json, "Name", UINT8_MAX, &check.name) ||
         !consul_text(call, json, "Output", EDGE_JSON_SIZE_MAX, &check.target))
         return false;
-    if (consul_has_check(slice_of(all->out.data, all->out.size), check.id)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "two checks have the same CheckID");
-        return false;
-    }
+    if (consul_has_check(slice_of(all->out.data, all->out.size), check.id))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "two checks have the same CheckID");
     if (check.target.size > SERVICE_OUTPUT_MAX)
         check.target.size = SERVICE_OUTPUT_MAX;
     while (check.target.size > 0 && (check.target.data[check.target.size] & 0xC0) == 0x80)

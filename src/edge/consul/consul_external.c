@@ -14,12 +14,6 @@ struct external {
     struct slice service; /* the id of the service in the request; empty: there is none */
 };
 
-static bool external_fail(struct edge_call *call, const char *why)
-{
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, why);
-    return false;
-}
-
 static bool external_read(struct edge_call *call, const json_t *json, struct external *node)
 {
     struct slice datacenter;
@@ -29,9 +23,11 @@ static bool external_read(struct edge_call *call, const json_t *json, struct ext
         !consul_text(call, json, "Datacenter", UINT8_MAX, &datacenter) || !consul_scope(call, json))
         return false;
     if (!service_name_is_good(node->name))
-        return external_fail(call, "Node must be a name without spaces or control characters");
+        return edge_call_invalid(call, "Node must be a name without spaces or control characters",
+                                 NULL);
     if (datacenter.size > 0 && !slice_equal(datacenter, slice_text(call->edge->config.datacenter)))
-        return external_fail(call, "No path to datacenter: Datacenter is not consul.datacenter");
+        return edge_call_invalid(call, "No path to datacenter: Datacenter is not consul.datacenter",
+                                 NULL);
     node->home = catalog_external_home(node->name);
     return true;
 }
@@ -99,9 +95,11 @@ static bool external_describe(struct edge_call *call, const struct external *nod
         return false;
     if (draft->service.address.size == 0 ||
         (address_parse_host(draft->service.address, &address) && !address_is_host(&address)))
-        return external_fail(call, "Address must be the IP address or host name of the node");
+        return edge_call_invalid(call, "Address must be the IP address or host name of the node",
+                                 NULL);
     if (!external_is_map(meta) || !external_is_map(tagged))
-        return external_fail(call, "NodeMeta and TaggedAddresses must be objects of strings");
+        return edge_call_invalid(call, "NodeMeta and TaggedAddresses must be objects of strings",
+                                 NULL);
     (void)json_object_clear(draft->meta);
     (void)json_object_update(draft->meta, meta);
     edge_json_put(draft->extra, "Node", edge_json_text(node->name));
@@ -192,11 +190,14 @@ static bool external_check_form(struct edge_call *call, struct external *node)
     const json_t *many = consul_field(node->json, "Checks");
 
     if (consul_node_find(call->edge, node->name))
-        return external_fail(call, "Node is a peer; use /v1/agent/service/register at that peer");
+        return edge_call_invalid(
+            call, "Node is a peer; use /v1/agent/service/register at that peer", NULL);
     if ((service && !json_is_object(service)) || (one && !json_is_object(one)) ||
         (many && !json_is_array(many)) || json_array_size(many) > 2 * SERVICE_CHECKS_MAX)
-        return external_fail(call, "Service and Check must be objects, and Checks a list of at "
-                                   "most 32 objects");
+        return edge_call_invalid(call,
+                                 "Service and Check must be objects, and Checks a list of at "
+                                 "most 32 objects",
+                                 NULL);
     return consul_text(call, service, "ID", SERVICE_ID_MAX, &node->service) &&
            (node->service.size > 0 ||
             consul_text(call, service, "Service", SERVICE_NAME_MAX, &node->service));

@@ -48,10 +48,9 @@ bool consul_needs_strong(struct edge_call *call)
 
     if (edge_is_strong(call->edge, consul_ask_of(call->slot)->keys.read.ns))
         return true;
-    if (config->joined && !config->joined(config->context)) {
-        (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
-        return false;
-    }
+    if (config->joined && !config->joined(config->context))
+        return edge_refuse(call->fault, PROBLEM_NOT_READY,
+                           "the peer has not joined its cluster yet");
     (void)edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
                           "sessions, locks and transactions need a strong namespace, but Consul's "
                           "keys are in an eventually consistent one");

@@ -3,8 +3,6 @@
  *
  *   GET ...                 X-Consul-Index: 41        the state it shows
  *   GET ...?index=41        held until it is another, or `wait` is over (5 minutes, at most 10) */
-#include <stdlib.h>
-
 #include "consul_impl.h"
 
 #define WAIT_DEFAULT_MS 300000u
@@ -132,32 +130,26 @@ static bool param_read(struct edge_call *call, struct consul_ask *ask, struct sl
     /* Consul ignores the value of these, so DELETE with recurse=false deletes the whole prefix.
      * Earlier versions of Gossamer deleted one key. Either could be meant, so it is refused. */
     if (call->head->method == EDGE_DELETE && slice_equal(name, slice_text("recurse")) &&
-        !(flag_read(raw, &ask->is_recursive) && ask->is_recursive)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "omit `recurse` to delete one key, or send it without a value to "
-                              "delete all keys with the prefix");
-        return false;
-    }
+        !(flag_read(raw, &ask->is_recursive) && ask->is_recursive))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "omit `recurse` to delete one key, or send it without a value to "
+                           "delete all keys with the prefix");
     if (edge_words_have("recurse keys raw consistent", name))
         raw = SLICE_NONE;
     if (edge_percent_decode(&call->slot->base.text, raw, ' ', &value) &&
         param_take(ask, row, value))
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameter ", params[row].name,
-                          " has an invalid value");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "the parameter ", params[row].name,
+                       " has an invalid value");
 }
 
 struct consul_ask *consul_ask_read(struct edge_call *call)
 {
     struct slice left = call->head->query, own = slice_text(call->edge->config.datacenter);
-    struct consul_ask *ask = calloc(1, sizeof *ask);
+    struct consul_ask *ask = edge_call_state(call, sizeof *ask);
 
-    call->slot->route_data = ask;
-    if (!ask) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+    if (!ask)
         return NULL;
-    }
     if (!scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_NAMESPACE]) ||
         !scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_PARTITION])) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,

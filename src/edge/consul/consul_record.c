@@ -186,12 +186,6 @@ enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *r
 
 /* --- the body of session/create */
 
-static bool record_refuse(struct edge_call *call, const char *detail)
-{
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, detail);
-    return false;
-}
-
 /* As in Consul, a number is in nanoseconds, or in seconds if it is below 1,000. */
 static bool record_delay(struct edge_call *call, const json_t *given, json_int_t *ns)
 {
@@ -205,7 +199,7 @@ static bool record_delay(struct edge_call *call, const json_t *given, json_int_t
     if (slice_equal(record_text(given), slice_text("0")))
         ms = 0;
     else if (given && !consul_duration(record_text(given), &ms))
-        return record_refuse(call, "LockDelay must be a duration such as \"15s\"");
+        return edge_call_invalid(call, "LockDelay must be a duration such as \"15s\"", NULL);
     *ns = (json_int_t)ms * NS_PER_MS;
     return true;
 }
@@ -216,7 +210,8 @@ static bool record_ttl(struct edge_call *call, struct slice text, uint32_t *ms)
     if (text.size == 0 || slice_equal(text, slice_text("0")) ||
         (consul_duration(text, ms) && (*ms == 0 || (*ms >= TTL_MS_MIN && *ms <= TTL_MS_MAX))))
         return true;
-    return record_refuse(call, "Invalid Session TTL: it must be a duration from 1s to 24h");
+    return edge_call_invalid(call, "Invalid Session TTL: it must be a duration from 1s to 24h",
+                             NULL);
 }
 
 /* Appends the checks of one list of the request to the session's list `name`. */
@@ -228,14 +223,17 @@ static bool record_checks(struct edge_call *call, const json_t *given, json_t *s
     size_t i;
 
     if (given && (!json_is_array(given) || json_array_size(given) > SESSION_CHECKS_MAX))
-        return record_refuse(call, "the checks of a session must be lists of at most 32 items");
+        return edge_call_invalid(call, "the checks of a session must be lists of at most 32 items",
+                                 NULL);
     json_array_foreach(given, i, item)
     {
         json_t *id = is_service ? consul_field(item, "id") : item;
 
         if (!json_is_string(id))
-            return record_refuse(call, "Checks and NodeChecks are lists of check IDs, and "
-                                       "ServiceChecks is a list of objects with an ID");
+            return edge_call_invalid(call,
+                                     "Checks and NodeChecks are lists of check IDs, and "
+                                     "ServiceChecks is a list of objects with an ID",
+                                     NULL);
         if (!json_is_array(json_object_get(shown, name)))
             edge_json_put(shown, name, json_array());
         (void)json_array_append_new(json_object_get(shown, name),
@@ -266,17 +264,17 @@ static bool record_all_checks(struct edge_call *call, const json_t *body, json_t
     health = record_health(call->edge, record, &id, json_object_get(record, "checks"));
     if (health == RECORD_PASSING)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          health == RECORD_MISSING ? "Missing check '" : "Check '",
-                          edge_text_copy(name, sizeof name, id),
-                          health == RECORD_MISSING ? "' registration" : "' is in critical state");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       health == RECORD_MISSING ? "Missing check '" : "Check '",
+                       edge_text_copy(name, sizeof name, id),
+                       health == RECORD_MISSING ? "' registration" : "' is in critical state");
 }
 
 static bool record_node(struct edge_call *call, struct slice name, uint64_t *id8)
 {
     *id8 = name.size > 0 ? consul_home_find(call->edge, name) : call->edge->config.id8;
-    return *id8 != 0 || record_refuse(call, "Missing node registration: no node has this name");
+    return *id8 != 0 ||
+           edge_call_invalid(call, "Missing node registration: no node has this name", NULL);
 }
 
 static json_t *record_make(struct edge_call *call, const json_t *body, const struct consul_id *id)
@@ -299,7 +297,8 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
         return NULL;
     behavior = behavior.size > 0 ? behavior : slice_text("release");
     if (!edge_words_have("release delete", behavior)) {
-        (void)record_refuse(call, "Invalid Behavior setting: it must be release or delete");
+        (void)edge_call_invalid(call, "Invalid Behavior setting: it must be release or delete",
+                                NULL);
         return NULL;
     }
     record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I}", "session", "ID",

@@ -24,8 +24,7 @@ enum edge_verdict consul_register(struct edge_call *call)
 
 static bool register_fail(struct edge_call *call, const char *what, const char *why)
 {
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, what, why);
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, what, why);
 }
 
 /* A whole number up to `max`; absent leaves it alone. */
@@ -287,10 +286,8 @@ bool consul_record(struct edge_call *call, const json_t *json, uint64_t home)
     struct lists lists;
     bool is_good;
 
-    if (!at) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-        return false;
-    }
+    if (!at)
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
     lists = (struct lists){.home = home,
                            .tags = writer_over(at + room, part),
                            .meta = writer_over(at + room + part, part),

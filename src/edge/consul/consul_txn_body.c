@@ -49,8 +49,7 @@ void consul_txn_close(struct consul_keys *keys)
 
 static bool body_refuse(struct edge_call *call, enum edge_problem problem, const char *detail)
 {
-    (void)edge_call_fault(call, problem, detail);
-    return false;
+    return edge_refuse(call->fault, problem, detail);
 }
 
 static struct consul_txn *body_new(struct edge_call *call)
@@ -178,9 +177,8 @@ static bool body_kind(struct edge_call *call, struct slice name, struct consul_v
         return txn->may_read || verb->kind < VERB_GET ||
                edge_auth_permits(SCOPE_READ, TOKEN_WRITE, call->fault);
     }
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown KV verb \"",
-                          edge_text_copy(text, sizeof text, name), "\"");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "unknown KV verb \"",
+                       edge_text_copy(text, sizeof text, name), "\"");
 }
 
 static bool body_key(struct edge_call *call, const struct consul_verb *verb, struct slice key)

@@ -4,8 +4,7 @@
 
 bool etcd_refuse(struct etcd_in *in, enum edge_problem problem, const char *why)
 {
-    (void)edge_call_fault(in->call, problem, why);
-    return false;
+    return edge_refuse(in->call->fault, problem, why);
 }
 
 json_t *etcd_in_open(struct etcd_in *in, struct edge_call *call, struct slice body)
@@ -52,8 +51,8 @@ json_t *etcd_field(const json_t *object, const char *name)
 
 static bool field_refuse(struct etcd_in *in, const char *name, const char *wanted)
 {
-    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "the field ", name, " must be ", wanted);
-    return false;
+    return edge_refuse(in->call->fault, PROBLEM_BAD_REQUEST, "the field ", name, " must be ",
+                       wanted);
 }
 
 bool etcd_field_bytes(struct etcd_in *in, const json_t *object, const char *name,
@@ -129,8 +128,7 @@ bool etcd_field_word(struct etcd_in *in, const json_t *value, const char *words,
             *index = i;
             return true;
         }
-    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "expected one of: ", words);
-    return false;
+    return edge_refuse(in->call->fault, PROBLEM_BAD_REQUEST, "expected one of: ", words);
 }
 
 bool etcd_field_range(struct etcd_in *in, const json_t *object, struct table_range *range)

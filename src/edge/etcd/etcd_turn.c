@@ -266,10 +266,8 @@ bool etcd_ask_keep(struct edge_call *call, const struct table_range *range)
     struct buffer *echo = &call->slot->base.body;
     struct etcd_ask *ask = etcd_ask_of(call->slot);
 
-    if (!buffer_reserve(echo, range->from.size + range->to.size + 128)) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-        return false;
-    }
+    if (!buffer_reserve(echo, range->from.size + range->to.size + 128))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
     (void)buffer_append(echo, range->from.data, range->from.size);
     (void)buffer_append(echo, range->to.data, range->to.size);
     ask->range.from = slice_of(echo->data, range->from.size);

@@ -101,9 +101,8 @@ static bool edge_host_check(const struct edge_call *call, struct slice host)
                     NULL);
     return false;
 malformed:
-    edge_fault_set(call->fault, PROBLEM_BAD_REQUEST,
-                   "the Host header is not a host name or an address", NULL);
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "the Host header is not a host name or an address");
 }
 
 /* The name the client used: that of an absolute target counts, whatever Host says (RFC 9112
@@ -121,11 +120,8 @@ bool edge_auth_host(const struct edge_call *call)
     /* HTTP/1.0 had no Host, and probes of load balancers speak it; browsers do not. */
     if (head->is_http10 && !head->is_absolute && !head->seen[EDGE_FIELD_HOST])
         return true;
-    if (host.size == 0 || (!head->is_http10 && head->fields[EDGE_FIELD_HOST].size == 0)) {
-        edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the Host header is missing or empty",
-                       NULL);
-        return false;
-    }
+    if (host.size == 0 || (!head->is_http10 && head->fields[EDGE_FIELD_HOST].size == 0))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "the Host header is missing or empty");
     if (slice_equal(host,
                     slice_of(http_peer(call->edge)->host.text, http_peer(call->edge)->host.size)))
         return true;
@@ -172,13 +168,11 @@ static bool edge_auth_scope(struct edge_call *call)
     enum edge_scope scope = call->route->scope;
     unsigned scopes = scope == SCOPE_NONE ? 0 : edge_auth_scopes(call);
 
-    if (call->token && call->token->expires_ms != 0 && call->edge->wall_status != STATUS_OK) {
-        edge_fault_set(call->fault, PROBLEM_NOT_READY,
-                       "the peer cannot check the token's expiry until it has compared its clock "
-                       "with other peers",
-                       NULL);
-        return false;
-    }
+    if (call->token && call->token->expires_ms != 0 && call->edge->wall_status != STATUS_OK)
+        return edge_refuse(
+            call->fault, PROBLEM_NOT_READY,
+            "the peer cannot check the token's expiry until it has compared its clock "
+            "with other peers");
     if (edge_auth_permits(scope, scopes, call->fault))
         return true;
     if (scopes == 0 && edge_auth_is_pending(&call->edge->config) &&
@@ -223,18 +217,14 @@ bool edge_auth_call(struct edge_call *call)
 
     if (!edge_auth_scope(call))
         return false;
-    if (call->route->is_local_only && !call->is_loopback) {
-        edge_fault_set(call->fault, PROBLEM_FORBIDDEN,
-                       "this route is only for clients on the peer's own machine", NULL);
-        return false;
-    }
+    if (call->route->is_local_only && !call->is_loopback)
+        return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                           "this route is only for clients on the peer's own machine");
     if ((head->method & EDGE_SAFE) == 0 && call->slot->origin.size == 0 &&
         ((head->seen[EDGE_FIELD_ORIGIN] && !edge_origin_is_ours(head)) ||
          (head->seen[EDGE_FIELD_SEC_FETCH_SITE] &&
-          !slice_equal(head->fields[EDGE_FIELD_SEC_FETCH_SITE], slice_text("same-origin"))))) {
-        edge_fault_set(call->fault, PROBLEM_FORBIDDEN,
-                       "a browser sent this write from a web page of another origin", NULL);
-        return false;
-    }
+          !slice_equal(head->fields[EDGE_FIELD_SEC_FETCH_SITE], slice_text("same-origin")))))
+        return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                           "a browser sent this write from a web page of another origin");
     return true;
 }

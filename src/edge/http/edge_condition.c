@@ -74,10 +74,9 @@ bool edge_condition_parse(struct edge_call *call)
         op->condition |= rows[i].listed;
         if (is_good)
             continue;
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "If-Match and If-None-Match each take `*` or up to 8 entity tags, "
-                              "but only one of the two headers may list tags");
-        return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "If-Match and If-None-Match each take `*` or up to 8 entity tags, "
+                           "but only one of the two headers may list tags");
     }
     return true;
 }

@@ -147,6 +147,9 @@ void edge_cors_allow(struct edge_answer *answer);
 /* --- edge_name.c */
 /* edge_call_copy copies bytes into the slot's text, where they live until the answer. */
 struct slice edge_call_copy(struct edge_call *call, struct slice bytes);
+/* edge_call_state returns zeroed memory that lives as slot->route_data until the answer. NULL:
+ * call->fault. */
+void *edge_call_state(struct edge_call *call, size_t size);
 /* edge_call_home has the op mean an instance of the peer with this id8. */
 void edge_call_home(struct edge_call *call, uint64_t id8);
 /* edge_instance_has_moved returns true if `live`, at another peer, is the same server as the

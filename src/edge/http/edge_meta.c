@@ -39,12 +39,10 @@ static bool edge_meta_standard(struct edge_call *call)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct slice value = call->head->fields[rows[i].field];
 
-        if (value.size > EDGE_TYPE_SIZE_MAX) {
-            (void)edge_call_fault(
-                call, PROBLEM_HEADERS_TOO_LARGE,
+        if (value.size > EDGE_TYPE_SIZE_MAX)
+            return edge_refuse(
+                call->fault, PROBLEM_HEADERS_TOO_LARGE,
                 "Content-Type, Content-Encoding and Cache-Control may have at most 255 bytes each");
-            return false;
-        }
         if (value.size == 0)
             continue;
         edge_meta_tag_copy(call, rows[i].tag, value.size);
@@ -66,11 +64,9 @@ bool edge_meta_encode(struct edge_call *call, struct slice *meta)
         struct edge_user user = call->head->users[i];
 
         user_size += user.name.size + user.value.size;
-        if (user_size > EDGE_USER_SIZE_MAX) {
-            (void)edge_call_fault(call, PROBLEM_HEADERS_TOO_LARGE,
-                                  "Gossamer-Meta-* fields may have at most 2048 bytes in total");
-            return false;
-        }
+        if (user_size > EDGE_USER_SIZE_MAX)
+            return edge_refuse(call->fault, PROBLEM_HEADERS_TOO_LARGE,
+                               "Gossamer-Meta-* fields may have at most 2048 bytes in total");
         edge_meta_tag_copy(call, META_USER, user.name.size + 2 + user.value.size);
         edge_call_copy(call, user.name);
         edge_call_copy(call, slice_text(": "));

@@ -1,4 +1,5 @@
 /* edge_name.c: the namespace and the key that a request names, and copies of what it says. */
+#include <stdlib.h>
 #include "catalog.h"
 #include "edge_http.h"
 #include "ensure.h"
@@ -16,6 +17,14 @@ struct slice edge_call_copy(struct edge_call *call, struct slice bytes)
         memcpy(text->data + text->size, bytes.data, bytes.size);
     text->size += bytes.size;
     return copy;
+}
+
+void *edge_call_state(struct edge_call *call, size_t size)
+{
+    call->slot->route_data = calloc(1, size);
+    if (!call->slot->route_data)
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    return call->slot->route_data;
 }
 
 void edge_call_home(struct edge_call *call, uint64_t id8)
@@ -74,23 +83,18 @@ bool edge_call_key(struct edge_call *call, struct slice *key)
     struct slice name;
 
     if (key->size == 0)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the key is empty");
-    else if (!keyname_of(*key, room, &name))
-        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes",
-                              key->size > KEY_SIZE_MAX ? "" : "; the bytes 0 and 1 count twice");
-    else {
-        *key = name.data == room ? edge_call_copy(call, name) : name;
-        return true;
-    }
-    return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "the key is empty");
+    if (!keyname_of(*key, room, &name))
+        return edge_refuse(call->fault, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes",
+                           key->size > KEY_SIZE_MAX ? "" : "; the bytes 0 and 1 count twice");
+    *key = name.data == room ? edge_call_copy(call, name) : name;
+    return true;
 }
 
 bool edge_path_key(struct edge_call *call, struct slice raw, struct slice *key)
 {
-    if (!edge_percent_decode(&call->slot->base.text, raw, '+', key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the key");
-        return false;
-    }
+    if (!edge_percent_decode(&call->slot->base.text, raw, '+', key))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the key");
     return edge_call_key(call, key);
 }
 

@@ -74,11 +74,10 @@ bool edge_query_version(struct edge_call *call)
         return true;
     call->op->kv.past = PAST_VERSION;
     if (call->op->at != 0)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "`at` and `version` cannot be combined");
-    else if (!edge_version_read(text, &call->op->kv.version))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "`version` must be an id from GET /v1/history/NS/KEY");
-    else
-        return edge_past_allows(call);
-    return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`at` and `version` cannot be combined");
+    if (!edge_version_read(text, &call->op->kv.version))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`version` must be an id from GET /v1/history/NS/KEY");
+    return edge_past_allows(call);
 }

@@ -101,11 +101,9 @@ static bool edge_query_one(struct edge_call *call, struct slice pair)
     struct edge_param param;
 
     if (!edge_percent_decode(text, name, ' ', &param.name) ||
-        !edge_percent_decode(text, pair, ' ', &param.value)) {
-        edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the query",
-                       NULL);
-        return false;
-    }
+        !edge_percent_decode(text, pair, ' ', &param.value))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "invalid percent-encoding in the query");
     if (slice_equal(param.name, slice_text("_")))
         return true; /* jQuery and others make a URL new with it, and mean nothing */
     if (edge_query_takes(call->route->params, param.name) && call->param_count < EDGE_PARAMS_MAX &&
@@ -258,7 +256,6 @@ bool edge_query_number(struct edge_call *call, const char *name, uint32_t max, u
         *number = (uint32_t)wide;
         return true;
     }
-    edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the parameter \"", name,
-                   "\" must be a number from 1 to ", edge_text_number(most, max), NULL);
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "the parameter \"", name,
+                       "\" must be a number from 1 to ", edge_text_number(most, max));
 }

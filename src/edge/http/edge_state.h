@@ -254,5 +254,12 @@ static inline enum edge_verdict edge_call_steps(struct edge_call *call, struct f
 
 /* edge_call_fault sets call->fault and returns VERDICT_FAULT; texts up to NULL. */
 #define edge_call_fault(call, ...) (edge_fault_set((call)->fault, __VA_ARGS__, NULL), VERDICT_FAULT)
+/* edge_call_invalid sets a bad request with a hint, which may be NULL, and returns false. */
+static inline bool edge_call_invalid(struct edge_call *call, const char *detail, const char *hint)
+{
+    edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, detail, NULL);
+    edge_fault_hint(call->fault, hint, NULL);
+    return false;
+}
 
 #endif

@@ -33,10 +33,8 @@ bool resp_keep(struct resp_call *call)
     for (uint32_t i = 0; i < call->count; i++)
         size += sizeof(uint32_t) + call->args[i].size;
     echo->max = RESP_COMMAND_MAX + RESP_ARGS_MAX * sizeof(uint32_t);
-    if (!buffer_reserve(echo, size)) {
-        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        return false;
-    }
+    if (!buffer_reserve(echo, size))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
     for (uint32_t i = 0; i < call->count; i++) {
         struct writer out = writer_over(echo->data + echo->size, size - echo->size);
 
@@ -199,10 +197,8 @@ bool resp_options(struct resp_call *call, uint32_t from, unsigned allowed,
             row++;
         others = row < OPTION_ROWS ? OPTIONS[row].excludes & ~(unsigned)OPTIONS[row].bit : 0;
         if (row == OPTION_ROWS || (options->has & others) ||
-            (OPTIONS[row].argument && ++i == call->count)) {
-            (void)resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
-            return false;
-        }
+            (OPTIONS[row].argument && ++i == call->count))
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
         options->has |= OPTIONS[row].bit;
         if (OPTIONS[row].argument)
             memcpy((uint8_t *)options + OPTIONS[row].argument, &call->args[i],
@@ -215,23 +211,21 @@ bool resp_number(struct resp_call *call, struct slice text, int64_t *number)
 {
     if (resp_integer(text, number))
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "value is not an integer or out of range");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "value is not an integer or out of range");
 }
 
 static bool option_no_end(struct resp_call *call)
 {
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "invalid expire time in '", call->command->name,
-                     "' command");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "invalid expire time in '",
+                       call->command->name, "' command");
 }
 
 bool resp_knows_time(struct resp_call *call)
 {
     if (call->conn->edge->wall_status == STATUS_OK)
         return true;
-    (void)resp_fault(call, PROBLEM_QUORUM_UNREACHABLE, "no majority confirms this peer's clock");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_QUORUM_UNREACHABLE,
+                       "no majority confirms this peer's clock");
 }
 
 bool resp_end_at(struct resp_call *call, struct slice text, unsigned unit, int64_t *at_ms)

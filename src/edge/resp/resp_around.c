@@ -192,7 +192,7 @@ static bool transfer_read(struct resp_call *call, struct transfer *transfer)
             database = call->args[++i];
             transfer->is_program = false;
         } else {
-            return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error") == RESP_DONE;
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
         }
     }
     if (transfer->is_program)
@@ -200,7 +200,7 @@ static bool transfer_read(struct resp_call *call, struct transfer *transfer)
     if (!resp_number(call, database, &number))
         return false;
     if (number < 0 || number > RESP_DATABASE_LAST)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "DB index is out of range") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "DB index is out of range");
     if (number == 0)
         (void)snprintf(transfer->ns, sizeof transfer->ns, "%s", call->conn->edge->config.resp_ns);
     else

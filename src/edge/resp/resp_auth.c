@@ -98,10 +98,9 @@ bool resp_may_for_all(struct resp_call *call, enum edge_scope scope)
         return false;
     if (!token || token->prefix_size == 0)
         return true;
-    (void)resp_fault(
-        call, PROBLEM_FORBIDDEN,
+    return edge_refuse(
+        call->fault, PROBLEM_FORBIDDEN,
         "this token is limited to a key prefix, and this command affects all keys or clients");
-    return false;
 }
 
 bool resp_may(struct resp_call *call)
@@ -208,15 +207,13 @@ bool resp_reaches(struct resp_call *call)
         (op->kind == OP_SPACE_GET && strcmp(call->command->name, "config") == 0) ||
         (op->kind == OP_LIST && strcmp(call->command->name, "flushall") == 0))
         return true;
-    if (auth_is_channel(op) && token && token->prefix_size > 0) {
-        (void)resp_fault(call, PROBLEM_FORBIDDEN,
-                         "this token is limited to a key prefix, and cannot use channels");
-        return false;
-    }
+    if (auth_is_channel(op) && token && token->prefix_size > 0)
+        return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                           "this token is limited to a key prefix, and cannot use channels");
     if (!token || (op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row
                        ? auth_covers(token, op->kv.body)
                        : token_covers(token, op->ns, op_key_prefix(op))))
         return true;
-    (void)resp_fault(call, PROBLEM_FORBIDDEN, "this token does not allow access to these keys");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                       "this token does not allow access to these keys");
 }

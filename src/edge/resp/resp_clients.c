@@ -162,9 +162,8 @@ static bool clients_type_is_known(struct resp_call *call, struct slice type)
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
         if (resp_is_word(type, types[i]))
             return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "Unknown client type '",
-                     edge_text_copy(text, sizeof text, type), "'");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "Unknown client type '",
+                       edge_text_copy(text, sizeof text, type), "'");
 }
 
 static enum resp_verdict clients_show(struct resp_call *call, const struct clients_wish *wish)
@@ -226,8 +225,7 @@ static bool clients_option(struct resp_call *call, uint32_t at, struct clients_w
         wish->id_count = 1;
         if (resp_integer(value, &number) && number > 0)
             return true;
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "client-id should be greater than 0") ==
-               RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "client-id should be greater than 0");
     }
     if (resp_is_word(word, "type")) {
         wish->type = value;
@@ -238,8 +236,8 @@ static bool clients_option(struct resp_call *call, uint32_t at, struct clients_w
     if (resp_is_word(word, "user")) {
         char user[64];
 
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "No such user '",
-                          edge_text_copy(user, sizeof user, value), "'") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "No such user '",
+                           edge_text_copy(user, sizeof user, value), "'");
     }
     if (resp_is_word(word, "skipme") && (resp_is_word(value, "yes") || resp_is_word(value, "no")))
         wish->skips_me = resp_is_word(value, "yes");
@@ -248,7 +246,7 @@ static bool clients_option(struct resp_call *call, uint32_t at, struct clients_w
     else if (resp_is_word(word, "laddr"))
         wish->local = value;
     else
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
     return true;
 }
 
@@ -416,14 +414,11 @@ bool resp_client_name(struct resp_call *call, struct slice name)
     for (size_t i = 0; i < name.size; i++) {
         if (name.data[i] > ' ' && name.data[i] < 0x7f && name.size <= NAME_MAX_SIZE)
             continue;
-        (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                         "Client names cannot contain spaces, newlines or special characters.");
-        return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "Client names cannot contain spaces, newlines or special characters.");
     }
-    if (name.size > 0 && !(copy = calloc(1, name.size + 1))) {
-        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        return false;
-    }
+    if (name.size > 0 && !(copy = calloc(1, name.size + 1)))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
     if (copy)
         memcpy(copy, name.data, name.size);
     free(call->resp->name);

@@ -87,12 +87,11 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
         is_good = resp_integer(value, &wish->slow_max) && wish->slow_max >= 0 &&
                   wish->slow_max <= RESP_SLOW_MAX;
     } else {
-        (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                         "only " CONFIG_MEMORY ", " CONFIG_POLICY ", " CONFIG_EVENTS
-                         ", " CONFIG_SLOWER " and " CONFIG_LENGTH
-                         " can be changed with CONFIG SET. For other settings, edit the peer's "
-                         "configuration file");
-        return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "only " CONFIG_MEMORY ", " CONFIG_POLICY ", " CONFIG_EVENTS
+                           ", " CONFIG_SLOWER " and " CONFIG_LENGTH
+                           " can be changed with CONFIG SET. For other settings, edit the peer's "
+                           "configuration file");
     }
     if (!is_good)
         (void)resp_fault(call, PROBLEM_BAD_REQUEST,

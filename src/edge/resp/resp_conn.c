@@ -384,8 +384,8 @@ static bool resp_unknown(struct resp_call *call)
         end += 2;
     }
     edge_text_copy(name, sizeof name, call->args[0]);
-    return resp_fault(call, PROBLEM_NOT_FOUND, "unknown command '", name,
-                      "', with args beginning with: ", args) == RESP_DONE;
+    return edge_refuse(call->fault, PROBLEM_NOT_FOUND, "unknown command '", name,
+                       "', with args beginning with: ", args);
 }
 
 /* One that is too long is refused like any other mistake: those behind it are still understood. */
@@ -398,10 +398,10 @@ static bool resp_fits(struct resp_call *call)
         return true;
     for (uint32_t i = 0; i < call->count; i++)
         if (call->args[i].size > most)
-            return resp_fault(call, PROBLEM_TOO_LARGE,
-                              config->resp_value_max
-                                  ? "an argument is longer than 8 MiB"
-                                  : "an argument is longer than http.value_max") == RESP_DONE;
+            return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
+                               config->resp_value_max
+                                   ? "an argument is longer than 8 MiB"
+                                   : "an argument is longer than http.value_max");
     return true;
 }
 
@@ -420,10 +420,9 @@ static bool resp_is_sound(struct resp_call *call)
 
         if (is_exec)
             resp_forget_all(call->resp);
-        (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                         is_exec ? "-EXECABORT Transaction discarded because of: " : "",
-                         "wrong number of arguments for '", command->name, "' command");
-        return false;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           is_exec ? "-EXECABORT Transaction discarded because of: " : "",
+                           "wrong number of arguments for '", command->name, "' command");
     }
     return resp_may(call) && resp_hears(call) && resp_fits(call) && !resp_is_early(call) &&
            !(resp_peer(call->conn->edge)->was_isolated &&

@@ -31,8 +31,7 @@ bool resp_group_open(struct resp_call *call, struct slice ns, uint32_t capacity)
     resp_group_close(call->resp);
     if (!group || !(group->replies = calloc(capacity, sizeof *group->replies))) {
         free(group);
-        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        return false;
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
     }
     group->ns = ns;
     group->capacity = capacity;
@@ -86,8 +85,8 @@ bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t c
 
     if (!step || redis_step_put(step, EDIT_CALL, call->resp->is_resp3, args, count))
         return step;
-    (void)resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
+                       "the command exceeds the maximum size of 8 MiB");
 }
 
 bool resp_group_require_absent(struct resp_call *call, struct slice key)
@@ -100,8 +99,7 @@ bool resp_group_require_absent(struct resp_call *call, struct slice key)
     edit_put(&out, &(struct edit_step){.kind = EDIT_GET}); /* every entry has one answer */
     if (!step || buffer_append(step, bytes, out.size))
         return step;
-    (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
 }
 
 static int group_compare_keys(const struct group_entry *x, const struct group_entry *y)

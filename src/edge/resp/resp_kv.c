@@ -16,10 +16,9 @@ bool resp_key_name(struct resp_call *call, struct slice key, struct slice *name)
         return name->data != resp->spelled || call->command->scope == SCOPE_READ ||
                edge_key_is_writable(call->conn->edge, slice_of(resp->ns, resp->ns_size), *name,
                                     call->fault);
-    (void)resp_fault(
-        call, PROBLEM_BAD_REQUEST,
+    return edge_refuse(
+        call->fault, PROBLEM_BAD_REQUEST,
         "invalid key: the maximum length is 1024 bytes, and the bytes 0x00 and 0x01 count twice");
-    return false;
 }
 
 bool resp_key(struct resp_call *call, struct slice key)

@@ -34,15 +34,13 @@ void resp_refuse(struct resp *resp)
 
 bool resp_queue(struct resp_call *call)
 {
-    if (!resp_is_ordered(call)) {
-        (void)resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                         "not executed: transactions need a namespace with conflict=strong. Send "
-                         "the commands without MULTI");
-        return false;
-    }
+    if (!resp_is_ordered(call))
+        return edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED,
+                           "not executed: transactions need a namespace with conflict=strong. Send "
+                           "the commands without MULTI");
     if (call->command->scope == SCOPE_WRITE && resp_may_grow(call->command, call->args)) {
         if (resp_is_full(call->resp))
-            return resp_fault(call, PROBLEM_BAD_REQUEST, "-" RESP_OOM) == RESP_DONE;
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "-" RESP_OOM);
         call->resp->has_queued_growth = true;
     }
     if (!resp_queue_add(call))

@@ -19,10 +19,10 @@ bool resp_hears(struct resp_call *call)
     if (!resp_listens(call->resp) || render == resp_subscribed || render == resp_ping ||
         render == resp_quit || render == resp_reset)
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "Can't execute '", call->command->name,
-                     "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
-                     "in this context");
-    return false;
+    return edge_refuse(
+        call->fault, PROBLEM_BAD_REQUEST, "Can't execute '", call->command->name,
+        "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
+        "in this context");
 }
 
 /* --- saying */
@@ -31,9 +31,8 @@ static bool pubsub_name(struct resp_call *call, struct slice name, enum listen_k
 {
     if (name.size <= (kind == LISTEN_PATTERN ? KEY_SIZE_MAX : CHANNEL_SIZE_MAX))
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                     "a channel name is limited to 4096 bytes and a pattern to 1024 bytes");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "a channel name is limited to 4096 bytes and a pattern to 1024 bytes");
 }
 
 RESP_BUILD(resp_publish)
@@ -400,10 +399,9 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
         return true;
     if (*resp_peer(call->conn->edge)->notify & NOTIFY_UNSUPPORTED && /* from resp.notify */
         (glob_matches(slice_text("__keyevent@*__:new"), name) ||
-         glob_matches(slice_text("__keyevent@*__:keymiss"), name))) {
-        (void)resp_fault(call, PROBLEM_BAD_REQUEST, "the events new and keymiss are not supported");
-        return false;
-    }
+         glob_matches(slice_text("__keyevent@*__:keymiss"), name)))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "the events new and keymiss are not supported");
     databases = notify_database(name);
     if (databases.size == 0 && !is_pattern)
         return true;
@@ -412,10 +410,8 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
     list->size = call->op->subscribe.databases.size;
     list->max = VALUE_SIZE_MAX;
     if ((list->size > 0 && !buffer_append(list, " ", 1)) ||
-        !buffer_append(list, databases.data, databases.size)) {
-        (void)resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
-        return false;
-    }
+        !buffer_append(list, databases.data, databases.size))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
     call->op->subscribe.notify_mask = *resp_peer(call->conn->edge)->notify;
     call->op->ns = slice_text(call->conn->edge->config.resp_ns);
     call->op->subscribe.databases = slice_of(list->data, list->size);

@@ -184,8 +184,7 @@ static bool queue_part(struct resp_call *call, const struct slice *args, uint32_
         if (queue->size <= VALUE_SIZE_MAX)
             return true;
     }
-    (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
 }
 
 /* Keeps a command as it is. False: call->fault. */
@@ -195,11 +194,9 @@ static bool queue_words(struct resp_call *call, struct resp_queue *queue)
     struct writer out;
     uint8_t *room;
 
-    if (!resp_run_takes(call->command)) {
-        (void)resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-                         "' is not allowed in a transaction");
-        return false;
-    }
+    if (!resp_run_takes(call->command))
+        return edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
+                           "' is not allowed in a transaction");
     for (uint32_t i = 0; i < call->count; i++)
         size += REDIS_ARG_SIZE + call->args[i].size;
     if (!edge_budget_keeps(call->conn, resp_queue_held(call->resp), 2 * size)) {
@@ -208,10 +205,8 @@ static bool queue_words(struct resp_call *call, struct resp_queue *queue)
         return false;
     }
     room = buffer_reserve(&queue->words, size);
-    if (!room) {
-        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
-        return false;
-    }
+    if (!room)
+        return edge_refuse(call->fault, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
     out = writer_over(room, size);
     write_u32(&out, call->count);
     redis_call_put(&out, call->args, call->count);
@@ -417,10 +412,8 @@ bool resp_queue_ask(struct resp_call *call)
     for (uint32_t i = 0; i < queue->count && is_good; i++)
         is_good =
             queue_test(&queue->keys[i]) && (queue->count == 1 || queue_put(text, &queue->keys[i]));
-    if (!is_good) {
-        (void)resp_fault(call, PROBLEM_TOO_LARGE, "the transaction is too large");
-        return false;
-    }
+    if (!is_good)
+        return edge_refuse(call->fault, PROBLEM_TOO_LARGE, "the transaction is too large");
     if (queue->count == 1) {
         call->op->ns = queue_ns(&queue->keys[0]);
         call->op->key = queue_name(&queue->keys[0]);

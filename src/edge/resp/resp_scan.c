@@ -37,7 +37,7 @@ static bool scan_read(struct resp_call *call, struct scan_wish *wish)
     int64_t cursor = 0;
 
     if (is_scan && !resp_integer(call->args[1], &cursor))
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "invalid cursor") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "invalid cursor");
     if (is_scan && !resp_options(call, 2, OPTION_MATCH | OPTION_COUNT | OPTION_TYPE, &options))
         return false;
     *wish = (struct scan_wish){.match = options.match,
@@ -50,10 +50,9 @@ static bool scan_read(struct resp_call *call, struct scan_wish *wish)
         wish->match = slice_text("*");
     if (wish->count > 0 && wish->match.size <= KEY_SIZE_MAX)
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                     wish->count > 0 ? "the pattern is longer than the limit of 1024 bytes"
-                                     : "syntax error");
-    return false;
+    return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       wish->count > 0 ? "the pattern is longer than the limit of 1024 bytes"
+                                       : "syntax error");
 }
 
 static bool scan_fits(const struct glob *pattern, struct slice name)

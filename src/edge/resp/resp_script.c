@@ -159,8 +159,8 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
     else if (is_read_only && (command->render == resp_published || redis_writes(here->args[0])))
         error = "Write commands are not allowed from read-only scripts.";
     else if (command->build == resp_xread && script_has_block(here))
-        return resp_fault(here, PROBLEM_BAD_REQUEST, command->name,
-                          " command is not allowed with BLOCK option from scripts") == RESP_DONE;
+        return edge_refuse(here->fault, PROBLEM_BAD_REQUEST, command->name,
+                           " command is not allowed with BLOCK option from scripts");
     else if (!run->may_grow && resp_is_full(here->resp) && resp_may_grow(command, here->args))
         error = "-" RESP_OOM;
     else /* as in Redis, a script is not stopped after its first write */
@@ -197,25 +197,24 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
     int64_t keys;
 
     if (call->count < 3)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "wrong number of arguments");
     if (!resp_number(call, call->args[2], &keys))
         return false;
     if (keys < 0 || keys > (int64_t)call->count - 3)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          keys < 0
-                              ? "Number of keys can't be negative"
-                              : "Number of keys can't be greater than number of args") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           keys < 0 ? "Number of keys can't be negative"
+                                    : "Number of keys can't be greater than number of args");
     known = (is_named ? resp_shared_find : resp_shared_learn)(edge, call->args[1]);
     if (!known)
-        return resp_fault(call, PROBLEM_NOT_FOUND,
-                          "-NOSCRIPT No matching script. Please use EVAL.") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_NOT_FOUND,
+                           "-NOSCRIPT No matching script. Please use EVAL.");
     input->text = is_named ? blob_slice(known->text) : call->args[1];
     input->is_read_only = call->command->scope == SCOPE_READ;
     if (slice_has_prefix(input->text, slice_text("#!")) && !input->is_read_only &&
         !resp_script_has_flag(input->text, "no-writes") &&
         !resp_script_has_flag(input->text, "allow-oom") && resp_is_full(call->resp))
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "-" RESP_OOM " The script lacks the flag allow-oom.") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "-" RESP_OOM " The script lacks the flag allow-oom.");
     input->keys = call->args + 3;
     input->key_count = (uint32_t)keys;
     input->args = call->args + 3 + keys;

@@ -389,17 +389,17 @@ static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, st
         if (slice_equal(other, name))
             return true;
         if (count == TRACK_PREFIXES_MAX)
-            return resp_fault(call, PROBLEM_TOO_LARGE,
-                              "a client may track at most 1024 prefixes") == RESP_DONE;
+            return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
+                               "a client may track at most 1024 prefixes");
         if (slice_has_prefix(other, name) || slice_has_prefix(name, other)) {
             bool is_old = call->resp->track && in.at <= call->resp->track->prefixes.size;
 
             edge_text_copy(texts[!is_old], sizeof texts[0], prefix);
             edge_text_copy(texts[is_old], sizeof texts[0],
                            other.size > 0 ? keyname_key(other, key) : other);
-            return resp_fault(call, PROBLEM_BAD_REQUEST, "Prefix '", texts[0],
-                              "' overlaps with the prefix '", texts[1],
-                              "'. The prefixes of one client must not overlap.") == RESP_DONE;
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "Prefix '", texts[0],
+                               "' overlaps with the prefix '", texts[1],
+                               "'. The prefixes of one client must not overlap.");
         }
     }
     size[0] = (uint8_t)(name.size >> 8);
@@ -415,16 +415,15 @@ static bool track_redirect(struct resp_call *call, struct slice text, uint64_t *
     int64_t id;
 
     if (*redirect)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "A client can only redirect to a single other client") == RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "A client can only redirect to a single other client");
     if (!resp_number(call, text, &id))
         return false;
     *redirect = (uint64_t)id;
     to = track_find_client(call->conn->edge, *redirect);
     if (!to)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "The client ID you want redirect to does not exist at this peer") ==
-               RESP_DONE;
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "The client ID you want redirect to does not exist at this peer");
     return (to->token != 0 && to->token == call->resp->token) || resp_may_also(call, SCOPE_ADMIN);
 }
 
@@ -448,10 +447,10 @@ static bool track_options(struct resp_call *call, struct resp_track *track)
             has_prefix = true;
             is_good = track_add_prefix(call, &track->prefixes, call->args[++i]);
         } else {
-            return resp_fault(call, PROBLEM_BAD_REQUEST,
-                              resp_is_word(word, "noloop") ? "NOLOOP is not supported: a client's "
-                                                             "own changes are reported to it too"
-                                                           : "syntax error") == RESP_DONE;
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                               resp_is_word(word, "noloop") ? "NOLOOP is not supported: a client's "
+                                                              "own changes are reported to it too"
+                                                            : "syntax error");
         }
     }
     if (is_good && (track->modes & TRACK_ALL) && !has_prefix && track->prefixes.size == 0)

@@ -14,10 +14,8 @@ static bool resp_amount(struct resp_call *call, int64_t number, bool is_down)
     struct op *op = call->op;
     uint8_t amount[AMOUNT_SIZE];
 
-    if (is_down && number == INT64_MIN) {
-        (void)resp_fault(call, PROBLEM_COUNTER_OVERFLOW, "decrement would overflow");
-        return false;
-    }
+    if (is_down && number == INT64_MIN)
+        return edge_refuse(call->fault, PROBLEM_COUNTER_OVERFLOW, "decrement would overflow");
     bytes_store_u64(amount, (uint64_t)(is_down ? -number : number));
     op->kind = OP_UPDATE;
     op->kv.update = UPDATE_COUNTER;
@@ -97,10 +95,8 @@ bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy)
 {
     struct buffer *text = &call->slot->base.text;
 
-    if (text->size == 0 && !buffer_reserve(text, bytes.size + AMOUNT_SIZE)) {
-        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        return false;
-    }
+    if (text->size == 0 && !buffer_reserve(text, bytes.size + AMOUNT_SIZE))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
     ensure(bytes.size <= text->capacity - text->size);
     *copy = slice_of(text->data + text->size, bytes.size);
     return buffer_append(text, bytes.data, bytes.size);
@@ -110,10 +106,9 @@ bool resp_name(struct resp_call *call, struct slice name)
 {
     if (name.size >= 1 && name.size <= KEY_SIZE_MAX && edge_is_utf8(name))
         return true;
-    (void)resp_fault(
-        call, PROBLEM_BAD_REQUEST,
+    return edge_refuse(
+        call->fault, PROBLEM_BAD_REQUEST,
         "invalid member or field: it must be 1 to 1024 bytes of UTF-8 without control characters");
-    return false;
 }
 
 /* resp_element makes the row of an element that of call->op: a member, or what a field holds. */

@@ -51,13 +51,11 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
         at = strcmp(name, first[i]) == 0 ? 1 : at;
     if (at == 0)
         return true;
-    if (!resp_seconds(call->args[at], &us)) {
-        (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                         call->args[at].size > 0 && call->args[at].data[0] == '-'
-                             ? "timeout is negative"
-                             : "timeout is not a float or out of range");
-        return false;
-    }
+    if (!resp_seconds(call->args[at], &us))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           call->args[at].size > 0 && call->args[at].data[0] == '-'
+                               ? "timeout is negative"
+                               : "timeout is not a float or out of range");
     run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
     run->ticket.number = TICKET_NEW;
     run->lists[0] = wait_hash(call->args[1]);

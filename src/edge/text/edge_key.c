@@ -41,17 +41,12 @@ bool edge_ns_check(struct edge_fault *fault, struct slice raw)
     bool is_good = raw.size >= 1 && raw.size <= NS_SIZE_MAX &&
                    text_is_alnum(slice_of(raw.data, 1), "") && text_is_alnum(raw, "._-");
 
-    if (raw.size && raw.data[0] == '_') {
-        edge_fault_set(fault, PROBLEM_FORBIDDEN, "namespaces that begin with _ are reserved", NULL);
-        return false;
-    }
-    if (!is_good) {
-        edge_fault_set(
+    if (raw.size && raw.data[0] == '_')
+        return edge_refuse(fault, PROBLEM_FORBIDDEN, "namespaces that begin with _ are reserved");
+    if (!is_good)
+        return edge_refuse(
             fault, PROBLEM_BAD_REQUEST,
-            "a namespace name must be a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
-            NULL);
-        return false;
-    }
+            "a namespace name must be a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -");
     return true;
 }
 

@@ -38,6 +38,8 @@ enum edge_problem edge_problem_of(enum status status);
 
 /* edge_fault_set names the problem and joins the texts up to NULL into its detail. */
 void edge_fault_set(struct edge_fault *fault, enum edge_problem problem, ...);
+/* edge_refuse sets a fault and is false, so that a failed check can return it. It adds the NULL. */
+#define edge_refuse(fault, ...) (edge_fault_set(fault, __VA_ARGS__, NULL), false)
 /* edge_fault_hint joins the texts up to NULL into the hint. */
 void edge_fault_hint(struct edge_fault *fault, ...);
 /* edge_text_copy makes a zero-terminated printable copy of at most `size` - 1 bytes. */
