@@ -126,7 +126,8 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
     is_traced = edge_trace_is_due(&answer);
     if (is_traced)
         edge_trace_make(conn->edge, answer.slot);
-    answer.slot->route->reply(&answer, result);
+    if (!slot->route->refuse || !slot->route->refuse(&answer, result))
+        slot->route->reply(&answer, result);
     if (is_traced)
         edge_trace_keep(&answer, result);
     edge_conn_finish(conn, &answer, result->is_more);

@@ -159,7 +159,6 @@ enum edge_verdict edge_audit_list(struct edge_call *call)
     struct http_slot *slot = call->slot;
     struct slice next;
 
-    edge_kv_kind(call, OP_LIST);
     call->op->ns = slice_text(AUDIT_NAMESPACE);
     call->op->consistency = CONSISTENCY_QUORUM;
     slot->limit = LIST_LIMIT_DEFAULT;
@@ -222,13 +221,8 @@ void edge_audit_list_reply(struct edge_answer *answer, const struct result *resu
 {
     const struct result_list *list = &result->list;
     struct slice end = SLICE_NONE;
-    json_t *found;
+    json_t *found = json_object();
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    found = json_object();
     for (uint32_t i = 0; i < list->item_count; i++) {
         struct slice id = list->items[i].key, body = list->items[i].value.body;
 

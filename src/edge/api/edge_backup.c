@@ -34,7 +34,6 @@ static enum edge_verdict edge_snapshot(struct edge_call *call)
     if (!edge_backup_number(call->parts[0], &call->op->snapshot.id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the ID of a snapshot must be 16 hex digits and not zero");
-    call->op->kind = call->slot->kind = OP_SNAPSHOT;
     return VERDICT_OP;
 }
 
@@ -57,58 +56,30 @@ enum edge_verdict edge_snapshot_close(struct edge_call *call)
     return edge_snapshot(call);
 }
 
-static void edge_snapshot_refuse(struct edge_answer *answer, const struct result *result)
+bool edge_snapshot_refuse(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
+    static const struct edge_refusal refusals[] = {
+        {STATUS_NO_HISTORY, PROBLEM_CONFLICT,
+         "the snapshot of this backup has ended, or this peer does not know it",
+         "start the backup again; a snapshot ends if it is not renewed for two "
+         "minutes, or if a strong namespace is deleted or moved"},
+        {STATUS_UNSUPPORTED, PROBLEM_NOT_IMPLEMENTED, "the cluster has split into cells", NULL},
+        {STATUS_FUTURE, PROBLEM_FUTURE_TIME,
+         "a clock was far ahead, so writes may be dated in the future", NULL},
+        {STATUS_FULL, PROBLEM_CONFLICT, "too many backups are running",
+         "a backup that was killed counts for two more minutes"},
+        {0}};
 
-    if (result->status == STATUS_NO_HISTORY) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the snapshot of this backup has ended, or this peer does not know it",
-                       NULL);
-        edge_fault_hint(&fault,
-                        "start the backup again; a snapshot ends if it is not renewed for two "
-                        "minutes, or if a strong namespace is deleted or moved",
-                        NULL);
-    } else if (result->status == STATUS_UNSUPPORTED) {
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED, "the cluster has split into cells", NULL);
-    } else if (result->status == STATUS_FUTURE) {
-        edge_fault_set(&fault, PROBLEM_FUTURE_TIME,
-                       "a clock was far ahead, so writes may be dated in the future", NULL);
-    } else if (result->status == STATUS_FULL) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "too many backups are running", NULL);
-        edge_fault_hint(&fault, "a backup that was killed counts for two more minutes", NULL);
-    } else {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    edge_answer_fault(answer, &fault, result);
+    return edge_answer_listed(answer, result, refusals);
 }
 
 void edge_snapshot_opened(struct edge_answer *answer, const struct result *result)
 {
-    uint8_t time[8];
-    char digits[2 * sizeof time];
-    json_t *body;
+    json_t *body = json_object();
 
-    if (result->status != STATUS_OK) {
-        edge_snapshot_refuse(answer, result);
-        return;
-    }
-    bytes_store_u64(time, result->revision);
-    field_put_hex(time, sizeof time, digits);
-    body = json_object();
-    edge_json_put(body, "snapshot", json_stringn(digits, sizeof digits));
+    edge_json_put(body, "snapshot", edge_json_u64(result->revision));
     edge_json_put(body, "time", edge_json_time(op_time_ms(result->revision)));
     edge_json_reply(answer, 200, result, body);
-}
-
-void edge_snapshot_reply(struct edge_answer *answer, const struct result *result)
-{
-    if (result->status != STATUS_OK) {
-        edge_snapshot_refuse(answer, result);
-        return;
-    }
-    edge_answer_no_content(answer, result);
 }
 
 /* --- out */
@@ -200,7 +171,6 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "`degraded` cannot be combined with `partition`, `row` or `snapshot`");
-    call->op->kind = call->slot->kind = OP_SCAN;
     return VERDICT_OP;
 }
 
@@ -242,13 +212,11 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     uint8_t *room;
 
     if (result->status == STATUS_NO_HISTORY) {
-        edge_snapshot_refuse(answer, result);
+        (void)edge_snapshot_refuse(answer, result);
         return;
     }
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
+    if (edge_answer_failure(answer, result))
         return;
-    }
     for (uint32_t i = 0; i < result->scan.item_count; i++)
         count += edge_backup_includes(&result->scan.items[i]);
     edge_answer_head(answer, 200);
@@ -305,7 +273,6 @@ enum edge_verdict edge_restore_page(struct edge_call *call)
     if (!edge_restore_replace(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the parameter `replace` must be 16 hex digits and not zero");
-    call->op->kind = call->slot->kind = OP_RESTORE;
     return VERDICT_OP;
 }
 
@@ -379,10 +346,8 @@ void edge_restore_reply(struct edge_answer *answer, const struct result *result)
         edge_restore_refuse(answer, result);
         return;
     }
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
+    if (edge_answer_failure(answer, result))
         return;
-    }
     body = json_object();
     edge_json_put(body, "rows", json_integer(result->restore.row_count + answer->slot->limit));
     edge_json_put(body, "unchanged",

@@ -3,53 +3,17 @@
 
 #define EDGE_TOKEN_MAX 512u /* bytes of an invite */
 
-static enum edge_verdict edge_cluster_op(struct edge_call *call, enum op_kind kind)
-{
-    edge_kv_kind(call, kind);
-    return VERDICT_OP;
-}
-
-enum edge_verdict edge_cluster_self(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_SELF);
-}
-
-enum edge_verdict edge_cluster_summary(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_CLUSTER);
-}
-
 enum edge_verdict edge_cluster_metrics(struct edge_call *call)
 {
     if (edge_accepts(call, "application/openmetrics-text"))
         call->slot->type = slice_text("application/openmetrics-text; version=1.0.0; charset=utf-8");
-    return edge_cluster_op(call, OP_METRICS);
-}
-
-enum edge_verdict edge_cluster_leave(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_LEAVE);
-}
-
-enum edge_verdict edge_cluster_rejoin(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_REJOIN);
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_cluster_drain(struct edge_call *call)
 {
     call->op->drain.is_enabled = true;
-    return edge_cluster_op(call, OP_DRAIN);
-}
-
-enum edge_verdict edge_cluster_undrain(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_DRAIN);
-}
-
-enum edge_verdict edge_cluster_unblock(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_BLOCK);
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_cluster_ready(struct edge_call *call)
@@ -61,7 +25,7 @@ enum edge_verdict edge_cluster_ready(struct edge_call *call)
     if (edge_query_choice(call, "exclude", "founding store draining writable quorum seeds") == -2)
         return VERDICT_FAULT;
     (void)edge_query_get(call, "exclude", &call->slot->filter);
-    return edge_cluster_op(call, OP_READY);
+    return VERDICT_OP;
 }
 
 /* The tags that are asked for, spelled as in a self_record, for the answer. */
@@ -96,18 +60,13 @@ enum edge_verdict edge_cluster_members(struct edge_call *call)
     edge_cluster_tags(call);
     call->slot->is_http10 = call->head->is_http10;
     call->slot->is_stream = call->op->feed.is_followed = edge_stream_is_asked(call);
-    return edge_cluster_op(call, OP_MEMBERS);
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_cluster_member(struct edge_call *call)
 {
     call->slot->filter = edge_call_copy(call, call->parts[0]);
-    return edge_cluster_op(call, OP_MEMBERS);
-}
-
-enum edge_verdict edge_cluster_rtt(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_MEMBERS);
+    return VERDICT_OP;
 }
 
 static bool edge_cluster_timeout(struct edge_call *call)
@@ -140,7 +99,7 @@ enum edge_verdict edge_cluster_ring(struct edge_call *call)
         return VERDICT_FAULT;
     call->op->kv.is_verify = verify == 1;
     call->slot->is_verbose = verify == 1;
-    return edge_cluster_op(call, OP_LOOKUP);
+    return VERDICT_OP;
 }
 
 /* 64 hex digits are an id: 32 bytes in op.key, and no namespace. */
@@ -171,7 +130,7 @@ enum edge_verdict edge_cluster_forget(struct edge_call *call)
         return VERDICT_FAULT;
     call->op->forget.expels = revoke == 0;
     call->op->forget.is_forced = force == 0;
-    return edge_cluster_op(call, OP_FORGET);
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_cluster_overlay(struct edge_call *call)
@@ -181,25 +140,15 @@ enum edge_verdict edge_cluster_overlay(struct edge_call *call)
     if (!edge_cluster_timeout(call))
         return VERDICT_FAULT;
     if (!edge_query_get(call, "id", &id))
-        return edge_cluster_target(call) ? edge_cluster_op(call, OP_OVERLAY) : VERDICT_FAULT;
+        return edge_cluster_target(call) ? VERDICT_OP : VERDICT_FAULT;
     if (call->param_count > 1 || !edge_cluster_id(call, id, &call->op->overlay.id))
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "`id` must be 64 hex digits, and cannot be combined with `ns` or `key`");
-    return edge_cluster_op(call, OP_OVERLAY);
+    return VERDICT_OP;
 }
 
 /* --- JSON bodies */
-
-enum edge_verdict edge_cluster_join(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_JOIN);
-}
-
-enum edge_verdict edge_cluster_block(struct edge_call *call)
-{
-    return edge_cluster_op(call, OP_BLOCK);
-}
 
 /* Appends one text to the comma separated list; false when it is no seed or name. */
 static bool edge_list_add(struct buffer *list, const json_t *item)

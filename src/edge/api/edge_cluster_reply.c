@@ -34,14 +34,6 @@ static json_t *edge_weight_json(uint16_t weight)
     return weight % 256 ? edge_json_thousandths(weight * 1000u / 256) : json_integer(weight / 256);
 }
 
-static bool edge_reply_is_refused(struct edge_answer *answer, const struct result *result)
-{
-    if (result->status == STATUS_OK)
-        return false;
-    edge_answer_refuse(answer, result);
-    return true;
-}
-
 static const char *edge_self_state(const struct result_self *self)
 {
     if (self->place_state == PLACE_LEAVING || self->place_state == PLACE_OUT)
@@ -66,11 +58,8 @@ static json_t *edge_self_listeners(const struct edge *edge)
 void edge_self_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_self *self = result->view.self;
-    json_t *body, *part;
+    json_t *body = json_object(), *part;
 
-    if (edge_reply_is_refused(answer, result))
-        return;
-    body = json_object();
     edge_json_put(body, "id", edge_json_hex(self->id.bytes, NODE_ID_SIZE));
     edge_json_put(body, "name", edge_json_label(&self->name));
     edge_json_put(body, "version", json_string(answer->edge->config.version));
@@ -185,8 +174,6 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
     uint32_t counts[RANK_LEFT + 1] = {0};
     json_t *body, *members, *totals;
 
-    if (edge_reply_is_refused(answer, result))
-        return;
     if (answer->slot->is_begun) {
         edge_stream_event(answer, "member", NULL, edge_member_json(result->view.members));
         return;
@@ -223,12 +210,8 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
 
 void edge_rtt_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body, *peers;
+    json_t *body = json_object(), *peers = json_array();
 
-    if (edge_reply_is_refused(answer, result))
-        return;
-    body = json_object();
-    peers = json_array();
     edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
     for (uint32_t i = 0; i < result->view.member_count; i++) {
         const struct result_member *member = &result->view.members[i];
@@ -290,8 +273,6 @@ void edge_member_reply(struct edge_answer *answer, const struct result *result)
     const struct result_member *found = NULL;
     unsigned count = 0;
 
-    if (edge_reply_is_refused(answer, result))
-        return;
     for (uint32_t i = 0; i < result->view.member_count; i++) {
         if (!edge_member_fits(&result->view.members[i], answer->slot->filter))
             continue;
@@ -303,10 +284,8 @@ void edge_member_reply(struct edge_answer *answer, const struct result *result)
     } else if (count > 1) {
         edge_member_ambiguous(answer, result);
     } else {
-        struct edge_fault fault;
-
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no member has this name or id", NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no member has this name or id",
+                            NULL);
     }
 }
 
@@ -333,12 +312,8 @@ static json_t *edge_owner_json(const struct result_owner *owner, unsigned rank, 
 void edge_ring_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_agreed = true, is_verify = answer->slot->is_verbose;
-    json_t *body, *owners;
+    json_t *body = json_object(), *owners = json_array();
 
-    if (edge_reply_is_refused(answer, result))
-        return;
-    body = json_object();
-    owners = json_array();
     for (uint32_t i = 0; i < result->lookup.owner_count; i++) {
         const struct result_owner *owner = &result->lookup.owners[i];
 
@@ -361,14 +336,11 @@ void edge_overlay_reply(struct edge_answer *answer, const struct result *result)
     json_t *body, *steps;
 
     if (result->status == STATUS_MISSING) {
-        struct edge_fault fault;
-
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "this peer knows no other live peer to query",
-                       NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND,
+                            "this peer knows no other live peer to query", NULL);
         return;
     }
-    if (edge_reply_is_refused(answer, result))
+    if (edge_answer_failure(answer, result))
         return;
     body = json_object();
     steps = json_array();
@@ -389,7 +361,7 @@ void edge_overlay_reply(struct edge_answer *answer, const struct result *result)
 }
 
 /* What an administrator asked of this peer and it does not do: why, and what to do instead. */
-static const struct edge_refusal {
+static const struct admin_refusal {
     enum op_kind kind;
     enum status status;
     enum edge_problem problem;
@@ -416,19 +388,15 @@ static const struct edge_refusal {
 
 static bool edge_is_refusal(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
-
     for (size_t i = 0; i < sizeof edge_refusals / sizeof *edge_refusals; i++) {
-        const struct edge_refusal *refusal = &edge_refusals[i];
+        const struct admin_refusal *row = &edge_refusals[i];
 
-        if (refusal->kind != result->kind || refusal->status != result->status)
+        if (row->kind != result->kind || row->status != result->status)
             continue;
-        edge_fault_set(&fault, refusal->problem, refusal->detail, NULL);
-        edge_fault_hint(&fault, refusal->hint, NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, row->problem, row->detail, row->hint);
         return true;
     }
-    return edge_reply_is_refused(answer, result);
+    return edge_answer_failure(answer, result);
 }
 
 void edge_accepted_reply(struct edge_answer *answer, const struct result *result)

@@ -255,15 +255,6 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
     edge_answer_fault(answer, &fault, result);
 }
 
-static void crdt_missing(struct edge_answer *answer, const struct result *result,
-                         const char *detail)
-{
-    struct edge_fault fault;
-
-    edge_fault_set(&fault, PROBLEM_NOT_FOUND, detail, NULL);
-    edge_answer_fault(answer, &fault, result);
-}
-
 /* ?field=: what the one field holds. */
 static void crdt_one_field(struct edge_answer *answer, const struct result *result, json_t *body)
 {
@@ -281,7 +272,7 @@ static void crdt_one_field(struct edge_answer *answer, const struct result *resu
         edge_json_reply(answer, 200, result, body);
     } else {
         json_decref(body);
-        crdt_missing(answer, result, "the map has no such field");
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "the map has no such field", NULL);
     }
     json_decref(map);
 }
@@ -305,12 +296,11 @@ static void crdt_redis(struct edge_answer *answer, const struct result *result)
     const struct result_value *value = &result->values[0];
     bool *is_long = &answer->slot->has_long_reals;
     json_t *body, *held = result->value_count > 0 ? edge_redis_value(value->body, is_long) : NULL;
-    struct edge_fault fault;
 
     if (!held) {
-        edge_fault_set(&fault, PROBLEM_TOO_LARGE, "the value is too large for one response", NULL);
-        edge_fault_hint(&fault, "read it in parts with a Redis client", NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_TOO_LARGE,
+                            "the value is too large for one response",
+                            "read it in parts with a Redis client");
         return;
     }
     body = json_object();
@@ -349,13 +339,9 @@ static void crdt_answer(struct edge_answer *answer, const struct result *whole)
     json_t *body;
 
     if (result->is_beyond && type == TYPE_COUNTER) {
-        struct edge_fault fault;
-
-        edge_fault_set(&fault, PROBLEM_COUNTER_OVERFLOW,
-                       "concurrent increments overflowed the 64-bit counter", NULL);
-        edge_fault_hint(&fault, "add a number of the opposite sign to bring it back into range",
-                        NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_COUNTER_OVERFLOW,
+                            "concurrent increments overflowed the 64-bit counter",
+                            "add a number of the opposite sign to bring it back into range");
         return;
     }
     if (type == TYPE_REDIS) {
@@ -392,9 +378,9 @@ void edge_crdt_reply_read(struct edge_answer *answer, const struct result *resul
     } else if (is_member && (result->status == STATUS_OK || result->status == STATUS_MISSING)) {
         crdt_one_member(answer, result, read);
     } else if (read && read->is_missing && result->status == STATUS_OK) {
-        crdt_missing(answer, result, "the map has no such field");
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "the map has no such field", NULL);
     } else if (result->status == STATUS_MISSING) {
-        crdt_missing(answer, result, "the key has no value");
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "the key has no value", NULL);
     } else if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
     } else if (crdt_is_mixed(result->types)) {

@@ -2,24 +2,6 @@
  * (docs/how-to/troubleshoot.md#inspect-one-peer). */
 #include "edge_api_impl.h"
 
-enum edge_verdict edge_debug_hot(struct edge_call *call)
-{
-    edge_kv_kind(call, OP_HOT);
-    return VERDICT_OP;
-}
-
-enum edge_verdict edge_debug_conflicts(struct edge_call *call)
-{
-    edge_kv_kind(call, OP_CONFLICTS);
-    return VERDICT_OP;
-}
-
-enum edge_verdict edge_debug_gossip(struct edge_call *call)
-{
-    edge_kv_kind(call, OP_GOSSIP);
-    return VERDICT_OP;
-}
-
 static json_t *debug_body(const struct edge_answer *answer)
 {
     json_t *body = json_object();
@@ -33,10 +15,6 @@ void edge_debug_keys_reply(struct edge_answer *answer, const struct result *resu
     bool is_hot = result->kind == OP_HOT;
     json_t *body, *keys;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     body = debug_body(answer);
     keys = json_array();
     for (uint32_t i = 0; i < result->found.count; i++) {
@@ -62,10 +40,6 @@ void edge_debug_gossip_reply(struct edge_answer *answer, const struct result *re
     const struct result_gossip *gossip = result->gossip;
     json_t *body, *totals;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     body = debug_body(answer);
     totals = json_object();
     edge_json_put(body, "incarnation", edge_json_number(gossip->incarnation));

@@ -81,7 +81,6 @@ enum edge_verdict edge_events(struct edge_call *call)
 {
     if (!events_topics(call))
         return VERDICT_FAULT;
-    edge_kv_kind(call, OP_EVENTS);
     call->slot->is_http10 = call->head->is_http10;
     call->slot->is_stream = call->op->feed.is_followed = edge_stream_is_asked(call);
     return VERDICT_OP;
@@ -124,10 +123,6 @@ void edge_events_reply(struct edge_answer *answer, const struct result *result)
     json_t *body, *events;
     char name[64];
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     if (result->is_more) {
         if (!answer->slot->is_begun)
             edge_stream_begin(answer, result);

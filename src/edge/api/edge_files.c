@@ -266,15 +266,13 @@ enum edge_verdict edge_files_get(struct edge_call *call)
 void edge_files_get_reply(struct edge_answer *answer, const struct result *result)
 {
     struct edge_download *download = &((struct files_request *)answer->slot->route_data)->download;
-    struct edge_fault fault;
 
     if (!download->has_begun && files_refuse(answer))
         return;
     if (download->status == 416) {
         answer->slot->body_size = download->read.info.size;
-        edge_fault_set(&fault, PROBLEM_RANGE_NOT_SATISFIABLE,
-                       "the range begins after the end of the file", NULL);
-        edge_answer_fault(answer, &fault, NULL);
+        edge_answer_problem(answer, NULL, PROBLEM_RANGE_NOT_SATISFIABLE,
+                            "the range begins after the end of the file", NULL);
         return;
     }
     if (!download->has_begun) {

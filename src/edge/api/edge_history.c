@@ -14,7 +14,6 @@ enum edge_verdict edge_history_list(struct edge_call *call)
     struct op *op = call->op;
     struct slice next;
 
-    edge_kv_kind(call, OP_VERSIONS);
     op->versions.limit = VERSIONS_DEFAULT;
     if (!edge_kv_target(call) || !edge_past_allows(call) ||
         !edge_query_number(call, "limit", LIST_LIMIT_DEFAULT, &op->versions.limit))
@@ -60,13 +59,8 @@ static json_t *history_version(const struct result_version *version)
 void edge_history_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct dot *next = &result->versions.next;
-    json_t *body, *versions;
+    json_t *body = json_object(), *versions;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    body = json_object();
     edge_json_put(body, "versions", versions = json_array());
     for (uint32_t i = 0; i < result->versions.count; i++)
         (void)json_array_append_new(versions, history_version(&result->versions.items[i]));
@@ -98,7 +92,6 @@ enum edge_verdict edge_purge(struct edge_call *call)
 {
     struct purge_request *request;
 
-    edge_kv_kind(call, OP_PURGE);
     if (!edge_kv_target(call))
         return VERDICT_FAULT;
     if (call->op->condition || call->op->session.size > 0 || call->head->seen[EDGE_FIELD_CONTEXT] ||

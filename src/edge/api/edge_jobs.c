@@ -9,7 +9,6 @@
 
 enum edge_verdict edge_jobs(struct edge_call *call)
 {
-    call->op->kind = call->slot->kind = OP_JOBS;
     call->slot->filter = edge_call_copy(call, call->parts[0]); /* empty: all */
     return VERDICT_OP;
 }
@@ -181,10 +180,8 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
         jobs_refuse_stalled(answer, result);
         return;
     }
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
+    if (edge_answer_failure(answer, result))
         return;
-    }
     jobs = json_array();
     for (uint32_t i = 0; i < result->jobs.count; i++) {
         json_t *job = job_json(&result->jobs.items[i]);
@@ -240,14 +237,10 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
     struct edge_fault fault;
 
     if (result->status == STATUS_CONFLICT) {
-        edge_fault_of_result(&fault, result);
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "this peer is already running a bulk deletion",
-                       NULL);
-        edge_fault_hint(&fault,
-                        "use another peer, or wait for the deletion to finish; `GET /v1/jobs` "
-                        "shows its progress",
-                        NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_CONFLICT,
+                            "this peer is already running a bulk deletion",
+                            "use another peer, or wait for the deletion to finish; `GET /v1/jobs` "
+                            "shows its progress");
     } else if (result->status != STATUS_OK && result->jobs.count > 0) {
         bool is_cancelled = result->jobs.items[0].state == JOB_CANCELLED;
         char done[EDGE_NUMBER_TEXT];
@@ -272,7 +265,6 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
 
 enum edge_verdict edge_weight(struct edge_call *call)
 {
-    call->op->kind = call->slot->kind = OP_WEIGHT;
     call->op->weight.peer = edge_call_copy(call, call->parts[0]);
     return VERDICT_OP;
 }
@@ -319,33 +311,18 @@ enum edge_verdict edge_weight_body(struct edge_call *call, struct slice body)
 
 void edge_weight_reply(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
+    static const struct edge_refusal refusals[] = {
+        {STATUS_PRECONDITION, PROBLEM_CONFLICT,
+         "the peer cannot reach a majority of the cluster, so no data would move",
+         "retry when `gossamer members` shows the other peers as alive"},
+        {STATUS_MISSING, PROBLEM_NOT_FOUND, "no member has this name or id", NULL},
+        {STATUS_CONFLICT, PROBLEM_CONFLICT,
+         "the peer is joining, leaving or changing the number of replicas, or no other peer would "
+         "be "
+         "left to store the data",
+         NULL},
+        {0}};
 
-    if (result->status == STATUS_OK) {
+    if (!edge_answer_listed(answer, result, refusals))
         edge_json_reply(answer, 202, result, json_pack("{s:s}", "state", "weighing"));
-        return;
-    }
-    if (result->status != STATUS_CONFLICT && result->status != STATUS_MISSING &&
-        result->status != STATUS_PRECONDITION) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    if (result->status == STATUS_PRECONDITION) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the peer cannot reach a majority of the cluster, so no data would move",
-                       NULL);
-        edge_fault_hint(&fault, "retry when `gossamer members` shows the other peers as alive",
-                        NULL);
-        edge_answer_fault(answer, &fault, result);
-        return;
-    }
-    edge_fault_of_result(&fault, result);
-    edge_fault_set(
-        &fault, fault.problem,
-        result->status == STATUS_MISSING
-            ? "no member has this name or id"
-            : "the peer is joining, leaving or changing the number of replicas, or no other peer "
-              "would be left to store the data",
-        NULL);
-    edge_answer_fault(answer, &fault, result);
 }

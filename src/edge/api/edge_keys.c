@@ -10,7 +10,6 @@ static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
     uint64_t id;
     int force = 0;
 
-    edge_kv_kind(call, OP_KEYS);
     call->op->keys.step = step;
     if (step == KEY_LIST || step == KEY_INSTALL)
         return VERDICT_OP;
@@ -155,7 +154,6 @@ void edge_keys_reply(struct edge_answer *answer, const struct result *result)
 
 enum edge_verdict edge_invite(struct edge_call *call)
 {
-    edge_kv_kind(call, OP_INVITE);
     call->op->invite.ttl_ms = 3600000;
     call->op->invite.uses = 1;
     return VERDICT_OP;
@@ -188,13 +186,8 @@ enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body)
 
 void edge_invite_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body;
+    json_t *body = json_object();
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    body = json_object();
     edge_json_put(body, "token", edge_json_text(result->invite.secret));
     edge_json_put(body, "expires", edge_json_time(result->invite.expires_ms));
     edge_json_reply(answer, 201, result, body);

@@ -272,7 +272,6 @@ enum edge_verdict edge_kv_list(struct edge_call *call)
     struct op *op = call->op;
     int values = edge_query_choice(call, "values", "true false");
 
-    edge_kv_kind(call, OP_LIST);
     op->list.limit = LIST_LIMIT_DEFAULT;
     if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call) ||
         !edge_query_number(call, "limit", LIST_LIMIT_MAX, &op->list.limit) ||
@@ -301,7 +300,6 @@ enum edge_verdict edge_kv_erase(struct edge_call *call)
     int awaits = edge_query_choice(call, "await", "false true");
     struct slice confirm;
 
-    edge_kv_kind(call, OP_ERASE);
     op->awaits_job = awaits == 1;
     if (awaits == -2 || !edge_path_ns(call, call->parts[0], &call->slot->ns) ||
         !edge_kv_common(call))

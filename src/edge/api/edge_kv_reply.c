@@ -127,12 +127,9 @@ static void edge_kv_range(struct edge_answer *answer, uint64_t first, size_t par
 
 static void edge_kv_beyond(struct edge_answer *answer, const struct result *result, size_t size)
 {
-    struct edge_fault fault;
-
     answer->slot->body_size = size;
-    edge_fault_set(&fault, PROBLEM_RANGE_NOT_SATISFIABLE,
-                   "the requested range starts after the end of the value", NULL);
-    edge_answer_fault(answer, &fault, result);
+    edge_answer_problem(answer, result, PROBLEM_RANGE_NOT_SATISFIABLE,
+                        "the requested range starts after the end of the value", NULL);
 }
 
 static void edge_kv_value(struct edge_answer *answer, const struct result *result,
@@ -310,15 +307,6 @@ static void edge_kv_unmet(struct edge_answer *answer, const struct result *resul
     edge_answer_refuse(answer, &unmet);
 }
 
-static void edge_kv_missing(struct edge_answer *answer, const struct result *result,
-                            const char *detail)
-{
-    struct edge_fault fault;
-
-    edge_fault_set(&fault, PROBLEM_NOT_FOUND, detail, NULL);
-    edge_answer_fault(answer, &fault, result);
-}
-
 /* What the conditions say of the value that would be sent: OK, NOT_MODIFIED or PRECONDITION. Those
  * about entity tags were looked at by the core, and count more than dates. */
 static enum status edge_kv_condition(const struct http_slot *slot, enum status status,
@@ -347,10 +335,11 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
         return;
     }
     if (status == STATUS_MISSING || !value || value->is_tombstone) {
-        edge_kv_missing(answer, result,
-                        !answer->slot->is_past ? "the key has no value"
-                        : answer->slot->at_ms  ? "the key had no value at that time"
-                                               : "that version does not exist, or is a deletion");
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND,
+                            !answer->slot->is_past ? "the key has no value"
+                            : answer->slot->at_ms  ? "the key had no value at that time"
+                                                  : "that version does not exist, or is a deletion",
+                            NULL);
         return;
     }
     status = edge_kv_condition(answer->slot, status, value);
@@ -370,7 +359,8 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
     if (value)
         edge_kv_value(answer, result, value);
     else
-        edge_kv_missing(answer, result, "no sibling has this entity tag");
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no sibling has this entity tag",
+                            NULL);
 }
 
 static void edge_kv_location(struct edge_answer *answer)
@@ -398,10 +388,8 @@ void edge_kv_reply_write(struct edge_answer *answer, const struct result *result
         edge_crdt_mismatch(answer, result);
         return;
     }
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
+    if (edge_answer_failure(answer, result))
         return;
-    }
     if (result->jobs.count > 0) { /* more than a request has time for */
         edge_erase_reply(answer, result);
         return;

@@ -180,10 +180,6 @@ void edge_list_reply(struct edge_answer *answer, const struct result *result)
     struct list_page page = {0};
     json_t *body;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     if (!answer->slot->is_past) /* a watch cannot continue from a listing of the past */
         page.cursor = result->list.cursor;
     body = json_object();

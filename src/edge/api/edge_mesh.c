@@ -8,7 +8,6 @@ enum edge_verdict edge_mesh(struct edge_call *call)
 {
     struct slice since;
 
-    edge_kv_kind(call, OP_MESH);
     call->slot->is_verbose = edge_auth_is_admin(call); /* whoever may see all keys hears names */
     call->op->mesh.with_history = edge_query_get(call, "since", &since);
     if (call->op->mesh.with_history &&
@@ -203,15 +202,8 @@ void edge_mesh_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_mesh *mesh = result->mesh;
     bool is_named = answer->slot->is_verbose;
-    json_t *body, *peers, *conflicts;
+    json_t *body = json_object(), *peers = json_array(), *conflicts = json_object();
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    body = json_object();
-    peers = json_array();
-    conflicts = json_object();
     edge_json_put(body, "at", edge_json_time(mesh->wall_ms));
     if (result->is_one_cell)
         edge_json_put(body, "one_cell", json_true());

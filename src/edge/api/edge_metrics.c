@@ -201,10 +201,7 @@ void edge_metrics_reply(struct edge_answer *answer, const struct result *result)
     struct buffer text, open;
     struct edge_out out;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
+    (void)result;
     buffer_init(&text, 1u << 20);
     edge_out_begin(&out, &text, 8192);
     edge_metrics_put(&out, &answer->edge->config);

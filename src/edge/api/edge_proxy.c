@@ -15,7 +15,6 @@
 
 enum edge_verdict edge_proxy_list(struct edge_call *call)
 {
-    edge_kv_kind(call, OP_SERVICE);
     call->slot->key = edge_call_copy(call, call->parts[0]);
     call->slot->has_values = edge_auth_may_write(call);
     call->op->service.step = SERVICE_WAIT; /* fails while the catalog may be incomplete */
@@ -375,9 +374,8 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
         edge_json_reply(answer, result->is_created ? 201 : 200, result,
                         proxy_json(answer, instance));
     } else if (result->status == STATUS_MISSING || answer->slot->route->methods & EDGE_SAFE) {
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route with this id", NULL);
-        edge_fault_hint(&fault, "`GET /v1/routes` lists all routes", NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "there is no route with this id",
+                            "`GET /v1/routes` lists all routes");
     } else {
         edge_answer_no_content(answer, result);
     }
@@ -386,14 +384,8 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
 void edge_proxy_list_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    json_t *body, *routes;
+    json_t *body = json_object(), *routes = json_array();
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    body = json_object();
-    routes = json_array();
     for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
         (void)json_array_append_new(routes, proxy_json(answer, catalog_route(catalog, i)));
     edge_json_put(body, "routes", routes);

@@ -8,7 +8,6 @@ enum edge_verdict edge_ring(struct edge_call *call)
 {
     struct slice ns;
 
-    edge_kv_kind(call, OP_RING);
     if (edge_query_get(call, "ns", &ns) && !edge_path_ns(call, ns, &call->op->ns))
         return VERDICT_FAULT;
     call->slot->is_lines = call->op->ring.with_partitions =
@@ -107,10 +106,6 @@ void edge_ring_all_reply(struct edge_answer *answer, const struct result *result
     const struct result_ring *ring = result->ring.shares;
     json_t *body;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     if (answer->slot->is_lines) {
         edge_answer_head(answer, 200);
         edge_answer_route(answer, result);
@@ -175,7 +170,6 @@ enum edge_verdict edge_preview(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "specify the change to preview with `add=N`, `remove=PEER,..` or `weight=PEER:N,..`");
-    call->op->kind = call->slot->kind = OP_PREVIEW;
     call->op->preview.added_peers = (uint32_t)add;
     call->op->preview.weights = slice_of(call->slot->base.body.data, call->slot->base.body.size);
     return VERDICT_OP;
@@ -186,16 +180,12 @@ void edge_preview_reply(struct edge_answer *answer, const struct result *result)
     json_t *body, *moves;
 
     if (result->status == STATUS_MISSING) {
-        struct edge_fault fault;
-
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no member has this name or id", NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no member has this name or id",
+                            NULL);
         return;
     }
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
+    if (edge_answer_failure(answer, result))
         return;
-    }
     body = json_object();
     moves = json_array();
     for (uint32_t i = 0; i < result->preview.flow_count; i++) {

@@ -16,7 +16,6 @@ enum edge_verdict edge_rollback(struct edge_call *call)
 {
     struct rollback_request *request;
 
-    edge_kv_kind(call, OP_ROLLBACK);
     if (!edge_path_ns(call, call->parts[0], &call->slot->ns) ||
         (call->token &&
          !edge_auth_permits(SCOPE_READ, edge_auth_granted(call->token), call->fault)))

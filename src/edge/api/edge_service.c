@@ -440,10 +440,6 @@ void edge_service_list_reply(struct edge_answer *answer, const struct result *re
     uint32_t at = catalog && name.size > 0 ? catalog_first(catalog, name) : 0;
     json_t *body, *services;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     if (name.size > 0) {
         body = service_json(answer->edge, name, &at);
     } else {

@@ -8,25 +8,16 @@
 #include <stdio.h>
 
 #define SPACE_DEFAULT "_default"
-#define SPACE_UPGRADE                                                                              \
-    "upgrade every peer first, or run `gossamer forget` for peers that are gone for good"
-
-static enum edge_verdict space_op(struct edge_call *call, enum op_kind kind)
-{
-    call->op->kind = kind;
-    call->slot->kind = kind;
-    call->op->ns = call->slot->ns;
-    return VERDICT_OP;
-}
 
 /* The namespace of the path, or "_default". */
-static bool space_name(struct edge_call *call)
+enum edge_verdict edge_space_name(struct edge_call *call)
 {
-    if (slice_equal(call->parts[0], slice_text(SPACE_DEFAULT))) {
+    if (slice_equal(call->parts[0], slice_text(SPACE_DEFAULT)))
         call->slot->ns = edge_call_copy(call, call->parts[0]);
-        return true;
-    }
-    return edge_path_ns(call, call->parts[0], &call->slot->ns);
+    else if (!edge_path_ns(call, call->parts[0], &call->slot->ns))
+        return VERDICT_FAULT;
+    call->op->ns = call->slot->ns;
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_space_list(struct edge_call *call)
@@ -36,12 +27,7 @@ enum edge_verdict edge_space_list(struct edge_call *call)
 
     call->op->space.with_sizes = call->slot->is_verbose = sizes == 1;
     call->op->consistency = consistency == 1 ? CONSISTENCY_QUORUM : CONSISTENCY_DEFAULT;
-    return sizes == -2 || consistency == -2 ? VERDICT_FAULT : space_op(call, OP_SPACE_LIST);
-}
-
-enum edge_verdict edge_space_get(struct edge_call *call)
-{
-    return space_name(call) ? space_op(call, OP_SPACE_GET) : VERDICT_FAULT;
+    return sizes == -2 || consistency == -2 ? VERDICT_FAULT : VERDICT_OP;
 }
 
 enum edge_verdict edge_space_put(struct edge_call *call)
@@ -56,12 +42,7 @@ enum edge_verdict edge_space_put(struct edge_call *call)
     call->op->space.is_dry_run = call->slot->is_dry_run = dry_run == 1;
     call->op->space.is_patch = call->head->method == EDGE_PATCH;
     call->op->space.is_forced = force == 1;
-    return force != -2 && space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
-}
-
-enum edge_verdict edge_space_delete(struct edge_call *call)
-{
-    return space_name(call) ? space_op(call, OP_SPACE_DELETE) : VERDICT_FAULT;
+    return force != -2 ? edge_space_name(call) : VERDICT_FAULT;
 }
 
 /* --- the body of a PUT */
@@ -398,38 +379,43 @@ static bool space_refuse_history(struct edge_answer *answer, const struct result
     return true;
 }
 
-/* Replaces `fault` if the result refuses a placement. */
-static void space_refuse_placement(struct edge_fault *fault, const struct result *result)
-{
-    if (result->status == STATUS_RECOVERING) {
-        edge_fault_set(fault, PROBLEM_CONFLICT,
-                       "the keys cannot move while a peer is down or has a full disk", NULL);
-        edge_fault_hint(
-            fault,
-            "start that peer or free its disk, or run `gossamer forget` if it is gone for good",
-            NULL);
-    } else if (result->status == STATUS_NOT_OWNER) {
-        edge_fault_set(fault, PROBLEM_NOT_IMPLEMENTED,
-                       "`placement=together` needs a cluster that has not split into cells, and "
-                       "that has 8 to 32,768 partitions",
-                       NULL);
-    } else if (result->status == STATUS_ONE_ORDER) {
-        edge_fault_set(fault, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
-                       NULL);
-        edge_fault_hint(fault, "specify `placement=spread` with the other `conflict`", NULL);
-    }
-}
+static const struct edge_refusal space_refusals[] = {
+    {STATUS_RECOVERING, PROBLEM_CONFLICT,
+     "the keys cannot move while a peer is down or has a full disk",
+     "start that peer or free its disk, or run `gossamer forget` if it is gone for good"},
+    {STATUS_NOT_OWNER, PROBLEM_NOT_IMPLEMENTED,
+     "`placement=together` needs a cluster that has not split into cells, and "
+     "that has 8 to 32,768 partitions",
+     NULL},
+    {STATUS_ONE_ORDER, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
+     "specify `placement=spread` with the other `conflict`"},
+    {STATUS_MISSING, PROBLEM_NOT_FOUND, "the namespace has no settings of its own",
+     "it uses the settings at /v1/namespaces/_default"},
+    {STATUS_UNSUPPORTED, PROBLEM_NOT_IMPLEMENTED,
+     "this cluster has split into cells, or has no separate partitions left for "
+     "the namespace",
+     "use the number of replicas that `_default` has, or change that one"},
+    {STATUS_TYPE, PROBLEM_CONFLICT,
+     "`replicas` and `conflict=strong` cannot be reset; specify a value", NULL},
+    {STATUS_BUSY, PROBLEM_CONFLICT,
+     "the number of replicas or the placement is already changing, or this peer "
+     "is rebalancing",
+     "wait for the job or cancel it; `GET /v1/jobs` shows its progress"},
+    {STATUS_PERMISSION, PROBLEM_CONFLICT,
+     "too many peers are down, recovering or have a full disk: some keys could "
+     "have no quorum with that number of replicas",
+     "start those peers or free their disks, or run `gossamer forget` for peers "
+     "that are gone for good"},
+    {STATUS_FOREIGN, PROBLEM_CONFLICT, "a peer with an older version does not support this setting",
+     "upgrade every peer first, or run `gossamer forget` for peers that are gone for good"},
+    {STATUS_FULL, PROBLEM_CONFLICT, "at most 256 namespaces can have their own settings", NULL},
+    {0}};
 
 static void space_refuse(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
 
-    edge_fault_of_result(&fault, result);
-    space_refuse_placement(&fault, result);
-    if (result->status == STATUS_MISSING) {
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the namespace has no settings of its own", NULL);
-        edge_fault_hint(&fault, "it uses the settings at /v1/namespaces/_default", NULL);
-    } else if (result->status == STATUS_CONFLICT && result->since_ms != 0) {
+    if (result->status == STATUS_CONFLICT && result->since_ms != 0) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "this change needs a namespace without history",
                        NULL);
         edge_fault_hint(&fault,
@@ -449,41 +435,10 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                             : "a PUT with the body `{}` resets the namespace's other settings and "
                               "keeps its keys and replicas",
                         NULL);
-    } else if (result->status == STATUS_UNSUPPORTED) {
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
-                       "this cluster has split into cells, or has no separate partitions left for "
-                       "the namespace",
-                       NULL);
-        edge_fault_hint(&fault,
-                        "use the number of replicas that `_default` has, or change that one", NULL);
-    } else if (result->status == STATUS_TYPE) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "`replicas` and `conflict=strong` cannot be reset; specify a value", NULL);
     } else if (result->status == STATUS_MISMATCH) {
         space_refuse_shared(&fault, result);
-    } else if (result->status == STATUS_BUSY) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the number of replicas or the placement is already changing, or this peer "
-                       "is rebalancing",
-                       NULL);
-        edge_fault_hint(&fault, "wait for the job or cancel it; `GET /v1/jobs` shows its progress",
-                        NULL);
-    } else if (result->status == STATUS_PERMISSION) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "too many peers are down, recovering or have a full disk: some keys could "
-                       "have no quorum with that number of replicas",
-                       NULL);
-        edge_fault_hint(&fault,
-                        "start those peers or free their disks, or run `gossamer forget` for peers "
-                        "that are gone for good",
-                        NULL);
-    } else if (result->status == STATUS_FOREIGN) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "a peer with an older version does not support this setting", NULL);
-        edge_fault_hint(&fault, SPACE_UPGRADE, NULL);
-    } else if (result->status == STATUS_FULL) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "at most 256 namespaces can have their own settings", NULL);
+    } else if (!edge_fault_lookup(&fault, space_refusals, result->status)) {
+        edge_fault_of_result(&fault, result);
     }
     edge_answer_fault(answer, &fault, result);
 }

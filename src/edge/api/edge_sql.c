@@ -263,18 +263,14 @@ enum edge_verdict edge_index_change(struct edge_call *call)
 
 void edge_indexes_reply(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
+    static const struct edge_refusal refusals[] = {
+        {STATUS_MISSING, PROBLEM_NOT_FOUND, "there is no such index", NULL},
+        {STATUS_FULL, PROBLEM_CONFLICT, "a cluster may have at most 64 indexes", NULL},
+        {0}};
     json_t *list;
 
-    if (result->status != STATUS_OK) {
-        edge_fault_of_result(&fault, result);
-        if (result->status == STATUS_MISSING)
-            edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no such index", NULL);
-        if (result->status == STATUS_FULL)
-            edge_fault_set(&fault, PROBLEM_CONFLICT, "a cluster may have at most 64 indexes", NULL);
-        edge_answer_fault(answer, &fault, result);
+    if (edge_answer_listed(answer, result, refusals))
         return;
-    }
     list = json_array();
     for (uint32_t i = 0; i < result->indexes.count; i++) {
         const struct result_index *index = &result->indexes.items[i];

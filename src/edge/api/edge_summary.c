@@ -521,14 +521,8 @@ static json_t *edge_summary_leases(const struct result_cluster *c)
 void edge_summary_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_cluster *c = result->view.cluster;
-    json_t *body, *partitions;
+    json_t *body = json_object(), *partitions = json_object();
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    body = json_object();
-    partitions = json_object();
     edge_json_put(body, "health",
                   json_string(edge_summary_health(c, edge_summary_other_cells(result))));
     edge_json_put(body, "ready", json_boolean(c->is_ready));

@@ -48,10 +48,6 @@ void edge_table_reply(struct edge_answer *answer, const struct result *result)
     SCRATCH struct table table;
     json_t *body;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     if (!table_open(result, &table)) {
         edge_txn_mismatch(answer, result);
         return;

@@ -6,21 +6,16 @@
 static const char *const scope_names[] = {"read", "write", "metrics",
                                           "admin"}; /* bits of TOKEN_* */
 
-static enum edge_verdict tokens_step(struct edge_call *call, enum token_step step)
-{
-    edge_kv_kind(call, OP_TOKENS);
-    call->op->tokens.step = step;
-    return VERDICT_OP;
-}
-
 enum edge_verdict edge_tokens_list(struct edge_call *call)
 {
-    return tokens_step(call, TOKENS_LIST);
+    call->op->tokens.step = TOKENS_LIST;
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_tokens_add(struct edge_call *call)
 {
-    return tokens_step(call, TOKENS_CREATE);
+    call->op->tokens.step = TOKENS_CREATE;
+    return VERDICT_OP;
 }
 
 /* Whether nobody could make or revoke tokens any more without this one, while others are still
@@ -63,7 +58,8 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
                         NULL);
         return VERDICT_FAULT;
     }
-    return tokens_step(call, TOKENS_REVOKE);
+    call->op->tokens.step = TOKENS_REVOKE;
+    return VERDICT_OP;
 }
 
 /* --- the body of a POST */
@@ -186,21 +182,17 @@ static json_t *token_json(const struct token *token)
 
 void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
+    static const struct edge_refusal refusals[] = {
+        {STATUS_MISSING, PROBLEM_NOT_FOUND, "there is no token with this id", NULL},
+        {STATUS_FULL, PROBLEM_CONFLICT,
+         "the cluster has had 1000 tokens, which is the limit; revoked tokens "
+         "count toward it",
+         NULL},
+        {0}};
     json_t *body, *rows;
 
-    if (result->status != STATUS_OK) {
-        edge_fault_of_result(&fault, result);
-        if (result->status == STATUS_MISSING)
-            edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no token with this id", NULL);
-        else if (result->status == STATUS_FULL)
-            edge_fault_set(&fault, PROBLEM_CONFLICT,
-                           "the cluster has had 1000 tokens, which is the limit; revoked tokens "
-                           "count toward it",
-                           NULL);
-        edge_answer_fault(answer, &fault, result);
+    if (edge_answer_listed(answer, result, refusals))
         return;
-    }
     if (!result->tokens.items) { /* revoked */
         edge_answer_no_content(answer, result);
         return;
@@ -301,14 +293,12 @@ void edge_s3_key_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct buffer *stored = &answer->slot->base.body;
     bool is_put = answer->slot->kind == OP_PUT;
-    struct edge_fault fault;
 
     if (result->status == STATUS_PRECONDITION || result->status == STATUS_MISSING) {
-        edge_fault_set(&fault, is_put ? PROBLEM_CONFLICT : PROBLEM_NOT_FOUND,
-                       is_put ? "an access key with this id exists"
-                              : "there is no access key with this id",
-                       NULL);
-        edge_answer_fault(answer, &fault, NULL);
+        edge_answer_problem(answer, NULL, is_put ? PROBLEM_CONFLICT : PROBLEM_NOT_FOUND,
+                            is_put ? "an access key with this id exists"
+                                   : "there is no access key with this id",
+                            NULL);
     } else if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
     } else if (is_put) {
@@ -329,13 +319,8 @@ enum edge_verdict edge_s3_keys(struct edge_call *call)
 
 void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *keys;
+    json_t *keys = json_array();
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
-    keys = json_array();
     for (uint32_t i = 0; i < result->list.item_count; i++) {
         const struct result_item *item = &result->list.items[i];
 

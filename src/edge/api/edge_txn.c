@@ -436,18 +436,14 @@ void edge_txn_reply(struct edge_answer *answer, const struct result *result)
 
 void edge_txn_mismatch(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
-
-    if (result->types == 1u << TYPE_TABLE) {
-        edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key is a lock that is currently held",
-                       NULL);
-        edge_fault_hint(&fault, "use another key, or change this one through /v1/locks/", NULL);
-    } else {
-        edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds a plain value, not a table",
-                       NULL);
-        edge_fault_hint(&fault, "use another key; `DELETE /v1/kv/NS/KEY` removes this one", NULL);
-    }
-    edge_answer_fault(answer, &fault, result);
+    if (result->types == 1u << TYPE_TABLE)
+        edge_answer_problem(answer, result, PROBLEM_TYPE_MISMATCH,
+                            "the key is a lock that is currently held",
+                            "use another key, or change this one through /v1/locks/");
+    else
+        edge_answer_problem(answer, result, PROBLEM_TYPE_MISMATCH,
+                            "the key holds a plain value, not a table",
+                            "use another key; `DELETE /v1/kv/NS/KEY` removes this one");
 }
 
 /* --- reading */

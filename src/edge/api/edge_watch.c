@@ -76,7 +76,6 @@ enum edge_verdict edge_watch(struct edge_call *call)
     struct op *op = call->op;
     int values = edge_query_choice(call, "values", "true false");
 
-    edge_kv_kind(call, OP_WATCH);
     if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) ||
         !edge_watch_latest(call) || !edge_watch_cursor(call))
         return VERDICT_FAULT;
@@ -148,10 +147,6 @@ void edge_watch_reply(struct edge_answer *answer, const struct result *result)
         [WATCH_RESET] = "reset"};
     json_t *data;
 
-    if (result->status != STATUS_OK) {
-        edge_answer_refuse(answer, result);
-        return;
-    }
     if (result->watch.event == WATCH_OPEN) {
         edge_stream_begin(answer, result);
         if (!answer->slot->is_lines)

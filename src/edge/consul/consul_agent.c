@@ -50,12 +50,9 @@ void consul_self_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_config *own = &answer->edge->config;
     const struct catalog_peer *peer = catalog_peer(own->catalog, own->id8);
-    json_t *body, *config;
+    json_t *body = json_object(), *config = json_object();
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_object();
-    config = json_object();
+    (void)result;
     edge_json_put(config, "Datacenter", json_string(own->datacenter));
     edge_json_put(config, "NodeName", edge_json_label(&own->name));
     edge_json_put(config, "NodeID", consul_node_id(own->id8));
@@ -71,11 +68,9 @@ void consul_self_reply(struct edge_answer *answer, const struct result *result)
 void consul_members_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    json_t *body;
+    json_t *body = json_array();
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
+    (void)result;
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
         if (!catalog_peer_is_hidden(catalog, catalog_peer_at(catalog, i)))
             (void)json_array_append_new(body,
@@ -91,8 +86,7 @@ void consul_leader_reply(struct edge_answer *answer, const struct result *result
     const struct catalog_peer *peer = catalog_peer(own->catalog, own->id8);
     char text[ADDRESS_TEXT_MAX + 4] = "\"\"\n", address[ADDRESS_TEXT_MAX];
 
-    if (consul_has_failed(answer, result))
-        return;
+    (void)result;
     if (peer && peer->address.family != 0)
         (void)snprintf(text, sizeof text, "\"%s\"\n", address_format(&peer->address, address));
     consul_reply_text(answer, consul_index(answer, SLICE_NONE), slice_text(text));
@@ -101,11 +95,9 @@ void consul_leader_reply(struct edge_answer *answer, const struct result *result
 void consul_peers_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    json_t *body;
+    json_t *body = json_array();
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
+    (void)result;
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
         if (catalog_peer_at(catalog, i)->is_alive)
             (void)json_array_append_new(body,
@@ -117,21 +109,18 @@ void consul_peers_reply(struct edge_answer *answer, const struct result *result)
 
 void consul_own_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (!consul_has_failed(answer, result))
-        consul_reply(answer, consul_index(answer, SLICE_NONE),
-                     consul_services_of(answer, answer->edge->config.id8));
+    (void)result;
+    consul_reply(answer, consul_index(answer, SLICE_NONE),
+                 consul_services_of(answer, answer->edge->config.id8));
 }
 
 void consul_own_checks_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_config *own = &answer->edge->config;
-    json_t *body, *checks, *check;
+    json_t *body = json_object(), *checks = json_array(), *check;
     size_t at;
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_object();
-    checks = json_array();
+    (void)result;
     for (uint32_t i = 0; i < catalog_count(own->catalog); i++)
         if (catalog_at(own->catalog, i)->home == own->id8)
             consul_checks(answer->edge, catalog_at(own->catalog, i), checks);
@@ -200,11 +189,9 @@ void consul_worst_reply(struct edge_answer *answer, const struct result *result)
     const struct edge_config *own = &answer->edge->config;
     struct slice name = consul_ask_of(answer->slot)->name;
     enum health worst = HEALTH_PASSING;
-    json_t *body;
+    json_t *body = json_array();
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
+    (void)result;
     for (uint32_t i = catalog_first(own->catalog, name); i < catalog_count(own->catalog); i++) {
         const struct catalog_instance *instance = catalog_at(own->catalog, i);
         enum health health = consul_health(answer->edge, instance);
@@ -238,8 +225,7 @@ void consul_one_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog_instance *instance = agent_service(answer->edge, answer->slot);
 
-    if (consul_has_failed(answer, result))
-        return;
+    (void)result;
     if (instance)
         agent_answer(answer, consul_health(answer->edge, instance),
                      agent_health(answer->edge, instance));
@@ -282,8 +268,7 @@ void consul_own_one_reply(struct edge_answer *answer, const struct result *resul
     char hash[HASH_SIZE + 1];
     json_t *row;
 
-    if (consul_has_failed(answer, result))
-        return;
+    (void)result;
     if (!instance) {
         agent_missing(answer);
         return;

@@ -53,12 +53,10 @@ void consul_services_reply(struct edge_answer *answer, const struct result *resu
 {
     const struct catalog *catalog = answer->edge->config.catalog;
     struct slice last = SLICE_NONE;
-    json_t *body, *tags = NULL;
+    json_t *body = json_object(), *tags = NULL;
     char name[SERVICE_NAME_MAX + 1];
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_object();
+    (void)result;
     for (uint32_t i = 0; i < catalog_count(catalog); i++) {
         const struct catalog_instance *instance = catalog_at(catalog, i);
         const struct service *service = &instance->service;
@@ -82,15 +80,15 @@ void consul_services_reply(struct edge_answer *answer, const struct result *resu
 
 void consul_service_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (!consul_has_failed(answer, result))
-        consul_reply(answer, consul_index(answer, consul_ask_of(answer->slot)->name),
-                     consul_rows(answer, consul_flat));
+    (void)result;
+    consul_reply(answer, consul_index(answer, consul_ask_of(answer->slot)->name),
+                 consul_rows(answer, consul_flat));
 }
 
 void consul_nodes_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (!consul_has_failed(answer, result))
-        consul_reply(answer, consul_index(answer, SLICE_NONE), consul_nodes(answer));
+    (void)result;
+    consul_reply(answer, consul_index(answer, SLICE_NONE), consul_nodes(answer));
 }
 
 /* {"Node": {..}, "Services": {"web-1": {..}}}, or null for an unknown node, as in Consul. */
@@ -98,8 +96,7 @@ void consul_node_reply(struct edge_answer *answer, const struct result *result)
 {
     uint64_t home;
 
-    if (consul_has_failed(answer, result))
-        return;
+    (void)result;
     home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
     if (home)
         consul_reply(answer, consul_index(answer, SLICE_NONE),
@@ -116,8 +113,7 @@ void consul_node_services_reply(struct edge_answer *answer, const struct result 
     const char *id;
     uint64_t home;
 
-    if (consul_has_failed(answer, result))
-        return;
+    (void)result;
     home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
     services = home ? consul_services_of(answer, home) : NULL;
     list = home ? json_array() : json_null();
@@ -133,11 +129,9 @@ void consul_node_services_reply(struct edge_answer *answer, const struct result 
 
 void consul_datacenters_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body;
+    json_t *body = json_array();
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
+    (void)result;
     (void)json_array_append_new(body, json_string(answer->edge->config.datacenter));
     consul_reply(answer, consul_index(answer, SLICE_NONE), body);
 }

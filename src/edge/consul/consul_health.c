@@ -40,9 +40,9 @@ static json_t *health_entry(const struct edge *edge, const struct catalog_instan
 
 void consul_health_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (!consul_has_failed(answer, result))
-        consul_reply(answer, consul_index(answer, consul_ask_of(answer->slot)->name),
-                     consul_rows(answer, health_entry));
+    (void)result;
+    consul_reply(answer, consul_index(answer, consul_ask_of(answer->slot)->name),
+                 consul_rows(answer, health_entry));
 }
 
 /* Takes over a list of checks; those that the filter fits go on. */
@@ -71,11 +71,9 @@ void consul_checks_reply(struct edge_answer *answer, const struct result *result
 {
     const struct catalog *catalog = answer->edge->config.catalog;
     struct slice name = consul_ask_of(answer->slot)->name;
-    json_t *body;
+    json_t *body = json_array();
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
+    (void)result;
     for (uint32_t i = catalog_first(catalog, name); i < catalog_count(catalog); i++) {
         const struct catalog_instance *instance = catalog_at(catalog, i);
 
@@ -114,14 +112,12 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
 void consul_state_reply(struct edge_answer *answer, const struct result *result)
 {
     struct slice state = consul_ask_of(answer->slot)->name;
-    json_t *body, *all, *check;
+    json_t *body = json_array(), *all, *check;
     uint32_t at = 0;
     uint64_t home;
     size_t i;
 
-    if (consul_has_failed(answer, result))
-        return;
-    body = json_array();
+    (void)result;
     while ((home = consul_home_next(answer->edge, &at, true))) {
         all = consul_home_matches(answer, home) ? checks_at(answer->edge, home) : NULL;
         json_array_foreach(all, i, check)
@@ -141,8 +137,7 @@ void consul_node_checks_reply(struct edge_answer *answer, const struct result *r
     uint64_t home;
     json_t *body;
 
-    if (consul_has_failed(answer, result))
-        return;
+    (void)result;
     home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
     body = json_array();
     if (home)

@@ -74,12 +74,10 @@ bool consul_fail(struct flow *flow, enum edge_problem problem, const char *detai
 bool consul_keys_refuse(struct edge_answer *answer)
 {
     const struct consul_keys *keys = &consul_ask_of(answer->slot)->keys;
-    struct edge_fault fault;
 
     if (keys->problem == PROBLEM_NONE)
         return false;
-    edge_fault_set(&fault, keys->problem, keys->detail, NULL);
-    edge_answer_fault(answer, &fault, NULL);
+    edge_answer_problem(answer, NULL, keys->problem, keys->detail, NULL);
     return true;
 }
 

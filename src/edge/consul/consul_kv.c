@@ -149,14 +149,10 @@ void consul_kv_missing(struct edge_answer *answer, uint64_t index)
 
 static void kv_mismatch(struct edge_answer *answer, const struct result *result)
 {
-    struct edge_fault fault;
-
-    edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH,
-                   "the key holds a counter, set, large file or other type", NULL);
-    edge_fault_hint(&fault,
-                    "read or change this key through /v1/crdt/ or /v1/files/ in Gossamer's own API",
-                    NULL);
-    edge_answer_fault(answer, &fault, result);
+    edge_answer_problem(
+        answer, result, PROBLEM_TYPE_MISMATCH,
+        "the key holds a counter, set, large file or other type",
+        "read or change this key through /v1/crdt/ or /v1/files/ in Gossamer's own API");
 }
 
 static void kv_show(struct edge_answer *answer, struct slice key, const struct result_value *value)

@@ -311,14 +311,13 @@ void consul_list_reply(struct edge_answer *answer, const struct result *result)
 {
     struct consul_ask *ask = consul_ask_of(answer->slot);
     struct buffer *text = &answer->slot->base.body;
-    struct edge_fault fault;
 
     if (consul_has_failed(answer, result))
         return;
     if (ask->keys.is_full || (text->size > 0 && !buffer_append(text, "]\n", 2))) {
-        edge_fault_set(&fault, PROBLEM_TOO_LARGE, "a listing is limited to 8 MiB of JSON", NULL);
-        edge_fault_hint(&fault, "use a longer prefix, or list with ?keys and read each key", NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_TOO_LARGE,
+                            "a listing is limited to 8 MiB of JSON",
+                            "use a longer prefix, or list with ?keys and read each key");
         return;
     }
     if (text->size == 0 && ask->is_keys && ask->keys.read.list.prefix.size == 0)

@@ -80,9 +80,8 @@ void consul_reply_done(struct edge_answer *answer, const struct result *result)
         edge_fault_hint(&fault, "use the service's ID, not its name", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (result->status == STATUS_FULL) {
-        edge_fault_set(&fault, PROBLEM_OVERLOADED, "the catalog is full: it holds 4096 instances",
-                       NULL);
-        edge_answer_fault(answer, &fault, result);
+        edge_answer_problem(answer, result, PROBLEM_OVERLOADED,
+                            "the catalog is full: it holds 4096 instances", NULL);
     } else {
         (void)consul_has_failed(answer, result);
     }

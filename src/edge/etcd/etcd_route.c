@@ -6,7 +6,7 @@
 /* pattern, methods, scope, body, build, finish, reply */
 #define ROUTE(pattern, methods, scope, body, build, finish, reply)                                 \
     {                                                                                              \
-        pattern, methods, scope, false, body, "", "", build, finish, reply, NULL, NULL             \
+        pattern, methods, scope, false, body, "", "", 0, build, finish, NULL, reply, NULL, NULL    \
     }
 #define POST(pattern, scope, finish, reply)                                                        \
     ROUTE("/{api}/" pattern, EDGE_POST, scope, ETCD_BODY_MAX, etcd_begin, finish, reply)

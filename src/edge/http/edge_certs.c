@@ -25,7 +25,6 @@ static struct certs_flow *cert_flow(struct edge_call *call, size_t size)
 static bool cert_check(struct edge_answer *answer, const struct result *result)
 {
     const struct certs_flow *flow = answer->slot->route_data;
-    struct edge_fault fault;
 
     if (flow->is_done)
         return true;
@@ -33,9 +32,8 @@ static bool cert_check(struct edge_answer *answer, const struct result *result)
         edge_answer_refuse(answer, result);
         return false;
     }
-    edge_fault_set(&fault, flow->error ? PROBLEM_CONFLICT : PROBLEM_INTERNAL,
-                   flow->error ? flow->error : "a stored certificate cannot be read", NULL);
-    edge_answer_fault(answer, &fault, NULL);
+    edge_answer_problem(answer, NULL, flow->error ? PROBLEM_CONFLICT : PROBLEM_INTERNAL,
+                        flow->error ? flow->error : "a stored certificate cannot be read", NULL);
     return false;
 }
 
@@ -167,11 +165,10 @@ enum edge_verdict edge_certs_remove(struct edge_call *call)
 void edge_certs_remove_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct certs_flow *flow = answer->slot->route_data;
-    struct edge_fault fault;
 
     if (!flow->is_done && (result->status == STATUS_OK || result->status == STATUS_NO_ORDER)) {
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no certificate for this name", NULL);
-        edge_answer_fault(answer, &fault, NULL);
+        edge_answer_problem(answer, NULL, PROBLEM_NOT_FOUND,
+                            "there is no certificate for this name", NULL);
     } else if (cert_check(answer, result)) {
         edge_answer_no_content(answer, NULL);
     }

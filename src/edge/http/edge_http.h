@@ -53,6 +53,14 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
                        const struct result *result);
 /* edge_answer_refuse makes the fault of a result that is no success, and the reply. */
 void edge_answer_refuse(struct edge_answer *answer, const struct result *result);
+/* edge_answer_problem is edge_answer_fault for a fault with fixed texts; `hint` may be NULL. */
+void edge_answer_problem(struct edge_answer *answer, const struct result *result,
+                         enum edge_problem problem, const char *detail, const char *hint);
+/* edge_answer_failure answers with an error and returns true, unless the result is a success.
+ * edge_answer_listed does the same, but takes the error from `table` if that has the status. */
+bool edge_answer_failure(struct edge_answer *answer, const struct result *result);
+bool edge_answer_listed(struct edge_answer *answer, const struct result *result,
+                        const struct edge_refusal *table);
 /* edge_put_problem appends the document of a problem. */
 void edge_put_problem(struct edge_out *out, const struct edge_answer *answer,
                       const struct edge_fault *fault, const struct result *result);

@@ -423,3 +423,32 @@ void edge_answer_refuse(struct edge_answer *answer, const struct result *result)
         edge_fault_watchers(&fault);
     edge_answer_fault(answer, &fault, result);
 }
+
+void edge_answer_problem(struct edge_answer *answer, const struct result *result,
+                         enum edge_problem problem, const char *detail, const char *hint)
+{
+    struct edge_fault fault;
+
+    edge_fault_set(&fault, problem, detail, NULL);
+    edge_fault_hint(&fault, hint, NULL);
+    edge_answer_fault(answer, &fault, result);
+}
+
+bool edge_answer_failure(struct edge_answer *answer, const struct result *result)
+{
+    if (result->status == STATUS_OK)
+        return false;
+    edge_answer_refuse(answer, result);
+    return true;
+}
+
+bool edge_answer_listed(struct edge_answer *answer, const struct result *result,
+                        const struct edge_refusal *table)
+{
+    struct edge_fault fault;
+
+    if (!edge_fault_lookup(&fault, table, result->status))
+        return edge_answer_failure(answer, result);
+    edge_answer_fault(answer, &fault, result);
+    return true;
+}

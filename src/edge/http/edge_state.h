@@ -72,10 +72,13 @@ struct edge_route {
     uint32_t body_max;  /* 0: value_max, and the body is dropped unless the build keeps it */
     const char *params; /* query parameters it takes, separated by spaces */
     const char *later;  /* parameters with a meaning that is not built yet: 501 */
-    /* makes the op from the head */
+    enum op_kind kind;  /* of the op; 0: `build` decides */
+                        /* makes the op from the head; NULL if the kind is all that it needs */
     enum edge_verdict (*build)(struct edge_call *call);
     /* completes the op from the body; NULL when there is nothing to do */
     enum edge_verdict (*finish)(struct edge_call *call, struct slice body);
+    /* renders an error and returns true, if the result is one; NULL: `reply` does that too */
+    bool (*refuse)(struct edge_answer *answer, const struct result *result);
     /* renders the answer; result is NULL after VERDICT_LOCAL */
     void (*reply)(struct edge_answer *answer, const struct result *result);
     const char *summary; /* for /openapi.json */

@@ -112,6 +112,19 @@ void edge_fault_hint(struct edge_fault *fault, ...)
     va_end(texts);
 }
 
+bool edge_fault_lookup(struct edge_fault *fault, const struct edge_refusal *table,
+                       enum status status)
+{
+    for (; table->detail; table++) {
+        if (table->status != status)
+            continue;
+        edge_fault_set(fault, table->problem, table->detail, NULL);
+        edge_fault_hint(fault, table->hint, NULL);
+        return true;
+    }
+    return false;
+}
+
 char *edge_text_copy(char *into, size_t size, struct slice text)
 {
     bool is_utf8 = edge_is_utf8(text);

@@ -29,6 +29,16 @@ struct edge_fault {
     char hint[EDGE_HINT_MAX];     /* the next step; may be empty */
 };
 
+/* What a status of the core means for one route. A table of these ends with a row of zeros. */
+struct edge_refusal {
+    enum status status;
+    enum edge_problem problem;
+    const char *detail, *hint; /* the hint may be NULL */
+};
+
+/* edge_fault_lookup sets a fault from the row of a status. False: the table has no such row. */
+bool edge_fault_lookup(struct edge_fault *fault, const struct edge_refusal *table,
+                       enum status status);
 /* edge_problem_row returns the row of a problem. */
 const struct edge_problem_row *edge_problem_row(enum edge_problem problem);
 /* edge_problem_find returns the problem of a slug, PROBLEM_NONE when there is none. */
