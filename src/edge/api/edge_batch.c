@@ -258,13 +258,6 @@ static enum edge_step batch_end(struct edge_conn *conn)
 
 /* --- one operation */
 
-static struct slice batch_text(const json_t *op, const char *name)
-{
-    const json_t *text = json_object_get(op, name);
-
-    return slice_of(json_string_value(text), json_string_length(text));
-}
-
 /* The row of `op`, if all fields are its own; NULL: call->fault. */
 static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
 {
@@ -274,7 +267,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
     char text[40];
 
     for (size_t i = 0; i < sizeof BATCH_VERBS / sizeof BATCH_VERBS[0]; i++)
-        if (slice_equal(batch_text(op, "op"), slice_text(BATCH_VERBS[i].name)))
+        if (slice_equal(edge_json_field(op, "op"), slice_text(BATCH_VERBS[i].name)))
             verb = &BATCH_VERBS[i];
     if (!verb) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "`op` must be get, put, delete or crdt");
@@ -299,7 +292,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
                          struct buffer *target)
 {
     struct edge_head *head = &http_peer(call->edge)->head;
-    struct slice ns = batch_text(op, "ns"), ttl = batch_text(op, "ttl");
+    struct slice ns = edge_json_field(op, "ns"), ttl = edge_json_field(op, "ttl");
     struct edge_out out;
     size_t path;
 
@@ -310,7 +303,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
     edge_put_text(&out, verb->path);
     edge_put_escaped(&out, ns);
     EDGE_PUT(&out, "/");
-    edge_put_escaped(&out, batch_text(op, "key"));
+    edge_put_escaped(&out, edge_json_field(op, "key"));
     path = edge_out_size(&out);
     if (ttl.size > 0) {
         EDGE_PUT(&out, "ttl=");
@@ -329,7 +322,8 @@ static bool batch_fields(struct edge_call *call, const struct edge_batch *batch,
                          char once[EDGE_MADE_KEY_SIZE])
 {
     struct edge_head *head = &http_peer(call->edge)->head;
-    struct slice type = batch_text(batch->op, "type"), context = batch_text(batch->op, "context");
+    struct slice type = edge_json_field(batch->op, "type"),
+                 context = edge_json_field(batch->op, "context");
     uint8_t name[IDEMPOTENCY_SIZE_MAX + 4];
     struct writer out = writer_over(name, sizeof name);
 
@@ -358,12 +352,12 @@ static bool batch_data(struct edge_call *call, struct edge_batch *batch, struct 
     const json_t *update = json_object_get(batch->op, "update");
 
     buffer_clear(&batch->data, EDGE_KEEP_MAX);
-    *data = batch_text(batch->op, "data");
+    *data = edge_json_field(batch->op, "data");
     if ((text != NULL) + (code != NULL) + (update != NULL) != 1)
         return edge_refuse(
             call->fault, PROBLEM_BAD_REQUEST,
             "a `put` operation needs `data` or `data_b64`, and a `crdt` operation needs `update`");
-    if (code && !edge_base64_plain(&batch->data, batch_text(batch->op, "data_b64"), data))
+    if (code && !edge_base64_plain(&batch->data, edge_json_field(batch->op, "data_b64"), data))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "data_b64 is not padded base64");
     if (update && !edge_json_dump(&batch->data, update))
         return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory for the update");
@@ -446,12 +440,12 @@ static bool batch_read(struct edge_conn *conn)
  * too many values are not sent yet. */
 static bool batch_waits(const struct edge_conn *conn)
 {
-    struct slice ns = batch_text(http_conn(conn)->batch->op, "ns"),
-                 key = batch_text(http_conn(conn)->batch->op, "key");
+    struct slice ns = edge_json_field(http_conn(conn)->batch->op, "ns"),
+                 key = edge_json_field(http_conn(conn)->batch->op, "key");
 
     if (conn->ring.open > 0 && ns.size <= NS_SIZE_MAX && edge_is_strong(conn->edge, ns))
         return true;
-    if (slice_equal(batch_text(http_conn(conn)->batch->op, "op"), slice_text("get")) &&
+    if (slice_equal(edge_json_field(http_conn(conn)->batch->op, "op"), slice_text("get")) &&
         edge_ring_count(&conn->ring) >= BATCH_READS_MAX)
         return true;
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
@@ -499,7 +493,7 @@ enum edge_step edge_batch_step(struct edge_conn *conn)
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;
     }
-    if (slice_equal(batch_text(batch->op, "op"), slice_text("delete")))
+    if (slice_equal(edge_json_field(batch->op, "op"), slice_text("delete")))
         edge_audit_keys(conn, http_conn(conn)->token, slot->ns, 1);
     slot->route = &route;
     http_conn(conn)->op.trace = batch->trace;

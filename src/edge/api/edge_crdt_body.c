@@ -79,11 +79,6 @@ static bool body_name(struct edge_changes *changes, struct slice name)
     return true;
 }
 
-static struct slice body_text(const json_t *text)
-{
-    return slice_of(json_string_value(text), json_string_length(text));
-}
-
 /* --- simple types */
 
 /* The one field `name` of an object with no other; NULL: call->fault. */
@@ -129,7 +124,7 @@ static bool body_register(struct edge_changes *changes, const json_t *update, en
         return false;
     if (!json_is_string(set))
         return edge_call_invalid(changes->call, "a register holds a string", NULL);
-    return edge_crdt_add(changes, type, body_text(set));
+    return edge_crdt_add(changes, type, edge_json_slice(set));
 }
 
 static bool body_hll(struct edge_changes *changes, const json_t *update)
@@ -150,7 +145,7 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
         uint8_t size[2] = {(uint8_t)(json_string_length(item) >> 8),
                            (uint8_t)json_string_length(item)};
 
-        is_good = is_good && body_name(changes, body_text(item)) &&
+        is_good = is_good && body_name(changes, edge_json_slice(item)) &&
                   buffer_append(&arg, size, sizeof size) &&
                   buffer_append(&arg, json_string_value(item), json_string_length(item));
     }
@@ -183,7 +178,7 @@ static bool body_members(struct edge_changes *changes, const json_t *list, enum 
     {
         if (!json_is_string(item))
             return edge_call_invalid(changes->call, "set members must be strings", NULL);
-        if (!edge_crdt_member(changes, type, body_text(item)))
+        if (!edge_crdt_member(changes, type, edge_json_slice(item)))
             return false;
     }
     return true;
@@ -277,7 +272,7 @@ static bool body_map(struct edge_changes *changes, const json_t *update)
             return edge_call_invalid(changes->call,
                                      "fields to remove must be strings, and cannot also be updated",
                                      NULL);
-        if (!body_field(changes, body_text(item), NULL))
+        if (!body_field(changes, edge_json_slice(item), NULL))
             return false;
     }
     changes->place.depth--;

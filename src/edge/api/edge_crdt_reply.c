@@ -127,20 +127,13 @@ static void crdt_mark_b64_maps(json_t *body, const struct result *result)
 /* "n2." and the last path in base64url. */
 static json_t *crdt_next(const struct result *result)
 {
-    struct buffer text;
-    struct edge_out out;
-    json_t *json = NULL;
+    struct edge_scratch text;
 
     if (!result->has_more_elements || !result->element_count)
         return json_null();
-    buffer_init(&text, PATH_SIZE_MAX * 2);
-    edge_out_begin(&out, &text, 64);
-    EDGE_PUT(&out, "n2.");
-    edge_put_base64(&out, result->elements[result->element_count - 1].path);
-    if (edge_out_end(&out, 0))
-        json = edge_json_text(slice_of(text.data, text.size));
-    buffer_close(&text);
-    return json;
+    edge_put_text(edge_scratch_open(&text, 64, PATH_SIZE_MAX * 2), "n2.");
+    edge_put_base64(&text.out, result->elements[result->element_count - 1].path);
+    return edge_scratch_json(&text);
 }
 
 static json_t *crdt_value(const struct result *result, unsigned type)

@@ -205,9 +205,7 @@ void edge_files_put_reply(struct edge_answer *answer, const struct result *resul
     if (files_refuse(answer))
         return;
     file = files_json(write->base.path, &write->info);
-    edge_answer_head(answer, write->is_created ? 201 : 200);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
+    edge_answer_uncached(answer, write->is_created ? 201 : 200, result);
     edge_file_put_etag(&answer->out, &write->info);
     edge_answer_json(answer, file);
 }

@@ -2,15 +2,6 @@
  * fields it was stored with; several of them, when asked for, as one JSON document. */
 #include "edge_api_impl.h"
 
-static void edge_kv_acks(struct edge_answer *answer, const struct result *result)
-{
-    EDGE_PUT(&answer->out, "Gossamer-Acks: ");
-    edge_put_number(&answer->out, result->acks);
-    EDGE_PUT(&answer->out, "/");
-    edge_put_number(&answer->out, result->total);
-    EDGE_PUT(&answer->out, "\r\n");
-}
-
 /* Tells whether a text is base64url, as tokens are. */
 static bool edge_is_token_text(struct slice text)
 {
@@ -60,7 +51,7 @@ static void edge_kv_head(struct edge_answer *answer, unsigned status, const stru
     edge_answer_head(answer, status);
     edge_answer_route(answer, result);
     if (!answer->slot->is_past) /* that takes several requests to the replicas */
-        edge_kv_acks(answer, result);
+        edge_answer_acks(answer, result);
     if (result->revision) {
         EDGE_PUT(&answer->out, "Gossamer-Revision: ");
         edge_put_number(&answer->out, result->revision);
@@ -178,21 +169,10 @@ static bool edge_is_json_text(struct slice text)
 void edge_json_bytes(json_t *object, const char *name, const char *coded, struct slice body)
 {
     json_t *text = NULL;
-    struct buffer code;
-    struct edge_out out;
 
     if (edge_is_json_text(body))
         text = body.size ? json_stringn((const char *)body.data, body.size) : json_string("");
-    if (text) {
-        edge_json_put(object, name, text);
-        return;
-    }
-    buffer_init(&code, EDGE_REPLY_MAX);
-    edge_out_begin(&out, &code, body.size / 3 * 4 + 4);
-    edge_put_base64_padded(&out, body);
-    if (edge_out_end(&out, 0))
-        edge_json_put(object, coded, edge_json_text(slice_of(code.data, code.size)));
-    buffer_close(&code);
+    edge_json_put(object, text ? name : coded, text ? text : edge_json_base64(body));
 }
 
 json_t *edge_json_any(struct slice body)

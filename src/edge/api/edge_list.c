@@ -129,19 +129,12 @@ static void edge_list_link(struct edge_answer *answer, const struct list_page *p
 
 static json_t *edge_list_next(const struct list_page *page)
 {
-    struct buffer text;
-    struct edge_out out;
-    json_t *json = NULL;
+    struct edge_scratch text;
 
     if (!page->is_truncated)
         return json_null();
-    buffer_init(&text, KEY_SIZE_MAX * 2);
-    edge_out_begin(&out, &text, 64);
-    edge_list_cursor(&out, page);
-    if (edge_out_end(&out, 0))
-        json = edge_json_text(slice_of(text.data, text.size));
-    buffer_close(&text);
-    return json;
+    edge_list_cursor(edge_scratch_open(&text, 64, KEY_SIZE_MAX * 2), page);
+    return edge_scratch_json(&text);
 }
 
 /* Each key and each prefix in a line of its own, and how to go on in the last. */
@@ -195,13 +188,8 @@ void edge_list_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "cursor", page.cursor.stamp ? edge_watch_id(&page.cursor) : json_null());
     edge_answer_head(answer, 200);
     edge_answer_route(answer, result);
-    if (!answer->slot->is_past) {
-        EDGE_PUT(&answer->out, "Gossamer-Acks: ");
-        edge_put_number(&answer->out, result->acks);
-        EDGE_PUT(&answer->out, "/");
-        edge_put_number(&answer->out, result->total);
-        EDGE_PUT(&answer->out, "\r\n");
-    }
+    if (!answer->slot->is_past)
+        edge_answer_acks(answer, result);
     edge_answer_no_store(answer);
     if (page.is_truncated)
         edge_list_link(answer, &page);

@@ -208,13 +208,6 @@ static const struct flow_lock *lock_check(struct edge_answer *answer, const stru
 
 /* --- responses */
 
-static void lock_head(struct edge_answer *answer, unsigned status, const struct result *result)
-{
-    edge_answer_head(answer, status);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
-}
-
 static json_t *lock_entry_json(const struct lock_entry *entry)
 {
     char number[EDGE_NUMBER_TEXT];
@@ -249,7 +242,7 @@ void edge_lock_acquire_reply(struct edge_answer *answer, const struct result *re
     edge_json_put(body, "token", json_string(token));
     edge_json_put(body, "ttl_ms", json_integer(lock->ttl_ms));
     edge_json_put(body, "limit", json_integer(lock->limit));
-    lock_head(answer, 201, result);
+    edge_answer_uncached(answer, 201, result);
     EDGE_PUT(&answer->out, "Gossamer-Token: ");
     edge_put_text(&answer->out, token);
     EDGE_PUT(&answer->out, "\r\n");
@@ -267,10 +260,8 @@ void edge_lock_renew_reply(struct edge_answer *answer, const struct result *resu
 
 void edge_lock_release_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (!lock_check(answer, result))
-        return;
-    lock_head(answer, 204, result);
-    edge_answer_empty(answer);
+    if (lock_check(answer, result))
+        edge_answer_no_content(answer, result);
 }
 
 void edge_lock_observe_reply(struct edge_answer *answer, const struct result *result)
@@ -282,7 +273,7 @@ void edge_lock_observe_reply(struct edge_answer *answer, const struct result *re
 
     if (!lock)
         return;
-    lock_head(answer, lock->outcome == LOCK_UNCHANGED ? 304 : 200, result);
+    edge_answer_uncached(answer, lock->outcome == LOCK_UNCHANGED ? 304 : 200, result);
     EDGE_PUT(&answer->out, "ETag: W/");
     edge_put_etag(&answer->out, lock->etag, "");
     EDGE_PUT(&answer->out, "\r\n");

@@ -198,29 +198,21 @@ static void edge_metrics_open(struct edge_out *out, struct slice text)
 void edge_metrics_reply(struct edge_answer *answer, const struct result *result)
 {
     struct slice wanted = answer->slot->type; /* a media type, or the usual one */
-    struct buffer text, open;
-    struct edge_out out;
+    struct edge_scratch text, open;
+    struct edge_out *out = edge_scratch_open(&text, 8192, 1u << 20);
 
     (void)result;
-    buffer_init(&text, 1u << 20);
-    edge_out_begin(&out, &text, 8192);
-    edge_metrics_put(&out, &answer->edge->config);
-    edge_metrics_services(&out, &answer->edge->config);
+    edge_metrics_put(out, &answer->edge->config);
+    edge_metrics_services(out, &answer->edge->config);
     for (uint32_t i = 0; i < answer->edge->listener_count; i++)
         if (answer->edge->listeners[i].protocol->put_metrics)
-            answer->edge->listeners[i].protocol->put_metrics(&out, answer->edge);
-    buffer_init(&open, 1u << 20);
-    if (edge_out_end(&out, 0) && wanted.size) {
-        edge_out_begin(&out, &open, text.size + 16);
-        edge_metrics_open(&out, slice_of(text.data, text.size));
+            answer->edge->listeners[i].protocol->put_metrics(out, answer->edge);
+    if (wanted.size == 0 || !edge_out_end(out, 0)) {
+        edge_answer_scratch(answer, 200, "text/plain; version=0.0.4; charset=utf-8", &text);
+        return;
     }
-    if (!edge_out_end(&out, 0))
-        answer->out.is_full = true;
-    else if (wanted.size)
-        edge_answer_text(answer, 200, (const char *)wanted.data, slice_of(open.data, open.size));
-    else
-        edge_answer_text(answer, 200, "text/plain; version=0.0.4; charset=utf-8",
-                         slice_of(text.data, text.size));
-    buffer_close(&open);
-    buffer_close(&text);
+    edge_metrics_open(edge_scratch_open(&open, text.buffer.size + 16, 1u << 20),
+                      slice_of(text.buffer.data, text.buffer.size));
+    edge_answer_scratch(answer, 200, (const char *)wanted.data, &open);
+    buffer_close(&text.buffer);
 }

@@ -3,6 +3,9 @@
 #include "hash.h"
 #include "edge_api_impl.h"
 
+#define PAGE_TYPE "text/plain; charset=utf-8"
+#define PAGE_MAX 65536u /* bytes */
+
 enum edge_verdict edge_page_build(struct edge_call *call)
 {
     struct slice value;
@@ -42,7 +45,7 @@ enum edge_verdict edge_page_problem(struct edge_call *call)
 
 static void edge_page_plain(struct edge_answer *answer, const char *text)
 {
-    edge_answer_text(answer, 200, "text/plain; charset=utf-8", slice_text(text));
+    edge_answer_text(answer, 200, PAGE_TYPE, slice_text(text));
 }
 
 void edge_page_live(struct edge_answer *answer, const struct result *result)
@@ -67,25 +70,12 @@ void edge_page_allow(struct edge_answer *answer, const struct result *result)
     edge_answer_empty(answer);
 }
 
-/* Builds a body with `fill` and sends it as `type`. */
-static void edge_page_filled(struct edge_answer *answer, const char *type,
-                             void (*fill)(struct edge_out *, const struct edge_answer *))
+void edge_page_welcome(struct edge_answer *answer, const struct result *result)
 {
-    struct buffer text;
-    struct edge_out out;
+    struct edge_scratch text;
+    struct edge_out *out = edge_scratch_open(&text, 2048, PAGE_MAX);
 
-    buffer_init(&text, 65536);
-    edge_out_begin(&out, &text, 2048);
-    fill(&out, answer);
-    if (edge_out_end(&out, 0))
-        edge_answer_text(answer, 200, type, slice_of(text.data, text.size));
-    else
-        answer->out.is_full = true;
-    buffer_close(&text);
-}
-
-static void edge_fill_welcome(struct edge_out *out, const struct edge_answer *answer)
-{
+    (void)result;
     EDGE_PUT(out, "This is Gossamer, peer ");
     edge_put_label(out, &answer->edge->config.name);
     EDGE_PUT(out, ". Any peer serves any key. Try these commands, with this peer's address in "
@@ -98,12 +88,7 @@ static void edge_fill_welcome(struct edge_out *out, const struct edge_answer *an
                   "  curl 'http://HERE/v1/ring/lookup?ns=app&key=greeting&verify=true'\n\n"
                   "Health: /livez /readyz?verbose   Metrics: /metrics   Errors: /problems   "
                   "Web UI: /ui/\n");
-}
-
-void edge_page_welcome(struct edge_answer *answer, const struct result *result)
-{
-    (void)result;
-    edge_page_filled(answer, "text/plain; charset=utf-8", edge_fill_welcome);
+    edge_answer_scratch(answer, 200, PAGE_TYPE, &text);
 }
 
 void edge_page_version(struct edge_answer *answer, const struct result *result)
@@ -114,9 +99,12 @@ void edge_page_version(struct edge_answer *answer, const struct result *result)
                               answer->edge->config.version, "api", "v1"));
 }
 
-static void edge_fill_problems(struct edge_out *out, const struct edge_answer *answer)
+void edge_page_problems(struct edge_answer *answer, const struct result *result)
 {
-    (void)answer;
+    struct edge_scratch text;
+    struct edge_out *out = edge_scratch_open(&text, 2048, PAGE_MAX);
+
+    (void)result;
     for (enum edge_problem i = PROBLEM_NONE + 1; i < PROBLEM_COUNT; i++) {
         const struct edge_problem_row *row = edge_problem_row(i);
 
@@ -127,18 +115,16 @@ static void edge_fill_problems(struct edge_out *out, const struct edge_answer *a
         edge_put_text(out, row->title);
         EDGE_PUT(out, "\n");
     }
+    edge_answer_scratch(answer, 200, PAGE_TYPE, &text);
 }
 
-void edge_page_problems(struct edge_answer *answer, const struct result *result)
-{
-    (void)result;
-    edge_page_filled(answer, "text/plain; charset=utf-8", edge_fill_problems);
-}
-
-static void edge_fill_problem(struct edge_out *out, const struct edge_answer *answer)
+void edge_page_problem_one(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_problem_row *row = edge_problem_row((enum edge_problem)answer->slot->wanted);
+    struct edge_scratch text;
+    struct edge_out *out = edge_scratch_open(&text, 2048, PAGE_MAX);
 
+    (void)result;
     edge_put_text(out, row->title);
     EDGE_PUT(out, " (");
     edge_put_text(out, row->slug);
@@ -148,12 +134,7 @@ static void edge_fill_problem(struct edge_out *out, const struct edge_answer *an
     edge_put_text(out, row->text);
     edge_put_text(out, row->is_retryable ? "\n\nTrying again later can help.\n"
                                          : "\n\nThe same request will fail again.\n");
-}
-
-void edge_page_problem_one(struct edge_answer *answer, const struct result *result)
-{
-    (void)result;
-    edge_page_filled(answer, "text/plain; charset=utf-8", edge_fill_problem);
+    edge_answer_scratch(answer, 200, PAGE_TYPE, &text);
 }
 
 /* --- the page at /ui/ for people with a browser: the files of src/ui, which are part of the

@@ -174,8 +174,7 @@ static const char *proxy_field(const char *name, const json_t *value, struct rou
     }
     for (unsigned i = 0; i < sizeof texts / sizeof texts[0]; i++)
         if (strcmp(name, texts[i]) == 0)
-            return proxy_text(name, slice_of(json_string_value(value), json_string_length(value)),
-                              route);
+            return proxy_text(name, edge_json_slice(value), route);
     return proxy_number(name, value, route);
 }
 

@@ -160,7 +160,7 @@ static bool redis_argument(struct edge_call *call, const json_t *item, struct bu
 
     buffer_init(kept, VALUE_SIZE_MAX);
     if (json_is_string(item)) {
-        *argument = slice_of(json_string_value(item), json_string_length(item));
+        *argument = edge_json_slice(item);
         return true;
     }
     if (json_is_integer(item)) {
@@ -170,9 +170,7 @@ static bool redis_argument(struct edge_call *call, const json_t *item, struct bu
         *argument = slice_of(kept->data, kept->size);
         return true;
     }
-    if (json_is_string(code) &&
-        edge_base64_plain(kept, slice_of(json_string_value(code), json_string_length(code)),
-                          argument))
+    if (json_is_string(code) && edge_base64_plain(kept, edge_json_slice(code), argument))
         return true;
     return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                        "an argument must be a string, an integer or {\"b64\":\"...\"}");

@@ -107,9 +107,7 @@ void edge_ring_all_reply(struct edge_answer *answer, const struct result *result
     json_t *body;
 
     if (answer->slot->is_lines) {
-        edge_answer_head(answer, 200);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
+        edge_answer_uncached(answer, 200, result);
         ring_lines(answer, ring, result->ring.partition_count);
         return;
     }

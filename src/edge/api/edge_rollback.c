@@ -31,11 +31,6 @@ enum edge_verdict edge_rollback(struct edge_call *call)
     return VERDICT_OP;
 }
 
-static struct slice rollback_text(const json_t *value)
-{
-    return slice_of(json_string_value(value), json_string_length(value));
-}
-
 static enum edge_verdict rollback_check_fields(struct edge_call *call, json_t *body)
 {
     const char *name;
@@ -67,12 +62,12 @@ static enum edge_verdict rollback_read_name(struct edge_call *call, const json_t
                                             const json_t *coded, struct slice *name)
 {
     struct rollback_request *request = call->slot->route_data;
-    struct slice key = rollback_text(plain);
+    struct slice key = edge_json_slice(plain);
     struct buffer decoded;
     enum edge_verdict verdict = VERDICT_OP;
 
     buffer_init(&decoded, EDGE_JSON_SIZE_MAX);
-    if (coded && !edge_base64_plain(&decoded, rollback_text(coded), &key))
+    if (coded && !edge_base64_plain(&decoded, edge_json_slice(coded), &key))
         verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST, "invalid base64 in the body");
     else if (key.size > 0 && !keyname_of(key, request->name, name))
         verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST, "a key may have at most 1024 bytes");
@@ -93,12 +88,12 @@ static enum edge_verdict rollback_read(struct edge_call *call, json_t *body)
         rollback_read_name(call, json_object_get(body, "prefix"),
                            json_object_get(body, "prefix_b64"),
                            &op->rollback.prefix) != VERDICT_OP ||
-        (to && !edge_time_read(call, "to", rollback_text(to), &op->at)))
+        (to && !edge_time_read(call, "to", edge_json_slice(to), &op->at)))
         return VERDICT_FAULT;
     if ((key || key_b64 || version) && op->key.size == 0)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                version ? "`version` requires `key`" : "the key is empty");
-    if (version && !edge_version_read(rollback_text(version), &op->rollback.version))
+    if (version && !edge_version_read(edge_json_slice(version), &op->rollback.version))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "`version` must be an id from GET /v1/history/NS/KEY");
     op->rollback.is_dry_run = json_is_true(json_object_get(body, "dry_run"));

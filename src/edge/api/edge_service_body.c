@@ -77,7 +77,7 @@ static bool draft_object(struct draft *draft, const json_t *object,
 
 static bool value_text(const json_t *value, size_t max, struct slice *text)
 {
-    *text = slice_of(json_string_value(value), json_string_length(value));
+    *text = edge_json_slice(value);
     return json_is_string(value) && text->size >= 1 && text->size <= max && edge_is_utf8(*text);
 }
 
@@ -195,7 +195,7 @@ static bool check_headers(struct draft *draft, const json_t *value)
         return false;
     json_object_foreach((json_t *)(uintptr_t)value, name, given)
     {
-        struct slice text = slice_of(json_string_value(given), json_string_length(given));
+        struct slice text = edge_json_slice(given);
 
         if (!name[0] || strspn(name, token) != strlen(name) || !json_is_string(given) ||
             !field_is_value(text))
@@ -423,7 +423,7 @@ static bool take_meta(struct draft *draft, const json_t *value)
         return false;
     json_object_foreach((json_t *)(uintptr_t)value, name, given)
     {
-        struct slice text = slice_of(json_string_value(given), json_string_length(given));
+        struct slice text = edge_json_slice(given);
 
         if (!name[0] || strlen(name) > META_NAME_MAX || !edge_is_utf8(slice_text(name)) ||
             !json_is_string(given) || text.size > META_VALUE_MAX || !edge_is_utf8(text) ||

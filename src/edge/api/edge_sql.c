@@ -180,9 +180,7 @@ static void sql_send(struct edge_answer *answer, const struct result *result, st
     const char *type = slot->is_lines ? "application/x-ndjson" : "application/json";
 
     if (!slot->is_begun && !result->is_more) {
-        edge_answer_head(answer, 200);
-        edge_answer_route(answer, result);
-        edge_answer_no_store(answer);
+        edge_answer_uncached(answer, 200, result);
         edge_put_value_field(&answer->out, "Content-Type: ", slice_text(type));
         edge_answer_document(answer, text);
         return;

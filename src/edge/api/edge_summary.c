@@ -628,8 +628,7 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
 {
     struct ready_check checks[READY_CHECKS];
     const struct ready_check *failed;
-    struct buffer text;
-    struct edge_out out;
+    struct edge_scratch text;
     bool is_ready;
 
     edge_ready_look(result->view.cluster, &answer->edge->config, checks);
@@ -640,23 +639,17 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
         edge_ready_refuse(answer, result, failed);
         return;
     }
-    buffer_init(&text, 4096);
-    edge_out_begin(&out, &text, 512);
+    (void)edge_scratch_open(&text, 512, 4096);
     for (unsigned i = 0; i < READY_CHECKS && answer->slot->is_verbose; i++) {
         if (slice_equal(answer->slot->filter, slice_text(checks[i].name)) ||
             (checks[i].is_good && !checks[i].good))
             continue;
-        edge_put_text(&out, checks[i].is_good ? "[+]" : "[-]");
-        edge_put_text(&out, checks[i].is_good ? checks[i].good : checks[i].bad);
-        EDGE_PUT(&out, "\n");
+        edge_put_text(&text.out, checks[i].is_good ? "[+]" : "[-]");
+        edge_put_text(&text.out, checks[i].is_good ? checks[i].good : checks[i].bad);
+        EDGE_PUT(&text.out, "\n");
     }
-    edge_put_text(&out, !is_ready                            ? "not ready\n"
-                        : result->view.cluster->seeds_silent ? "ok degraded\n"
-                                                             : "ok\n");
-    if (edge_out_end(&out, 0))
-        edge_answer_text(answer, is_ready ? 200 : 503, "text/plain; charset=utf-8",
-                         slice_of(text.data, text.size));
-    else
-        answer->out.is_full = true;
-    buffer_close(&text);
+    edge_put_text(&text.out, !is_ready                            ? "not ready\n"
+                             : result->view.cluster->seeds_silent ? "ok degraded\n"
+                                                                  : "ok\n");
+    edge_answer_scratch(answer, is_ready ? 200 : 503, "text/plain; charset=utf-8", &text);
 }

@@ -86,7 +86,7 @@ static bool tokens_scopes(const json_t *value, uint8_t *scopes)
 /* A text of at most `max` bytes, copied. */
 static bool tokens_text(struct edge_call *call, const json_t *value, size_t max, struct slice *text)
 {
-    struct slice given = slice_of(json_string_value(value), json_string_length(value));
+    struct slice given = edge_json_slice(value);
 
     if (!json_is_string(value) || given.size < 1 || given.size > max || !edge_is_utf8(given))
         return false;

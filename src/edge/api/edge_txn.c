@@ -17,19 +17,10 @@ struct txn_in {
     bool has_grant;      /* in the present list */
 };
 
-struct slice edge_txn_text(const json_t *object, const char *name)
-{
-    const json_t *value = json_object_get(object, name);
-
-    return json_is_string(value) ? slice_of(json_string_value(value), json_string_length(value))
-                                 : SLICE_NONE;
-}
-
 bool edge_txn_number(const json_t *value, uint64_t *number)
 {
     if (json_is_string(value))
-        return json_string_length(value) > 0 &&
-               edge_decimal(slice_of(json_string_value(value), json_string_length(value)), number);
+        return json_string_length(value) > 0 && edge_decimal(edge_json_slice(value), number);
     *number = (uint64_t)json_integer_value(value);
     return json_is_integer(value) && json_integer_value(value) >= 0;
 }
@@ -60,7 +51,7 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
     const json_t *code = json_object_get(part, "data_b64"), *text = json_object_get(part, "data");
 
     buffer_clear(&in->bytes, EDGE_KEEP_MAX);
-    *data = edge_txn_text(part, "data");
+    *data = edge_json_field(part, "data");
     if (json_is_number(text))
         return edge_call_invalid(in->call, "`data` must be a string: put the number in quotes",
                                  NULL);
@@ -68,7 +59,7 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
         return edge_call_invalid(
             in->call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
             NULL);
-    if (code && !edge_base64_plain(&in->bytes, edge_txn_text(part, "data_b64"), data))
+    if (code && !edge_base64_plain(&in->bytes, edge_json_field(part, "data_b64"), data))
         return edge_call_invalid(in->call, "data_b64 is not padded base64", NULL);
     return true;
 }
@@ -77,7 +68,7 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
 static bool txn_range(struct txn_in *in, const json_t *part, const char *field,
                       struct table_range *range, uint8_t *room)
 {
-    struct slice name = edge_txn_text(part, field);
+    struct slice name = edge_json_field(part, field);
     bool is_prefix = json_is_true(json_object_get(part, "prefix"));
 
     if (!json_is_string(json_object_get(part, field)) || name.size > TABLE_NAME_MAX ||
@@ -201,7 +192,7 @@ static bool txn_delete(struct txn_in *in, const json_t *part, struct table_op *a
     edge_audit_target(conn, slice_text("/"));
     edge_audit_target(conn, in->table);
     edge_audit_target(conn, slice_text("/"));
-    edge_audit_target(conn, edge_txn_text(part, "delete"));
+    edge_audit_target(conn, edge_json_field(part, "delete"));
     return true;
 }
 
@@ -214,7 +205,7 @@ static bool txn_grant(struct txn_in *in, const json_t *part, struct table_op *ac
     act->flags = TABLE_SEQUENTIAL;
     if (!txn_knows(in, part, "grant"))
         return false;
-    if (!edge_duration_ms(edge_txn_text(part, "grant"), &ttl) || ttl < TABLE_TTL_MIN_MS ||
+    if (!edge_duration_ms(edge_json_field(part, "grant"), &ttl) || ttl < TABLE_TTL_MIN_MS ||
         ttl > TABLE_TTL_MAX_MS)
         return edge_call_invalid(in->call, "a lease must last from 1s to 7d", NULL);
     act->ttl_ms = (uint32_t)ttl;

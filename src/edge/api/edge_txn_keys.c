@@ -119,9 +119,9 @@ static bool keys_data(struct edge_call *call, const json_t *item, struct buffer 
     const json_t *code = json_object_get(item, "data_b64"), *text = json_object_get(item, "data");
 
     buffer_clear(bytes, EDGE_KEEP_MAX);
-    *data = edge_txn_text(item, "data");
+    *data = edge_json_field(item, "data");
     return ((code != NULL) != (text != NULL) && (!text || json_is_string(text)) &&
-            (!code || edge_base64_plain(bytes, edge_txn_text(item, "data_b64"), data))) ||
+            (!code || edge_base64_plain(bytes, edge_json_field(item, "data_b64"), data))) ||
            edge_call_invalid(
                call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
                NULL);
@@ -159,7 +159,7 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
 
 static bool keys_is_permanent(const json_t *item)
 {
-    return slice_equal(edge_txn_text(item, "ttl"), slice_text("none"));
+    return slice_equal(edge_json_field(item, "ttl"), slice_text("none"));
 }
 
 /* Appends a step that removes the default TTL of the namespace. */
@@ -183,7 +183,7 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
         step->kind = EDIT_SET;
         if (json_object_get(item, "ttl") && !keys_is_permanent(item)) {
             step->flags = EDIT_TTL;
-            if (!edge_duration_ms(edge_txn_text(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
+            if (!edge_duration_ms(edge_json_field(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
                 ttl > TTL_MAX_MS)
                 return edge_call_invalid(
                     call, "`ttl` must be none, or a duration such as 2h of at least 1s", NULL);

@@ -93,18 +93,11 @@ enum edge_verdict edge_watch(struct edge_call *call)
 
 json_t *edge_watch_id(const struct watch_cursor *cursor)
 {
-    struct buffer text;
-    struct edge_out out;
-    json_t *json = NULL;
+    struct edge_scratch text;
 
-    buffer_init(&text, 64);
-    edge_out_begin(&out, &text, 32);
-    EDGE_PUT(&out, "w1.");
-    edge_put_cursor(&out, cursor);
-    if (edge_out_end(&out, 0))
-        json = edge_json_text(slice_of(text.data, text.size));
-    buffer_close(&text);
-    return json;
+    edge_put_text(edge_scratch_open(&text, 32, 64), "w1.");
+    edge_put_cursor(&text.out, cursor);
+    return edge_scratch_json(&text);
 }
 
 static json_t *edge_watch_reason(const struct result *result)

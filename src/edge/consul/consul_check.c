@@ -99,7 +99,7 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
             .id = check.id, .name = check.name, .type = is_external ? "" : types[check.kind]};
         const json_t *note = json_object_getn(notes, (const char *)check.id.data, check.id.size);
 
-        row.notes = slice_of(json_string_value(note), json_string_length(note));
+        row.notes = edge_json_slice(note);
         row.health = catalog_check_health(catalog, instance, &check, &row.output);
         (void)json_array_append_new(into, check_json(edge, instance->home, instance, &row));
     }

@@ -60,7 +60,7 @@ bool consul_text(struct edge_call *call, const json_t *object, const char *name,
     if (!value)
         return true;
     if (json_is_string(value) && json_string_length(value) <= max) {
-        *text = slice_of(json_string_value(value), json_string_length(value));
+        *text = edge_json_slice(value);
         return true;
     }
     return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, name, " must be a string of at most ",
@@ -148,7 +148,7 @@ static bool definition_headers(struct edge_call *call, const json_t *json, struc
                                "each field of Header must be a list of strings");
         for (size_t i = 0; i < json_array_size(values); i++) {
             const json_t *value = json_array_get(values, i);
-            struct slice text = slice_of(json_string_value(value), json_string_length(value));
+            struct slice text = edge_json_slice(value);
 
             if (!json_is_string(value) || !header_is_good(slice_text(name), text))
                 return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,

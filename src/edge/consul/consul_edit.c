@@ -184,7 +184,7 @@ static void draft_write_meta(struct consul_draft *draft, struct writer *out)
     (void)json_object_del(draft->meta, CONSUL_EXTRA);
     json_object_foreach(draft->meta, name, value)
     {
-        consul_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
+        consul_pair(name, edge_json_slice(value), out);
     }
     if (json_object_size(draft->checks.notes) > 0)
         (void)json_object_set(draft->extra, "Notes", draft->checks.notes);

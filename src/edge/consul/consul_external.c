@@ -50,8 +50,7 @@ static struct slice external_owner(const json_t *check)
 {
     const json_t *id = consul_field(check, "ServiceID");
 
-    return json_string_length(id) > 0 ? slice_of(json_string_value(id), json_string_length(id))
-                                      : slice_text(CATALOG_NODE_ID);
+    return json_string_length(id) > 0 ? edge_json_slice(id) : slice_text(CATALOG_NODE_ID);
 }
 
 /* Adds the checks of the request that belong to a draft, and prepares its write. */

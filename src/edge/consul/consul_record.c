@@ -29,21 +29,15 @@ uint64_t consul_record_number(const json_t *record, const char *name)
     return (uint64_t)json_integer_value(json_object_get(record, name));
 }
 
-static struct slice record_text(const json_t *text)
-{
-    return slice_of(json_string_value(text), json_string_length(text));
-}
-
 struct consul_lock consul_record_lock(const json_t *record)
 {
     const json_t *shown = json_object_get(record, "session");
     uint64_t delay_ms = (consul_record_number(shown, "LockDelay") + NS_PER_MS - 1) / NS_PER_MS;
     struct consul_lock lock = {
         .delay_ms = (uint16_t)(delay_ms < CONSUL_DELAY_MAX_MS ? delay_ms : CONSUL_DELAY_MAX_MS),
-        .deletes =
-            slice_equal(record_text(json_object_get(shown, "Behavior")), slice_text("delete"))};
+        .deletes = slice_equal(edge_json_field(shown, "Behavior"), slice_text("delete"))};
 
-    (void)consul_id_read(record_text(json_object_get(shown, "ID")), &lock.session);
+    (void)consul_id_read(edge_json_field(shown, "ID"), &lock.session);
     return lock;
 }
 
@@ -112,7 +106,7 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
         {
             enum record_health health;
 
-            *id = record_text(list == 0 ? item : json_object_get(item, "ID"));
+            *id = edge_json_slice(list == 0 ? item : json_object_get(item, "ID"));
             health = record_check(edge->config.catalog, id8, *id, seen);
             if (health != RECORD_PASSING)
                 return health;
@@ -152,7 +146,7 @@ static bool record_has_newer_failure(const struct edge *edge, uint64_t id8, cons
         if (instance->home != id8 ||
             catalog_name(id8, instance->id) != consul_record_number(seen, "instance"))
             continue;
-        health = instance_health(catalog, instance, record_text(json_object_get(seen, "id")));
+        health = instance_health(catalog, instance, edge_json_field(seen, "id"));
         if (health == RECORD_MISSING)
             return instance->stamp > stamp;
         return health == RECORD_CRITICAL && catalog_reported(catalog, instance) > stamp &&
@@ -196,9 +190,9 @@ static bool record_delay(struct edge_call *call, const json_t *given, json_int_t
         *ns *= *ns < 1000 ? 1000 * NS_PER_MS : 1;
         return true;
     }
-    if (slice_equal(record_text(given), slice_text("0")))
+    if (slice_equal(edge_json_slice(given), slice_text("0")))
         ms = 0;
-    else if (given && !consul_duration(record_text(given), &ms))
+    else if (given && !consul_duration(edge_json_slice(given), &ms))
         return edge_call_invalid(call, "LockDelay must be a duration such as \"15s\"", NULL);
     *ns = (json_int_t)ms * NS_PER_MS;
     return true;

@@ -120,7 +120,7 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
                                  " must have names of at most 255 bytes and string values");
         if (strcmp(name, CONSUL_EXTRA) == 0)
             return register_fail(call, "the Meta key " CONSUL_EXTRA, " is reserved");
-        consul_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
+        consul_pair(name, edge_json_slice(value), out);
     }
     return true;
 }

@@ -159,7 +159,7 @@ static bool body_number(struct edge_call *call, const json_t *given, uint64_t *n
 {
     *number = (uint64_t)json_integer_value(given);
     if (!given || (json_is_integer(given) && json_integer_value(given) >= 0) ||
-        text_decimal(slice_of(json_string_value(given), json_string_length(given)), number))
+        text_decimal(edge_json_slice(given), number))
         return true;
     return body_refuse(call, PROBLEM_BAD_REQUEST,
                        "Flags and Index must be numbers from 0 to 2^64 - 1");

@@ -65,8 +65,7 @@ bool etcd_field_bytes(struct etcd_in *in, const json_t *object, const char *name
         return true;
     if (!json_is_string(text))
         return field_refuse(in, name, "a base64 string");
-    return edge_base64_plain(&in->bytes,
-                             slice_of(json_string_value(text), json_string_length(text)), value) ||
+    return edge_base64_plain(&in->bytes, edge_json_slice(text), value) ||
            field_refuse(in, name, "illegal base64 data: use the standard alphabet with padding");
 }
 
@@ -78,8 +77,7 @@ bool etcd_field_number(struct etcd_in *in, const json_t *object, const char *nam
     *number = 0;
     if (json_is_integer(value))
         read = json_integer_value(value);
-    else if (value && !edge_number_parse(
-                          slice_of(json_string_value(value), json_string_length(value)), &read))
+    else if (value && !edge_number_parse(edge_json_slice(value), &read))
         return field_refuse(in, name, "a 64-bit integer");
     *number = (uint64_t)read;
     return true;

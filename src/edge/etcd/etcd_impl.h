@@ -170,8 +170,6 @@ void etcd_number(json_t *object, const char *name, uint64_t number);
 void etcd_id(json_t *object, const char *name, uint64_t id);
 /* etcd_member_id sets a field to the id of a peer, which is unsigned. */
 void etcd_member_id(json_t *object, const char *name, uint64_t id8);
-/* etcd_base64 makes text of bytes. */
-json_t *etcd_base64(struct slice bytes);
 /* etcd_document begins a reply: an object with the header; revision 0: none. */
 json_t *etcd_document(const struct edge *edge, uint64_t revision);
 /* etcd_entry makes a key with its value. */

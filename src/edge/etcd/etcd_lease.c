@@ -201,7 +201,7 @@ void etcd_lease_reply(struct edge_answer *answer, const struct result *result)
     keys = json_array();
     for (uint32_t i = 0; ask->wants_keys && i < table.entry_count; i++)
         if (table.entries[i].lease == ask->lease && ask->lease != 0)
-            (void)json_array_append_new(keys, etcd_base64(table.entries[i].name));
+            (void)json_array_append_new(keys, edge_json_base64(table.entries[i].name));
     if (json_array_size(keys) > 0)
         edge_json_put(body, "keys", json_incref(keys));
     json_decref(keys);

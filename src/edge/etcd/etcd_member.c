@@ -134,7 +134,7 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
     if (!json)
         return VERDICT_FAULT;
     text = etcd_field(json, "password");
-    password = slice_of(json_string_value(text), json_string_length(text));
+    password = edge_json_slice(text);
     if (password.size > 0 && edge_auth_token(call->edge, password, &token) != 0 &&
         buffer_append(&call->slot->base.body, password.data, password.size)) {
         *call->op = (struct op){.kind = OP_SELF};

@@ -93,18 +93,10 @@ const char *etcd_error_text(enum etcd_error error)
 
 void etcd_error(struct edge_answer *answer, enum etcd_error error)
 {
-    struct buffer body;
-    struct edge_out out;
+    struct edge_scratch body;
 
-    buffer_init(&body, 1024);
-    edge_out_begin(&out, &body, 1024);
-    put_error(&out, errors[error].text, errors[error].code);
-    if (edge_out_end(&out, 0))
-        edge_answer_text(answer, errors[error].status, "application/json",
-                         slice_of(body.data, body.size));
-    else
-        answer->out.is_full = true;
-    buffer_close(&body);
+    put_error(edge_scratch_open(&body, 1024, 1024), errors[error].text, errors[error].code);
+    edge_answer_scratch(answer, errors[error].status, "application/json", &body);
 }
 
 /* --- what is good */
@@ -127,20 +119,6 @@ void etcd_number(json_t *object, const char *name, uint64_t number)
         etcd_id(object, name, number);
 }
 
-json_t *etcd_base64(struct slice bytes)
-{
-    struct buffer code;
-    struct edge_out out;
-    json_t *text;
-
-    buffer_init(&code, EDGE_REPLY_MAX);
-    edge_out_begin(&out, &code, bytes.size / 3 * 4 + 4);
-    edge_put_base64_padded(&out, bytes);
-    text = edge_out_end(&out, 0) ? edge_json_text(slice_of(code.data, code.size)) : NULL;
-    buffer_close(&code);
-    return text;
-}
-
 json_t *etcd_document(const struct edge *edge, uint64_t revision)
 {
     json_t *document = json_object(), *header = json_object();
@@ -157,12 +135,12 @@ json_t *etcd_entry(const struct edge *edge, const struct table_entry *entry, boo
 {
     json_t *kv = json_object();
 
-    edge_json_put(kv, "key", etcd_base64(entry->name));
+    edge_json_put(kv, "key", edge_json_base64(entry->name));
     etcd_revision(edge, kv, "create_revision", entry->created);
     etcd_revision(edge, kv, "mod_revision", entry->changed);
     etcd_number(kv, "version", entry->version);
     if (has_value && entry->value.size > 0)
-        edge_json_put(kv, "value", etcd_base64(entry->value));
+        edge_json_put(kv, "value", edge_json_base64(entry->value));
     etcd_number(kv, "lease", entry->lease);
     return kv;
 }

@@ -22,16 +22,9 @@ void edge_answer_json(struct edge_answer *answer, json_t *body)
 void edge_json_reply(struct edge_answer *answer, unsigned status, const struct result *result,
                      json_t *body)
 {
-    edge_answer_head(answer, status);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
-    if (result && result->total) {
-        EDGE_PUT(&answer->out, "Gossamer-Acks: ");
-        edge_put_number(&answer->out, result->acks);
-        EDGE_PUT(&answer->out, "/");
-        edge_put_number(&answer->out, result->total);
-        EDGE_PUT(&answer->out, "\r\n");
-    }
+    edge_answer_uncached(answer, status, result);
+    if (result && result->total)
+        edge_answer_acks(answer, result);
     edge_answer_json(answer, body);
 }
 

@@ -35,6 +35,10 @@ void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status);
 void edge_answer_route(struct edge_answer *answer, const struct result *result);
 /* edge_answer_no_store writes Cache-Control: no-store. */
 void edge_answer_no_store(struct edge_answer *answer);
+/* edge_answer_uncached writes all three: the head, the route and no-store. */
+void edge_answer_uncached(struct edge_answer *answer, unsigned status, const struct result *result);
+/* edge_answer_acks writes Gossamer-Acks. */
+void edge_answer_acks(struct edge_answer *answer, const struct result *result);
 /* edge_put_methods writes a field that lists methods. */
 void edge_put_methods(struct edge_out *out, const char *name, unsigned methods);
 /* edge_answer_allow writes Allow from slot->allow. */
@@ -48,6 +52,10 @@ void edge_answer_no_content(struct edge_answer *answer, const struct result *res
 /* edge_answer_text is a whole local reply of `type`. */
 void edge_answer_text(struct edge_answer *answer, unsigned status, const char *type,
                       struct slice body);
+/* edge_answer_scratch is the same with a scratch text, which it frees. If that did not fit, the
+ * connection is closed. */
+void edge_answer_scratch(struct edge_answer *answer, unsigned status, const char *type,
+                         struct edge_scratch *text);
 /* edge_answer_fault is a whole problem reply; result may be NULL. */
 void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *fault,
                        const struct result *result);

@@ -169,6 +169,22 @@ void edge_answer_no_store(struct edge_answer *answer)
     EDGE_PUT(&answer->out, "Cache-Control: no-store\r\n");
 }
 
+void edge_answer_uncached(struct edge_answer *answer, unsigned status, const struct result *result)
+{
+    edge_answer_head(answer, status);
+    edge_answer_route(answer, result);
+    edge_answer_no_store(answer);
+}
+
+void edge_answer_acks(struct edge_answer *answer, const struct result *result)
+{
+    EDGE_PUT(&answer->out, "Gossamer-Acks: ");
+    edge_put_number(&answer->out, result->acks);
+    EDGE_PUT(&answer->out, "/");
+    edge_put_number(&answer->out, result->total);
+    EDGE_PUT(&answer->out, "\r\n");
+}
+
 void edge_put_methods(struct edge_out *out, const char *name, unsigned methods)
 {
     static const struct {
@@ -213,22 +229,28 @@ void edge_answer_empty(struct edge_answer *answer)
 
 void edge_answer_no_content(struct edge_answer *answer, const struct result *result)
 {
-    edge_answer_head(answer, 204);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
+    edge_answer_uncached(answer, 204, result);
     edge_answer_empty(answer);
 }
 
 void edge_answer_text(struct edge_answer *answer, unsigned status, const char *type,
                       struct slice body)
 {
-    edge_answer_head(answer, status);
-    edge_answer_route(answer, NULL);
-    edge_answer_no_store(answer);
+    edge_answer_uncached(answer, status, NULL);
     EDGE_PUT(&answer->out, "Content-Type: ");
     edge_put_text(&answer->out, type);
     EDGE_PUT(&answer->out, "\r\n");
     edge_answer_document(answer, body);
+}
+
+void edge_answer_scratch(struct edge_answer *answer, unsigned status, const char *type,
+                         struct edge_scratch *text)
+{
+    if (edge_out_end(&text->out, 0))
+        edge_answer_text(answer, status, type, slice_of(text->buffer.data, text->buffer.size));
+    else
+        answer->out.is_full = true;
+    buffer_close(&text->buffer);
 }
 
 /* --- problems (RFC 9457) */
@@ -324,11 +346,7 @@ static void edge_answer_fault_fields(struct edge_answer *answer, const struct ed
     }
     if (!result || !result->total)
         return;
-    EDGE_PUT(out, "Gossamer-Acks: ");
-    edge_put_number(out, result->acks);
-    EDGE_PUT(out, "/");
-    edge_put_number(out, result->total);
-    EDGE_PUT(out, "\r\n");
+    edge_answer_acks(answer, result);
     edge_put_value_field(out, "Gossamer-Context: ", result->context);
     if (fault->problem == PROBLEM_PRECONDITION_FAILED && result->etag) {
         EDGE_PUT(out, "ETag: ");
@@ -371,9 +389,7 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
         status = site->put_fault(&out, fault);
     else if (site)
         edge_put_words(&out, fault);
-    edge_answer_head(answer, status);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
+    edge_answer_uncached(answer, status, result);
     edge_answer_fault_fields(answer, fault, result);
     edge_put_value_field(&answer->out, "Content-Type: ",
                          slice_text(!site              ? "application/problem+json"

@@ -24,9 +24,7 @@ bool edge_stream_is_asked(const struct edge_call *call)
 
 void edge_stream_head(struct edge_answer *answer, const struct result *result, const char *type)
 {
-    edge_answer_head(answer, 200);
-    edge_answer_route(answer, result);
-    edge_answer_no_store(answer);
+    edge_answer_uncached(answer, 200, result);
     EDGE_PUT(&answer->out, "X-Accel-Buffering: no\r\nContent-Type: ");
     edge_put_text(&answer->out, type);
     EDGE_PUT(&answer->out, "\r\n");

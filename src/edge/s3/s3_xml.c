@@ -102,7 +102,7 @@ struct slice s3_xml_text(const json_t *element)
 {
     const json_t *text = json_object_get(element, TEXT);
 
-    return text ? slice_of(json_string_value(text), json_string_length(text)) : slice_text("");
+    return text ? edge_json_slice(text) : slice_text("");
 }
 
 struct slice s3_xml_child(const json_t *element, const char *name)

@@ -16,24 +16,30 @@ json_t *edge_json_label(const struct label *label)
     return edge_json_text(slice_of(label->text, label->size));
 }
 
-/* Runs one of the appenders of edge_out over a small buffer. */
-static json_t *edge_json_taken(struct edge_out *out, struct buffer *text)
+json_t *edge_scratch_json(struct edge_scratch *scratch)
 {
-    json_t *json = edge_out_end(out, 0) ? edge_json_text(slice_of(text->data, text->size)) : NULL;
+    struct buffer *text = &scratch->buffer;
+    json_t *json =
+        edge_out_end(&scratch->out, 0) ? edge_json_text(slice_of(text->data, text->size)) : NULL;
 
     buffer_close(text);
     return json;
 }
 
+json_t *edge_json_base64(struct slice bytes)
+{
+    struct edge_scratch code;
+
+    edge_put_base64_padded(edge_scratch_open(&code, bytes.size / 3 * 4 + 4, EDGE_REPLY_MAX), bytes);
+    return edge_scratch_json(&code);
+}
+
 json_t *edge_json_hex(const void *data, size_t size)
 {
-    struct buffer text;
-    struct edge_out out;
+    struct edge_scratch text;
 
-    buffer_init(&text, 1024);
-    edge_out_begin(&out, &text, 2 * size);
-    edge_put_hex(&out, data, size);
-    return edge_json_taken(&out, &text);
+    edge_put_hex(edge_scratch_open(&text, 2 * size, 1024), data, size);
+    return edge_scratch_json(&text);
 }
 
 json_t *edge_json_number(uint64_t number)
@@ -52,16 +58,13 @@ json_t *edge_json_u64(uint64_t number)
 json_t *edge_json_etag(uint64_t etag)
 {
     uint8_t bytes[8];
-    struct buffer text;
-    struct edge_out out;
+    struct edge_scratch text;
 
     if (!etag)
         return json_null();
     bytes_store_u64(bytes, etag);
-    buffer_init(&text, 64);
-    edge_out_begin(&out, &text, 16);
-    edge_put_base64(&out, slice_of(bytes, sizeof bytes));
-    return edge_json_taken(&out, &text);
+    edge_put_base64(edge_scratch_open(&text, 16, 64), slice_of(bytes, sizeof bytes));
+    return edge_scratch_json(&text);
 }
 
 json_t *edge_json_time(uint64_t wall_ms)

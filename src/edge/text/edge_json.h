@@ -9,6 +9,20 @@
 
 /* edge_json_text makes a string; bytes that are no UTF-8 give an empty one. */
 json_t *edge_json_text(struct slice text);
+/* edge_scratch_json makes a string of a scratch text, and frees that. NULL: it did not fit. */
+json_t *edge_scratch_json(struct edge_scratch *scratch);
+/* edge_json_base64 makes a string of padded base64. NULL: it is too long for a reply. */
+json_t *edge_json_base64(struct slice bytes);
+/* edge_json_slice returns the bytes of a string, or SLICE_NONE for any other value or NULL. */
+static inline struct slice edge_json_slice(const json_t *value)
+{
+    return slice_of(json_string_value(value), json_string_length(value));
+}
+/* edge_json_field does the same for a field of an object. */
+static inline struct slice edge_json_field(const json_t *object, const char *name)
+{
+    return edge_json_slice(json_object_get(object, name));
+}
 /* edge_json_key puts the key of a row name (keyname.h) as "key". One that is no text is shown there
  * as in a path, and stands beside it in base64, as "key_b64". edge_json_name makes the text alone.
  */

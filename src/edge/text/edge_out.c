@@ -42,6 +42,13 @@ bool edge_out_end(struct edge_out *out, size_t start)
     return true;
 }
 
+struct edge_out *edge_scratch_open(struct edge_scratch *scratch, size_t size, size_t max)
+{
+    buffer_init(&scratch->buffer, max);
+    edge_out_begin(&scratch->out, &scratch->buffer, size);
+    return &scratch->out;
+}
+
 void edge_put_number(struct edge_out *out, uint64_t number)
 {
     char text[20];

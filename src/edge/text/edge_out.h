@@ -18,6 +18,14 @@ bool edge_out_grow(struct edge_out *out, size_t size);
 /* edge_out_end makes what was appended part of the buffer; false when it was too much, and then
  * the buffer is as long as before edge_out_begin was asked to start at `start`. */
 bool edge_out_end(struct edge_out *out, size_t start);
+/* A text that is built in a buffer of its own. It must not be moved while it is open. */
+struct edge_scratch {
+    struct buffer buffer;
+    struct edge_out out;
+};
+/* edge_scratch_open starts a text of about `size` and at most `max` bytes. It returns where to
+ * append. edge_scratch_json and edge_answer_scratch finish and free the text. */
+struct edge_out *edge_scratch_open(struct edge_scratch *scratch, size_t size, size_t max);
 /* edge_out_size tells how long the buffer is with what was appended so far. */
 static inline size_t edge_out_size(const struct edge_out *out)
 {

@@ -82,11 +82,6 @@ bool edge_proxy_option_is(const char *name)
 
 /* --- reading. Each function returns NULL, or what the value must be. */
 
-static struct slice option_string(const json_t *value)
-{
-    return slice_of(json_string_value(value), json_string_length(value));
-}
-
 static const char *option_read_number(const struct option_row *row, const json_t *value,
                                       void *member, struct edge_proxy_lists *lists)
 {
@@ -167,14 +162,14 @@ static const char *option_read_headers(const json_t *object, bool is_request, st
                 ? "its value was hidden, because the route was read with a read-only token"
             : option_has_header(slice_of(out->data, out->size), slice_text(name))
                 ? "it appears twice"
-                : route_header_check(slice_text(name), option_string(value), is_request);
+                : route_header_check(slice_text(name), edge_json_slice(value), is_request);
 
         if (reason) {
             (void)snprintf(lists->message, sizeof(lists->message), "without the header %s: %s",
                            edge_text_copy(shown, sizeof(shown), slice_text(name)), reason);
             return lists->message;
         }
-        option_write_pair(out, name, ": ", option_string(value), "\r\n");
+        option_write_pair(out, name, ": ", edge_json_slice(value), "\r\n");
     }
     return out->size > 0 && out->size <= ROUTE_HEADERS_MAX
                ? NULL
@@ -192,10 +187,10 @@ static const char *option_read_users(const json_t *object, struct writer *out)
     {
         if (!route_is_user(slice_text(name)))
             return "an object whose user names have 1 to 64 bytes and no colon";
-        if (!route_is_password_hash(option_string(value)))
+        if (!route_is_password_hash(edge_json_slice(value)))
             return "an object of Argon2id hashes (at most m=65536,t=4,p=1), not of passwords; "
                    "`gossamer route add --basic-auth` computes them";
-        option_write_pair(out, name, ":", option_string(value), "\n");
+        option_write_pair(out, name, ":", edge_json_slice(value), "\n");
     }
     return NULL;
 }
@@ -207,7 +202,7 @@ static const char *option_read_networks(const json_t *array, struct writer *out)
     if (json_array_size(array) == 0 || json_array_size(array) > ROUTE_NETWORKS_MAX)
         return "an array of 1 to 64 addresses or networks";
     for (size_t i = 0; i < json_array_size(array); i++) {
-        struct slice text = option_string(json_array_get(array, i));
+        struct slice text = edge_json_slice(json_array_get(array, i));
 
         if (!route_network_parse(text, &network))
             return "an array of addresses or networks such as 10.0.0.0/8, with no bits set after "
@@ -236,8 +231,8 @@ const char *edge_proxy_option_read(const char *name, const json_t *value, struct
     case KIND_URL:
     case KIND_NAME:
     case KIND_PEM:
-        *(struct slice *)member = option_string(value);
-        return option_check_text(row->kind, option_string(value));
+        *(struct slice *)member = edge_json_slice(value);
+        return option_check_text(row->kind, edge_json_slice(value));
     case KIND_REQUEST_HEADERS:
     case KIND_RESPONSE_HEADERS:
         wanted = option_read_headers(value, row->kind == KIND_REQUEST_HEADERS, &out, lists);
