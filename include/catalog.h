@@ -32,6 +32,8 @@ enum check_kind { CHECK_TTL = 1, CHECK_TCP = 2, CHECK_HTTP = 3, CHECK_GRPC = 4 }
 enum health { HEALTH_CRITICAL = 0, HEALTH_WARNING = 1, HEALTH_PASSING = 2 };
 /* health_text names a state: "passing". */
 const char *health_text(enum health health);
+/* health_read parses such a name. For any other text it returns false and leaves `health`. */
+bool health_read(struct slice text, enum health *health);
 
 struct service_check {
     enum check_kind kind;
@@ -68,6 +70,10 @@ bool service_read(struct slice record, struct service *service) MUST_USE;
 /* service_check_write appends a check; service_check_next reads the next one, false at the end. */
 void service_check_write(const struct service_check *check, struct writer *out);
 bool service_check_next(struct reader *checks, struct service_check *check);
+/* service_has_check returns whether an encoded list has a check with this id. */
+bool service_has_check(struct slice checks, struct slice id);
+/* service_meta_write appends a field to the metadata of a service. */
+void service_meta_write(const char *name, struct slice value, struct writer *out);
 /* service_has_tag tells whether a tag is among those of a service, whatever its case. */
 bool service_has_tag(const struct service *service, struct slice tag);
 /* service_weight returns the weight of an instance in a state. As in Consul, that of the state

@@ -196,8 +196,6 @@ unsigned place_partition_class(const struct place *place, uint32_t partition);
  * the factor that it will have when all queued changes have finished. */
 uint8_t place_replicas(const struct place *place, unsigned class);
 uint8_t place_replicas_planned(const struct place *place, unsigned class);
-/* place_was_resized returns whether the factor of a class was ever changed. */
-bool place_was_resized(const struct place *place, unsigned class);
 /* place_resizing returns the change of a factor that is the current move, or all zero. */
 struct place_resize place_resizing(const struct place *place);
 /* place_factors returns the factors of all classes with their version, as records carry them.

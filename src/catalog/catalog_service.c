@@ -179,6 +179,35 @@ const char *health_text(enum health health)
     return texts[health];
 }
 
+bool health_read(struct slice text, enum health *health)
+{
+    for (enum health i = HEALTH_CRITICAL; i <= HEALTH_PASSING; i++)
+        if (slice_equal(text, slice_text(health_text(i)))) {
+            *health = i;
+            return true;
+        }
+    return false;
+}
+
+bool service_has_check(struct slice checks, struct slice id)
+{
+    struct reader in = reader_over(checks);
+    struct service_check check;
+
+    while (service_check_next(&in, &check))
+        if (slice_equal(check.id, id))
+            return true;
+    return false;
+}
+
+void service_meta_write(const char *name, struct slice value, struct writer *out)
+{
+    write_u8(out, (uint8_t)strlen(name));
+    write_bytes(out, name, strlen(name));
+    write_u16(out, (uint16_t)value.size);
+    write_slice(out, value);
+}
+
 bool service_has_tag(const struct service *service, struct slice tag)
 {
     struct reader in = reader_over(service->tags);

@@ -41,11 +41,6 @@ static uint8_t replicas_changed(const struct place *place, unsigned class)
     return (uint8_t)(place->factors >> FACTOR_BITS * class & FACTOR_MASK);
 }
 
-bool place_was_resized(const struct place *place, unsigned class)
-{
-    return replicas_changed(place, class) != 0;
-}
-
 uint8_t place_replicas(const struct place *place, unsigned class)
 {
     uint8_t changed = replicas_changed(place, class);

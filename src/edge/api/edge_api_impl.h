@@ -32,6 +32,8 @@ bool edge_cursor_read(struct edge_call *call, struct slice code, struct watch_cu
 /* --- documents that several routes answer with */
 /* edge_cells_json lists the cells of a result (edge_summary.c). */
 json_t *edge_cells_json(const struct result *result);
+/* edge_found_keys lists hot keys with their rates, or keys in conflict (edge_mesh.c). */
+json_t *edge_found_keys(const struct result_key *keys, uint32_t count, bool is_hot);
 /* edge_json_value makes an object of a value and its fields (edge_kv_reply.c). */
 json_t *edge_json_value(const struct result_value *value);
 /* edge_json_bytes puts bytes under one name if they are text, else as base64 under the other.

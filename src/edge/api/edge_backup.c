@@ -14,13 +14,6 @@
 #define OPEN_TIMEOUT_MS 10000u
 #define CURSOR "b1." /* then base64url of (partition u32 | row key) */
 
-static bool edge_backup_timeout(struct edge_call *call)
-{
-    static const uint32_t range[2] = {10, 60000};
-
-    return edge_query_duration(call, "timeout", range, &call->op->timeout_ms);
-}
-
 /* Reads 16 hexadecimal digits, which must not all be zero. */
 static bool edge_backup_number(struct slice text, uint64_t *number)
 {
@@ -150,7 +143,7 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
 
     if (edge_query_get(call, "ns", &ns) && !edge_path_ns(call, ns, &call->op->ns))
         return VERDICT_FAULT;
-    if (degraded == -2 || !edge_backup_timeout(call))
+    if (degraded == -2 || !edge_query_timeout(call))
         return VERDICT_FAULT;
     if (!edge_backup_partition(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
@@ -268,7 +261,7 @@ static bool edge_restore_replace(struct edge_call *call)
 
 enum edge_verdict edge_restore_page(struct edge_call *call)
 {
-    if (!edge_backup_timeout(call))
+    if (!edge_query_timeout(call))
         return VERDICT_FAULT;
     if (!edge_restore_replace(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,

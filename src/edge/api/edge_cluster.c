@@ -69,13 +69,6 @@ enum edge_verdict edge_cluster_member(struct edge_call *call)
     return VERDICT_OP;
 }
 
-static bool edge_cluster_timeout(struct edge_call *call)
-{
-    static const uint32_t range[2] = {10, 60000};
-
-    return edge_query_duration(call, "timeout", range, &call->op->timeout_ms);
-}
-
 /* ns and key as query parameters, both needed. */
 static bool edge_cluster_target(struct edge_call *call)
 {
@@ -95,7 +88,7 @@ enum edge_verdict edge_cluster_ring(struct edge_call *call)
 {
     int verify = edge_query_choice(call, "verify", "false true");
 
-    if (verify == -2 || !edge_cluster_target(call) || !edge_cluster_timeout(call))
+    if (verify == -2 || !edge_cluster_target(call) || !edge_query_timeout(call))
         return VERDICT_FAULT;
     call->op->kv.is_verify = verify == 1;
     call->slot->is_verbose = verify == 1;
@@ -137,7 +130,7 @@ enum edge_verdict edge_cluster_overlay(struct edge_call *call)
 {
     struct slice id;
 
-    if (!edge_cluster_timeout(call))
+    if (!edge_query_timeout(call))
         return VERDICT_FAULT;
     if (!edge_query_get(call, "id", &id))
         return edge_cluster_target(call) ? VERDICT_OP : VERDICT_FAULT;

@@ -26,7 +26,7 @@ struct edge_changes {
 /* edge_type_find returns the type of a name, TYPE_COUNT when there is none. */
 unsigned edge_type_find(struct slice name);
 /* edge_crdt_changes walks the JSON of an update. False: call->fault. */
-bool edge_crdt_changes(struct edge_changes *changes, json_t *json);
+bool edge_crdt_changes(struct edge_changes *changes, const json_t *json);
 /* edge_crdt_short gathers one change said by query parameters; false: call->fault. Nothing is
  * gathered where there is none. */
 bool edge_crdt_short(struct edge_changes *changes);

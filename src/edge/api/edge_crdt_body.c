@@ -12,11 +12,6 @@ unsigned edge_type_find(struct slice name)
     return TYPE_COUNT;
 }
 
-static bool body_too_large(struct edge_changes *changes, const char *detail)
-{
-    return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE, detail);
-}
-
 /* --- the list */
 
 bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct slice arg)
@@ -27,12 +22,12 @@ bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct sl
     write_u16(&out, (uint16_t)changes->place.size);
     if (!buffer_append(changes->list, head, 2) ||
         !buffer_append(changes->list, changes->place.bytes, changes->place.size))
-        return body_too_large(changes, "the update is too large");
+        return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE, "the update is too large");
     out = writer_over(head, sizeof head);
     write_u8(&out, (uint8_t)type);
     write_u32(&out, (uint32_t)arg.size);
     if (!buffer_append(changes->list, head, 5) || !buffer_append(changes->list, arg.data, arg.size))
-        return body_too_large(changes, "the update is too large");
+        return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE, "the update is too large");
     changes->count++;
     return true;
 }
@@ -42,7 +37,8 @@ static bool place_push(struct edge_changes *changes, struct slice bytes)
     struct edge_place *place = &changes->place;
 
     if (bytes.size > sizeof place->bytes - place->size)
-        return body_too_large(changes, "the field and member names of one path exceed 2304 bytes");
+        return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE,
+                           "the field and member names of one path exceed 2304 bytes");
     if (bytes.size)
         memcpy(place->bytes + place->size, bytes.data, bytes.size);
     place->size += bytes.size;
@@ -60,7 +56,8 @@ static bool place_push_byte(struct edge_changes *changes, unsigned byte)
 static bool body_has_room(struct edge_changes *changes, size_t count)
 {
     return count <= CRDT_CHANGES_MAX - changes->elements ||
-           body_too_large(changes, "an update may name at most 1000 members and fields");
+           edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE,
+                       "an update may name at most 1000 members and fields");
 }
 
 /* Members, fields and elements: text as in keys, and not too many in all. */
@@ -70,7 +67,8 @@ static bool body_name(struct edge_changes *changes, struct slice name)
         return false;
     changes->elements++;
     if (name.size > KEY_SIZE_MAX)
-        return body_too_large(changes, "a member or field name may have at most 1024 bytes");
+        return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE,
+                           "a member or field name may have at most 1024 bytes");
     if (name.size == 0 || !edge_is_utf8(name))
         return edge_call_invalid(
             changes->call,
@@ -229,8 +227,6 @@ static bool body_set(struct edge_changes *changes, const json_t *update)
            edge_crdt_add(changes, TYPE_SET, SLICE_NONE);
 }
 
-static bool body_update(struct edge_changes *changes, const json_t *json);
-
 /* One field: its path is its name, a zero byte, and what it holds. */
 static bool body_field(struct edge_changes *changes, struct slice field, const json_t *update)
 {
@@ -239,7 +235,7 @@ static bool body_field(struct edge_changes *changes, struct slice field, const j
                    place_push(changes, field) && place_push_byte(changes, 0);
 
     if (is_good && update)
-        is_good = body_update(changes, update);
+        is_good = edge_crdt_changes(changes, update);
     else if (is_good)
         is_good = edge_crdt_add(changes, TYPE_TOMBSTONE, SLICE_NONE);
     changes->place.size = before;
@@ -308,7 +304,7 @@ static bool body_typed(struct edge_changes *changes, unsigned type, const json_t
 }
 
 /* {"type": update}. Inside a map a simple child's row is named by its type. */
-static bool body_update(struct edge_changes *changes, const json_t *json)
+bool edge_crdt_changes(struct edge_changes *changes, const json_t *json)
 {
     json_t *object = (json_t *)(uintptr_t)json;
     void *first = json_object_iter(object);
@@ -326,11 +322,6 @@ static bool body_update(struct edge_changes *changes, const json_t *json)
     is_good = body_typed(changes, type, json_object_iter_value(first));
     changes->place.size = before;
     return is_good;
-}
-
-bool edge_crdt_changes(struct edge_changes *changes, json_t *json)
-{
-    return body_update(changes, json);
 }
 
 /* --- shorthand for curl: ?add=1, ?add_member=a, ?remove_member=a, ?set=v */

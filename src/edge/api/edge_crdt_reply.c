@@ -2,6 +2,7 @@
 #include "edge_crdt.h"
 #include "edge_redis.h"
 #include "files.h"
+#include "redis.h"
 
 /* Tells whether a partition left the key with several types. */
 static bool crdt_is_mixed(unsigned types)
@@ -230,7 +231,7 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
         if (types & 1u << type)
             held = edge_type_text(type);
     if (types == 1u << TYPE_REDIS && result->value_count > 0 && result->values[0].body.size > 0)
-        held = edge_redis_type(result->values[0].body);
+        held = redis_type_name(result->values[0].body);
     edge_text_copy(ns, sizeof ns, slot->ns);
     edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH,
                    crdt_is_mixed(types) ? "the key holds values of several types, one of them a "
@@ -297,7 +298,7 @@ static void crdt_redis(struct edge_answer *answer, const struct result *result)
         return;
     }
     body = json_object();
-    edge_json_put(body, "type", json_string(edge_redis_type(value->body)));
+    edge_json_put(body, "type", json_string(redis_type_name(value->body)));
     edge_json_put(body, "value", held);
     edge_json_put(body, "context", edge_json_text(result->context));
     if (value->expires_ms)

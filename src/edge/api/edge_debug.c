@@ -13,25 +13,11 @@ static json_t *debug_body(const struct edge_answer *answer)
 void edge_debug_keys_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_hot = result->kind == OP_HOT;
-    json_t *body, *keys;
+    json_t *body = debug_body(answer);
 
-    body = debug_body(answer);
-    keys = json_array();
-    for (uint32_t i = 0; i < result->found.count; i++) {
-        const struct result_key *found = &result->found.items[i];
-        json_t *key = json_object();
-
-        edge_json_put(key, "ns", edge_json_text(found->ns));
-        edge_json_key(key, found->key);
-        if (is_hot)
-            edge_json_put(key, "rate", edge_json_number(found->rate));
-        else
-            edge_json_put(key, "since", edge_json_time(found->since_ms));
-        (void)json_array_append_new(keys, key);
-    }
     if (!is_hot)
         edge_json_put(body, "total", edge_json_number(result->found.total));
-    edge_json_put(body, "keys", keys);
+    edge_json_put(body, "keys", edge_found_keys(result->found.items, result->found.count, is_hot));
     edge_json_reply(answer, 200, result, body);
 }
 

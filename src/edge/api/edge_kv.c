@@ -6,8 +6,6 @@
 #include <strings.h>
 #include "edge_api_impl.h"
 
-static const uint32_t EDGE_TIMEOUT_RANGE[2] = {10, REQUEST_TIMEOUT_MAX_MS}; /* ms */
-
 /* consistency and timeout, common to all of them, and whether a write may be sloppy. */
 bool edge_kv_common(struct edge_call *call)
 {
@@ -20,7 +18,7 @@ bool edge_kv_common(struct edge_call *call)
         call->op->sloppy = (uint8_t)(sloppy + SLOPPY_NO);
     if (consistency >= 0)
         call->op->consistency = (enum consistency)(consistency + CONSISTENCY_ONE);
-    return edge_query_duration(call, "timeout", EDGE_TIMEOUT_RANGE, &call->op->timeout_ms);
+    return edge_query_timeout(call);
 }
 
 void edge_kv_kind(struct edge_call *call, enum op_kind kind)

@@ -18,13 +18,11 @@ static const uint32_t LOCK_WAITS[2] = {0, WAIT_MAX_MS};
 /* Parses the name of the lock and the timeout. NULL: call->fault is set. */
 static struct flow_lock *lock_parse(struct edge_call *call)
 {
-    static const uint32_t timeouts[2] = {10, REQUEST_TIMEOUT_MAX_MS};
     struct http_slot *slot = call->slot;
     struct lock_request *request;
 
     if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
-        !edge_path_key(call, call->parts[1], &slot->key) ||
-        !edge_query_duration(call, "timeout", timeouts, &call->op->timeout_ms))
+        !edge_path_key(call, call->parts[1], &slot->key) || !edge_query_timeout(call))
         return NULL;
     call->op->ns = slot->ns;
     call->op->key = slot->key;

@@ -105,7 +105,7 @@ static json_t *mesh_flows(const struct result_mesh *mesh)
     return flows;
 }
 
-static json_t *mesh_keys(const struct result_key *keys, uint32_t count, bool is_hot)
+json_t *edge_found_keys(const struct result_key *keys, uint32_t count, bool is_hot)
 {
     json_t *list = json_array();
 
@@ -216,9 +216,9 @@ void edge_mesh_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "flows", mesh_flows(mesh));
     edge_json_put(conflicts, "total", edge_json_number(mesh->conflicts));
     edge_json_put(conflicts, "keys",
-                  mesh_keys(mesh->conflict, is_named ? mesh->conflict_count : 0, false));
+                  edge_found_keys(mesh->conflict, is_named ? mesh->conflict_count : 0, false));
     edge_json_put(body, "conflicts", conflicts);
-    edge_json_put(body, "hot", mesh_keys(mesh->hot, is_named ? mesh->hot_count : 0, true));
+    edge_json_put(body, "hot", edge_found_keys(mesh->hot, is_named ? mesh->hot_count : 0, true));
     edge_json_put(body, "history", mesh->has_past ? mesh_history(mesh) : json_null());
     edge_json_reply(answer, 200, result, body);
 }

@@ -121,11 +121,6 @@ static void *redis_room_new(void *context, size_t size)
     return room->bytes;
 }
 
-const char *edge_redis_type(struct slice body)
-{
-    return redis_type_name(body);
-}
-
 json_t *edge_redis_value(struct slice body, bool *is_long)
 {
     struct redis_rooms *rooms = NULL;

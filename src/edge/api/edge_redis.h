@@ -6,8 +6,6 @@
 
 #include "types.h"
 
-/* edge_redis_type names the type of a CRDT_REDIS: "list". */
-const char *edge_redis_type(struct slice body);
 /* edge_redis_value makes JSON of all that it holds; to be given back. NULL: it is too much.
  * It sets *is_long if a score needs EDGE_DIGITS_EXACT digits. */
 json_t *edge_redis_value(struct slice body, bool *is_long);

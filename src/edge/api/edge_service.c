@@ -289,17 +289,14 @@ enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice bo
     struct buffer *echo = &call->slot->base.body;
     json_t *json = body.size > 0 ? edge_json_read(call, body) : NULL;
     const char *state = NULL, *output = NULL, *check = NULL;
-    unsigned health = 0;
+    enum health health = HEALTH_CRITICAL;
     bool is_good;
 
     if (!json)
         return body.size > 0 ? VERDICT_FAULT : VERDICT_OP;
     is_good = json_unpack(json, "{s?s,s?s,s?s!}", "state", &state, "output", &output, "check",
                           &check) == 0;
-    while (state && health <= HEALTH_PASSING &&
-           strcmp(state, health_text((enum health)health)) != 0)
-        health++;
-    is_good = is_good && health <= HEALTH_PASSING;
+    is_good = is_good && (!state || health_read(slice_text(state), &health));
     if (is_good && state)
         call->op->service.health = (uint8_t)health;
     is_good = is_good && (!output || buffer_append(echo, output, strlen(output))) &&

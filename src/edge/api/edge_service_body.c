@@ -155,15 +155,19 @@ static bool check_grpc(struct draft *draft, const json_t *value)
     return memchr(target->data + 7, ':', target->size - 7) != NULL;
 }
 
-static bool check_ttl(struct draft *draft, const json_t *value)
+static bool check_interval(struct draft *draft, const json_t *value)
 {
     uint64_t ms = 0;
 
-    if (!check_kind(draft, CHECK_TTL) ||
-        !value_duration(value, SERVICE_INTERVAL_MIN_MS, SERVICE_INTERVAL_MAX_MS, &ms))
+    if (!value_duration(value, SERVICE_INTERVAL_MIN_MS, SERVICE_INTERVAL_MAX_MS, &ms))
         return false;
     draft->check.interval_ms = (uint32_t)ms;
     return true;
+}
+
+static bool check_ttl(struct draft *draft, const json_t *value)
+{
+    return check_kind(draft, CHECK_TTL) && check_interval(draft, value);
 }
 
 static bool check_id(struct draft *draft, const json_t *value)
@@ -207,16 +211,6 @@ static bool check_headers(struct draft *draft, const json_t *value)
     }
     draft->check.headers = writer_done(&draft->headers);
     return !draft->headers.is_full;
-}
-
-static bool check_interval(struct draft *draft, const json_t *value)
-{
-    uint64_t ms = 0;
-
-    if (!value_duration(value, SERVICE_INTERVAL_MIN_MS, SERVICE_INTERVAL_MAX_MS, &ms))
-        return false;
-    draft->check.interval_ms = (uint32_t)ms;
-    return true;
 }
 
 static bool check_timeout(struct draft *draft, const json_t *value)
@@ -285,17 +279,6 @@ static const struct draft_field check_fields[] = {
     {"starts", check_first, "passing or critical"},
     {NULL, NULL, NULL}};
 
-static bool check_is_named(struct draft *draft, struct slice id)
-{
-    struct reader in = reader_over(writer_done(&draft->checks));
-    struct service_check other;
-
-    while (service_check_next(&in, &other))
-        if (slice_equal(other.id, id))
-            return true;
-    return false;
-}
-
 /* Who names no check gets "http", then "http-2". */
 static bool check_finish(struct draft *draft)
 {
@@ -307,12 +290,12 @@ static bool check_finish(struct draft *draft)
         return draft_refuse(draft, "http", "set, unless the check has tcp, grpc or ttl");
     if (check->id.size == 0) {
         (void)snprintf(made, sizeof made, "%s", names[check->kind]);
-        for (uint64_t i = 2; check_is_named(draft, slice_text(made)); i++)
+        for (uint64_t i = 2; service_has_check(writer_done(&draft->checks), slice_text(made)); i++)
             (void)snprintf(made, sizeof made, "%s-%s", names[check->kind],
                            edge_text_number(number, i));
         check->id = slice_text(made);
     }
-    if (check_is_named(draft, check->id))
+    if (service_has_check(writer_done(&draft->checks), check->id))
         return draft_refuse(draft, "id", "unique among the checks of the instance");
     service_check_write(check, &draft->checks);
     draft->check_count++;
@@ -406,14 +389,6 @@ static bool take_tags(struct draft *draft, const json_t *value)
     return json_is_array(value);
 }
 
-static void meta_write(struct draft *draft, struct slice name, struct slice value)
-{
-    write_u8(&draft->meta, (uint8_t)name.size);
-    write_slice(&draft->meta, name);
-    write_u16(&draft->meta, (uint16_t)value.size);
-    write_slice(&draft->meta, value);
-}
-
 static bool take_meta(struct draft *draft, const json_t *value)
 {
     const char *name;
@@ -429,7 +404,7 @@ static bool take_meta(struct draft *draft, const json_t *value)
             !json_is_string(given) || text.size > META_VALUE_MAX || !edge_is_utf8(text) ||
             strcmp(name, SERVICE_FILE_META) == 0)
             return false;
-        meta_write(draft, slice_text(name), text);
+        service_meta_write(name, text, &draft->meta);
     }
     return true;
 }
@@ -469,7 +444,7 @@ static bool draft_write(struct draft *draft, struct edge_service_said *said)
     char max[EDGE_NUMBER_TEXT];
 
     if (draft->file)
-        meta_write(draft, slice_text(SERVICE_FILE_META), slice_text(draft->file));
+        service_meta_write(SERVICE_FILE_META, slice_text(draft->file), &draft->meta);
     draft->service.tags = writer_done(&draft->tags);
     draft->service.meta = writer_done(&draft->meta);
     draft->service.checks = writer_done(&draft->checks);

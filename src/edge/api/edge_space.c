@@ -254,23 +254,6 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
 
 /* --- answers */
 
-/* The largest unit that says it without a rest: "90s", "1h"; null for ever. */
-static json_t *space_duration(uint64_t ms)
-{
-    static const struct {
-        uint64_t ms;
-        const char *unit;
-    } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
-    char text[EDGE_NUMBER_TEXT];
-    unsigned at = 0;
-
-    if (ms == 0)
-        return json_null();
-    while (ms % units[at].ms != 0)
-        at++;
-    return json_sprintf("%s%s", edge_text_number(text, ms / units[at].ms), units[at].unit);
-}
-
 static void space_put_history(json_t *object, const struct result_space *space)
 {
     char text[EDGE_NUMBER_TEXT];
@@ -289,6 +272,7 @@ static json_t *space_json(const struct result_space *space)
 {
     const struct space_settings *full = &space->full;
     json_t *object = json_object(), *own = json_array();
+    char ttl[EDGE_NUMBER_TEXT];
 
     edge_json_put(object, "namespace", edge_json_text(space->name));
     edge_json_put(object, "replicas", json_integer(full->replicas));
@@ -299,7 +283,8 @@ static json_t *space_json(const struct result_space *space)
     edge_json_put(object, "placement", json_string(space_placements[space_is_together(full)]));
     if (full->is_moving)
         edge_json_put(object, "moving", json_true());
-    edge_json_put(object, "ttl", space_duration(full->ttl_ms));
+    edge_json_put(object, "ttl",
+                  full->ttl_ms ? json_string(edge_duration_text(ttl, full->ttl_ms)) : json_null());
     edge_json_put(object, "balance", json_string(space_policies[full->balance - 1]));
     edge_json_put(object, "sloppy", json_boolean(full->sloppy == SLOPPY_YES));
     edge_json_put(object, "quota_bytes",

@@ -63,7 +63,7 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
         const struct catalog_instance *usual =
             catalog_find(own->catalog, own->id8, slice_of(id.data + 8, id.size - 8));
 
-        if (usual && !(usual->flags & SERVICE_GONE) && consul_has_check(usual->service.checks, id))
+        if (usual && !(usual->flags & SERVICE_GONE) && service_has_check(usual->service.checks, id))
             return usual;
     }
     for (uint32_t i = 0; i < catalog_all(own->catalog); i++) {
@@ -71,7 +71,7 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
         bool is_own = instance->home == own->id8, is_gone = instance->flags & SERVICE_GONE;
 
         if (instance->home == ROUTE_HOME || (is_gone && !is_own) ||
-            !(is_check ? consul_has_check(instance->service.checks, id)
+            !(is_check ? service_has_check(instance->service.checks, id)
                        : slice_equal(instance->id, id)))
             continue;
         if (!is_own && (instance == catalog_node(own->catalog, instance->home) ||
@@ -225,15 +225,10 @@ enum edge_verdict consul_beat_body(struct edge_call *call, struct slice body)
     is_good = consul_text(call, json, "Status", 16, &status) &&
               consul_text(call, json, "Output", EDGE_JSON_SIZE_MAX, &output);
     if (is_good) {
-        uint32_t health = HEALTH_CRITICAL;
+        enum health health = HEALTH_CRITICAL;
 
-        while (health <= HEALTH_PASSING &&
-               !slice_equal(status, slice_text(health_text((enum health)health))))
-            health++;
-        is_good = health <= HEALTH_PASSING;
-        if (!is_good)
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "Status must be passing, warning or critical");
+        is_good = health_read(status, &health) ||
+                  edge_call_invalid(call, "Status must be passing, warning or critical", NULL);
         call->op->service.health = (uint8_t)health;
         beat_note(call->op, output);
         is_good = is_good && buffer_append(&call->slot->base.body, call->op->service.output.data,

@@ -234,13 +234,8 @@ static bool definition_first(struct edge_call *call, const json_t *json, enum he
 
     if (!consul_text(call, json, "Status", 16, &status))
         return false;
-    for (int i = HEALTH_CRITICAL; i <= HEALTH_PASSING; i++) {
-        *first = (enum health)i;
-        if (slice_equal(status, slice_text(health_text(*first))))
-            return true;
-    }
     *first = HEALTH_CRITICAL;
-    if (status.size == 0)
+    if (status.size == 0 || health_read(status, first))
         return true;
     return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                        "Status must be passing, warning or critical");
@@ -331,7 +326,7 @@ bool consul_static_check(struct edge_call *call, const json_t *json, struct cons
         !consul_text(call, json, "Name", UINT8_MAX, &check.name) ||
         !consul_text(call, json, "Output", EDGE_JSON_SIZE_MAX, &check.target))
         return false;
-    if (consul_has_check(slice_of(all->out.data, all->out.size), check.id))
+    if (service_has_check(slice_of(all->out.data, all->out.size), check.id))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "two checks have the same CheckID");
     if (check.target.size > SERVICE_OUTPUT_MAX)
         check.target.size = SERVICE_OUTPUT_MAX;

@@ -152,20 +152,19 @@ void consul_draft_open(struct consul_draft *draft, uint64_t home, struct slice i
         .out = writer_over(draft->buffer, sizeof draft->buffer), .notes = json_object()};
 }
 
-/* Appends the earlier checks that stay, with their notes. Returns the number of all checks. */
-static unsigned draft_keep_checks(struct consul_draft *draft)
+unsigned consul_keep_checks(struct consul_definitions *all, struct slice earlier,
+                            const json_t *extra, struct slice removed)
 {
-    struct consul_definitions *all = &draft->checks;
-    const json_t *notes = json_object_get(draft->extra, "Notes");
-    struct reader in = reader_over(draft->service.checks);
+    const json_t *notes = json_object_get(extra, "Notes");
+    struct reader in = reader_over(earlier);
     struct service_check check;
-    unsigned count = all->at;
+    unsigned count = 0;
 
     while (service_check_next(&in, &check)) {
         const char *id = (const char *)check.id.data;
 
-        if (slice_equal(check.id, draft->removed) ||
-            consul_has_check(slice_of(all->out.data, all->out.size), check.id))
+        if (slice_equal(check.id, removed) ||
+            service_has_check(slice_of(all->out.data, all->out.size), check.id))
             continue;
         count++;
         service_check_write(&check, &all->out);
@@ -184,7 +183,7 @@ static void draft_write_meta(struct consul_draft *draft, struct writer *out)
     (void)json_object_del(draft->meta, CONSUL_EXTRA);
     json_object_foreach(draft->meta, name, value)
     {
-        consul_pair(name, edge_json_slice(value), out);
+        service_meta_write(name, edge_json_slice(value), out);
     }
     if (json_object_size(draft->checks.notes) > 0)
         (void)json_object_set(draft->extra, "Notes", draft->checks.notes);
@@ -194,7 +193,7 @@ static void draft_write_meta(struct consul_draft *draft, struct writer *out)
         return;
     extra = json_dumps(draft->extra, JSON_COMPACT);
     if (extra)
-        consul_pair(CONSUL_EXTRA, slice_text(extra), out);
+        service_meta_write(CONSUL_EXTRA, slice_text(extra), out);
     out->is_full |= !extra;
     free(extra);
 }
@@ -205,8 +204,10 @@ static enum edge_verdict draft_write(struct edge_call *call, struct consul_draft
     SCRATCH uint8_t buffer[SERVICE_RECORD_MAX];
     struct writer meta = writer_over(buffer, sizeof buffer);
     struct writer out = writer_over(edit->record, sizeof edit->record);
+    unsigned kept =
+        consul_keep_checks(&draft->checks, draft->service.checks, draft->extra, draft->removed);
 
-    if (draft_keep_checks(draft) > SERVICE_CHECKS_MAX)
+    if (draft->checks.at + kept > SERVICE_CHECKS_MAX)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "a service or node may have at most 16 checks");
     draft_write_meta(draft, &meta);
@@ -242,7 +243,7 @@ enum edge_verdict consul_edit_drop(struct edge_call *call, uint64_t home, struct
         const struct catalog_instance *old = catalog_any(catalog, i);
 
         if (old->home != home || old->flags & SERVICE_GONE || slice_equal(old->id, except) ||
-            !consul_has_check(old->service.checks, check))
+            !service_has_check(old->service.checks, check))
             continue;
         consul_draft_open(&draft, home, old->id, &old->service);
         draft.removed = check;

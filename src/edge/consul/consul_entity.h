@@ -51,6 +51,10 @@ void consul_draft_open(struct consul_draft *draft, uint64_t home, struct slice i
 /* consul_draft_close frees a draft. If `is_valid`, it first prepares the write. */
 enum edge_verdict consul_draft_close(struct edge_call *call, struct consul_draft *draft,
                                      bool is_valid);
+/* consul_keep_checks appends the `earlier` checks that are neither in `all` nor `removed`, with
+ * their notes from `extra`. It returns their number. */
+unsigned consul_keep_checks(struct consul_definitions *all, struct slice earlier,
+                            const json_t *extra, struct slice removed);
 /* consul_edit_remove prepares the removal of a registration. */
 enum edge_verdict consul_edit_remove(struct edge_call *call, const struct catalog_instance *old);
 /* consul_edit_drop prepares the removal of a check from a registration of `home` other than the one
@@ -65,10 +69,6 @@ void consul_edit_guard(struct edge_call *call, uint64_t home);
 bool consul_record(struct edge_call *call, const json_t *json, uint64_t home);
 /* consul_scope refuses Consul namespaces and partitions other than the default one. */
 bool consul_scope(struct edge_call *call, const json_t *json);
-/* consul_has_check returns whether an encoded list has a check with this id. */
-bool consul_has_check(struct slice checks, struct slice id);
-/* consul_pair appends a field of metadata. */
-void consul_pair(const char *name, struct slice value, struct writer *out);
 enum edge_verdict consul_check_register(struct edge_call *call, struct slice body);
 enum edge_verdict consul_check_deregister(struct edge_call *call);
 

@@ -59,14 +59,6 @@ static bool register_tags(struct edge_call *call, const json_t *json, struct wri
     return true;
 }
 
-void consul_pair(const char *name, struct slice value, struct writer *out)
-{
-    write_u8(out, (uint8_t)strlen(name));
-    write_bytes(out, name, strlen(name));
-    write_u16(out, (uint16_t)value.size);
-    write_slice(out, value);
-}
-
 /* Fields that the catalog does not use but Consul's clients read back are stored as one JSON object
  * under the metadata key CONSUL_EXTRA, if any of them differs from its default. */
 static bool register_extra(struct edge_call *call, const json_t *json, struct lists *lists)
@@ -99,7 +91,7 @@ static bool register_extra(struct edge_call *call, const json_t *json, struct li
     }
     text = json_object_size(extra) > 0 ? json_dumps(extra, JSON_COMPACT) : NULL;
     if (text)
-        consul_pair(CONSUL_EXTRA, slice_text(text), &lists->meta);
+        service_meta_write(CONSUL_EXTRA, slice_text(text), &lists->meta);
     free(text);
     json_decref(extra);
     return true;
@@ -120,20 +112,9 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
                                  " must have names of at most 255 bytes and string values");
         if (strcmp(name, CONSUL_EXTRA) == 0)
             return register_fail(call, "the Meta key " CONSUL_EXTRA, " is reserved");
-        consul_pair(name, edge_json_slice(value), out);
+        service_meta_write(name, edge_json_slice(value), out);
     }
     return true;
-}
-
-bool consul_has_check(struct slice checks, struct slice id)
-{
-    struct reader in = reader_over(checks);
-    struct service_check check;
-
-    while (service_check_next(&in, &check))
-        if (slice_equal(check.id, id))
-            return true;
-    return false;
 }
 
 /* Without ?replace-existing-checks, a registration keeps the earlier checks that it does not name.
@@ -142,25 +123,12 @@ static bool register_keep_checks(struct edge_call *call, uint64_t home,
                                  struct consul_definitions *all)
 {
     const struct catalog_instance *old = consul_live(call->edge, home, all->id);
-    struct service_check check;
-    json_t *extra, *notes;
-    struct reader in;
+    json_t *extra;
 
     if (!old || consul_ask_of(call->slot)->replaces_checks)
         return true;
-    in = reader_over(old->service.checks);
     extra = consul_extra(&old->service);
-    notes = json_object_get(extra, "Notes");
-    while (service_check_next(&in, &check)) {
-        const char *id = (const char *)check.id.data;
-
-        if (consul_has_check(slice_of(all->out.data, all->out.size), check.id))
-            continue;
-        all->count++;
-        service_check_write(&check, &all->out);
-        (void)json_object_setn(all->notes, id, check.id.size,
-                               json_object_getn(notes, id, check.id.size));
-    }
+    all->count += consul_keep_checks(all, old->service.checks, extra, SLICE_NONE);
     json_decref(extra);
     return all->count <= SERVICE_CHECKS_MAX ||
            register_fail(call, "a service may have at most 16 checks",

@@ -202,8 +202,12 @@ bool edge_query_duration(struct edge_call *call, const char *name, const uint32_
                          uint32_t *ms);
 /* edge_duration_ms reads "250ms", "2s", "5m", "1h", "7d"; false on anything else. */
 bool edge_duration_ms(struct slice text, uint64_t *ms);
+/* edge_duration_text writes a duration in the largest unit that leaves no rest: "10ms", "7d". */
+char *edge_duration_text(char into[EDGE_NUMBER_TEXT], uint64_t ms);
 /* edge_history_text returns the value of the setting `history`, which it may write to `into`. */
 const char *edge_history_text(char into[EDGE_NUMBER_TEXT], uint64_t ms);
+/* edge_query_timeout reads the parameter `timeout` into the op; as above. */
+bool edge_query_timeout(struct edge_call *call);
 /* edge_query_ttl reads a time to live, TTL_MIN_MS to TTL_MAX_MS; without one `ms` stays. */
 bool edge_query_ttl(struct edge_call *call, uint64_t *ms);
 /* edge_query_number reads a number from 1 to `max`; as above. */

@@ -189,8 +189,7 @@ bool edge_duration_ms(struct slice text, uint64_t *ms)
     return false;
 }
 
-/* "10ms", "60s", "3650d": in the largest unit that has no rest. */
-static char *edge_duration_text(char into[EDGE_NUMBER_TEXT], uint64_t ms)
+char *edge_duration_text(char into[EDGE_NUMBER_TEXT], uint64_t ms)
 {
     size_t unit = sizeof EDGE_UNITS / sizeof EDGE_UNITS[0] - 1;
     char number[EDGE_NUMBER_TEXT];
@@ -231,6 +230,13 @@ bool edge_query_duration(struct edge_call *call, const char *name, const uint32_
         return edge_query_no_duration(call, name, range[0], range[1]);
     *ms = (uint32_t)wide;
     return true;
+}
+
+bool edge_query_timeout(struct edge_call *call)
+{
+    static const uint32_t range[2] = {10, REQUEST_TIMEOUT_MAX_MS};
+
+    return edge_query_duration(call, "timeout", range, &call->op->timeout_ms);
 }
 
 bool edge_query_ttl(struct edge_call *call, uint64_t *ms)
