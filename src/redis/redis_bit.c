@@ -16,10 +16,8 @@ static bool bit_offset(struct redis_call *call, uint32_t index, int64_t width, i
         text = slice_of(text.data + 1, text.size - 1);
     if (!redis_integer(text, offset) ||
         (counts && __builtin_mul_overflow(*offset, width, offset)) || *offset < 0 ||
-        *offset >= BIT_OFFSET_MAX) {
-        reply_error(call, NO_OFFSET);
-        return false;
-    }
+        *offset >= BIT_OFFSET_MAX)
+        return reply_refuse(call, NO_OFFSET);
     return true;
 }
 
@@ -84,10 +82,8 @@ static bool bit_read_part(struct redis_call *call, uint32_t at, struct bit_part 
     int64_t size = (int64_t)call->value->body.size, from = 0, to = -1, unit = 8;
 
     *part = (struct bit_part){.has_end = call->count > at + 1};
-    if (call->count > at + 3) {
-        reply_error(call, REPLY_SYNTAX);
-        return false;
-    }
+    if (call->count > at + 3)
+        return reply_refuse(call, REPLY_SYNTAX);
     if ((call->count > at && !redis_arg_integer(call, at, &from)) ||
         (part->has_end && !redis_arg_integer(call, at + 1, &to)))
         return false;
@@ -95,10 +91,8 @@ static bool bit_read_part(struct redis_call *call, uint32_t at, struct bit_part 
         return true;
     if (call->count == at + 3) {
         unit = redis_word(call->args[at + 2], "bit") ? 1 : 8;
-        if (unit == 8 && !redis_word(call->args[at + 2], "byte")) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
-        }
+        if (unit == 8 && !redis_word(call->args[at + 2], "byte"))
+            return reply_refuse(call, REPLY_SYNTAX);
     }
     size = unit == 1 ? size * 8 : size;
     from = from < 0 ? from + size : from;
@@ -205,11 +199,10 @@ static bool bit_read_type(struct redis_call *call, uint32_t index, struct bit_st
     step->is_signed = text.size > 0 && text.data[0] == 'i';
     if (text.size < 2 || (text.data[0] != 'i' && text.data[0] != 'u') ||
         !redis_integer(slice_of(text.data + 1, text.size - 1), &width) || width < 1 ||
-        width > (step->is_signed ? 64 : 63)) {
-        reply_error(call, "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is "
-                          "not supported but i64 is.");
-        return false;
-    }
+        width > (step->is_signed ? 64 : 63))
+        return reply_refuse(
+            call, "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is "
+                  "not supported but i64 is.");
     step->width = (uint32_t)width;
     return true;
 }

@@ -17,17 +17,14 @@ static bool geo_place(struct redis_call *call, uint32_t at, struct earth_place *
     char why[400];
 
     if (!redis_double(call->args[at], &place->longitude) ||
-        !redis_double(call->args[at + 1], &place->latitude)) {
-        reply_error(call, REPLY_NO_FLOAT);
-        return false;
-    }
+        !redis_double(call->args[at + 1], &place->latitude))
+        return reply_refuse(call, REPLY_NO_FLOAT);
     if (fabs(place->longitude) <= EARTH_LONGITUDE_MAX &&
         fabs(place->latitude) <= EARTH_LATITUDE_MAX)
         return true;
     snprintf(why, sizeof why, "ERR invalid longitude,latitude pair %f,%f", place->longitude,
              place->latitude);
-    reply_error(call, why);
-    return false;
+    return reply_refuse(call, why);
 }
 
 static bool geo_unit(struct redis_call *call, uint32_t at, double *metres)
@@ -42,8 +39,7 @@ static bool geo_unit(struct redis_call *call, uint32_t at, double *metres)
             *metres = units[i].metres;
             return true;
         }
-    reply_error(call, NO_UNIT);
-    return false;
+    return reply_refuse(call, NO_UNIT);
 }
 
 /* Scores that are no places become some all the same, and the same as Redis': 64 bits that wrap. */
@@ -212,8 +208,7 @@ static bool geo_size(struct redis_call *call, uint32_t at, double *size, const c
 {
     if (redis_double(call->args[at], size))
         return true;
-    reply_error(call, why);
-    return false;
+    return reply_refuse(call, why);
 }
 
 static bool geo_read_radius(struct redis_call *call, uint32_t at, struct geo_search *search)
@@ -222,10 +217,8 @@ static bool geo_read_radius(struct redis_call *call, uint32_t at, struct geo_sea
 
     if (!geo_size(call, at, &radius, "ERR need numeric radius"))
         return false;
-    if (radius < 0) {
-        reply_error(call, "ERR radius cannot be negative");
-        return false;
-    }
+    if (radius < 0)
+        return reply_refuse(call, "ERR radius cannot be negative");
     if (!geo_unit(call, at + 1, &search->metres))
         return false;
     search->shape.radius = radius * search->metres;
@@ -240,10 +233,8 @@ static bool geo_read_box(struct redis_call *call, uint32_t at, struct geo_search
     if (!geo_size(call, at, &width, "ERR need numeric width") ||
         !geo_size(call, at + 1, &height, "ERR need numeric height"))
         return false;
-    if (width < 0 || height < 0) {
-        reply_error(call, "ERR height or width cannot be negative");
-        return false;
-    }
+    if (width < 0 || height < 0)
+        return reply_refuse(call, "ERR height or width cannot be negative");
     if (!geo_unit(call, at + 2, &search->metres))
         return false;
     search->shape.is_box = true;
@@ -259,10 +250,8 @@ static bool geo_read_member(struct redis_call *call, uint32_t at, struct geo_sea
     double score = 0;
 
     search->has |= GEO_FROM_MEMBER;
-    if (search->zset.seqs[0].count > 0 && !zset_find(&search->zset, call->args[at], &score)) {
-        reply_error(call, NO_MEMBER);
-        return false;
-    }
+    if (search->zset.seqs[0].count > 0 && !zset_find(&search->zset, call->args[at], &score))
+        return reply_refuse(call, NO_MEMBER);
     search->shape.center = geo_score_place(score);
     return true;
 }
@@ -273,8 +262,7 @@ static bool geo_read_count(struct redis_call *call, uint32_t at, struct geo_sear
         return false;
     if (search->count > 0)
         return true;
-    reply_error(call, "ERR COUNT must be > 0");
-    return false;
+    return reply_refuse(call, "ERR COUNT must be > 0");
 }
 
 static bool geo_read_place(struct redis_call *call, uint32_t at, struct geo_search *search)

@@ -126,21 +126,7 @@ void redis_cmd_hlen(struct redis_call *call)
 
 void redis_cmd_hdel(struct redis_call *call)
 {
-    struct redis_parts hash;
-    struct redis_at at;
-    int64_t count = 0;
-
-    if (!hash_open(call, &hash))
-        return;
-    for (uint32_t i = 2; i < call->count; i++) {
-        if (!redis_seq_find(&hash.seqs[0], call->args[i], &at))
-            continue;
-        redis_seq_remove(&hash.seqs[0], &at);
-        count++;
-    }
-    if (count > 0)
-        redis_close(call, &hash);
-    reply_number(call, count);
+    redis_remove_named(call, REDIS_HASH);
 }
 
 /* --- all of them */

@@ -249,10 +249,8 @@ static bool hll_join(struct redis_call *call, struct hll *hll)
     struct hll *other = redis_room(call, sizeof *other);
 
     for (uint32_t i = 2; i < call->count; i++) {
-        if (!hll_read(other, call->args[i])) {
-            reply_error(call, hll_error(call->args[i]));
-            return false;
-        }
+        if (!hll_read(other, call->args[i]))
+            return reply_refuse(call, hll_error(call->args[i]));
         hll->is_dense |= other->is_dense;
         for (uint32_t j = 0; j < HLL_SIZE; j++)
             if (other->runs[j] > hll->runs[j])

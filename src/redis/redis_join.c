@@ -52,17 +52,14 @@ static bool join_name(struct join *join, struct slice name)
             return true;
         }
     }
-    reply_error(join->call, REPLY_SYNTAX);
-    return false;
+    return reply_refuse(join->call, REPLY_SYNTAX);
 }
 
 static bool join_weights(struct join *join, uint32_t at)
 {
     for (uint32_t i = 0; i < join->count; i++)
-        if (!redis_double(join->call->args[at + i], &join->sources[i].weight)) {
-            reply_error(join->call, "ERR weight value is not a float");
-            return false;
-        }
+        if (!redis_double(join->call->args[at + i], &join->sources[i].weight))
+            return reply_refuse(join->call, "ERR weight value is not a float");
     return true;
 }
 
@@ -71,16 +68,14 @@ static bool join_aggregate(struct join *join, struct slice word)
     join->pick = redis_word(word, "min") ? -1 : redis_word(word, "max") ? 1 : 0;
     if (join->pick != 0 || redis_word(word, "sum"))
         return true;
-    reply_error(join->call, REPLY_SYNTAX);
-    return false;
+    return reply_refuse(join->call, REPLY_SYNTAX);
 }
 
 static bool join_limit(struct join *join, struct slice word)
 {
     if (redis_integer(word, &join->limit) && join->limit >= 0)
         return true;
-    reply_error(join->call, "ERR LIMIT can't be negative");
-    return false;
+    return reply_refuse(join->call, "ERR LIMIT can't be negative");
 }
 
 /* Reads the options from an argument on; false: an error is replied. */

@@ -52,8 +52,7 @@ static bool key_expire_options(struct redis_call *call, unsigned *has)
             snprintf(why, sizeof why, "ERR Unsupported option %.*s",
                      (int)(call->args[i].size < 64 ? call->args[i].size : 64),
                      (const char *)call->args[i].data);
-            reply_error(call, why);
-            return false;
+            return reply_refuse(call, why);
         }
         *has |= bit;
     }
@@ -232,8 +231,7 @@ static bool key_restore_options(struct redis_call *call, bool *replaces, bool *i
                    (redis_word(call->args[i], "idletime") || redis_word(call->args[i], "freq"))) {
             i++;
         } else {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
+            return reply_refuse(call, REPLY_SYNTAX);
         }
     }
     return true;

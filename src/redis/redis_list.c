@@ -291,10 +291,8 @@ static bool list_search_option(struct redis_call *call, uint32_t index, struct l
     struct slice word = call->args[index];
     bool is_rank = redis_word(word, "rank"), is_count = redis_word(word, "count");
 
-    if (index + 1 == call->count || (!is_rank && !is_count && !redis_word(word, "maxlen"))) {
-        reply_error(call, REPLY_SYNTAX);
-        return false;
-    }
+    if (index + 1 == call->count || (!is_rank && !is_count && !redis_word(word, "maxlen")))
+        return reply_refuse(call, REPLY_SYNTAX);
     if (is_rank) {
         if (!redis_arg_integer(call, index + 1, &search->rank))
             return false;
@@ -306,8 +304,8 @@ static bool list_search_option(struct redis_call *call, uint32_t index, struct l
     if (redis_integer(call->args[index + 1], is_count ? &search->count : &search->longest) &&
         (is_count ? search->count : search->longest) >= 0)
         return true;
-    reply_error(call, is_count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative");
-    return false;
+    return reply_refuse(call,
+                        is_count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative");
 }
 
 /* Looks for an element, tells where it stands if `is_telling`, and counts how often that was. */

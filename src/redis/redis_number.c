@@ -117,8 +117,7 @@ bool redis_arg_integer(struct redis_call *call, uint32_t index, int64_t *number)
 {
     if (redis_integer(call->args[index], number))
         return true;
-    reply_error(call, REPLY_NO_INTEGER);
-    return false;
+    return reply_refuse(call, REPLY_NO_INTEGER);
 }
 
 struct slice redis_digits(int64_t number, uint8_t *room)

@@ -51,8 +51,7 @@ bool redis_when(struct redis_call *call, uint32_t index, unsigned unit, uint64_t
         for (size_t i = 0; i < call->args[0].size && i + 1 < sizeof name; i++)
             name[i] = (char)(call->args[0].data[i] | 32);
         snprintf(why, sizeof why, "ERR invalid expire time in '%s' command", name);
-        reply_error(call, why);
-        return false;
+        return reply_refuse(call, why);
     }
     *wall_ms = number < 1                            ? 1
                : (uint64_t)number > CRDT_EXPIRES_MAX ? CRDT_EXPIRES_MAX

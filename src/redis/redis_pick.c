@@ -30,20 +30,16 @@ static bool pick_options(struct redis_call *call, struct slice *match, int64_t *
     for (uint32_t i = 3; i < call->count; i += 2) {
         bool is_match = redis_word(call->args[i], "match");
 
-        if (i + 1 == call->count || (!is_match && !redis_word(call->args[i], "count"))) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
-        }
+        if (i + 1 == call->count || (!is_match && !redis_word(call->args[i], "count")))
+            return reply_refuse(call, REPLY_SYNTAX);
         if (is_match) {
             *match = call->args[i + 1];
             continue;
         }
         if (!redis_arg_integer(call, i + 1, count))
             return false;
-        if (*count < 1) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
-        }
+        if (*count < 1)
+            return reply_refuse(call, REPLY_SYNTAX);
     }
     return true;
 }

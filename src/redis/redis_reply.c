@@ -95,3 +95,9 @@ void reply_error(struct redis_call *call, const char *text)
             call->reply->data[i] = ' ';
     reply_text(call, "\r\n");
 }
+
+bool reply_refuse(struct redis_call *call, const char *text)
+{
+    reply_error(call, text);
+    return false;
+}

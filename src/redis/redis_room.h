@@ -226,6 +226,11 @@ void redis_scan(struct redis_call *call, enum redis_type type,
 void redis_lot(struct redis_call *call, enum redis_type type, unsigned with,
                void (*tell)(struct redis_call *call, struct slice item));
 
+/* --- redis_set.c */
+/* redis_remove_named removes the members or fields that a command names, and replies their count.
+ */
+void redis_remove_named(struct redis_call *call, enum redis_type type);
+
 /* --- redis_reply.c */
 void reply_text(struct redis_call *call, const char *bytes); /* as it is */
 void reply_number(struct redis_call *call, int64_t number);
@@ -240,6 +245,8 @@ void reply_pairs(struct redis_call *call, uint64_t count);   /* a map */
 void reply_members(struct redis_call *call, uint64_t count); /* a set */
 /* reply_error replies an error, whose first word is its kind: "ERR no such key". */
 void reply_error(struct redis_call *call, const char *text);
+/* reply_refuse does the same and returns false, so that a failed check can return it. */
+bool reply_refuse(struct redis_call *call, const char *text);
 #define REPLY_SYNTAX "ERR syntax error"
 #define REPLY_NO_INTEGER "ERR value is not an integer or out of range"
 #define REPLY_NOT_POSITIVE "ERR value is out of range, must be positive"

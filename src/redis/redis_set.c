@@ -25,23 +25,28 @@ void redis_cmd_sadd(struct redis_call *call)
     reply_number(call, count);
 }
 
-void redis_cmd_srem(struct redis_call *call)
+void redis_remove_named(struct redis_call *call, enum redis_type type)
 {
-    struct redis_parts set;
+    struct redis_parts parts;
     struct redis_at at;
     int64_t count = 0;
 
-    if (!set_open(call, &set))
+    if (!redis_open(call, type, &parts))
         return;
     for (uint32_t i = 2; i < call->count; i++) {
-        if (!redis_seq_find(&set.seqs[0], call->args[i], &at))
+        if (!redis_seq_find(&parts.seqs[0], call->args[i], &at))
             continue;
-        redis_seq_remove(&set.seqs[0], &at);
+        redis_seq_remove(&parts.seqs[0], &at);
         count++;
     }
     if (count > 0)
-        redis_close(call, &set);
+        redis_close(call, &parts);
     reply_number(call, count);
+}
+
+void redis_cmd_srem(struct redis_call *call)
+{
+    redis_remove_named(call, REDIS_SET);
 }
 
 void redis_cmd_sismember(struct redis_call *call)

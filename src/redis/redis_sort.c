@@ -87,10 +87,8 @@ static bool sort_weigh(struct redis_call *call, struct sort *sort)
 {
     struct reader packed = reader_over(call->args[call->count - 1]);
 
-    if (sort->has_weights && call->count - 5 != (sort->is_packed ? 1 : sort->count)) {
-        reply_error(call, REPLY_SYNTAX);
-        return false;
-    }
+    if (sort->has_weights && call->count - 5 != (sort->is_packed ? 1 : sort->count))
+        return reply_refuse(call, REPLY_SYNTAX);
     for (uint64_t i = 0; i < sort->count; i++) {
         struct sort_element *element = &sort->elements[i];
         struct slice text = element->element;
@@ -103,10 +101,8 @@ static bool sort_weigh(struct redis_call *call, struct sort *sort)
         }
         element->weight = text;
         element->is_text = sort->is_text;
-        if (!sort->is_text && element->has_weight && !sort_score(text, &element->score)) {
-            reply_error(call, "ERR One or more scores can't be converted into double");
-            return false;
-        }
+        if (!sort->is_text && element->has_weight && !sort_score(text, &element->score))
+            return reply_refuse(call, "ERR One or more scores can't be converted into double");
     }
     return true;
 }

@@ -26,8 +26,7 @@ static bool claim_number(struct redis_call *call, uint32_t index, const char *wh
 {
     if (redis_integer(call->args[index], number))
         return true;
-    reply_error(call, why);
-    return false;
+    return reply_refuse(call, why);
 }
 
 /* Gives an entry to the consumer; false: it has not waited long enough. */
@@ -147,11 +146,9 @@ static bool auto_options(struct redis_call *call, struct claim *claim, int64_t *
         if (redis_word(call->args[i], "justid")) {
             claim->is_brief = true;
         } else if (i + 1 == call->count || !redis_word(call->args[i], "count")) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
+            return reply_refuse(call, REPLY_SYNTAX);
         } else if (!redis_integer(call->args[++i], count) || *count < 1 || *count > COUNT_MAX) {
-            reply_error(call, "ERR COUNT must be > 0");
-            return false;
+            return reply_refuse(call, "ERR COUNT must be > 0");
         }
     }
     return true;

@@ -22,11 +22,10 @@ static bool trim_read(struct redis_call *call, uint32_t *index, struct stream_tr
     bool is_count = redis_word(call->args[*index], "maxlen");
     uint32_t at = *index + 1;
 
-    if (trim->how != TRIM_NOT) {
-        reply_error(call, "ERR syntax error, MAXLEN and MINID options at the same time are not "
-                          "compatible");
-        return false;
-    }
+    if (trim->how != TRIM_NOT)
+        return reply_refuse(call,
+                            "ERR syntax error, MAXLEN and MINID options at the same time are not "
+                            "compatible");
     trim->is_rough = at + 1 < call->count && redis_word(call->args[at], "~");
     at += at + 1 < call->count && (trim->is_rough || redis_word(call->args[at], "="));
     trim->how = is_count ? TRIM_COUNT : TRIM_ID;
@@ -158,14 +157,10 @@ static bool add_read(struct redis_call *call, struct stream_add *add)
     add->fields = i + 1;
     if (!trim_is_sound(call, &add->trim, false))
         return false;
-    if (call->count < i + 3 || (call->count - i) % 2 == 0) {
-        reply_error(call, "ERR wrong number of arguments for 'xadd' command");
-        return false;
-    }
-    if (add->has_id && !add->is_auto && add->id == 0) {
-        reply_error(call, "ERR The ID specified in XADD must be greater than 0-0");
-        return false;
-    }
+    if (call->count < i + 3 || (call->count - i) % 2 == 0)
+        return reply_refuse(call, "ERR wrong number of arguments for 'xadd' command");
+    if (add->has_id && !add->is_auto && add->id == 0)
+        return reply_refuse(call, "ERR The ID specified in XADD must be greater than 0-0");
     return true;
 }
 
@@ -174,20 +169,19 @@ static bool add_choose(const struct stream *stream, struct stream_add *add)
 {
     stream_id now = (stream_id)stream->call->edit->wall_ms << 64, next = stream->last + 1;
 
-    if (stream->last == STREAM_ID_MAX) {
-        reply_error(stream->call, "ERR The stream has exhausted the last possible ID, unable to "
-                                  "add more items");
-        return false;
-    }
+    if (stream->last == STREAM_ID_MAX)
+        return reply_refuse(stream->call,
+                            "ERR The stream has exhausted the last possible ID, unable to "
+                            "add more items");
     if (!add->has_id)
         add->id = now > stream->last && now >> 64 > stream->last >> 64 ? now : next;
     else if (add->is_auto && add->id >> 64 == stream->last >> 64 && next >> 64 == add->id >> 64)
         add->id = next;
     if (add->id > stream->last)
         return true;
-    reply_error(stream->call, "ERR The ID specified in XADD is equal or smaller than the target "
-                              "stream top item");
-    return false;
+    return reply_refuse(stream->call,
+                        "ERR The ID specified in XADD is equal or smaller than the target "
+                        "stream top item");
 }
 
 void redis_cmd_xadd(struct redis_call *call)
@@ -341,10 +335,8 @@ static bool setid_read(struct redis_call *call, stream_id last, int64_t *added, 
         } else {
             why = REPLY_SYNTAX;
         }
-        if (why) {
-            reply_error(call, why);
-            return false;
-        }
+        if (why)
+            return reply_refuse(call, why);
     }
     return true;
 }

@@ -48,10 +48,8 @@ static bool group_options(struct redis_call *call, struct group_options *options
         }
         if (!redis_arg_integer(call, ++i, &options->read))
             return false;
-        if (options->read < -1) {
-            reply_error(call, "ERR value for ENTRIESREAD must be positive or -1");
-            return false;
-        }
+        if (options->read < -1)
+            return reply_refuse(call, "ERR value for ENTRIESREAD must be positive or -1");
     }
     return true;
 }
@@ -280,8 +278,7 @@ static bool read_options(struct redis_call *call, struct group_read *read)
         if (redis_word(call->args[i], "noack")) {
             read->is_done = true;
         } else if (i + 2 == call->count || !redis_word(call->args[i], "count")) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
+            return reply_refuse(call, REPLY_SYNTAX);
         } else if (!redis_arg_integer(call, ++i, &count)) {
             return false;
         }
@@ -444,10 +441,8 @@ static bool pending_read(struct redis_call *call, struct pending_search *search,
     if (redis_word(call->args[3], "idle")) {
         if (!redis_arg_integer(call, 4, &search->idle))
             return false;
-        if (call->count < 8) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
-        }
+        if (call->count < 8)
+            return reply_refuse(call, REPLY_SYNTAX);
         at = 5;
     }
     if (!redis_arg_integer(call, at + 2, &search->count) ||

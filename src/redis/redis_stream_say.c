@@ -47,8 +47,7 @@ bool stream_arg(struct redis_call *call, uint32_t index, unsigned flags, stream_
 {
     if (stream_parse(call->args[index], flags, id))
         return true;
-    reply_error(call, BAD_ID);
-    return false;
+    return reply_refuse(call, BAD_ID);
 }
 
 bool stream_bound(struct redis_call *call, uint32_t index, unsigned flags, stream_id *id)
@@ -57,15 +56,11 @@ bool stream_bound(struct redis_call *call, uint32_t index, unsigned flags, strea
 
     if (text.size < 2 || *text.data != '(')
         return stream_arg(call, index, flags, id);
-    if (!stream_parse(slice_of(text.data + 1, text.size - 1), flags | STREAM_STRICT, id)) {
-        reply_error(call, BAD_ID);
-        return false;
-    }
-    if (flags & STREAM_END ? *id == 0 : *id == STREAM_ID_MAX) {
-        reply_error(call, flags & STREAM_END ? "ERR invalid end ID for the interval"
-                                             : "ERR invalid start ID for the interval");
-        return false;
-    }
+    if (!stream_parse(slice_of(text.data + 1, text.size - 1), flags | STREAM_STRICT, id))
+        return reply_refuse(call, BAD_ID);
+    if (flags & STREAM_END ? *id == 0 : *id == STREAM_ID_MAX)
+        return reply_refuse(call, flags & STREAM_END ? "ERR invalid end ID for the interval"
+                                                     : "ERR invalid start ID for the interval");
     *id += flags & STREAM_END ? STREAM_ID_MAX : 1;
     return true;
 }

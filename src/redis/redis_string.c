@@ -76,18 +76,14 @@ static bool string_set_options(struct redis_call *call, unsigned *has, uint64_t 
 
         kinds += (bit & (OPTIONS_TIME | OPTION_KEEPTTL)) != 0;
         if (!(bit & (OPTION_NX | OPTION_XX | OPTION_GET | OPTION_KEEPTTL | OPTIONS_TIME)) ||
-            ((bit & OPTIONS_TIME) && i + 1 == call->count) || kinds > 1) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
-        }
+            ((bit & OPTIONS_TIME) && i + 1 == call->count) || kinds > 1)
+            return reply_refuse(call, REPLY_SYNTAX);
         if ((bit & OPTIONS_TIME) && !redis_when(call, ++i, bit | OPTION_POSITIVE, when))
             return false;
         *has |= bit;
     }
-    if ((*has & OPTION_NX) && (*has & OPTION_XX)) {
-        reply_error(call, REPLY_SYNTAX);
-        return false;
-    }
+    if ((*has & OPTION_NX) && (*has & OPTION_XX))
+        return reply_refuse(call, REPLY_SYNTAX);
     return true;
 }
 

@@ -54,8 +54,7 @@ static bool common_options(struct redis_call *call, struct common *common)
         } else if (redis_word(call->args[i], "withmatchlen")) {
             common->has_sizes = true;
         } else if (i + 1 == call->count || !redis_word(call->args[i], "minmatchlen")) {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
+            return reply_refuse(call, REPLY_SYNTAX);
         } else if (!redis_arg_integer(call, ++i, &common->least)) {
             return false;
         }

@@ -77,8 +77,7 @@ bool redis_is(struct redis_call *call, enum redis_type type)
 {
     if (call->value->type == REDIS_NONE || call->value->type == type)
         return true;
-    reply_error(call, "WRONGTYPE Operation against a key holding the wrong kind of value");
-    return false;
+    return reply_refuse(call, "WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
 static const uint8_t VALUE_SEQS[REDIS_TYPES] = {
@@ -145,8 +144,7 @@ bool redis_open(struct redis_call *call, enum redis_type type, struct redis_part
     if (value->parts.count > 0) {
         *parts = value->parts;
     } else if (!value_read(call, type, value->body, parts)) {
-        reply_error(call, "ERR the value is damaged");
-        return false;
+        return reply_refuse(call, "ERR the value is damaged");
     } else if (value->type != REDIS_NONE) {
         value->parts = *parts;
     }

@@ -59,13 +59,11 @@ static bool range_read(struct redis_call *call, struct range *range, uint32_t lo
     case BY_SCORE:
         if (range_read_score(args[low], &range->low) && range_read_score(args[high], &range->high))
             return true;
-        reply_error(call, "ERR min or max is not a float");
-        return false;
+        return reply_refuse(call, "ERR min or max is not a float");
     case BY_NAME:
         if (range_read_name(args[low], &range->low) && range_read_name(args[high], &range->high))
             return true;
-        reply_error(call, "ERR min or max not valid string range item");
-        return false;
+        return reply_refuse(call, "ERR min or max not valid string range item");
     case BY_RANK:
     case BY_ANYTHING:
         break;
@@ -256,8 +254,7 @@ static bool range_options(struct redis_call *call, struct range_options *has)
         } else if (has->by == BY_ANYTHING && redis_word(word, "byscore")) {
             has->by = BY_SCORE;
         } else {
-            reply_error(call, REPLY_SYNTAX);
-            return false;
+            return reply_refuse(call, REPLY_SYNTAX);
         }
     }
     if (has->by == BY_ANYTHING)
