@@ -28,14 +28,6 @@ bool route_policy_read(struct slice text, enum route_policy *policy)
     return false;
 }
 
-static void write_field(struct writer *out, const char *name, struct slice value)
-{
-    write_u8(out, (uint8_t)strlen(name));
-    write_slice(out, slice_text(name));
-    write_u16(out, (uint16_t)value.size);
-    write_slice(out, value);
-}
-
 /* --- options. Each is a metadata field that is omitted if the option is not set. */
 
 enum option_type { OPTION_FLAG, OPTION_TEXT, OPTION_U16, OPTION_U32, OPTION_U64 };
@@ -131,7 +123,7 @@ static bool options_write(const struct route *route, struct writer *meta)
 
         if (value.size == 0)
             continue;
-        write_field(meta, option_fields[i].name, value);
+        service_meta_write(option_fields[i].name, value, meta);
         needs_upgrade |= !option_fields[i].is_optional;
     }
     return needs_upgrade;
@@ -155,34 +147,35 @@ void route_write(const struct route *route, struct writer *out)
     bool needs_upgrade = options_write(route, &meta);
 
     if (needs_upgrade)
-        write_field(&meta, "service", route->service);
-    write_field(&meta, "path", route->path);
-    write_field(&meta, "policy", slice_text(policy_names[route->policy]));
+        service_meta_write("service", route->service, &meta);
+    service_meta_write("path", route->path, &meta);
+    service_meta_write("policy", slice_text(policy_names[route->policy]), &meta);
     if (route->key.size > 0)
-        write_field(&meta, "key", route->key);
+        service_meta_write("key", route->key, &meta);
     if (route->reads.size > 0)
-        write_field(&meta, "reads", route->reads);
+        service_meta_write("reads", route->reads, &meta);
     if (route->writes.size > 0)
-        write_field(&meta, "writes", route->writes);
+        service_meta_write("writes", route->writes, &meta);
     if (route->deployment.size > 0)
-        write_field(&meta, needs_upgrade ? "site" : "deployment", route->deployment);
+        service_meta_write(needs_upgrade ? "site" : "deployment", route->deployment, &meta);
     if (route->max > 0)
-        write_field(&meta, "max",
-                    slice_of((uint8_t[]){(uint8_t)(route->max >> 8), (uint8_t)route->max}, 2));
+        service_meta_write(
+            "max", slice_of((uint8_t[]){(uint8_t)(route->max >> 8), (uint8_t)route->max}, 2),
+            &meta);
     if (route->cache > 0) {
         bytes_store_u64(number, route->cache);
-        write_field(&meta, "cache", slice_of(number, sizeof(number)));
+        service_meta_write("cache", slice_of(number, sizeof(number)), &meta);
     }
     if (route->rate > 0) {
         bytes_store_u64(number, (uint64_t)route->rate << 32 | route->burst);
-        write_field(&meta, "rate", slice_of(number, sizeof(number)));
+        service_meta_write("rate", slice_of(number, sizeof(number)), &meta);
     }
     if (route->proxy_protocol > 0)
-        write_field(&meta, "proxy", slice_of(&route->proxy_protocol, 1));
+        service_meta_write("proxy", slice_of(&route->proxy_protocol, 1), &meta);
     if (route->is_sticky)
-        write_field(&meta, "sticky", SLICE_NONE);
+        service_meta_write("sticky", SLICE_NONE, &meta);
     if (route->is_hedged)
-        write_field(&meta, "hedge", SLICE_NONE);
+        service_meta_write("hedge", SLICE_NONE, &meta);
     service_write(&(struct service){.name = needs_upgrade ? slice_text(ROUTE_UPGRADE_SERVICE)
                                                           : route->service,
                                     .address = route->host,
