@@ -1,7 +1,7 @@
 /* flow_strong.c: makes a namespace strong while it has neither keys nor settings. Every peer may
  * try at once. A peer that is too late is refused, and learns by gossip that the namespace is
- * strong, so only a second refusal counts. Other failures, such as too few peers or a peer of an
- * older version, are retried without limit. */
+ * strong, so only a second refusal counts. Other failures, such as too few peers, are retried
+ * without limit. */
 #include "flow.h"
 
 #define FAILURES_QUIET 10u

@@ -147,7 +147,7 @@ static void get_search(struct quorum *quorum, instant now, struct quorum_op *op)
 }
 
 /* An owner with an outdated GC epoch may have purged the tombstone that it accepted for the value
- * in `merged`, if it runs an older release. If it shows no version, its promise must not count.
+ * in `merged`, under release 0.1.0. If it shows no version, its promise must not count.
  * Nor must that of an owner with a newer epoch and no version. It would reject the value, which may
  * be a deleted one, while outdated owners would store it as a new version that outlives a purge. */
 static void get_discount_blank(struct quorum *quorum, struct quorum_op *op)

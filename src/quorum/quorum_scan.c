@@ -152,7 +152,7 @@ static struct quorum_page *scan_outdated(struct quorum *quorum, struct quorum_op
 
     for (unsigned i = 0; i < op->part_count; i++)
         if (pages[i].bytes && !pages[i].epochs)
-            return NULL; /* an older version reports none */
+            return NULL; /* a peer that lacked the memory reports none */
     quorum_pages_rewind(pages, op->part_count, SLICE_NONE);
     while (!outdated && quorum_pages_first(pages, op->part_count, &key) &&
            (!is_bounded || slice_compare(key, bound) <= 0)) {

@@ -6,7 +6,7 @@ const ALERTS_SHOWN = 3,
   ROWS_SHOWN = 200,
   COLUMNS = ["Name", "State", "Source", "Expires", "Issuer", "Last error", "Next attempt"];
 
-/* Keeps the `known` list if the request fails. An older peer has no such route. */
+/* Keeps the `known` list if the request fails. */
 export const askCertificates = (known) =>
   askJson("/v1/certificates").then(
     ({ certificates }) => certificates ?? [],

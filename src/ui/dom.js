@@ -100,7 +100,7 @@ export const facts = (pairs) =>
 
 /* --- words */
 
-/* A dash stands for a value that is unknown, for example because the peer runs an older version. */
+/* A dash stands for a value that is unknown. */
 export const optional = (value, format) => (value === null || value === undefined ? "–" : format(value));
 
 const SMALL = ["no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];

@@ -41,15 +41,12 @@ function checked(results) {
   return results;
 }
 
-/* Runs commands on one key. `read` needs only the read scope; older peers lack its route. */
+/* Runs commands on one key. `read` needs only the read scope. */
 export function client(ns, key) {
   const path = pathOf(ns, key, "redis"),
     post = async (body) => (await (await change("POST", path, toJson(body))).json()).results;
   const readAll = (commands) =>
-    askJson(`${path}?${query({ do: toJson(commands) })}`).then(
-      ({ results }) => results,
-      (error) => (error.status === 405 ? post({ do: commands }) : Promise.reject(error)),
-    );
+    askJson(`${path}?${query({ do: toJson(commands) })}`).then(({ results }) => results);
   return {
     read: async (command) => checked(await readAll([command]))[0],
     /* `expect` lists the replies that the first commands must give, or nothing is changed. */

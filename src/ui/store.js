@@ -27,8 +27,7 @@ let members = [],
   ring = null,
   version = "",
   askedAt = 0,
-  viewing = null,
-  lacksMesh = null;
+  viewing = null;
 
 export function listen(listener) {
   listeners.add(listener);
@@ -208,39 +207,11 @@ async function askMembers(cluster) {
   remember(members);
 }
 
-/* Peers of an older version tell less: who is there, and how far. They are asked again when another answers. */
-const tellsAll = (cluster) => Boolean(cluster?.keys) && lacksMesh !== served();
-export const askSpaces = () =>
-  askJson(`/v1/namespaces${tellsAll(store.cluster) ? "?sizes=true" : ""}`);
-async function askMesh(cluster) {
-  if (tellsAll(cluster)) {
-    try {
-      const mesh = await askJson(`/v1/mesh?since=${past.last}`);
-      for (let page = mesh; keepPast(page);) page = await askJson(`/v1/mesh?since=${past.last}`);
-      return mesh;
-    } catch (error) {
-      if (error.status !== 404 && error.status !== 501) throw error;
-      lacksMesh = served();
-    }
-  }
-  const trips = new Map((await askJson("/v1/rtt")).to.map((trip) => [trip.peer, trip.rtt_ms]));
-  return {
-    peers: members.map(({ id, name, zone, state }) => ({
-      id: id.slice(0, 16),
-      name,
-      zone,
-      state,
-      answered: false,
-      trip: trips.get(name),
-    })),
-    doubts: [],
-    flows: [],
-    hot: [],
-    conflicts: await askJson("/v1/debug/conflicts").catch(() => ({
-      total: cluster.siblings,
-      keys: [],
-    })),
-  };
+export const askSpaces = () => askJson(`/v1/namespaces${store.cluster ? "?sizes=true" : ""}`);
+async function askMesh() {
+  const mesh = await askJson(`/v1/mesh?since=${past.last}`);
+  for (let page = mesh; keepPast(page);) page = await askJson(`/v1/mesh?since=${past.last}`);
+  return mesh;
 }
 
 /* When a peer reaches half of the others or less, nobody in there can tell a cut from dead machines. This
@@ -290,7 +261,7 @@ function join(mesh) {
     .map((peer) => {
       const { place, http, since, self, weight, hints, lag_s, tags, host } =
         known.get(peer.id) ?? {};
-      const trip = peer.trip ?? mine?.rtt_ms?.[ids.indexOf(peer.id)] ?? null;
+      const trip = mine?.rtt_ms?.[ids.indexOf(peer.id)] ?? null;
       const trips = new Map(ids.map((id, at) => [id, peer.rtt_ms?.[at] ?? null]));
       return {
         ...peer,
@@ -329,7 +300,7 @@ async function look(signal) {
   if (signal?.aborted) return;
   await askMembers(cluster);
   if (signal?.aborted) return;
-  join(await askMesh(cluster));
+  join(await askMesh());
   for (const job of jobs) {
     const peer = store.peers.find((one) => one.name === job.peer);
     if (peer && job.kind === "join" && job.total)

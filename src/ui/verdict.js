@@ -6,17 +6,10 @@ const copies = (count) => (count === 1 ? "one replica" : `${word(count)} replica
 const rest = (names) =>
   names.length ? ` until ${named(names)} ${names.length === 1 ? "is" : "are"} back` : "";
 
-/* The bar: keys by live copies. An older peer reports partitions instead. */
-export function barOf({ keys, replicas, partitions, members }) {
+/* The bar: keys by live copies. */
+export function barOf({ keys: all, replicas, members }) {
   const wanted = Math.min(replicas, Math.max(1, members.active + members.joining));
   const fewer = wanted > 3 ? `2 to ${wanted - 1} replicas` : "2 replicas";
-  const all = keys ?? {
-    total: partitions.total,
-    none: 0,
-    single: partitions.unavailable,
-    fewer: Math.max(0, partitions.under_replicated - partitions.unavailable),
-    full: partitions.total - Math.max(partitions.under_replicated, partitions.unavailable),
-  };
   const parts = [["full", all.full, "all replicas"]];
   if (wanted > 2) parts.push(["fewer", all.fewer, fewer]);
   if (wanted > 1) parts.push(["single", all.single, "1 replica"]);

@@ -102,7 +102,7 @@ def mesh(scene: Scene, since: int | None) -> dict[str, Any]:
             peer |= {"reads": total, "writes": round(total / 8, 1)}
             peer |= {"p50_ms": None if scene.calm else scene.half(i, sample), "p99_ms": 2.4}
             peer |= {"rtt_ms": [None if i == k else 0.4 for k in range(scene.peers)]}
-        if i == 0:  # the others are of an older version
+        if i == 0:  # the others report no usage
             peer |= {"cpu_percent": 12.5, "memory_bytes": 48_000_000}
             peer |= {"disk_free_bytes": 20 * 10**9, "disk_size_bytes": 80 * 10**9}
         peers.append(peer)

@@ -137,7 +137,7 @@ static void edge_warn_future(json_t *warnings, const struct result_cluster *c)
         (unsigned long long)c->stamps_ahead_ms / 1000);
     edge_warn(warnings, c->stamps_ahead_ms > 0, "timestamps-ahead", text,
               "wait; this ends a minute after a majority of the clocks is right. If it stays, "
-              "correct the clocks, and upgrade any older peers");
+              "correct the clocks");
     (void)snprintf(text, sizeof(text), "the history of %.*s begins in the future",
                    (int)c->future_history.size, c->future_history.text);
     edge_warn(

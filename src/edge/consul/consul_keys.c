@@ -129,8 +129,7 @@ void consul_part_add(struct consul_keys *keys, const struct txn_part *part)
         (void)consul_fail(&keys->flow, PROBLEM_TOO_LARGE, "the transaction is too large");
 }
 
-/* The op names SESSIONS_NAMESPACE, so that the core refuses it while a peer is older. The parts
- * have namespaces of their own. */
+/* The op names SESSIONS_NAMESPACE, but its parts have namespaces of their own. */
 bool consul_commit(struct flow *flow, flow_step *step)
 {
     const struct consul_keys *keys = consul_keys_of(flow);

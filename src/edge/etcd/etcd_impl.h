@@ -71,7 +71,6 @@ struct etcd_ask {
     bool is_marked;       /* so was a table that somebody had deleted */
     bool keeps_revisions; /* a new mark must leave the revisions as they are */
     uint8_t mark_count;   /* attempts to put or read the mark */
-    bool is_taken;        /* the lease that is to be granted is there */
     struct op op;         /* for TURN_ASK */
     flow_step *next;      /* what follows it; NULL: the answer */
     struct table_range range;

@@ -21,33 +21,10 @@ static struct etcd_ask *lease_begin(struct edge_call *call, struct slice body)
 
 /* --- granting */
 
-/* Checks that the client's id is free, because older peers ignore TABLE_KEEP_LEASE. */
-static bool grant_next(struct flow *flow, const struct result *result)
-{
-    struct http_slot *slot = flow->context;
-    struct etcd_ask *ask = etcd_ask_of(slot);
-    SCRATCH struct table table;
-
-    if (!etcd_table(result, &table))
-        return false;
-    ask->is_taken = table_lease_find(&table, ask->lease) != NULL;
-    if (ask->is_taken)
-        return false;
-    ask->next = NULL;
-    ask->op.kind = OP_UPDATE;
-    ask->op.kv.update = UPDATE_TABLE;
-    ask->op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
-    ask->op.kv.returns_value = true;
-    ask->op.kv.is_fresh = false;
-    return flow_continue(flow, &ask->op);
-}
-
 enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
 {
     struct etcd_ask *ask = lease_begin(call, body);
     struct table_op act = {.kind = TABLE_GRANT, .flags = TABLE_KEEP_LEASE};
-    enum edge_verdict verdict;
-    bool is_chosen;
 
     if (!ask)
         return VERDICT_FAULT;
@@ -55,16 +32,11 @@ enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, etcd_error_text(ETCD_TTL_LARGE));
     if ((int64_t)ask->ttl_s < ETCD_TTL_MIN_S)
         ask->ttl_s = ETCD_TTL_MIN_S;
-    is_chosen = ask->lease != 0;
     while (ask->lease == 0)
         ask->lease = prng_next(&call->edge->prng) & INT64_MAX;
     act.lease = ask->lease;
     act.ttl_ms = (uint32_t)ask->ttl_s * 1000;
-    verdict = etcd_ask_act(call, &act);
-    if (verdict != VERDICT_OP || !is_chosen)
-        return verdict;
-    ask->next = grant_next;
-    return etcd_ask_read(call);
+    return etcd_ask_act(call, &act);
 }
 
 void etcd_grant_reply(struct edge_answer *answer, const struct result *result)
@@ -74,10 +46,9 @@ void etcd_grant_reply(struct edge_answer *answer, const struct result *result)
     struct table_reply reply;
     json_t *body;
 
-    if (!ask->is_taken && !etcd_reply_open(answer, result, &reply))
+    if (!etcd_reply_open(answer, result, &reply))
         return;
-    if (ask->is_taken ||
-        (reply.count > 0 && table_reply_result(&reply, &granted) && granted.total > 0)) {
+    if (reply.count > 0 && table_reply_result(&reply, &granted) && granted.total > 0) {
         etcd_error(answer, ETCD_LEASE_EXISTS);
     } else {
         body = etcd_document(answer->edge, result->revision);

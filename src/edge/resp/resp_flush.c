@@ -322,7 +322,7 @@ RESP_BUILD(resp_flush)
     return RESP_OP;
 }
 
-/* Takes or releases the lock. A cluster with an older peer is flushed without it. */
+/* Takes or releases the lock. Namespaces that are not strong are flushed without it. */
 static enum resp_verdict flush_lock_hear(struct resp_call *call, struct resp_flush *flush,
                                          const struct result *result)
 {

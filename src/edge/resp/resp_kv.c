@@ -254,9 +254,6 @@ RESP_RENDER(resp_stored)
 {
     if (result->kind == OP_GET || call->slot->resp.step > 0)
         return resp_modified(call, result);
-    if (result->status == STATUS_TYPE && result->types == 1u << TYPE_REDIS)
-        return resp_fault(call, PROBLEM_TOO_LARGE,
-                          "an older peer cannot replace a collection by 8 MiB: DEL the key first");
     if (result->status != STATUS_OK && result->status != STATUS_PRECONDITION)
         return resp_refused(call, result);
     if (call->command->name[3] == FORM_SETNX)

@@ -263,8 +263,7 @@ bool edge_fault_of_cell(struct edge_fault *fault, const struct result *result)
     edge_fault_set(fault, PROBLEM_QUORUM_UNREACHABLE,
                    "another cell of the cluster did not answer, so the result would be incomplete",
                    NULL);
-    edge_fault_hint(fault, "retry; that cell is unreachable, or its peers run an older version",
-                    NULL);
+    edge_fault_hint(fault, "retry; that cell is unreachable", NULL);
     return true;
 }
 

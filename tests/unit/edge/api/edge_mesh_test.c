@@ -69,7 +69,7 @@ TEST(test_now)
                       "\"since\":\"");
     assert_has(reply, "\"hot\":[{\"ns\":\"app\",\"key\":\"cart\",\"rate\":7}]");
     assert_has(reply, "\"history\":null");
-    assert_null(strstr(reply, "cpu_percent")); /* an older peer reports no usage */
+    assert_null(strstr(reply, "cpu_percent")); /* the peer reports no usage */
     peers[0].usage = (struct mesh_usage){.cpu = 1255, .memory = 7, .disk_size = 9};
     assert_has(ask("GET /v1/mesh", &mesh), "\"cpu_percent\":125.5,\"memory_bytes\":7,"
                                            "\"disk_free_bytes\":0,\"disk_size_bytes\":9,");
