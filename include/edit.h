@@ -73,6 +73,8 @@ struct edit_answer {
 /* edit_put appends a step. edit_take reads the next one; stop when reader_left is 0 or is_bad. */
 void edit_put(struct writer *out, const struct edit_step *step);
 struct edit_step edit_take(struct reader *in);
+/* edit_append appends a step to a buffer. False: the buffer is full, and unchanged. */
+bool edit_append(struct buffer *steps, const struct edit_step *step);
 /* edit_put_answer and edit_take_answer do the same with answers. */
 void edit_put_answer(struct writer *out, const struct edit_answer *answer);
 struct edit_answer edit_take_answer(struct reader *in);

@@ -43,6 +43,8 @@ struct txn_part {
 /* txn_part_put appends a part. txn_part_take reads the next one, or returns false. */
 void txn_part_put(struct writer *out, const struct txn_part *part);
 bool txn_part_take(struct reader *in, struct txn_part *part);
+/* txn_part_append appends a part to a buffer. False: the buffer is full, and unchanged. */
+bool txn_part_append(struct buffer *parts, const struct txn_part *part);
 /* txn_part_size returns the size of an encoded part. */
 size_t txn_part_size(const struct txn_part *part);
 /* txn_count returns the number of parts in a request, or 0 if it is malformed or has too many. */

@@ -15,6 +15,15 @@ void edit_put(struct writer *out, const struct edit_step *step)
     write_slice(out, step->text);
 }
 
+bool edit_append(struct buffer *steps, const struct edit_step *step)
+{
+    struct writer out = buffer_writer(steps, EDIT_STEP_SIZE + step->text.size);
+
+    edit_put(&out, step);
+    steps->size += out.size;
+    return out.data != NULL;
+}
+
 struct edit_step edit_take(struct reader *in)
 {
     struct edit_step step = {.kind = (enum edit_kind)read_u8(in)};

@@ -32,6 +32,15 @@ void txn_part_put(struct writer *out, const struct txn_part *part)
     write_slice(out, part->other);
 }
 
+bool txn_part_append(struct buffer *parts, const struct txn_part *part)
+{
+    struct writer out = buffer_writer(parts, txn_part_size(part));
+
+    txn_part_put(&out, part);
+    parts->size += out.size;
+    return out.data != NULL;
+}
+
 bool txn_part_take(struct reader *in, struct txn_part *part)
 {
     if (reader_left(in) == 0)

@@ -215,10 +215,8 @@ bool file_txn(struct file_flow *flow, flow_step *step, const struct change *chan
         txn_put_steps(&out, change, txn_expiry(flow, change));
         ensure(!out.is_full);
         part.then = writer_done(&out);
-        out = buffer_writer(&request, txn_part_size(&part));
-        txn_part_put(&out, &part);
-        ensure(!out.is_full);
-        request.size += out.size;
+        if (!txn_part_append(&request, &part))
+            ensure_unreachable();
     }
     buffer_close(&steps);
     buffer_close(&flow->request);

@@ -226,17 +226,6 @@ static bool redis_expected(struct edge_call *call, const json_t *item, struct bu
     return is_good;
 }
 
-static bool redis_step_append(struct buffer *steps, const struct edit_step *step)
-{
-    size_t size = EDIT_STEP_SIZE + step->text.size;
-    uint8_t *space = buffer_reserve(steps, size);
-    struct writer out = writer_over(space, space ? size : 0);
-
-    edit_put(&out, step);
-    steps->size += out.size;
-    return space != NULL;
-}
-
 /* Appends the condition that the previous command replied `item`. */
 static bool redis_expect(struct edge_call *call, const json_t *item, struct buffer *steps)
 {
@@ -248,7 +237,7 @@ static bool redis_expect(struct edge_call *call, const json_t *item, struct buff
     buffer_init(&reply, VALUE_SIZE_MAX);
     is_good = redis_expected(call, item, &reply);
     step.text = slice_of(reply.data, reply.size);
-    is_good = is_good && redis_step_append(steps, &step);
+    is_good = is_good && edit_append(steps, &step);
     buffer_close(&reply);
     if (!is_good)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
@@ -266,7 +255,7 @@ static enum edge_verdict redis_compile(struct edge_call *call, const json_t *lis
     size_t from = steps->size, i;
     const json_t *words;
 
-    if (call->slot->is_echo && !redis_step_append(steps, &absent))
+    if (call->slot->is_echo && !edit_append(steps, &absent))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     json_array_foreach(list, i, words)
     {

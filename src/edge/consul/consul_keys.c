@@ -121,11 +121,7 @@ struct op consul_get_op(const struct consul_keys *keys, struct slice ns, struct 
 
 void consul_part_add(struct consul_keys *keys, const struct txn_part *part)
 {
-    struct writer out = buffer_writer(&keys->request, txn_part_size(part));
-
-    txn_part_put(&out, part);
-    keys->request.size += out.size;
-    if (out.is_full)
+    if (!txn_part_append(&keys->request, part))
         (void)consul_fail(&keys->flow, PROBLEM_TOO_LARGE, "the transaction is too large");
 }
 

@@ -265,14 +265,9 @@ static bool transfer_put_part(struct resp_call *call, struct slice ns, struct ed
         is_good = is_good && redis_step_put(&steps, EDIT_CALL, false,
                                             (struct slice[]){slice_text("persist"), args[1]}, 2);
     part.then = slice_of(steps.data, steps.size);
-    out = buffer_writer(text, txn_part_size(&part));
-    is_good = is_good && out.data;
-    if (is_good) {
-        txn_part_put(&out, &part);
-        text->size += out.size;
-    } else {
+    is_good = is_good && txn_part_append(text, &part);
+    if (!is_good)
         (void)resp_fault(call, PROBLEM_TOO_LARGE, "a value above 8 MiB cannot change its database");
-    }
     buffer_close(&steps);
     return is_good;
 }

@@ -166,7 +166,6 @@ static bool batch_add_set(struct resp_call *call)
     struct buffer *text = &call->slot->base.text;
     const struct op *op = call->op;
     struct txn_part part;
-    struct writer out;
     uint8_t expiry[16];
 
     if (call->command->build != resp_set || !resp_has_arity(call) || !batch_is_short(call) ||
@@ -177,12 +176,7 @@ static bool batch_add_set(struct resp_call *call)
     bytes_store_u64(expiry + 8, op->kv.expires_ms);
     part = (struct txn_part){op->ns, op->key, TXN_PART_PUT, op->kv.body,
                              slice_of(expiry, sizeof expiry)};
-    out = buffer_writer(text, txn_part_size(&part));
-    if (!out.data)
-        return false;
-    txn_part_put(&out, &part);
-    text->size += out.size;
-    return true;
+    return txn_part_append(text, &part);
 }
 
 /* Makes a local batch of the writes from `first` on. False: there are fewer than two. */

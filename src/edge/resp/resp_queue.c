@@ -393,12 +393,8 @@ static bool queue_put(struct buffer *text, const struct queue_key *key)
                             .key = queue_name(key),
                             .type = UPDATE_EDIT,
                             .then = slice_of(key->steps.data, key->steps.size)};
-    uint8_t *room = buffer_reserve(text, txn_part_size(&part));
-    struct writer out = writer_over(room, room ? txn_part_size(&part) : 0);
 
-    txn_part_put(&out, &part);
-    text->size += out.size;
-    return room != NULL;
+    return txn_part_append(text, &part);
 }
 
 bool resp_queue_ask(struct resp_call *call)

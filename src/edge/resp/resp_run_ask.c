@@ -6,17 +6,6 @@
 #define SOON_MAX 32u         /* keys at once */
 #define MOVED_MAX (2u << 20) /* bytes of an element that a transaction has room for twice */
 
-static bool run_put_step(struct buffer *text, struct edit_step step)
-{
-    size_t size = EDIT_STEP_SIZE + step.text.size;
-    uint8_t *room = buffer_reserve(text, size);
-    struct writer out = writer_over(room, room ? size : 0);
-
-    edit_put(&out, &step);
-    text->size += out.size;
-    return room != NULL;
-}
-
 bool resp_run_put_ticket(struct txn_ticket own, struct buffer *text)
 {
     uint8_t bytes[TXN_TICKET_SIZE];
@@ -34,12 +23,12 @@ bool resp_run_put_key(const struct resp_run *run, const struct run_key *key, str
 
     bytes_store_u64(group, run->group);
     return (!key->is_seen ||
-            run_put_step(text, (struct edit_step){.kind = EDIT_IF_REVISION,
+            edit_append(text, &(struct edit_step){.kind = EDIT_IF_REVISION,
                                                   .number = (int64_t)key->revision,
                                                   .text = run->group ? slice_of(group, sizeof group)
                                                                      : SLICE_NONE})) &&
-           run_put_step(text,
-                        (struct edit_step){.kind = EDIT_CLOCK, .number = (int64_t)run->wall_ms}) &&
+           edit_append(text,
+                       &(struct edit_step){.kind = EDIT_CLOCK, .number = (int64_t)run->wall_ms}) &&
            (run->ticket.number == 0 || (run->asked != RUN_WAIT && run->asked != RUN_ALL) ||
             resp_run_put_ticket(run->ticket, text)) &&
            buffer_append(text, key->steps.data, key->steps.size);
@@ -51,7 +40,7 @@ bool resp_run_put_question(const struct resp_run *run, const struct run_key *key
 {
     return resp_run_put_key(run, key, text) &&
            buffer_append(text, run->step.data, run->step.size) &&
-           run_put_step(text, (struct edit_step){.kind = EDIT_ROLLBACK});
+           edit_append(text, &(struct edit_step){.kind = EDIT_ROLLBACK});
 }
 
 static bool run_put_part(const struct resp_call *call, struct slice name, struct slice steps,
@@ -61,12 +50,8 @@ static bool run_put_part(const struct resp_call *call, struct slice name, struct
                             .key = name,
                             .type = UPDATE_EDIT,
                             .then = steps};
-    uint8_t *room = buffer_reserve(text, txn_part_size(&part));
-    struct writer out = writer_over(room, room ? txn_part_size(&part) : 0);
 
-    txn_part_put(&out, &part);
-    text->size += out.size;
-    return room != NULL;
+    return txn_part_append(text, &part);
 }
 
 bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
@@ -105,7 +90,7 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 
         key.is_seen = false;
         buffer_init(&steps, VALUE_SIZE_MAX);
-        is_good = resp_run_put_key(run, &key, &steps) && run_put_step(&steps, tests[i]) &&
+        is_good = resp_run_put_key(run, &key, &steps) && edit_append(&steps, &tests[i]) &&
                   run_put_part(call, blob_slice(key.name), slice_of(steps.data, steps.size), text);
         buffer_close(&steps);
     }
