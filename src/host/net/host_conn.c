@@ -15,6 +15,7 @@
 #include "host_tls.h"
 #include "os/host_clock.h"
 #include "os/host_sys.h"
+#include "core/host_watch.h"
 
 #define LINGER_US INSTANT_S(1)        /* how long we read what a refused client is still sending */
 #define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
@@ -202,18 +203,6 @@ static void host_conn_schedule(struct host_conn *conn)
         heap_set(&conn->http->deadlines, &conn->in_deadlines, deadline);
 }
 
-static void host_conn_watch(struct host_conn *conn, int events)
-{
-    struct ev_loop *loop = conn->http->host->loop;
-
-    if (ev_is_active(&conn->io) && (conn->io.events & (EV_READ | EV_WRITE)) == events)
-        return;
-    ev_io_stop(loop, &conn->io);
-    ev_io_set(&conn->io, conn->io.fd, events);
-    if (events != 0)
-        ev_io_start(loop, &conn->io);
-}
-
 /* The bytes that can be written now. With TLS the edge's are sealed first, a piece at a time; they
  * stay the edge's until the socket has taken the piece, so that it knows who reads nothing. */
 static struct slice host_conn_output(struct host_conn *conn)
@@ -268,7 +257,7 @@ static bool host_conn_linger(struct host_conn *conn)
     list_remove(&conn->in_unread);
     heap_set(&conn->http->deadlines, &conn->in_deadlines,
              instant_add(conn->http->host->now, LINGER_US));
-    host_conn_watch(conn, EV_READ);
+    host_watch(conn->http->host->loop, &conn->io, EV_READ);
     return true;
 }
 
@@ -465,7 +454,8 @@ static void host_conn_on_event(struct ev_loop *loop, ev_io *watcher, int events)
     if ((events & EV_READ) && list_is_empty(&conn->waiter.in_waiting))
         host_conn_read(conn);
     else if (events & EV_READ)
-        host_conn_watch(conn, conn->io.events & EV_WRITE); /* until it has had its turn */
+        host_watch(conn->http->host->loop, &conn->io,
+                   conn->io.events & EV_WRITE); /* until it has had its turn */
 }
 
 /* --- writing */
@@ -525,7 +515,8 @@ void host_conn_flush(struct host_conn *conn)
     if (conn->tls)
         unsent += host_tls_output(conn->tls).size;
     is_reading = host_conn_may_read(conn);
-    host_conn_watch(conn, (is_reading ? EV_READ : 0) | (unsent != 0 ? EV_WRITE : 0));
+    host_watch(conn->http->host->loop, &conn->io,
+               (is_reading ? EV_READ : 0) | (unsent != 0 ? EV_WRITE : 0));
     host_conn_schedule(conn);
 }
 

@@ -8,6 +8,7 @@
 #include "host_dns.h"
 #include "os/host_files.h"
 #include "os/host_sys.h"
+#include "core/host_watch.h"
 
 #define ACCEPTS_MAX 16u /* per turn and listener */
 
@@ -103,19 +104,13 @@ static bool dns_conn_write(struct host_dns_conn *conn)
 static void dns_conn_on_event(struct ev_loop *loop, ev_io *watcher, int events)
 {
     struct host_dns_conn *conn = watcher->data;
-    int wanted;
 
     if (!(events & EV_WRITE ? dns_conn_write(conn) : dns_conn_read(conn)) ||
         !dns_conn_serve(conn)) {
         dns_conn_free(conn);
         return;
     }
-    wanted = conn->unsent.size > 0 ? EV_WRITE : EV_READ;
-    if ((conn->io.events & (EV_READ | EV_WRITE)) == wanted)
-        return;
-    ev_io_stop(loop, &conn->io);
-    ev_io_set(&conn->io, conn->io.fd, wanted);
-    ev_io_start(loop, &conn->io);
+    host_watch(loop, &conn->io, conn->unsent.size > 0 ? EV_WRITE : EV_READ);
 }
 
 static void dns_conn_new(struct host_dns *dns, int fd)

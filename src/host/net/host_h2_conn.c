@@ -7,6 +7,7 @@
 #include "host_h2_impl.h"
 #include "host_tls.h"
 #include "os/host_sys.h"
+#include "core/host_watch.h"
 
 #define READS_MAX 4u          /* per event */
 #define OUT_SIZE (64u << 10)  /* bytes that are written at once */
@@ -186,14 +187,7 @@ static bool conn_gather(struct h2_conn *conn)
 
 static void conn_watch(struct h2_conn *conn)
 {
-    struct ev_loop *loop = conn->h2->host->loop;
-    int events = EV_READ | (conn->out.size > 0 ? EV_WRITE : 0);
-
-    if (ev_is_active(&conn->io) && (conn->io.events & (EV_READ | EV_WRITE)) == events)
-        return;
-    ev_io_stop(loop, &conn->io);
-    ev_io_set(&conn->io, conn->io.fd, events);
-    ev_io_start(loop, &conn->io);
+    host_watch(conn->h2->host->loop, &conn->io, EV_READ | (conn->out.size > 0 ? EV_WRITE : 0));
 }
 
 /* Everything is said. What the client is still sending is read for a moment: a reset would eat the

@@ -8,6 +8,7 @@
 
 #include "host_h2_impl.h"
 #include "os/host_sys.h"
+#include "core/host_watch.h"
 
 #define READ_MIN 4096u /* bytes: for less nothing is read */
 #define UP_MAX                                                                                     \
@@ -35,16 +36,10 @@ bool h2_lane_is_blocked(const struct h2_lane *lane)
 
 static void lane_watch(struct h2_lane *lane)
 {
-    struct ev_loop *loop = lane->conn->h2->host->loop;
     bool has_room = lane->down.size - lane->taken <= H2_DOWN_SIZE - READ_MIN;
     int events = (has_room && !lane->is_ended ? EV_READ : 0) | (lane->up.size > 0 ? EV_WRITE : 0);
 
-    if ((ev_is_active(&lane->io) ? lane->io.events & (EV_READ | EV_WRITE) : 0) == events)
-        return;
-    ev_io_stop(loop, &lane->io);
-    ev_io_set(&lane->io, lane->io.fd, events);
-    if (events != 0)
-        ev_io_start(loop, &lane->io);
+    host_watch(lane->conn->h2->host->loop, &lane->io, events);
 }
 
 void h2_lane_reset(struct h2_lane *lane, uint32_t error)

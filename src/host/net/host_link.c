@@ -17,6 +17,7 @@
 #include "map.h"
 #include "os/host_files.h"
 #include "os/host_sys.h"
+#include "core/host_watch.h"
 
 #define UNSENT_MAX (64u << 20)   /* bytes a slow peer may owe us: a few large values */
 #define UNSENT_KEEP (64u << 10)  /* bytes of empty room kept */
@@ -112,11 +113,7 @@ static void host_link_watch(struct host_link *link)
     bool has_more = link->is_connecting || link->unsent.size != 0;
     int events = (link->is_connecting ? 0 : EV_READ) | (has_more ? EV_WRITE : 0);
 
-    if (ev_is_active(&link->io) && (link->io.events & (EV_READ | EV_WRITE)) == events)
-        return;
-    ev_io_stop(link->links->host->loop, &link->io);
-    ev_io_set(&link->io, link->io.fd, events);
-    ev_io_start(link->links->host->loop, &link->io);
+    host_watch(link->links->host->loop, &link->io, events);
 }
 
 static void host_link_on_event(struct ev_loop *loop, ev_io *watcher, int events);

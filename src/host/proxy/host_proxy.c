@@ -12,6 +12,7 @@
 #include "os/host_files.h"
 #include "os/host_network.h"
 #include "os/host_sys.h"
+#include "core/host_watch.h"
 
 #define ACCEPTS_MAX 16u            /* per turn and listener */
 #define LAST_TURNS 64u             /* of them when a listener closes */
@@ -33,12 +34,7 @@ void host_proxy_wait(struct host_proxy *proxy, struct host_proxy_timed *timed,
 
 void host_proxy_watch(struct host_proxy *proxy, ev_io *io, int events)
 {
-    if ((ev_is_active(io) ? io->events & (EV_READ | EV_WRITE) : 0) == events)
-        return;
-    ev_io_stop(proxy->host->loop, io);
-    ev_io_set(io, io->fd, events);
-    if (events != 0)
-        ev_io_start(proxy->host->loop, io);
+    host_watch(proxy->host->loop, io, events);
 }
 
 static void proxy_late(struct host_proxy_timed *timed)
