@@ -91,8 +91,6 @@ void swim_leave(struct swim *swim, instant now);
 void swim_cell(struct swim *swim, unsigned depth);
 /* swim_forget drops every member but ourselves, without an output. */
 void swim_forget(struct swim *swim);
-/* swim_load sets the load that PING and ACK carry (message.h). */
-void swim_load(struct swim *swim, uint32_t load);
 /* swim_place_digest sets what is added to the digest of the members (mod 2^64). */
 void swim_place_digest(struct swim *swim, uint64_t digest);
 

@@ -3,11 +3,6 @@
 
 #include <math.h>
 
-static bool hash_open(struct redis_call *call, struct redis_parts *parts)
-{
-    return redis_open(call, REDIS_HASH, parts);
-}
-
 /* Sets a field and tells whether it is new. */
 static bool hash_put(struct redis_parts *parts, struct slice field, struct slice item)
 {
@@ -31,7 +26,7 @@ static void hash_set_all(struct redis_call *call, bool is_old)
                                  : "ERR wrong number of arguments for 'hset' command");
         return;
     }
-    if (!hash_open(call, &hash))
+    if (!redis_open(call, REDIS_HASH, &hash))
         return;
     for (uint32_t i = 2; i < call->count; i += 2)
         count += hash_put(&hash, call->args[i], call->args[i + 1]);
@@ -58,7 +53,7 @@ void redis_cmd_hsetnx(struct redis_call *call)
     struct redis_at at;
     bool is_there;
 
-    if (!hash_open(call, &hash))
+    if (!redis_open(call, REDIS_HASH, &hash))
         return;
     is_there = redis_seq_find(&hash.seqs[0], call->args[2], &at);
     if (!is_there) {
@@ -75,7 +70,7 @@ static void hash_look(struct redis_call *call,
     struct redis_parts hash;
     struct redis_at at;
 
-    if (!hash_open(call, &hash))
+    if (!redis_open(call, REDIS_HASH, &hash))
         return;
     if (call->count > 3 || redis_word(call->args[0], "hmget"))
         reply_list(call, call->count - 2);
@@ -120,7 +115,7 @@ void redis_cmd_hlen(struct redis_call *call)
 {
     struct redis_parts hash;
 
-    if (hash_open(call, &hash))
+    if (redis_open(call, REDIS_HASH, &hash))
         reply_number(call, (int64_t)hash.seqs[0].count);
 }
 
@@ -136,7 +131,7 @@ static void hash_tell_all(struct redis_call *call, bool has_fields, bool has_ite
     struct redis_parts hash;
     struct redis_at at = {0};
 
-    if (!hash_open(call, &hash))
+    if (!redis_open(call, REDIS_HASH, &hash))
         return;
     if (has_fields && has_items)
         reply_pairs(call, hash.seqs[0].count);
@@ -183,7 +178,7 @@ void redis_cmd_hincrby(struct redis_call *call)
     struct redis_at at;
     int64_t number, sum = 0;
 
-    if (!redis_arg_integer(call, 3, &number) || !hash_open(call, &hash))
+    if (!redis_arg_integer(call, 3, &number) || !redis_open(call, REDIS_HASH, &hash))
         return;
     if (redis_seq_find(&hash.seqs[0], call->args[2], &at) && !redis_integer(at.item, &sum)) {
         reply_error(call, "ERR hash value is not an integer");
@@ -215,7 +210,7 @@ void redis_cmd_hincrbyfloat(struct redis_call *call)
         reply_error(call, "ERR value is NaN or Infinity");
         return;
     }
-    if (!hash_open(call, &hash))
+    if (!redis_open(call, REDIS_HASH, &hash))
         return;
     is_there = redis_seq_find(&hash.seqs[0], call->args[2], &at);
     if (is_there)

@@ -1,11 +1,6 @@
 /* redis_list.c: commands about a list: its entries have no keys, and are found by counting. */
 #include "redis_room.h"
 
-static bool list_open(struct redis_call *call, struct redis_parts *parts)
-{
-    return redis_open(call, REDIS_LIST, parts);
-}
-
 static bool list_is(const struct redis_call *call)
 {
     return call->value->type != REDIS_NONE;
@@ -18,7 +13,7 @@ static void list_push(struct redis_call *call, bool is_right, bool is_old)
     struct redis_parts list;
     struct redis_seq *seq = &list.seqs[0];
 
-    if (!list_open(call, &list))
+    if (!redis_open(call, REDIS_LIST, &list))
         return;
     if (!is_old || list_is(call)) {
         for (uint32_t i = 2; i < call->count; i++) {
@@ -67,7 +62,7 @@ static void list_pop(struct redis_call *call, bool is_right)
         reply_error(call, "ERR value is out of range, must be positive");
         return;
     }
-    if (!list_open(call, &list))
+    if (!redis_open(call, REDIS_LIST, &list))
         return;
     if (!list_is(call)) {
         if (call->count == 3)
@@ -111,7 +106,7 @@ void redis_cmd_llen(struct redis_call *call)
 {
     struct redis_parts list;
 
-    if (list_open(call, &list))
+    if (redis_open(call, REDIS_LIST, &list))
         reply_number(call, (int64_t)list.seqs[0].count);
 }
 
@@ -131,7 +126,8 @@ void redis_cmd_lindex(struct redis_call *call)
     struct redis_at at;
     int64_t index = 0;
 
-    if (!list_open(call, &list) || (list_is(call) && !redis_arg_integer(call, 2, &index)))
+    if (!redis_open(call, REDIS_LIST, &list) ||
+        (list_is(call) && !redis_arg_integer(call, 2, &index)))
         return;
     if (list_at(&list.seqs[0], index, &at))
         reply_bulk(call, at.item);
@@ -145,7 +141,7 @@ void redis_cmd_lset(struct redis_call *call)
     struct redis_at at;
     int64_t index;
 
-    if (!list_open(call, &list))
+    if (!redis_open(call, REDIS_LIST, &list))
         return;
     if (!list_is(call)) {
         reply_error(call, "ERR no such key");
@@ -170,7 +166,7 @@ static bool list_part(struct redis_call *call, struct redis_parts *list, uint64_
     int64_t first, last, size;
 
     if (!redis_arg_integer(call, 2, &first) || !redis_arg_integer(call, 3, &last) ||
-        !list_open(call, list))
+        !redis_open(call, REDIS_LIST, list))
         return false;
     size = (int64_t)list->seqs[0].count;
     first += first < 0 ? size : 0;
@@ -242,7 +238,7 @@ void redis_cmd_linsert(struct redis_call *call)
         reply_error(call, REPLY_SYNTAX);
         return;
     }
-    if (!list_open(call, &list))
+    if (!redis_open(call, REDIS_LIST, &list))
         return;
     while (redis_seq_read(seq, &at) && !slice_equal(at.item, call->args[3]))
         redis_seq_next(seq, &at);
@@ -265,7 +261,7 @@ void redis_cmd_lrem(struct redis_call *call)
     int64_t wanted, count = 0;
     uint64_t limit;
 
-    if (!redis_arg_integer(call, 2, &wanted) || !list_open(call, &list))
+    if (!redis_arg_integer(call, 2, &wanted) || !redis_open(call, REDIS_LIST, &list))
         return;
     limit = wanted == 0 ? UINT64_MAX : wanted < 0 ? -(uint64_t)wanted : (uint64_t)wanted;
     at.box = wanted < 0 ? seq->box_count : 0;
@@ -342,7 +338,7 @@ void redis_cmd_lpos(struct redis_call *call)
     for (uint32_t i = 3; i < call->count; i += 2)
         if (!list_search_option(call, i, &search))
             return;
-    if (!list_open(call, &list))
+    if (!redis_open(call, REDIS_LIST, &list))
         return;
     matches = list_search(call, &list.seqs[0], &search, false);
     if (search.count >= 0)

@@ -1,18 +1,13 @@
 /* redis_set.c: commands about a set: its entries are members in the order of their bytes. */
 #include "redis_room.h"
 
-static bool set_open(struct redis_call *call, struct redis_parts *parts)
-{
-    return redis_open(call, REDIS_SET, parts);
-}
-
 void redis_cmd_sadd(struct redis_call *call)
 {
     struct redis_parts set;
     struct redis_at at;
     int64_t count = 0;
 
-    if (!set_open(call, &set))
+    if (!redis_open(call, REDIS_SET, &set))
         return;
     for (uint32_t i = 2; i < call->count; i++) {
         if (redis_seq_find(&set.seqs[0], call->args[i], &at))
@@ -54,7 +49,7 @@ void redis_cmd_sismember(struct redis_call *call)
     struct redis_parts set;
     struct redis_at at;
 
-    if (!set_open(call, &set))
+    if (!redis_open(call, REDIS_SET, &set))
         return;
     if (redis_word(call->args[0], "smismember"))
         reply_list(call, call->count - 2);
@@ -67,7 +62,7 @@ void redis_cmd_smembers(struct redis_call *call)
     struct redis_parts set;
     struct redis_at at = {0};
 
-    if (!set_open(call, &set))
+    if (!redis_open(call, REDIS_SET, &set))
         return;
     reply_members(call, set.seqs[0].count);
     for (; redis_seq_read(&set.seqs[0], &at); redis_seq_next(&set.seqs[0], &at))
@@ -78,7 +73,7 @@ void redis_cmd_scard(struct redis_call *call)
 {
     struct redis_parts set;
 
-    if (set_open(call, &set))
+    if (redis_open(call, REDIS_SET, &set))
         reply_number(call, (int64_t)set.seqs[0].count);
 }
 
@@ -103,7 +98,7 @@ void redis_cmd_spop(struct redis_call *call)
         reply_error(call, REPLY_NOT_POSITIVE);
         return;
     }
-    if (!set_open(call, &set))
+    if (!redis_open(call, REDIS_SET, &set))
         return;
     if ((uint64_t)wanted > set.seqs[0].count)
         wanted = (int64_t)set.seqs[0].count;

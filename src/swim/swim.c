@@ -66,11 +66,6 @@ void swim_delete(struct swim *swim)
     free(swim);
 }
 
-void swim_load(struct swim *swim, uint32_t load)
-{
-    swim->load = load;
-}
-
 void swim_receive(struct swim *swim, instant now, const struct swim_from *from,
                   const struct message *message)
 {

@@ -118,7 +118,6 @@ struct swim {
     struct swim_asked asked[SWIM_ASKED_MAX];
     uint32_t asked_at;
     uint32_t seq;
-    uint32_t load;
     unsigned health;
     uint64_t persisted; /* our incarnation may rise so far */
     uint8_t seed[HASH_SEED_SIZE];

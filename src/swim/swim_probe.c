@@ -46,8 +46,7 @@ static struct message probe_ping(const struct swim *swim, const struct swim_prob
     return (struct message){.kind = MESSAGE_PING,
                             .ping = {.seq = probe->seq,
                                      .target = swim->members[probe->slot].id8,
-                                     .digest = swim_digest(swim),
-                                     .load = swim->load}};
+                                     .digest = swim_digest(swim)}};
 }
 
 /* A free probe with its PING sent, NULL when all are in use. */
@@ -314,7 +313,6 @@ void swim_probe_ping(struct swim *swim, instant now, const struct swim_from *fro
                                   .target = swim->self8,
                                   .digest = swim_digest(swim),
                                   .cookie = ping->cookie,
-                                  .load = swim->load,
                                   .sent = ping->sent}};
 
     if (ping->target != swim->self8)

@@ -162,16 +162,12 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
     struct buffer *list = &call->slot->base.body;
     bool is_good = json_is_array(items) && json_array_size(items) <= SEEDS_MAX &&
                    json_array_size(items) >= count_min;
-    const char *field;
-    json_t *value;
+    const char *field = edge_json_unknown(json, name);
     char text[40];
 
     if (!json)
         return VERDICT_FAULT;
-    json_object_foreach(json, field, value)
-    {
-        if (strcmp(field, name) == 0)
-            continue;
+    if (field) {
         edge_text_copy(text, sizeof text, slice_text(field));
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
         edge_fault_hint(call->fault, "the body must be {\"", name, "\":[...]}", NULL);

@@ -195,23 +195,16 @@ void edge_json_data(json_t *object, struct slice body)
 static json_t *edge_json_meta(struct slice meta)
 {
     json_t *object = json_object();
-    struct reader reader = reader_over(meta);
     char name[EDGE_USER_SIZE_MAX + 1];
+    struct slice value;
+    unsigned tag;
 
-    while (reader_left(&reader)) {
-        unsigned tag = read_u8(&reader);
-        struct slice field = read_slice(&reader, read_u16(&reader));
-        const uint8_t *colon = field.size ? memchr(field.data, ':', field.size) : NULL;
+    while (edge_meta_next(&meta, &tag, &value)) {
+        struct slice field = text_split(&value, ':'); /* a space follows the colon */
 
-        if (reader.is_bad)
-            break;
-        if (tag != META_USER || !colon || (size_t)(colon - field.data) >= sizeof name ||
-            colon + 2 > field.data + field.size)
-            continue;
-        edge_text_copy(name, sizeof name, slice_of(field.data, (size_t)(colon - field.data)));
-        edge_json_put(
-            object, name,
-            edge_json_text(slice_of(colon + 2, field.size - (size_t)(colon + 2 - field.data))));
+        if (tag == META_USER && value.size > 0 && field.size < sizeof name)
+            edge_json_put(object, edge_text_copy(name, sizeof name, field),
+                          edge_json_text(slice_of(value.data + 1, value.size - 1)));
     }
     return object;
 }

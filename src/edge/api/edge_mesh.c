@@ -28,11 +28,6 @@ static json_t *mesh_place(uint32_t place)
     return place == MESH_NONE ? json_null() : json_integer(place);
 }
 
-static void mesh_add(json_t *list, json_t *value)
-{
-    (void)json_array_append_new(list, value);
-}
-
 /* --- now */
 
 static json_t *mesh_peer(const struct mesh_peer *peer, uint32_t count)
@@ -64,7 +59,8 @@ static json_t *mesh_peer(const struct mesh_peer *peer, uint32_t count)
     edge_json_put(object, "p99_ms", mesh_ms(peer->rates.slow_us));
     rtt = json_array();
     for (uint32_t i = 0; i < count; i++)
-        mesh_add(rtt, peer->rtt_us[i] ? edge_json_thousandths(peer->rtt_us[i]) : json_null());
+        (void)json_array_append_new(rtt, peer->rtt_us[i] ? edge_json_thousandths(peer->rtt_us[i])
+                                                         : json_null());
     edge_json_put(object, "rtt_ms", rtt);
     return object;
 }
@@ -81,7 +77,7 @@ static json_t *mesh_doubts(const struct result_mesh *mesh)
         edge_json_put(object, "of", json_integer(doubt->of));
         edge_json_put(object, "state", json_string(edge_rank_name(doubt->rank)));
         edge_json_put(object, "accuser", mesh_place(doubt->accuser));
-        mesh_add(doubts, object);
+        (void)json_array_append_new(doubts, object);
     }
     return doubts;
 }
@@ -100,7 +96,7 @@ static json_t *mesh_flows(const struct result_mesh *mesh)
         edge_json_put(object, "writes", edge_json_thousandths(flow->writes));
         edge_json_put(object, "moved", edge_json_number(flow->moved));
         edge_json_put(object, "repairs", edge_json_thousandths(flow->mended));
-        mesh_add(flows, object);
+        (void)json_array_append_new(flows, object);
     }
     return flows;
 }
@@ -118,7 +114,7 @@ json_t *edge_found_keys(const struct result_key *keys, uint32_t count, bool is_h
             edge_json_put(object, "rate", edge_json_number(keys[i].rate));
         else
             edge_json_put(object, "since", edge_json_time(keys[i].since_ms));
-        mesh_add(list, object);
+        (void)json_array_append_new(list, object);
     }
     return list;
 }
@@ -139,9 +135,9 @@ static json_t *mesh_column(const struct result_mesh *mesh, const struct mesh_sam
         if (samples[i].number == 0)
             value = is_time ? MESH_NONE : 0;
         is_any |= value != (is_time ? MESH_NONE : 0);
-        mesh_add(list, is_time
-                           ? mesh_ms(value)
-                           : edge_json_thousandths((uint64_t)value * 1000000u / MESH_SAMPLE_MS));
+        (void)json_array_append_new(
+            list, is_time ? mesh_ms(value)
+                          : edge_json_thousandths((uint64_t)value * 1000000u / MESH_SAMPLE_MS));
     }
     if (!is_any)
         (void)json_array_clear(list);
@@ -177,20 +173,20 @@ static json_t *mesh_history(const struct result_mesh *mesh)
     edge_json_put(history, "count", json_integer(mesh->sample_count));
     edge_json_put(history, "more", json_boolean(mesh->is_more));
     for (uint32_t i = 0; i < mesh->peer_count; i++)
-        mesh_add(peers, mesh_samples(mesh, &mesh->peers[i]));
+        (void)json_array_append_new(peers, mesh_samples(mesh, &mesh->peers[i]));
     for (uint32_t i = 0; i < mesh->move_count; i++) {
         const struct mesh_flow *move = &mesh->moves[i];
 
-        mesh_add(moves,
-                 json_pack("[I,i,i,I,I]", (json_int_t)move->sample, (int)move->from, (int)move->to,
-                           (json_int_t)move->moved, (json_int_t)move->mended));
+        (void)json_array_append_new(
+            moves, json_pack("[I,i,i,I,I]", (json_int_t)move->sample, (int)move->from,
+                             (int)move->to, (json_int_t)move->moved, (json_int_t)move->mended));
     }
     for (uint32_t i = 0; i < mesh->view_count; i++) {
         const struct mesh_doubt *view = &mesh->views[i];
 
-        mesh_add(views,
-                 json_pack("[I,i,i,s,o]", (json_int_t)view->sample, (int)view->by, (int)view->of,
-                           edge_rank_name(view->rank), mesh_place(view->accuser)));
+        (void)json_array_append_new(
+            views, json_pack("[I,i,i,s,o]", (json_int_t)view->sample, (int)view->by, (int)view->of,
+                             edge_rank_name(view->rank), mesh_place(view->accuser)));
     }
     edge_json_put(history, "peers", peers);
     edge_json_put(history, "flows", moves);
@@ -210,7 +206,7 @@ void edge_mesh_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "sample", edge_json_number(mesh->wall_ms / MESH_SAMPLE_MS));
     edge_json_put(body, "sample_s", json_integer(MESH_SAMPLE_MS / 1000));
     for (uint32_t i = 0; i < mesh->peer_count; i++)
-        mesh_add(peers, mesh_peer(&mesh->peers[i], mesh->peer_count));
+        (void)json_array_append_new(peers, mesh_peer(&mesh->peers[i], mesh->peer_count));
     edge_json_put(body, "peers", peers);
     edge_json_put(body, "doubts", mesh_doubts(mesh));
     edge_json_put(body, "flows", mesh_flows(mesh));

@@ -681,7 +681,7 @@ static bool edge_call_expects(const struct edge_call *call)
 
     if (!head->seen[EDGE_FIELD_EXPECT] || head->is_http10)
         return true;
-    return expect.size == 12 && strncasecmp((const char *)expect.data, "100-continue", 12) == 0;
+    return text_is_word(expect, "100-continue");
 }
 
 /* Whoever looks after a peer is heard when it is full, too. */

@@ -22,7 +22,6 @@ struct draft {
     char where[32]; /* "checks[0]." */
     struct service service;
     struct service_check check;
-    unsigned check_count;
     struct writer tags, meta, checks, headers;
     uint8_t tags_room[SERVICE_RECORD_MAX], meta_room[SERVICE_RECORD_MAX];
     uint8_t checks_room[SERVICE_RECORD_MAX], headers_room[SERVICE_TARGET_MAX];
@@ -81,12 +80,10 @@ static bool value_text(const json_t *value, size_t max, struct slice *text)
     return json_is_string(value) && text->size >= 1 && text->size <= max && edge_is_utf8(*text);
 }
 
-static bool value_number(const json_t *value, uint64_t low, uint64_t high, uint64_t *number)
+static bool value_is_within(const json_t *value, json_int_t low, json_int_t high)
 {
-    json_int_t given = json_integer_value(value);
-
-    *number = given > 0 ? (uint64_t)given : 0;
-    return json_is_integer(value) && given >= 0 && *number >= low && *number <= high;
+    return json_is_integer(value) && json_integer_value(value) >= low &&
+           json_integer_value(value) <= high;
 }
 
 static bool value_duration(const json_t *value, uint64_t low_ms, uint64_t high_ms, uint64_t *ms)
@@ -225,22 +222,14 @@ static bool check_timeout(struct draft *draft, const json_t *value)
 
 static bool check_passes(struct draft *draft, const json_t *value)
 {
-    uint64_t number;
-
-    if (!value_number(value, 1, ROW_MAX, &number))
-        return false;
-    draft->check.passes = (uint8_t)number;
-    return true;
+    draft->check.passes = (uint8_t)json_integer_value(value);
+    return value_is_within(value, 1, ROW_MAX);
 }
 
 static bool check_fails(struct draft *draft, const json_t *value)
 {
-    uint64_t number;
-
-    if (!value_number(value, 1, ROW_MAX, &number))
-        return false;
-    draft->check.fails = (uint8_t)number;
-    return true;
+    draft->check.fails = (uint8_t)json_integer_value(value);
+    return value_is_within(value, 1, ROW_MAX);
 }
 
 static bool check_gone(struct draft *draft, const json_t *value)
@@ -298,7 +287,6 @@ static bool check_finish(struct draft *draft)
     if (service_has_check(writer_done(&draft->checks), check->id))
         return draft_refuse(draft, "id", "unique among the checks of the instance");
     service_check_write(check, &draft->checks);
-    draft->check_count++;
     return true;
 }
 
@@ -346,22 +334,14 @@ static bool take_id(struct draft *draft, const json_t *value)
 
 static bool take_port(struct draft *draft, const json_t *value)
 {
-    uint64_t number;
-
-    if (!value_number(value, 0, UINT16_MAX, &number))
-        return false;
-    draft->service.port = (uint16_t)number;
-    return true;
+    draft->service.port = (uint16_t)json_integer_value(value);
+    return value_is_within(value, 0, UINT16_MAX);
 }
 
 static bool take_weight(struct draft *draft, const json_t *value)
 {
-    uint64_t number;
-
-    if (!value_number(value, 1, UINT16_MAX, &number))
-        return false;
-    draft->service.weight = (uint16_t)number;
-    return true;
+    draft->service.weight = (uint16_t)json_integer_value(value);
+    return value_is_within(value, 1, UINT16_MAX);
 }
 
 static bool take_address(struct draft *draft, const json_t *value)

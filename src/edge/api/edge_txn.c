@@ -28,39 +28,33 @@ bool edge_txn_number(const json_t *value, uint64_t *number)
 /* Fields that a part has beside those its kind knows are mistakes. */
 static bool txn_knows(struct txn_in *in, const json_t *part, const char *fields)
 {
-    json_t *object = (json_t *)(uintptr_t)part, *value;
-    const char *name;
+    const char *name = edge_json_unknown(part, fields);
     char told[40];
 
-    json_object_foreach(object, name, value)
-    {
-        if (edge_words_have(fields, slice_text(name)))
-            continue;
-        edge_text_copy(told, sizeof told, slice_text(name));
-        (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "the field \"", told,
-                              "\" is not allowed here");
-        edge_fault_hint(in->call->fault, "allowed fields: ", fields, NULL);
-        return false;
-    }
-    return true;
+    if (!name)
+        return true;
+    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "the field \"",
+                          edge_text_copy(told, sizeof told, slice_text(name)),
+                          "\" is not allowed here");
+    edge_fault_hint(in->call->fault, "allowed fields: ", fields, NULL);
+    return false;
 }
 
-/* "data" or "data_b64". */
-static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
+bool edge_txn_data(struct edge_call *call, const json_t *part, struct buffer *bytes,
+                   struct slice *data)
 {
     const json_t *code = json_object_get(part, "data_b64"), *text = json_object_get(part, "data");
 
-    buffer_clear(&in->bytes, EDGE_KEEP_MAX);
+    buffer_clear(bytes, EDGE_KEEP_MAX);
     *data = edge_json_field(part, "data");
     if (json_is_number(text))
-        return edge_call_invalid(in->call, "`data` must be a string: put the number in quotes",
-                                 NULL);
+        return edge_call_invalid(call, "`data` must be a string: put the number in quotes", NULL);
     if ((code != NULL) == (text != NULL) || (text && !json_is_string(text)))
         return edge_call_invalid(
-            in->call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
+            call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
             NULL);
-    if (code && !edge_base64_plain(&in->bytes, edge_json_field(part, "data_b64"), data))
-        return edge_call_invalid(in->call, "data_b64 is not padded base64", NULL);
+    if (code && !edge_base64_plain(bytes, edge_json_field(part, "data_b64"), data))
+        return edge_call_invalid(call, "data_b64 is not padded base64", NULL);
     return true;
 }
 
@@ -131,7 +125,7 @@ static bool txn_test(struct txn_in *in, const json_t *part)
     if (json_object_get(part, "data") || json_object_get(part, "data_b64")) {
         count++;
         test.field = TABLE_VALUE;
-        if (!txn_data(in, part, &test.value))
+        if (!edge_txn_data(in->call, part, &in->bytes, &test.value))
             return false;
     }
     if (exists && !json_is_boolean(exists))
@@ -166,7 +160,8 @@ static bool txn_put(struct txn_in *in, const json_t *part, struct table_op *act,
 {
     act->kind = TABLE_PUT;
     return txn_knows(in, part, "put data data_b64 lease") &&
-           txn_range(in, part, "put", &act->range, room) && txn_data(in, part, &act->value) &&
+           txn_range(in, part, "put", &act->range, room) &&
+           edge_txn_data(in->call, part, &in->bytes, &act->value) &&
            txn_lease(in, json_object_get(part, "lease"), act);
 }
 

@@ -10,6 +10,9 @@
 /* edge_txn_number reads a number that may be text: JSON's are too small for revisions. */
 bool edge_txn_number(const json_t *value, uint64_t *number);
 
+/* edge_txn_data reads the field "data", or decodes "data_b64" into `bytes`. False: call->fault. */
+bool edge_txn_data(struct edge_call *call, const json_t *part, struct buffer *bytes,
+                   struct slice *data);
 /* edge_txn_compile writes the request that a document describes for the table with the key `table`.
  * False: call->fault. */
 bool edge_txn_compile(struct edge_call *call, struct slice table, const json_t *document,

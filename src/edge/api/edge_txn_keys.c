@@ -103,30 +103,6 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
 
 /* --- a key as steps */
 
-static bool keys_is(const json_t *item, const char *fields)
-{
-    const char *name;
-    json_t *value;
-
-    json_object_foreach((json_t *)(uintptr_t)item, name,
-                        value) if (!edge_words_have(fields, slice_text(name))) return false;
-    return true;
-}
-
-static bool keys_data(struct edge_call *call, const json_t *item, struct buffer *bytes,
-                      struct slice *data)
-{
-    const json_t *code = json_object_get(item, "data_b64"), *text = json_object_get(item, "data");
-
-    buffer_clear(bytes, EDGE_KEEP_MAX);
-    *data = edge_json_field(item, "data");
-    return ((code != NULL) != (text != NULL) && (!text || json_is_string(text)) &&
-            (!code || edge_base64_plain(bytes, edge_json_field(item, "data_b64"), data))) ||
-           edge_call_invalid(
-               call, "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
-               NULL);
-}
-
 static bool keys_test(struct edge_call *call, const json_t *item, struct buffer *bytes,
                       struct edit_step *step)
 {
@@ -134,7 +110,8 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
     const json_t *revision = json_object_get(item, "revision");
     uint64_t number = 0;
 
-    if (!keys_is(item, "name exists revision data data_b64") || json_object_size(item) != 2)
+    if (edge_json_unknown(item, "name exists revision data data_b64") ||
+        json_object_size(item) != 2)
         return edge_call_invalid(call, "a condition on a key must compare exactly one field",
                                  "exists, data, data_b64 or revision");
     if (exists) {
@@ -154,7 +131,7 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
         return true;
     }
     step->kind = EDIT_IF_TEXT;
-    return keys_data(call, item, bytes, &step->text);
+    return edge_txn_data(call, item, bytes, &step->text);
 }
 
 static bool keys_is_permanent(const json_t *item)
@@ -189,13 +166,13 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
                     call, "`ttl` must be none, or a duration such as 2h of at least 1s", NULL);
             step->number = (int64_t)ttl;
         }
-        if (keys_is(item, "put data data_b64 ttl"))
-            return keys_data(call, item, bytes, &step->text);
+        if (!edge_json_unknown(item, "put data data_b64 ttl"))
+            return edge_txn_data(call, item, bytes, &step->text);
     }
     step->kind = json_object_get(item, "get") ? EDIT_GET : EDIT_DELETE;
     if (json_object_get(item, "delete"))
         edge_audit_keys(call->conn, http_conn(call->conn)->token, call->op->ns, 1);
-    return keys_is(item, "get delete") ||
+    return !edge_json_unknown(item, "get delete") ||
            edge_call_invalid(call, "an operation on a key must be `put`, `get` or `delete`",
                              "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");
 }
@@ -302,7 +279,7 @@ enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
     if (is_good)
         order->out = writer_over(order + 1, 2 * size);
     is_good = is_good &&
-              (keys_is(whole, "if then else") ||
+              (!edge_json_unknown(whole, "if then else") ||
                edge_call_invalid(call, "allowed fields: if then else", NULL)) &&
               keys_sort(call, documents, whole, order) &&
               keys_request(call, documents, size, order);

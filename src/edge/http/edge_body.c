@@ -80,13 +80,10 @@ static bool edge_is_trailer_line(const uint8_t *line, size_t size)
 
     if (size == 0)
         return true;
-    if (name == 0)
+    if (name == 0 || !text_is_visible(slice_of(line, name)))
         return false;
-    for (size_t i = 0; i < name; i++)
-        if (line[i] <= ' ' || line[i] >= 0x7f)
-            return false;
     for (size_t i = 0; i < sizeof banned / sizeof banned[0]; i++)
-        if (strlen(banned[i]) == name && strncasecmp(banned[i], (const char *)line, name) == 0)
+        if (text_is_word(slice_of(line, name), banned[i]))
             return false;
     return true;
 }

@@ -105,3 +105,16 @@ json_t *edge_json_read(struct edge_call *call, struct slice body)
     buffer_close(&text);
     return json;
 }
+
+const char *edge_json_unknown(const json_t *object, const char *names)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach((json_t *)(uintptr_t)object, name, value)
+    {
+        if (!edge_words_have(names, slice_text(name)))
+            return name;
+    }
+    return NULL;
+}

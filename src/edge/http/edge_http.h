@@ -86,6 +86,9 @@ void edge_json_reply(struct edge_answer *answer, unsigned status, const struct r
 /* edge_json_read parses a request body: an object of at most EDGE_JSON_DEPTH_MAX levels without
  * repeated names. NULL: call->fault. */
 json_t *edge_json_read(struct edge_call *call, struct slice body);
+/* edge_json_unknown returns the first field of an object that is not among `names`, which are
+ * separated by spaces, or NULL. */
+const char *edge_json_unknown(const json_t *object, const char *names);
 
 /* --- edge_stream.c: answers that go on, as events (the HTML standard, section 9.2) */
 /* edge_accepts tells whether the client names a media type in Accept. */

@@ -63,9 +63,9 @@ bool s3_body_init(struct s3_request *request)
     if (body->is_hashed && kind.size != 2 * S3_SHA256_SIZE)
         return s3_fail(request, S3_InvalidArgument, "x-amz-content-sha256 has an unknown value");
     body->has_expected =
-        s3_number(s3_get(&request->headers,
-                         body->is_chunked ? "x-amz-decoded-content-length" : "content-length"),
-                  &body->expected);
+        text_decimal(s3_get(&request->headers,
+                            body->is_chunked ? "x-amz-decoded-content-length" : "content-length"),
+                     &body->expected);
     if (body->expected > FILE_BYTES_MAX)
         return s3_fail(request, S3_EntityTooLarge, "an object may have at most 1 TiB");
     body->has_md5 = md5 != NULL;

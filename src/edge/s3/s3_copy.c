@@ -73,7 +73,7 @@ static void copy_select(struct file_read *read)
     request->attributes = mixed;
     if (last.size > 0) {
         if (request->write.part == 0 || !s3_is(s3_split(&last, '='), "bytes") ||
-            !s3_number(s3_split(&last, '-'), &from) || !s3_number(last, &to) || from > to)
+            !text_decimal(s3_split(&last, '-'), &from) || !text_decimal(last, &to) || from > to)
             (void)s3_fail(
                 request, S3_InvalidArgument,
                 "x-amz-copy-source-range must be bytes=FIRST-LAST, and is only for parts");

@@ -11,7 +11,7 @@ static bool delete_if(struct s3_request *request, const struct slice *size,
 {
     uint64_t bytes = 0, wall_ms = 0;
 
-    if ((size && (!s3_number(*size, &bytes) || bytes == UINT64_MAX)) ||
+    if ((size && (!text_decimal(*size, &bytes) || bytes == UINT64_MAX)) ||
         (time && !s3_date(*time, request->edge->wall_ms, &wall_ms)))
         return s3_fail(request, S3_InvalidArgument, "a condition has an invalid size or time");
     request->write.condition.size = size ? bytes + 1 : 0;

@@ -53,7 +53,7 @@ bool s3_header_add(struct s3_request *request, struct buffer *text, struct slice
         return s3_fail(request, S3_InvalidRequest, "the request has too many headers or fields");
     ensure(name.size <= text->capacity - text->size);
     for (size_t i = 0; i < name.size; i++)
-        lower[i] = name.data[i] >= 'A' && name.data[i] <= 'Z' ? name.data[i] | 0x20 : name.data[i];
+        lower[i] = text_lower(name.data[i]);
     text->size += name.size;
     request->headers.items[request->headers.count++] =
         (struct s3_pair){slice_of(lower, name.size), value};

@@ -261,8 +261,6 @@ struct slice s3_get(const struct s3_pairs *pairs, const char *name);
 /* s3_split removes and returns the text before the first `mark`, or all of it. */
 struct slice s3_split(struct slice *text, char mark);
 struct slice s3_trim(struct slice text);
-/* s3_number reads a decimal number of at least one digit. */
-bool s3_number(struct slice text, uint64_t *number);
 /* s3_date reads a date as in HTTP, or with the zone +0000 or -0000 in place of GMT. */
 bool s3_date(struct slice text, uint64_t now_ms, uint64_t *wall_ms);
 /* s3_base64 decodes padded base64, and returns the size, or SIZE_MAX if it is invalid or larger. */

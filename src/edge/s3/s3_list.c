@@ -28,7 +28,7 @@ bool s3_list_params(struct s3_request *request, const char *limit)
     const struct slice *most = s3_find(&request->params, limit);
     uint64_t count = S3_PAGE_MAX;
 
-    if (most && !s3_number(*most, &count))
+    if (most && !text_decimal(*most, &count))
         return s3_fail(request, S3_InvalidArgument, "the size of a page must be a number");
     if (encoding && !s3_is(*encoding, "url"))
         return s3_fail(request, S3_InvalidArgument, "encoding-type must be url");

@@ -49,7 +49,7 @@ bool s3_upload_open(struct s3_request *request, bool has_part, s3_stage *then)
 {
     uint64_t number = 0;
 
-    if (has_part && (!s3_number(s3_get(&request->params, "partNumber"), &number) || number < 1 ||
+    if (has_part && (!text_decimal(s3_get(&request->params, "partNumber"), &number) || number < 1 ||
                      number > FILE_PARTS_MAX))
         return s3_fail(request, S3_InvalidArgument, "partNumber must be from 1 to 10000");
     if (!upload_select(request))
@@ -125,8 +125,9 @@ static bool complete_read_part(struct s3_request *request, const json_t *xml,
 
     if (etag.size >= 2 && etag.data[0] == '"')
         etag = slice_of(etag.data + 1, etag.size - 2);
-    if (!s3_number(s3_trim(s3_xml_child(xml, "PartNumber")), &number) || number > FILE_PARTS_MAX ||
-        number < 1 || etag.size != 2 * FILE_MD5_SIZE || !edge_hex_read(etag, part->md5))
+    if (!text_decimal(s3_trim(s3_xml_child(xml, "PartNumber")), &number) ||
+        number > FILE_PARTS_MAX || number < 1 || etag.size != 2 * FILE_MD5_SIZE ||
+        !edge_hex_read(etag, part->md5))
         return s3_fail(request, S3_InvalidPart, "each part needs its PartNumber and its ETag");
     if (number <= part->number)
         return s3_fail(request, S3_InvalidPartOrder, "the parts must be in ascending order");
@@ -143,7 +144,7 @@ bool s3_complete_upload(struct s3_request *request)
 
     if (!upload_select(request) || !s3_xml_read(request, "CompleteMultipartUpload"))
         return false;
-    if (size && !s3_number(*size, &write->expected_size))
+    if (size && !text_decimal(*size, &write->expected_size))
         return s3_fail(request, S3_InvalidArgument, "x-amz-mp-object-size must be a number");
     parts = json_object_get(request->xml, "Part");
     if (json_array_size(parts) == 0)
@@ -191,7 +192,7 @@ static bool parts_list(struct s3_request *request)
     struct buffer *out = upload_response(request, "ListPartsResult");
     uint64_t after = 0;
 
-    if (marker.size > 0 && !s3_number(marker, &after))
+    if (marker.size > 0 && !text_decimal(marker, &after))
         return s3_fail(request, S3_InvalidArgument, "part-number-marker must be a number");
     after = after < FILE_PARTS_MAX ? after : FILE_PARTS_MAX;
     upload_put_id(out, "UploadId", request->write.upload);

@@ -82,7 +82,7 @@ bool s3_get_object(struct s3_request *request)
     const struct slice *part = s3_find(&request->params, "partNumber");
     uint64_t number = 0;
 
-    if (part && (!s3_number(*part, &number) || number < 1 || number > FILE_PARTS_MAX ||
+    if (part && (!text_decimal(*part, &number) || number < 1 || number > FILE_PARTS_MAX ||
                  request->download.range.size > 0))
         return s3_fail(request, S3_InvalidArgument,
                        "partNumber must be from 1 to 10000, and excludes Range");

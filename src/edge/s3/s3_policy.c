@@ -54,8 +54,7 @@ static bool policy_field(struct policy_check *check, const char *name, const cha
     for (uint32_t i = 0; i < request->headers.count; i++) {
         const struct s3_pair *field = &request->headers.items[i];
 
-        if (field->name.size != strlen(name) ||
-            strncasecmp((const char *)field->name.data, name, field->name.size) != 0)
+        if (!text_is_word(field->name, name))
             continue;
         is_present = check->is_covered[i] = true;
         if (is_prefix && s3_is(field->name, "content-type"))

@@ -232,7 +232,7 @@ static bool signature_time(struct s3_request *request, bool is_presigned)
                        "the clocks of the client and the peer differ by more than 15 minutes");
     if (!is_presigned)
         return true;
-    if (!s3_number(s3_get(&request->params, "X-Amz-Expires"), &expires_s) ||
+    if (!text_decimal(s3_get(&request->params, "X-Amz-Expires"), &expires_s) ||
         expires_s > EXPIRES_MAX_S)
         return s3_fail(request, S3_AuthorizationQueryParametersError,
                        "X-Amz-Expires must be from 0 to 604800 seconds");

@@ -56,11 +56,6 @@ struct slice s3_trim(struct slice text)
     return text;
 }
 
-bool s3_number(struct slice text, uint64_t *number)
-{
-    return text.size > 0 && edge_decimal(text, number);
-}
-
 bool s3_date(struct slice text, uint64_t now_ms, uint64_t *wall_ms)
 {
     char date[] = "Sun, 06 Nov 1994 08:49:37 GMT";
