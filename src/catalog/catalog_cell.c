@@ -12,7 +12,6 @@
 
 #include <stdlib.h>
 
-#include "ensure.h"
 #include "hash.h"
 
 enum row_kind { ROW_PEER, ROW_INSTANCE };

@@ -1,7 +1,5 @@
 /* catalog_option.c: the syntax of route options. The API, the command line and the proxy all use
  * these functions, so they agree on what is valid. */
-#include <strings.h>
-
 #include "catalog.h"
 #include "field.h"
 #include "hash.h"

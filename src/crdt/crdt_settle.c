@@ -10,7 +10,6 @@
  * One copy must not do either alone: a value that came late would live again, and totals that two
  * copies fold count twice. */
 #include "crdt_room.h"
-#include "ensure.h"
 
 static const struct crdt_value *settle_total(const struct crdt_object *object,
                                              const struct crdt_entry *entry)

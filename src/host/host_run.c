@@ -2,7 +2,6 @@
  * docs/internals/storage.md#opening: lock -> identity -> boot record -> store -> everything else;
  * no packet and no write before the boot record is durable. */
 #include <stdlib.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "bytes.h"
-#include "ensure.h"
 #include "hash.h"
 #include "host_loop.h"
 #include "host_order.h"

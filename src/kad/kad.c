@@ -21,7 +21,6 @@
 #include "kad_private.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "ensure.h"
 #include "hash.h"
@@ -170,7 +169,8 @@ static bool kad_check(struct kad *kad, instant now, const struct contact *contac
     return true;
 }
 
-void kad_prove(struct kad *kad, instant now, const struct contact *contact)
+/* Lets a contact into the table and checks the one that may stand in its way. */
+static void kad_prove(struct kad *kad, instant now, const struct contact *contact)
 {
     const struct kad_contact *rival = kad_table_prove(&kad->table, now, contact);
     const struct kad_config *config = &kad->config;

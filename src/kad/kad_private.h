@@ -41,8 +41,6 @@ struct kad_ask {
     unsigned try;
 };
 void kad_ask(struct kad *kad, instant now, const struct kad_ask *ask);
-/* kad_prove lets a contact into the table and checks the one that may stand in its way. */
-void kad_prove(struct kad *kad, instant now, const struct contact *contact);
 
 /* kad_lookups_init makes room for KAD_LOOKUPS_MAX lookups. OK, or MEMORY. */
 enum status kad_lookups_init(struct kad *kad) MUST_USE;

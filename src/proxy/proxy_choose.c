@@ -187,8 +187,9 @@ static uint64_t choice_key(const struct route *route, const struct proxy_ask *as
     return hash_xxh64(0, key.data, key.size);
 }
 
-struct proxy_target *proxy_pick(struct proxy *proxy, const struct proxy_service *service,
-                                const struct route *route, const struct proxy_ask *ask)
+/* The instance that a request gets, by the policy of its route; NULL: there is none. */
+static struct proxy_target *proxy_pick(struct proxy *proxy, const struct proxy_service *service,
+                                       const struct route *route, const struct proxy_ask *ask)
 {
     struct choice choice = {
         .service = service, .route = route, .ask = ask, .tag = route->writes, .max = route->max};

@@ -344,10 +344,4 @@ bool proxy_tags_match(struct slice a, struct slice b);
 /* The cache policy for a response of a site. Its Cache-Control header is only for the client. */
 struct proxy_terms proxy_site_terms(unsigned status);
 
-/* --- proxy_choose.c */
-
-/* The instance that a request gets, by the policy of its route; NULL: there is none. */
-struct proxy_target *proxy_pick(struct proxy *proxy, const struct proxy_service *service,
-                                const struct route *route, const struct proxy_ask *ask);
-
 #endif

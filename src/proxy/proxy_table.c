@@ -1,8 +1,6 @@
 /* proxy_table.c: routes and instances as requests need them, made of the catalog whenever that has
  * changed. What is known of an instance by its answers outlives that. */
-#include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "blob.h"
 #include "hash.h"

@@ -2,8 +2,6 @@
  * request wants. Stricter than the RFC where applications are known to forget a word: nothing is
  * kept that does not say for how long, and who shows who he is, by a password or by a cookie, gets
  * only what is marked for all. */
-#include <strings.h>
-
 #include "date.h"
 #include "proxy_dictionary.h"
 #include "proxy_private.h"

@@ -2,11 +2,7 @@
  * one goes to an instance, and the others wait for what it brings. Where that turned out to be for
  * one client only nobody waits for a while.
  */
-#include <stdio.h>
-#include <strings.h>
-
 #include "date.h"
-#include "ensure.h"
 #include "proxy_private.h"
 
 #define KEY_MAX (PROXY_HEAD_MAX + 64u)

@@ -1,7 +1,6 @@
 /* Asking owners in order for a GET or a SCAN: as many as are needed, the best first, and one more
  * when one fails or is slow ("The Tail at Scale", Dean and Barroso 2013). A PUT asks all owners at
  * once, and its fallbacks in the same way, if it has any. A LIST asks everybody. */
-#include "ensure.h"
 #include "quorum_room.h"
 
 #define HEDGE_MIN INSTANT_MS(10)       /* several round trips of a LAN, and one disk read */

@@ -18,7 +18,6 @@
  * that lack the write, and lets nobody collect before they have it
  * (docs/internals/absence.md#sloppy-quorums).
  */
-#include "ensure.h"
 #include "quorum_room.h"
 
 #define LINGER_US INSTANT_S(1) /* then an owner counts as one that lacks it */

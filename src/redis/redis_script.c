@@ -1,8 +1,6 @@
 /* redis_script.c: scripts about one key, run by its owner as one change, whoever else is at it.
  * What a script asks of other keys this owner cannot answer: then the peer that its client is at
  * runs it (edge/resp/resp_run.c). */
-#include <stdio.h>
-
 #include "redis_room.h"
 #include "script.h"
 

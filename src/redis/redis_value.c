@@ -7,7 +7,6 @@
  *
  * It is taken apart for the first command that looks into it, and put together behind the last: a
  * step costs what it changes, however many there are. */
-#include "ensure.h"
 #include "op.h"
 #include "redis_stream.h"
 #include "redis_zset.h"

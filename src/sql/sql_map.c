@@ -1,7 +1,5 @@
 /* sql_map.c: runs the map statement over the parts that have the expected digests. Each run takes a
  * bounded number of documents, so that it ends soon and needs little memory. */
-#include <stdio.h>
-
 #include "rows.h"
 #include "sql_private.h"
 

@@ -3,7 +3,6 @@
  * Variances use Welford's method. A map computes `moments(x)`, and a reduce combines those with the
  * formula of Chan, Golub and LeVeque in `variance_merge` and its relatives. */
 #include <math.h>
-#include <stdio.h>
 
 #include "sql_private.h"
 

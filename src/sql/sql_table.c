@@ -6,8 +6,6 @@
  *
  * SQLite groups rows by sorting them. For a map, the table brings equal rows together by hashing
  * instead, which is several times faster. */
-#include <stdio.h>
-
 #include "hash.h"
 #include "value_type.h"
 #include "sql_private.h"

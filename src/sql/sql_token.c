@@ -1,7 +1,6 @@
 /* sql_token.c: divides a statement into tokens by SQLite's rules. It rejects nothing, because
  * SQLite parses the statement too. */
 #include <sodium.h>
-#include <stdio.h>
 
 #include "sql_private.h"
 

@@ -52,12 +52,8 @@ unsigned sync_tree_shift(const struct sync *sync, unsigned depth);
 void sync_tree_root(const struct sync *sync, const uint8_t *shared, uint8_t root[SYNC_ROOT_SIZE]);
 /* sync_tree_entry_size returns the bytes of one node of `depth` with its children's hashes. */
 size_t sync_tree_entry_size(const struct sync *sync, unsigned depth);
-/* sync_tree_write appends the children of all nodes of `depth` below which something is set in
- * `differs`. */
-void sync_tree_write(const struct sync *sync, const uint8_t *shared, const uint8_t *differs,
-                     unsigned depth, struct writer *out);
-/* sync_tree_list is the same into the scratch room of `sync`, where it stays until the next; false:
- * no memory. */
+/* sync_tree_list lists the children of all nodes of `depth` below which something is set in
+ * `differs`. The list stays in the scratch room of `sync` until the next call. False: no memory. */
 bool sync_tree_list(struct sync *sync, const uint8_t *shared, const uint8_t *differs,
                     unsigned depth, struct slice *nodes);
 /* sync_tree_check tells whether `nodes` is whole, ascending and of `depth`. */

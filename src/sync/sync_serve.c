@@ -4,8 +4,6 @@
  * that still holds. */
 #include "sync_private.h"
 
-#include "ensure.h"
-
 static struct sync_serve *serve_find(struct sync *sync, uint64_t peer, uint32_t number)
 {
     for (uint32_t i = 0; i < sync->config.serves_max; i++) {

@@ -87,8 +87,9 @@ static uint32_t tree_nodes(const struct sync *sync, unsigned depth)
     return 1u << (sync_tree_shift(sync, 0) - sync_tree_shift(sync, depth));
 }
 
-void sync_tree_write(const struct sync *sync, const uint8_t *shared, const uint8_t *differs,
-                     unsigned depth, struct writer *out)
+/* Appends the children of all nodes of `depth` below which something is set in `differs`. */
+static void sync_tree_write(const struct sync *sync, const uint8_t *shared, const uint8_t *differs,
+                            unsigned depth, struct writer *out)
 {
     uint32_t fan = tree_fan(sync, depth);
 

@@ -2,7 +2,6 @@
  * optional part, no padding, nothing behind the end. A record begins with the name and version of
  * its layout, so that a signature over one kind never counts for another. Drawn in
  * proto/record.md. */
-#include "ensure.h"
 #include "wire.h"
 #include "text.h"
 

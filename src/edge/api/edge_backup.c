@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "edge_api_impl.h"
-#include "field.h"
 #include "rows.h"
 #include "txn.h"
 

@@ -30,10 +30,6 @@ bool edge_crdt_changes(struct edge_changes *changes, const json_t *json);
 /* edge_crdt_short gathers one change said by query parameters; false: call->fault. Nothing is
  * gathered where there is none. */
 bool edge_crdt_short(struct edge_changes *changes);
-/* edge_crdt_add appends one change at the present place. */
-bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct slice arg);
-/* edge_crdt_member appends the change of a set's member at the present place. */
-bool edge_crdt_member(struct edge_changes *changes, enum value_type type, struct slice member);
 
 /* The read of one member or field. */
 struct edge_crdt_read {

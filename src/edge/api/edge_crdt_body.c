@@ -14,7 +14,8 @@ unsigned edge_type_find(struct slice name)
 
 /* --- the list */
 
-bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct slice arg)
+/* Appends one change at the present place. */
+static bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct slice arg)
 {
     uint8_t head[7];
     struct writer out = writer_over(head, sizeof head);
@@ -154,7 +155,9 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
 
 /* --- collections */
 
-bool edge_crdt_member(struct edge_changes *changes, enum value_type type, struct slice member)
+/* Appends the change of a set's member at the present place. */
+static bool edge_crdt_member(struct edge_changes *changes, enum value_type type,
+                             struct slice member)
 {
     size_t before = changes->place.size;
     bool is_good = body_name(changes, member) && place_push_byte(changes, TYPE_SET) &&

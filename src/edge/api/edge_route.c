@@ -1,7 +1,6 @@
 /* edge_route.c: the route table. What is not in it does not exist; what is in it says who may use
  * it on the same row that runs, so a permission cannot be checked on one path and used on another.
  */
-#include <strings.h>
 #include "edge_api_impl.h"
 
 #define DEADLINE_TIMEOUT_MS 2000u

@@ -189,8 +189,6 @@ bool etcd_view_read(struct etcd_in *in, const json_t *object, struct etcd_view *
 /* etcd_view_show adds entries, which it sorts, to a document. */
 void etcd_view_show(const struct edge *edge, const struct etcd_view *view,
                     struct table_entry *entries, uint32_t count, json_t *into);
-/* etcd_view_is_known tells whether the table is now as it was at a revision. */
-bool etcd_view_is_known(const struct table *table, uint64_t revision);
 
 /* --- etcd_kv.c: puts and deletions, alone and in a transaction */
 enum edge_verdict etcd_put(struct edge_call *call, struct slice body);

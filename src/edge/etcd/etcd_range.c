@@ -125,8 +125,9 @@ enum edge_verdict etcd_range(struct edge_call *call, struct slice body)
     return verdict;
 }
 
-/* Leases that are renewed count revisions up as well; keys are as they were. */
-bool etcd_view_is_known(const struct table *table, uint64_t revision)
+/* Tells whether the table is now as it was at a revision. Leases that are renewed count revisions
+ * up as well; keys are as they were. */
+static bool etcd_view_is_known(const struct table *table, uint64_t revision)
 {
     return revision >= table->compacted &&
            (table->event_count == 0 || revision >= table->events[table->event_count - 1].revision);

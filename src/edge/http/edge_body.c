@@ -12,8 +12,6 @@
  * Content-Length among the trailers. */
 #include "edge_http.h"
 #include <string.h>
-#include <strings.h>
-#include "ensure.h"
 
 static enum status edge_body_refuse(struct edge_body *body, enum edge_problem problem,
                                     const char *detail)

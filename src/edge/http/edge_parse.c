@@ -2,11 +2,9 @@
  * the fields the edge knows. Then the rules of framing: how long the body is must have exactly one
  * reading (RFC 9112 section 6.3, docs/internals/security.md#requests). */
 #include <llhttp.h>
-#include <stdlib.h>
 #include <string.h>
 #include "bytes.h"
 #include "edge_http.h"
-#include "ensure.h"
 
 static const struct {
     const char *name;

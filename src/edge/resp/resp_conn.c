@@ -4,7 +4,6 @@
  * Pipelined commands must take effect in the order in which they were sent, across keys too. So a
  * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
  * commands can run as one op (resp_program.c, resp_batch.c). */
-#include "ensure.h"
 #include "hash.h"
 #include "resp_run.h"
 #include <stdlib.h>

@@ -4,7 +4,6 @@
 #include "txn.h"
 #include "redis.h"
 #include <strings.h>
-#include <stdlib.h>
 #include "keyname.h"
 #include "resp_run.h"
 

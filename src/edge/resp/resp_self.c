@@ -1,6 +1,4 @@
 /* resp_self.c: commands about the connection and the peer, answered at once. */
-#include <stdlib.h>
-#include <strings.h>
 #include "resp_track.h"
 
 /* HELP is what the table says of a command. */

@@ -8,7 +8,6 @@
  * queued, and sent between two commands or while the client is blocked. */
 #include "resp_track.h"
 #include <stdlib.h>
-#include "ensure.h"
 #include "hash.h"
 #include "keyname.h"
 #include "redis.h"

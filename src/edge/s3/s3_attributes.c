@@ -64,8 +64,8 @@ static bool tag_text_fits(struct slice text, size_t characters)
     return count <= characters && (text.size == 0 || edge_is_utf8(text));
 }
 
-/* Tags are stored in the order of their keys. */
-bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *tags)
+/* Appends a tag set as an attribute, in the order of its keys, unless it is invalid. */
+static bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *tags)
 {
     struct buffer *out = &request->attributes;
     size_t start = attribute_begin(out, FILE_TAGS);

@@ -367,9 +367,7 @@ struct slice s3_attribute(struct slice attributes, unsigned wanted);
 void s3_attribute_put(struct buffer *out, unsigned tag, struct slice text);
 /* s3_attributes_render writes the headers of a GET or HEAD. */
 void s3_attributes_render(const struct s3_request *request, struct edge_out *out);
-/* s3_tags_encode appends a tag set as an attribute, unless it is invalid. */
-bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *tags);
-/* s3_tags_from_xml does the same for a Tagging element. */
+/* s3_tags_from_xml appends the tags of a Tagging element as an attribute, unless one is invalid. */
 bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging);
 
 /* --- s3_version.c */

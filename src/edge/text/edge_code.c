@@ -1,7 +1,6 @@
 /* edge_code.c: entity tags, conditions, cursors and made keys: small texts that mean numbers. */
 #include "bytes.h"
 #include "edge_text.h"
-#include "hash.h"
 #include "ensure.h"
 
 static int edge_base64_value(uint8_t c)

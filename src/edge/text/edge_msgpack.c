@@ -7,7 +7,6 @@
  * other, and containers that are open are counted. So the bounds of JSON hold for both. */
 #include <msgpack/pack.h>
 #include "edge_text.h"
-#include "ensure.h"
 
 bool edge_msgpack_is_named(struct slice types)
 {

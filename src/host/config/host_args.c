@@ -1,7 +1,6 @@
 #include "host_args.h"
 #include "host_yaml.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* An option and the setting it is short for. */

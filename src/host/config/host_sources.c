@@ -132,7 +132,9 @@ static void host_files_hidden(struct host_config *config, const char *path)
                      "cannot read its settings: %s", strerror(errno));
 }
 
-void host_files_apply(struct host_config *config, const char *path)
+/* Reads the configuration file and then conf.d beside it, in name order. `path`
+ * NULL: /etc/gossamer/gossamer.yaml, if it is there. */
+static void host_files_apply(struct host_config *config, const char *path)
 {
     const char *main_path = !path ? FILE_DEFAULT : path;
     const char *slash = strrchr(main_path, '/');

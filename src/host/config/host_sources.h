@@ -6,9 +6,6 @@
 
 /* host_environment_apply sets what GOSSAMER_GROUP__NAME=value variables say. */
 void host_environment_apply(struct host_config *config, char **environment);
-/* host_files_apply reads the configuration file and then conf.d beside it, in name order. `path`
- * NULL: /etc/gossamer/gossamer.yaml, if it is there. */
-void host_files_apply(struct host_config *config, const char *path);
 /* host_config_read applies all sources in order of precedence. Problems are noted in `config`. */
 void host_config_read(struct host_config *config, const struct host_args *args, char **environment);
 /* host_config_gather also prints the problems to stderr. Returns false if one is an error. */

@@ -65,9 +65,6 @@ void demo_remove(struct demo *demo);
 
 /* --- requests (host_demo_ask.c) */
 
-/* demo_ask sends a request to 127.0.0.1 and writes the body of the answer as text; returns its
- * status, 0: none came within a second. */
-int demo_ask(uint16_t port, const char *request, char *body, size_t size);
 /* demo_look reads the metrics of a peer. */
 void demo_look(struct demo_peer *peer, uint64_t since_us);
 /* demo_cut cuts a peer off from the others, or connects it again. */

@@ -27,7 +27,9 @@ static int demo_connect(uint16_t port)
     return -1;
 }
 
-int demo_ask(uint16_t port, const char *request, char *body, size_t size)
+/* Sends a request to 127.0.0.1 and writes the body of the answer as text; returns its
+ * status, 0: none came within a second. */
+static int demo_ask(uint16_t port, const char *request, char *body, size_t size)
 {
     int fd = demo_connect(port), status = 0;
     size_t got = 0;

@@ -1,5 +1,4 @@
 /* host_demo_view.c: what the terminal shows of a demo. */
-#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 

@@ -3,7 +3,6 @@
  * and timeouts as any other. The response fills the cache on its way, and is then discarded here.
  */
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

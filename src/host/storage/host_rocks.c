@@ -2,7 +2,6 @@
  * and is synced with them; what it says at the next opening is compared with the file `mark`. */
 #include "host_rocks_impl.h"
 
-#include <stdlib.h>
 #include <sys/stat.h>
 
 #include "bytes.h"

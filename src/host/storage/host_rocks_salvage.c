@@ -9,11 +9,9 @@
  * `sys` at the namespace settings or the API tokens. Index rows are made from the objects. */
 #include "host_rocks_impl.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "bytes.h"
-#include "ensure.h"
 #include "host_rocks_files.h"
 #include "os/host_notify.h"
 
