@@ -35,6 +35,7 @@ struct resp_command {
     enum resp_verdict (*build)(struct resp_call *call); /* NULL: no op */
     enum resp_verdict (*render)(struct resp_call *call, const struct result *result);
     const char *group, *summary, *difference; /* for people; "": it is as Redis has it */
+    bool is_compound; /* it runs other commands of the client: a script or EXEC */
 };
 
 /* Where a client is in a transaction (resp_multi.c). */

@@ -268,8 +268,7 @@ static void clients_disconnect(struct resp *resp)
         edge_ring_count(&conn->ring) > 0 ? resp_slot_at(&conn->ring, conn->ring.head)->resp.command
                                          : NULL;
 
-    if (command && (resp->program || strncmp(command->name, "eval", 4) == 0 ||
-                    strcmp(command->name, "exec") == 0))
+    if (command && (resp->program || command->is_compound))
         edge_conn_close(conn);
     else
         edge_conn_abort(conn);

@@ -135,16 +135,14 @@ void resp_track_command(struct resp_call *call)
 {
     const struct resp_command *command = call->command;
     const struct resp_track *track = call->resp->track;
-    bool is_turn = track->turn == TURN_THIS, is_script;
+    bool is_turn = track->turn == TURN_THIS;
     unsigned at;
 
     if ((track->modes & TRACK_ALL) || ((track->modes & TRACK_ASKED) && !is_turn) ||
         ((track->modes & TRACK_UNLESS) && is_turn) || !command->name)
         return;
-    is_script = strncmp(command->name, "eval", 4) == 0;
-    call->slot->is_tracked =
-        command->scope == SCOPE_READ || is_script || strcmp(command->name, "exec") == 0;
-    if (command->scope != SCOPE_READ || is_script)
+    call->slot->is_tracked = command->scope == SCOPE_READ || command->is_compound;
+    if (command->scope != SCOPE_READ || command->is_compound)
         return;
     at = command->width > 0 ? redis_key_at(slice_text(command->name)) : 0;
     at += at == 0;
