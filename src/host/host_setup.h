@@ -8,9 +8,7 @@
 
 #define HOST_TOKEN_SIZE 512 /* bytes of an admin token, its zero included */
 
-/* host_setup_exit is the status to leave with when the data directory or the store gave `status`.
- */
-int host_setup_exit(enum status status);
+/* --- host_secrets.c */
 /* host_setup_token reads http.admin_token_file into `token` (HOST_TOKEN_SIZE bytes, "" when none is
  * configured). HOST_EXIT_OK, _PERMISSION or _CONFIG with a line that says why. */
 int host_setup_token(const struct host_config *config, char *token, struct host_log *log);
@@ -27,6 +25,11 @@ char *host_setup_seeds(const struct host_config *config);
 /* host_setup_keys takes the cluster key from `source`, which makes it when this peer founds a
  * cluster. HOST_EXIT_OK, _PERMISSION, _DATA or _CONFIG with a line. */
 int host_setup_keys(struct host *host, host_keyring_source *source);
+
+/* --- host_setup.c */
+/* host_setup_exit is the status to leave with when the data directory or the store gave `status`.
+ */
+int host_setup_exit(enum status status);
 /* host_setup_machine gives the name and the machine's name as far as settings and the system know
  * them, empty otherwise; host_setup_names falls back on the identity. */
 void host_setup_machine(const struct host_config *config, struct label *name,
