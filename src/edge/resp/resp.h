@@ -128,7 +128,7 @@ struct resp_peer {
     void (*interrupt)(struct resp_call *call, const char *reply);
 };
 
-/* What is known of a command of a Redis client (resp_conn.c). */
+/* What is known of a command of a Redis client (resp_step.c). */
 struct edge_resp_work {
     const struct resp_command *command;
     bool is_write, is_failed;
@@ -270,7 +270,27 @@ void resp_slow_close(struct edge *edge);
 /* Ends the error of a write that is not atomic and has failed after its first change. */
 #define RESP_PARTLY_DONE " (the command may have been carried out in part)"
 
-/* --- resp_conn.c */
+/* --- resp_step.c */
+/* resp_note_command records what CLIENT LIST, CLIENT REPLY and CLIENT PAUSE need to know of a new
+ * command. */
+void resp_note_command(struct resp_call *call);
+/* resp_begin begins a command whose arguments are here. */
+enum edge_step resp_begin(struct resp_call *call);
+/* resp_step_due takes the next step of the first slot that resp_again has scheduled. */
+enum edge_step resp_step_due(struct edge_conn *conn);
+/* resp_reply takes the result of a slot's op. */
+void resp_reply(struct edge_conn *conn, uint32_t number, const struct result *result);
+/* resp_interrupt ends a command with `reply` while its op is still in flight. */
+void resp_interrupt(struct resp_call *call, const char *reply);
+/* resp_tell answers an error to what has not been read as a command. */
+void resp_tell(struct edge_conn *conn, enum edge_problem problem, const char *kind,
+               const char *why);
+/* resp_is_blocking returns whether a command (NULL: an unknown one) is a blocking pop, such as
+ * BLMOVE or BZPOPMIN. */
+bool resp_is_blocking(const struct resp_command *command);
+/* resp_declares_no_writes returns whether a command is an EVAL whose first line has the flag
+ * no-writes. */
+bool resp_declares_no_writes(const struct slice *args, uint32_t count);
 /* resp_build takes a step of a command or part. WAIT: it cannot begin yet. */
 enum edge_step resp_build(struct resp_call *call);
 /* resp_again schedules a further step of a command or part. */
