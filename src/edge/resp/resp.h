@@ -633,6 +633,20 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
 void resp_put_bulk(struct edge_out *out, struct slice bytes);
 void resp_put_text(struct edge_out *out, const char *text);
 void resp_put_number(struct edge_out *out, int64_t number);
+/* These write one pair of a map. */
+void resp_put_field(struct edge_out *out, const char *name, struct slice bytes);
+void resp_put_number_field(struct edge_out *out, const char *name, int64_t number);
+/* resp_ok replies OK. */
+static inline enum resp_verdict resp_ok(struct resp_call *call)
+{
+    EDGE_PUT(call->out, "+OK\r\n");
+    return RESP_DONE;
+}
+/* resp_null_array returns the reply for an absent array, as after a wait that has timed out. */
+static inline const char *resp_null_array(const struct resp *resp)
+{
+    return resp->is_resp3 ? "_\r\n" : "*-1\r\n";
+}
 /* resp_number_text writes a number in decimal, zero-terminated, and returns where it starts. */
 char *resp_number_text(char into[EDGE_NUMBER_TEXT], int64_t number);
 /* resp_put_null is "no such thing", resp_put_count the head of an array, resp_put_pairs that of a

@@ -114,12 +114,9 @@ static enum resp_verdict acl_user(struct resp_call *call)
         resp_put_text(call->out, "nopass");
     resp_put_text(call->out, "passwords");
     resp_put_count(call->out, 0);
-    resp_put_text(call->out, "commands");
-    resp_put_text(call->out, rules.commands);
-    resp_put_text(call->out, "keys");
-    resp_put_text(call->out, rules.keys);
-    resp_put_text(call->out, "channels");
-    resp_put_text(call->out, rules.channels);
+    resp_put_field(call->out, "commands", slice_text(rules.commands));
+    resp_put_field(call->out, "keys", slice_text(rules.keys));
+    resp_put_field(call->out, "channels", slice_text(rules.channels));
     resp_put_text(call->out, "selectors");
     resp_put_count(call->out, 0);
     return RESP_DONE;

@@ -318,8 +318,7 @@ static void clients_unblock(struct resp_call *blocked, bool is_error)
 
     resp_peer(blocked->conn->edge)
         ->interrupt(blocked, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
-                             : blocked->resp->is_resp3 ? "_\r\n"
-                                                       : "*-1\r\n");
+                                      : resp_null_array(blocked->resp));
     if (config->closed)
         config->closed(config->context, blocked->conn);
 }
@@ -380,8 +379,7 @@ static enum resp_verdict clients_pause(struct resp_call *call)
     peer->pauses_reads = is_all || (peer->pauses_reads && now < peer->paused_until);
     if (peer->paused_until < now + INSTANT_MS((uint64_t)ms))
         peer->paused_until = now + INSTANT_MS((uint64_t)ms);
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 static enum resp_verdict clients_unpause(struct resp_call *call)
@@ -398,8 +396,7 @@ static enum resp_verdict clients_unpause(struct resp_call *call)
         if (resp->is_paused && config->closed)
             config->closed(config->context, &resp->base);
     }
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 /* --- CLIENT, about the connection itself */
@@ -425,11 +422,6 @@ bool resp_client_name(struct resp_call *call, struct slice name)
     return true;
 }
 
-static void client_put_ok(struct resp_call *call)
-{
-    EDGE_PUT(call->out, "+OK\r\n");
-}
-
 static enum resp_verdict client_id(struct resp_call *call)
 {
     resp_put_number(call->out, (int64_t)call->resp->number);
@@ -449,15 +441,7 @@ static enum resp_verdict client_set_name(struct resp_call *call)
 {
     if (!resp_client_name(call, call->args[2]))
         return RESP_FAULT;
-    client_put_ok(call);
-    return RESP_DONE;
-}
-
-/* What it may be asked for, but has no meaning here. */
-static enum resp_verdict client_nod(struct resp_call *call)
-{
-    client_put_ok(call);
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 /* REPLY ON | OFF | SKIP. Only ON has a reply. */
@@ -466,7 +450,7 @@ static enum resp_verdict client_reply(struct resp_call *call)
     if (resp_is_word(call->args[2], "on")) {
         call->resp->reply = REPLY_ON;
         call->slot->is_silent = false;
-        client_put_ok(call);
+        EDGE_PUT(call->out, "+OK\r\n");
     } else if (resp_is_word(call->args[2], "off")) {
         call->resp->reply = REPLY_OFF;
     } else if (!resp_is_word(call->args[2], "skip")) {
@@ -496,8 +480,7 @@ static enum resp_verdict client_caching(struct resp_call *call)
                           " is only valid when tracking is enabled in ",
                           is_yes ? "OPTIN" : "OPTOUT", " mode.");
     resp_track_caching(call->resp);
-    client_put_ok(call);
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 static enum resp_verdict client_tracking_info(struct resp_call *call)
@@ -528,8 +511,7 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
         if (modes & flags[i].mode)
             resp_put_text(call->out, flags[i].word);
-    resp_put_text(call->out, "redirect");
-    resp_put_number(call->out, modes ? (int64_t)track.redirect : -1);
+    resp_put_number_field(call->out, "redirect", modes ? (int64_t)track.redirect : -1);
     resp_put_text(call->out, "prefixes");
     for (; reader_left(&ahead) > 0; count++)
         (void)read_slice(&ahead, read_u16(&ahead));
@@ -539,13 +521,6 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
 
         resp_put_bulk(call->out, name.size > 0 ? keyname_key(name, key) : name);
     }
-    return RESP_DONE;
-}
-
-/* TRACKING that needs no change of the subscription. */
-static enum resp_verdict client_tracking(struct resp_call *call)
-{
-    client_put_ok(call);
     return RESP_DONE;
 }
 
@@ -560,13 +535,13 @@ static const struct client_word {
                     {"info", 2, 2, resp_client_info},
                     {"kill", 3, UINT32_MAX, resp_clients_kill},
                     {"list", 2, UINT32_MAX, resp_clients_list},
-                    {"no-evict", 3, 3, client_nod},
-                    {"no-touch", 3, 3, client_nod},
+                    {"no-evict", 3, 3, resp_ok},
+                    {"no-touch", 3, 3, resp_ok},
                     {"pause", 3, 4, clients_pause},
                     {"reply", 3, 3, client_reply},
-                    {"setinfo", 4, 4, client_nod},
+                    {"setinfo", 4, 4, resp_ok},
                     {"setname", 3, 3, client_set_name},
-                    {"tracking", 3, UINT32_MAX, client_tracking},
+                    {"tracking", 3, UINT32_MAX, resp_ok},
                     {"trackinginfo", 2, 2, client_tracking_info},
                     {"unblock", 3, 4, resp_clients_unblock},
                     {"unpause", 2, 2, clients_unpause}};

@@ -234,8 +234,7 @@ RESP_RENDER(resp_config)
     if (result && resp_is_word(call->args[1], "set")) {
         if (result->kind == OP_SPACE_PUT)
             return config_quota_stored(call, result);
-        EDGE_PUT(call->out, "+OK\r\n");
-        return RESP_DONE;
+        return resp_ok(call);
     }
     if (call->count == 2 && resp_is_word(call->args[1], "resetstat"))
         return resp_stats_reset(call);

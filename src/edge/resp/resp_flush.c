@@ -355,6 +355,5 @@ RESP_RENDER(resp_flushed)
     }
     if (flush_advance(call, flush, is_lock ? 0 : flush->at + 1))
         return RESP_OP;
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }

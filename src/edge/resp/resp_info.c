@@ -115,8 +115,7 @@ enum resp_verdict resp_stats_reset(struct resp_call *call)
     memset(stats, 0, sizeof *stats);
     stats->expired_base = stats_metric(edge, METRIC_KEYS_EXPIRED);
     stats->evicted_base = stats_metric(edge, METRIC_KEYS_EVICTED);
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 /* --- INFO */
@@ -444,10 +443,8 @@ static void memory_stats(struct resp_call *call)
     struct edge_memory memory = resp_memory_now(call);
 
     resp_put_pairs(call->out, call->resp, 2);
-    resp_put_text(call->out, "peak.allocated");
-    resp_put_number(call->out, (int64_t)memory.most);
-    resp_put_text(call->out, "total.allocated");
-    resp_put_number(call->out, (int64_t)memory.now);
+    resp_put_number_field(call->out, "peak.allocated", (int64_t)memory.most);
+    resp_put_number_field(call->out, "total.allocated", (int64_t)memory.now);
 }
 
 static void memory_doctor(struct resp_call *call)

@@ -56,8 +56,7 @@ RESP_RENDER(resp_multi)
     if (call->resp->multi != MULTI_NONE)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "MULTI calls can not be nested");
     call->resp->multi = MULTI_EMPTY;
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 RESP_RENDER(resp_discard)
@@ -66,8 +65,7 @@ RESP_RENDER(resp_discard)
     if (call->resp->multi == MULTI_NONE)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "DISCARD without MULTI");
     resp_forget_all(call->resp);
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 /* --- keys that must not change */
@@ -132,8 +130,7 @@ RESP_RENDER(resp_unwatch)
 {
     (void)result;
     resp_forget_all(call->resp);
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 /* --- carrying it out */
@@ -179,14 +176,6 @@ RESP_BUILD(resp_exec_build)
     return resp_queue_ask(call) ? RESP_OP : RESP_FAULT;
 }
 
-static void multi_put_none(struct resp_call *call)
-{
-    if (call->resp->is_resp3)
-        EDGE_PUT(call->out, "_\r\n");
-    else
-        EDGE_PUT(call->out, "*-1\r\n");
-}
-
 static enum resp_verdict multi_hear(struct resp_call *call, const struct result *result)
 {
     if (result->status != STATUS_OK || result->value_count == 0)
@@ -194,7 +183,7 @@ static enum resp_verdict multi_hear(struct resp_call *call, const struct result 
     if (resp_queue_hear(call->resp, result->values[0].body))
         resp_queue_say(call);
     else
-        multi_put_none(call);
+        edge_put_text(call->out, resp_null_array(call->resp));
     return RESP_DONE;
 }
 
@@ -212,7 +201,7 @@ RESP_RENDER(resp_exec)
     else if (multi == MULTI_NONE)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "EXEC without MULTI");
     else if (resp_watch_has_expired(call))
-        multi_put_none(call);
+        edge_put_text(call->out, resp_null_array(call->resp));
     else if (multi == MULTI_EMPTY)
         resp_put_count(call->out, 0);
     else

@@ -501,7 +501,7 @@ static enum resp_verdict program_put_replies(struct resp_call *call, struct slic
         uint32_t count = program_begin_unit(&output);
 
         if (record.kind == PROGRAM_ABORTED) {
-            edge_put_text(call->out, call->resp->is_resp3 ? "_\r\n" : "*-1\r\n");
+            edge_put_text(call->out, resp_null_array(call->resp));
         } else if (count == 0) {
             program_put_reply(&output, &record);
         } else {

@@ -25,6 +25,18 @@ void resp_put_number(struct edge_out *out, int64_t number)
     EDGE_PUT(out, "\r\n");
 }
 
+void resp_put_field(struct edge_out *out, const char *name, struct slice bytes)
+{
+    resp_put_text(out, name);
+    resp_put_bulk(out, bytes);
+}
+
+void resp_put_number_field(struct edge_out *out, const char *name, int64_t number)
+{
+    resp_put_text(out, name);
+    resp_put_number(out, number);
+}
+
 char *resp_number_text(char into[EDGE_NUMBER_TEXT], int64_t number)
 {
     char *text = edge_text_number(into, number < 0 ? 0 - (uint64_t)number : (uint64_t)number);

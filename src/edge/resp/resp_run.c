@@ -526,10 +526,7 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
     run->losses += run->asked != RUN_WAIT && run->asked != RUN_REST;
     resp_args(call);
     if (run->is_watching && run->tries == WATCH_TRIES) {
-        if (call->resp->is_resp3)
-            EDGE_PUT(call->out, "_\r\n");
-        else
-            EDGE_PUT(call->out, "*-1\r\n");
+        edge_put_text(call->out, resp_null_array(call->resp));
         return RESP_DONE;
     }
     if (!run->is_direct && run->tries >= DRAFT_TRIES) {

@@ -86,8 +86,7 @@ RESP_RENDER(resp_select)
     call->resp->is_database_uncreated = !result && select_is_new(call, ns, &number);
     if (call->resp->track)
         return RESP_OP; /* of the keys there */
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 enum resp_verdict resp_select_in_script(struct resp_call *call)
@@ -95,10 +94,8 @@ enum resp_verdict resp_select_in_script(struct resp_call *call)
     char text[NS_SIZE_MAX + 1];
     int64_t number;
 
-    if (slice_equal(select_name(call, text), slice_of(call->resp->ns, call->resp->ns_size))) {
-        EDGE_PUT(call->out, "+OK\r\n");
-        return RESP_DONE;
-    }
+    if (slice_equal(select_name(call, text), slice_of(call->resp->ns, call->resp->ns_size)))
+        return resp_ok(call);
     return resp_fault(call, PROBLEM_BAD_REQUEST,
                       resp_integer(call->args[1], &number) &&
                               (number < 0 || number > RESP_DATABASE_LAST)

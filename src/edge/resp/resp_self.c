@@ -133,18 +133,13 @@ RESP_RENDER(resp_hello)
                           "HELLO requires the option `AUTH user TOKEN`");
     call->resp->is_resp3 = version == 3;
     resp_put_pairs(call->out, call->resp, 7);
-    resp_put_text(call->out, "server");
-    resp_put_text(call->out, "gossamer");
-    resp_put_text(call->out, "version");
-    resp_put_text(call->out, REDIS_VERSION);
-    resp_put_text(call->out, "proto");
-    resp_put_number(call->out, version);
-    resp_put_text(call->out, "id");
-    resp_put_number(call->out, (int64_t)call->resp->number);
-    resp_put_text(call->out, "mode");
-    resp_put_text(call->out, resp_is_cluster(call->conn->edge) ? "cluster" : "standalone");
-    resp_put_text(call->out, "role");
-    resp_put_text(call->out, "master");
+    resp_put_field(call->out, "server", slice_text("gossamer"));
+    resp_put_field(call->out, "version", slice_text(REDIS_VERSION));
+    resp_put_number_field(call->out, "proto", version);
+    resp_put_number_field(call->out, "id", (int64_t)call->resp->number);
+    resp_put_field(call->out, "mode",
+                   slice_text(resp_is_cluster(call->conn->edge) ? "cluster" : "standalone"));
+    resp_put_field(call->out, "role", slice_text("master"));
     resp_put_text(call->out, "modules");
     resp_put_count(call->out, 0);
     return RESP_DONE;
@@ -155,8 +150,7 @@ RESP_RENDER(resp_hello)
 RESP_RENDER(resp_no_effect)
 {
     (void)result;
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }
 
 /* Seconds since 1970, and the microseconds of this one. */

@@ -157,8 +157,7 @@ static void latency_histogram(struct resp_call *call)
             continue;
         resp_put_text(call->out, stats->name);
         resp_put_pairs(call->out, call->resp, 2);
-        resp_put_text(call->out, "calls");
-        resp_put_number(call->out, (int64_t)(stats->received - stats->rejected));
+        resp_put_number_field(call->out, "calls", (int64_t)(stats->received - stats->rejected));
         resp_put_text(call->out, "histogram_usec");
         resp_put_pairs(call->out, call->resp, left);
         for (unsigned bucket = 0; left > 0; bucket++) {

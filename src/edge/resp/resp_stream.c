@@ -198,7 +198,7 @@ static struct slice stream_after_wait(const struct resp_call *call, const struct
     bool is_other_type = slice_has_prefix(reply, slice_text("-WRONGTYPE"));
 
     if (is_other_type && !ask->in_group)
-        return slice_text(call->resp->is_resp3 ? "_\r\n" : "*-1\r\n");
+        return slice_text(resp_null_array(call->resp));
     if (is_other_type)
         return slice_text("-UNBLOCKED the stream key no longer exists\r\n");
     if (slice_has_prefix(reply, slice_text("-NOGROUP")))

@@ -268,10 +268,8 @@ static void table_put_docs(struct resp_call *call, const struct resp_command *co
     edge_put_text(call->out, between);
     edge_put_text(call->out, command->difference);
     EDGE_PUT(call->out, "\r\n");
-    resp_put_text(call->out, "since");
-    resp_put_text(call->out, "1.0.0");
-    resp_put_text(call->out, "group");
-    resp_put_text(call->out, command->group);
+    resp_put_field(call->out, "since", slice_text("1.0.0"));
+    resp_put_field(call->out, "group", slice_text(command->group));
 }
 
 /* DOCS of the commands named, or of all. */

@@ -82,8 +82,8 @@ static void sentinel_put(struct resp_call *call, unsigned who,
          field < sentinel_fields + SENTINEL_FIELDS; field++) {
         if (!(field->who & who))
             continue;
-        resp_put_text(call->out, field->name);
-        resp_put_bulk(call->out, field->text ? slice_text(field->text) : values[field->value]);
+        resp_put_field(call->out, field->name,
+                       field->text ? slice_text(field->text) : values[field->value]);
     }
 }
 
@@ -383,12 +383,6 @@ static void cluster_slots(struct resp_call *call, const struct result *result)
     }
 }
 
-static void cluster_put_field(struct edge_out *out, const char *name, struct slice value)
-{
-    resp_put_text(out, name);
-    resp_put_bulk(out, value);
-}
-
 static void cluster_shards(struct resp_call *call, const struct result *result)
 {
     bool has_tls = slice_equal(edge_setting_text(call->conn->edge, "resp.tls"), slice_text("true"));
@@ -405,15 +399,14 @@ static void cluster_shards(struct resp_call *call, const struct result *result)
     resp_put_count(out, 1 + sentinel_count(result));
     for (uint32_t i = 0; cluster_next(call, result, &i, &node);) {
         resp_put_pairs(out, call->resp, 7);
-        cluster_put_field(out, "id", slice_text(node.id));
-        resp_put_text(out, has_tls ? "tls-port" : "port");
-        resp_put_number(out, node.port);
-        cluster_put_field(out, "ip", node.at.host);
-        cluster_put_field(out, "endpoint", node.at.host);
-        cluster_put_field(out, "role", slice_text(node.is_master ? "master" : "replica"));
-        resp_put_text(out, "replication-offset");
-        resp_put_number(out, 1); /* Lettuce does not read from a replica at offset 0 */
-        cluster_put_field(out, "health", slice_text("online"));
+        resp_put_field(out, "id", slice_text(node.id));
+        resp_put_number_field(out, has_tls ? "tls-port" : "port", node.port);
+        resp_put_field(out, "ip", node.at.host);
+        resp_put_field(out, "endpoint", node.at.host);
+        resp_put_field(out, "role", slice_text(node.is_master ? "master" : "replica"));
+        resp_put_number_field(out, "replication-offset",
+                              1); /* Lettuce does not read from a replica at offset 0 */
+        resp_put_field(out, "health", slice_text("online"));
     }
 }
 

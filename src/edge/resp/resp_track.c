@@ -553,6 +553,5 @@ enum resp_verdict resp_tracked(struct resp_call *call, const struct result *resu
         call->conn->is_subscriber = true;
         call->conn->edge->subscribers++;
     }
-    EDGE_PUT(call->out, "+OK\r\n");
-    return RESP_DONE;
+    return resp_ok(call);
 }

@@ -423,9 +423,6 @@ RESP_RENDER(resp_taken)
     run->asked = RUN_WAIT;
     if (run->until > call->conn->now && !call->resp->is_ended)
         return RESP_OP;
-    if (call->resp->is_resp3)
-        EDGE_PUT(call->out, "_\r\n");
-    else
-        EDGE_PUT(call->out, "*-1\r\n");
+    edge_put_text(call->out, resp_null_array(call->resp));
     return RESP_DONE;
 }
