@@ -508,6 +508,14 @@ bool resp_is_edit(const struct resp_call *call);
 const char *resp_edit_name(const struct resp_command *command);
 /* resp_edit_ask makes call->op of steps for its key. */
 void resp_edit_ask(struct resp_call *call, struct slice steps);
+/* resp_txn_ask makes call->op a transaction of `parts`. */
+void resp_txn_ask(struct resp_call *call, struct slice parts);
+/* resp_steps_clear empties a slot's text, to take the steps or parts of an op. */
+static inline void resp_steps_clear(struct buffer *text)
+{
+    buffer_clear(text, EDGE_KEEP_MAX);
+    text->max = VALUE_SIZE_MAX;
+}
 
 /* --- resp_scan.c: which of Redis' types keys have; `type` is what the client wants */
 /* resp_kind_is_vague tells whether a key that was listed may be of this type. */
@@ -725,6 +733,14 @@ bool resp_is_keyless_help(const struct resp_call *call);
 bool resp_lacks_key(struct resp_call *call);
 enum resp_verdict resp_other_type(struct resp_call *call, const struct result *result);
 enum resp_verdict resp_no_word(struct resp_call *call);
+/* A subcommand that needs no op. A table of them ends with an empty row. */
+struct resp_word {
+    const char *word;
+    uint32_t least, most; /* arguments */
+    enum resp_verdict (*answer)(struct resp_call *call);
+};
+/* resp_answer_word checks the client's subcommand against a table, and runs it. */
+enum resp_verdict resp_answer_word(struct resp_call *call, const struct resp_word *words);
 /* resp_too_large makes the fault of an answer above EDGE_REPLY_MAX. */
 enum resp_verdict resp_too_large(struct resp_call *call);
 

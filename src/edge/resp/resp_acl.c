@@ -142,28 +142,17 @@ static enum resp_verdict acl_refuse(struct resp_call *call)
                       "add` and `gossamer token revoke`");
 }
 
-static const struct {
-    const char *word;
-    uint32_t least, most; /* arguments */
-    enum resp_verdict (*answer)(struct resp_call *call);
-} acl_words[] = {{"cat", 2, 3, acl_categories},
-                 {"deluser", 3, UINT32_MAX, acl_refuse},
-                 {"getuser", 3, 3, acl_user},
-                 {"list", 2, 2, acl_list},
-                 {"setuser", 3, UINT32_MAX, acl_refuse},
-                 {"users", 2, 2, acl_users},
-                 {"whoami", 2, 2, acl_who}};
+static const struct resp_word acl_words[] = {{"cat", 2, 3, acl_categories},
+                                             {"deluser", 3, UINT32_MAX, acl_refuse},
+                                             {"getuser", 3, 3, acl_user},
+                                             {"list", 2, 2, acl_list},
+                                             {"setuser", 3, UINT32_MAX, acl_refuse},
+                                             {"users", 2, 2, acl_users},
+                                             {"whoami", 2, 2, acl_who},
+                                             {0}};
 
 RESP_RENDER(resp_acl)
 {
     (void)result;
-    for (size_t i = 0; i < sizeof acl_words / sizeof acl_words[0]; i++) {
-        if (!resp_is_word(call->args[1], acl_words[i].word))
-            continue;
-        if (call->count >= acl_words[i].least && call->count <= acl_words[i].most)
-            return acl_words[i].answer(call);
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'acl|",
-                          acl_words[i].word, "' command");
-    }
-    return resp_no_word(call);
+    return resp_answer_word(call, acl_words);
 }

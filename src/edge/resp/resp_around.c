@@ -228,13 +228,10 @@ RESP_BUILD(resp_transfer)
                           "' needs conflict=strong in both databases. With resp.conflict=strong, "
                           "SELECT creates a database");
     if (call->slot->resp.step % 2 == 1) {
-        resp_edit_ask(call, slice_of(text->data, text->size));
-        call->op->kv.update = UPDATE_TXN;
-        call->op->kv.is_multi_row = true;
+        resp_txn_ask(call, slice_of(text->data, text->size));
         return RESP_OP;
     }
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (!resp_key(call, call->args[1]))
         return RESP_FAULT;
     if (!redis_step_put(text, EDIT_CALL, false, dump, 2) ||
@@ -250,16 +247,12 @@ static bool transfer_put_part(struct resp_call *call, struct slice ns, struct ed
 {
     struct txn_part part = {.ns = ns, .type = UPDATE_EDIT};
     struct buffer *text = &call->slot->base.text, steps;
-    uint8_t bytes[EDIT_STEP_SIZE];
-    struct writer out = writer_over(bytes, sizeof bytes);
     bool is_good;
 
     if (!resp_key_name(call, args[1], &part.key))
         return false;
-    if (condition.kind != 0)
-        edit_put(&out, &condition);
     buffer_init(&steps, VALUE_SIZE_MAX);
-    is_good = buffer_append(&steps, bytes, out.size) &&
+    is_good = (condition.kind == 0 || edit_append(&steps, &condition)) &&
               redis_step_put(&steps, EDIT_CALL, false, args, count);
     if (count > 2 && slice_equal(args[2], slice_text("0"))) /* RESTORE applies the default TTL */
         is_good = is_good && redis_step_put(&steps, EDIT_CALL, false,

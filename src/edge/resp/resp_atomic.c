@@ -123,8 +123,7 @@ enum resp_verdict resp_atomic_size_ask(struct resp_call *part)
         return atomic_seen_by(part)->revision == 0 ? resp_watch_mark(part) : RESP_DONE;
     if (part->resp->atomic.bytes > RESP_DELETE_TXN_BYTES)
         return RESP_DONE;
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (!redis_step_put(text, EDIT_CALL, false, args, 3))
         return resp_fault(part, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(part, slice_of(text->data, text->size));

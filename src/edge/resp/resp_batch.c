@@ -247,9 +247,8 @@ RESP_BUILD(resp_batch_ask)
 
     if (!call->resp->batch->is_local)
         return resp_group_ask(call);
-    resp_edit_ask(call, slice_of(text->data, text->size));
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.is_multi_row = call->op->kv.txn.is_local = true;
+    resp_txn_ask(call, slice_of(text->data, text->size));
+    call->op->kv.txn.is_local = true;
     return RESP_OP;
 }
 

@@ -524,27 +524,26 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     return RESP_DONE;
 }
 
-static const struct client_word {
-    const char *word;
-    uint32_t least, most; /* arguments */
-    enum resp_verdict (*answer)(struct resp_call *call);
-} client_words[] = {{"caching", 3, 3, client_caching},
-                    {"getname", 2, 2, client_get_name},
-                    {"getredir", 2, 2, client_redirect},
-                    {"id", 2, 2, client_id},
-                    {"info", 2, 2, resp_client_info},
-                    {"kill", 3, UINT32_MAX, resp_clients_kill},
-                    {"list", 2, UINT32_MAX, resp_clients_list},
-                    {"no-evict", 3, 3, resp_ok},
-                    {"no-touch", 3, 3, resp_ok},
-                    {"pause", 3, 4, clients_pause},
-                    {"reply", 3, 3, client_reply},
-                    {"setinfo", 4, 4, resp_ok},
-                    {"setname", 3, 3, client_set_name},
-                    {"tracking", 3, UINT32_MAX, resp_ok},
-                    {"trackinginfo", 2, 2, client_tracking_info},
-                    {"unblock", 3, 4, resp_clients_unblock},
-                    {"unpause", 2, 2, clients_unpause}};
+/* SETINFO, NO-EVICT and NO-TOUCH have no effect here. TRACKING is answered from this table if its
+ * subscription needs no change. */
+static const struct resp_word client_words[] = {{"caching", 3, 3, client_caching},
+                                                {"getname", 2, 2, client_get_name},
+                                                {"getredir", 2, 2, client_redirect},
+                                                {"id", 2, 2, client_id},
+                                                {"info", 2, 2, resp_client_info},
+                                                {"kill", 3, UINT32_MAX, resp_clients_kill},
+                                                {"list", 2, UINT32_MAX, resp_clients_list},
+                                                {"no-evict", 3, 3, resp_ok},
+                                                {"no-touch", 3, 3, resp_ok},
+                                                {"pause", 3, 4, clients_pause},
+                                                {"reply", 3, 3, client_reply},
+                                                {"setinfo", 4, 4, resp_ok},
+                                                {"setname", 3, 3, client_set_name},
+                                                {"tracking", 3, UINT32_MAX, resp_ok},
+                                                {"trackinginfo", 2, 2, client_tracking_info},
+                                                {"unblock", 3, 4, resp_clients_unblock},
+                                                {"unpause", 2, 2, clients_unpause},
+                                                {0}};
 
 /* KILL and UNBLOCK free the memory of another client's op. The driver may have taken that op and
  * not yet passed it to the core, so they act on the result of an empty op. UNBLOCK also retries so.
@@ -561,19 +560,9 @@ RESP_BUILD(resp_client_build)
 
 RESP_RENDER(resp_client)
 {
-    const struct client_word *row = client_words,
-                             *end = row + sizeof client_words / sizeof client_words[0];
-
     if (result && result->kind != OP_PAUSE)
         return resp_tracked(call, result);
     if (result)
         resp_args(call);
-    while (row < end && !resp_is_word(call->args[1], row->word))
-        row++;
-    if (row == end)
-        return resp_no_word(call);
-    if (call->count < row->least || call->count > row->most)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'client|",
-                          row->word, "' command");
-    return row->answer(call);
+    return resp_answer_word(call, client_words);
 }

@@ -40,6 +40,13 @@ void resp_edit_ask(struct resp_call *call, struct slice steps)
     call->op->kv.body = steps;
 }
 
+void resp_txn_ask(struct resp_call *call, struct slice parts)
+{
+    resp_edit_ask(call, parts);
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = true;
+}
+
 bool resp_is_keyless_help(const struct resp_call *call)
 {
     return call->count == 2 && resp_is_word(call->args[1], "help") &&
@@ -83,8 +90,7 @@ RESP_BUILD(resp_edit)
         return RESP_DONE;
     if (resp_lacks_key(call) || !resp_key(call, call->args[at]))
         return RESP_FAULT;
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, call->args, call->count))
         return edit_too_large(call);
     resp_edit_ask(call, slice_of(text->data, text->size));
@@ -123,8 +129,7 @@ RESP_BUILD(resp_mset)
 
     if (!resp_is_ordered(call))
         return resp_put(call);
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (!resp_key(call, call->part[0]))
         return RESP_FAULT;
     if (!redis_step_put(text, EDIT_CALL, false, set, 3))

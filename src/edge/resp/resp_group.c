@@ -92,12 +92,10 @@ bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t c
 bool resp_group_require_absent(struct resp_call *call, struct slice key)
 {
     struct buffer *step = group_push(call, key);
-    uint8_t bytes[2 * EDIT_STEP_SIZE];
-    struct writer out = writer_over(bytes, sizeof bytes);
+    const struct edit_step absent = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
+    const struct edit_step get = {.kind = EDIT_GET}; /* every entry has one answer */
 
-    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_EXISTS, .flags = EDIT_NX});
-    edit_put(&out, &(struct edit_step){.kind = EDIT_GET}); /* every entry has one answer */
-    if (!step || buffer_append(step, bytes, out.size))
+    if (!step || (edit_append(step, &absent) && edit_append(step, &get)))
         return step;
     return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
 }
@@ -143,22 +141,15 @@ static bool group_put_part(const struct resp_call *call, uint32_t first, struct 
     struct txn_part part = {.ns = group->entries[first].ns,
                             .key = blob_slice(group->entries[first].key),
                             .type = UPDATE_EDIT};
-    uint8_t *at = NULL;
     struct buffer steps;
+    bool is_good;
 
     buffer_init(&steps, VALUE_SIZE_MAX);
-    if (group_put_steps(group, first, &steps)) {
-        part.then = slice_of(steps.data, steps.size);
-        at = buffer_reserve(text, txn_part_size(&part));
-    }
-    if (at) {
-        struct writer out = writer_over(at, txn_part_size(&part));
-
-        txn_part_put(&out, &part);
-        text->size += out.size;
-    }
+    is_good = group_put_steps(group, first, &steps);
+    part.then = slice_of(steps.data, steps.size);
+    is_good = is_good && txn_part_append(text, &part);
     buffer_close(&steps);
-    return at;
+    return is_good;
 }
 
 enum resp_verdict resp_group_ask(struct resp_call *call)
@@ -171,24 +162,19 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
     group->keys = 0;
     for (uint32_t i = 0; i < group->count; i = group_key_end(group, i))
         group->keys++;
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     for (uint32_t i = 0; i < group->count && is_good; i = group_key_end(group, i))
         is_good =
             group->keys == 1 ? group_put_steps(group, i, text) : group_put_part(call, i, text);
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
                           "' is atomic and therefore limited to 8 MiB: split the command");
-    call->op->kind = OP_UPDATE;
-    call->op->kv.returns_value = true;
     call->op->ns = group->ns;
-    call->op->kv.body = slice_of(text->data, text->size);
     if (group->keys == 1) {
-        call->op->kv.update = UPDATE_EDIT;
+        resp_edit_ask(call, slice_of(text->data, text->size));
         call->op->key = blob_slice(group->entries[0].key);
     } else {
-        call->op->kv.update = UPDATE_TXN;
-        call->op->kv.is_multi_row = true;
+        resp_txn_ask(call, slice_of(text->data, text->size));
         call->op->kv.txn.is_optional = call->resp->batch != NULL;
     }
     return RESP_OP;

@@ -373,16 +373,12 @@ static bool queue_test(struct queue_key *key)
 {
     const struct edit_step test = {.kind = EDIT_IF_REVISION, .number = (int64_t)key->revision};
     struct buffer steps = key->steps;
-    uint8_t head[EDIT_STEP_SIZE];
-    struct writer out = writer_over(head, sizeof head);
     bool is_good;
 
     if (!key->is_watched)
         return true;
     buffer_init(&key->steps, VALUE_SIZE_MAX);
-    edit_put(&out, &test);
-    is_good = buffer_append(&key->steps, head, sizeof head) &&
-              buffer_append(&key->steps, steps.data, steps.size);
+    is_good = edit_append(&key->steps, &test) && buffer_append(&key->steps, steps.data, steps.size);
     buffer_close(&steps);
     return is_good;
 }
@@ -403,8 +399,7 @@ bool resp_queue_ask(struct resp_call *call)
     struct buffer *text = &call->slot->base.text;
     bool is_good = true;
 
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     for (uint32_t i = 0; i < queue->count && is_good; i++)
         is_good =
             queue_test(&queue->keys[i]) && (queue->count == 1 || queue_put(text, &queue->keys[i]));
@@ -416,9 +411,7 @@ bool resp_queue_ask(struct resp_call *call)
         resp_edit_ask(call, slice_of(queue->keys[0].steps.data, queue->keys[0].steps.size));
         return true;
     }
-    resp_edit_ask(call, slice_of(text->data, text->size));
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.is_multi_row = true;
+    resp_txn_ask(call, slice_of(text->data, text->size));
     return true;
 }
 

@@ -384,8 +384,7 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     struct buffer *text = &call->slot->base.text;
     const struct run_key *key;
 
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (run->asked == RUN_PAUSE) {
         *call->op = (struct op){.kind = OP_PAUSE};
         return RESP_OP;

@@ -99,11 +99,7 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 
 static void run_ask_many(struct resp_call *call, enum script_step step)
 {
-    call->op->kind = OP_UPDATE;
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.returns_value = true;
-    call->op->kv.body = slice_of(call->slot->base.text.data, call->slot->base.text.size);
-    call->op->kv.is_multi_row = true;
+    resp_txn_ask(call, slice_of(call->slot->base.text.data, call->slot->base.text.size));
     call->op->kv.txn.script = (uint8_t)step;
 }
 

@@ -467,21 +467,14 @@ bool resp_kind_add(struct resp_call *call, struct slice name)
     struct txn_part part = {
         .ns = slice_of(call->resp->ns, call->resp->ns_size), .key = name, .type = UPDATE_EDIT};
     struct buffer steps;
-    uint8_t *room = NULL;
+    bool is_good;
 
     buffer_init(&steps, 2 * KEY_SIZE_MAX);
-    if (redis_step_put(&steps, EDIT_CALL, false, args, 2)) {
-        part.then = slice_of(steps.data, steps.size);
-        room = buffer_reserve(&call->slot->base.text, txn_part_size(&part));
-    }
-    if (room) {
-        struct writer out = writer_over(room, txn_part_size(&part));
-
-        txn_part_put(&out, &part);
-        call->slot->base.text.size += out.size;
-    }
+    is_good = redis_step_put(&steps, EDIT_CALL, false, args, 2);
+    part.then = slice_of(steps.data, steps.size);
+    is_good = is_good && txn_part_append(&call->slot->base.text, &part);
     buffer_close(&steps);
-    return room != NULL;
+    return is_good;
 }
 
 static struct slice kind_questions(const struct resp_call *call)
@@ -494,11 +487,7 @@ static struct slice kind_questions(const struct resp_call *call)
 
 enum resp_verdict resp_kind_ask(struct resp_call *call)
 {
-    call->op->kind = OP_UPDATE;
-    call->op->kv.body = kind_questions(call);
-    call->op->kv.returns_value = true;
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.is_multi_row = true;
+    resp_txn_ask(call, kind_questions(call));
     return RESP_OP;
 }
 

@@ -260,8 +260,7 @@ RESP_BUILD(resp_eval)
     if (!resp_key(call, call->args[3]))
         return RESP_FAULT;
     resp_track_key(call, call->op->key);
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (!script_put(call, &input, text))
         return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
     resp_edit_ask(call, slice_of(text->data, text->size));

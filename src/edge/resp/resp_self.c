@@ -36,6 +36,20 @@ enum resp_verdict resp_no_word(struct resp_call *call)
                       " HELP.");
 }
 
+enum resp_verdict resp_answer_word(struct resp_call *call, const struct resp_word *words)
+{
+    const struct resp_word *row = words;
+
+    while (row->word && !resp_is_word(call->args[1], row->word))
+        row++;
+    if (!row->word)
+        return resp_no_word(call);
+    if (call->count < row->least || call->count > row->most)
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
+                          call->command->name, "|", row->word, "' command");
+    return row->answer(call);
+}
+
 /* --- the connection */
 
 RESP_RENDER(resp_ping)

@@ -137,8 +137,7 @@ static enum resp_verdict stream_ask_owner(struct resp_call *call, const struct s
 
     if (!resp_key(call, args[1]))
         return RESP_FAULT;
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, count))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(call, slice_of(text->data, text->size));

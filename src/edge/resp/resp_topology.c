@@ -404,8 +404,8 @@ static void cluster_shards(struct resp_call *call, const struct result *result)
         resp_put_field(out, "ip", node.at.host);
         resp_put_field(out, "endpoint", node.at.host);
         resp_put_field(out, "role", slice_text(node.is_master ? "master" : "replica"));
-        resp_put_number_field(out, "replication-offset",
-                              1); /* Lettuce does not read from a replica at offset 0 */
+        /* Lettuce does not read from a replica at offset 0. */
+        resp_put_number_field(out, "replication-offset", 1);
         resp_put_field(out, "health", slice_text("online"));
     }
 }

@@ -210,9 +210,7 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run)
     run->ticket.flags = flags;
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(call, slice_of(text->data, text->size));
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.is_multi_row = true;
+    resp_txn_ask(call, slice_of(text->data, text->size));
     call->op->kv.txn.will_take = run->ticket.number != 0;
     call->op->wait_ms =
         left < INSTANT_MS(RUN_WAIT_MS) ? (uint32_t)(left / INSTANT_MS(1)) + 1 : RUN_WAIT_MS;
@@ -247,9 +245,7 @@ enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *
     blob_drop(&nobody.name);
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(call, slice_of(call->slot->base.text.data, call->slot->base.text.size));
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.is_multi_row = true;
+    resp_txn_ask(call, slice_of(call->slot->base.text.data, call->slot->base.text.size));
     call->op->wait_ms = (uint32_t)prng_below(&call->conn->edge->prng, most) + 1;
     call->op->wait_ms = call->op->wait_ms < RUN_WAIT_MS ? call->op->wait_ms : RUN_WAIT_MS;
     call->op->timeout_ms = 3 * RUN_WAIT_MS;
@@ -292,8 +288,7 @@ RESP_BUILD(resp_take)
         if (!run)
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     }
-    buffer_clear(text, EDGE_KEEP_MAX);
-    text->max = VALUE_SIZE_MAX;
+    resp_steps_clear(text);
     if (run->asked == RUN_WAIT)
         return resp_wait_ask(call, run);
     if (call->resp->group)
