@@ -166,6 +166,8 @@ void etcd_error(struct edge_answer *answer, enum etcd_error error);
 const char *etcd_error_text(enum etcd_error error);
 /* etcd_number sets a field to a signed number as text, unless it is 0; etcd_id also then. */
 void etcd_number(json_t *object, const char *name, uint64_t number);
+/* etcd_append takes over an item for the list `name`. A list without items does not appear. */
+void etcd_append(json_t *object, const char *name, json_t *item);
 void etcd_id(json_t *object, const char *name, uint64_t id);
 /* etcd_member_id sets a field to the id of a peer, which is unsigned. */
 void etcd_member_id(json_t *object, const char *name, uint64_t id8);

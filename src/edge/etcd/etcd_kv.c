@@ -131,7 +131,6 @@ void etcd_act_show(const struct edge *edge, const struct etcd_act *act, struct t
 {
     struct table_result result;
     struct table_entry entry;
-    json_t *old;
 
     if (!table_reply_result(reply, &result))
         return;
@@ -142,12 +141,8 @@ void etcd_act_show(const struct edge *edge, const struct etcd_act *act, struct t
             edge_json_put(into, "prev_kv", etcd_entry(edge, &entry, true));
     } else if (result.kind == TABLE_DELETE) {
         etcd_number(into, "deleted", result.total);
-        old = json_array();
         while (result.count-- > 0 && table_reply_entry(reply, &entry))
-            (void)json_array_append_new(old, etcd_entry(edge, &entry, true));
-        if (json_array_size(old) > 0)
-            edge_json_put(into, "prev_kvs", json_incref(old));
-        json_decref(old);
+            etcd_append(into, "prev_kvs", etcd_entry(edge, &entry, true));
     }
 }
 

@@ -158,7 +158,7 @@ void etcd_lease_reply(struct edge_answer *answer, const struct result *result)
     const struct etcd_ask *ask = etcd_ask_of(answer->slot);
     SCRATCH struct table table;
     const struct table_lease *lease;
-    json_t *body, *keys;
+    json_t *body;
 
     if (etcd_has_failed(answer, result) || !etcd_table(result, &table))
         return;
@@ -169,33 +169,25 @@ void etcd_lease_reply(struct edge_answer *answer, const struct result *result)
                   lease ? json_sprintf("%u", (unsigned)ask->ttl_s) : json_string("-1"));
     if (lease)
         etcd_number(body, "grantedTTL", lease->ttl_ms / 1000);
-    keys = json_array();
     for (uint32_t i = 0; ask->wants_keys && i < table.entry_count; i++)
         if (table.entries[i].lease == ask->lease && ask->lease != 0)
-            (void)json_array_append_new(keys, edge_json_base64(table.entries[i].name));
-    if (json_array_size(keys) > 0)
-        edge_json_put(body, "keys", json_incref(keys));
-    json_decref(keys);
+            etcd_append(body, "keys", edge_json_base64(table.entries[i].name));
     etcd_send(answer, body);
 }
 
 void etcd_leases_reply(struct edge_answer *answer, const struct result *result)
 {
     SCRATCH struct table table;
-    json_t *body, *leases;
+    json_t *body;
 
     if (etcd_has_failed(answer, result) || !etcd_table(result, &table))
         return;
     body = etcd_document(answer->edge, result->revision);
-    leases = json_array();
     for (uint32_t i = 0; i < table.lease_count; i++) {
         json_t *lease = json_object();
 
         etcd_id(lease, "ID", table.leases[i].id);
-        (void)json_array_append_new(leases, lease);
+        etcd_append(body, "leases", lease);
     }
-    if (table.lease_count > 0)
-        edge_json_put(body, "leases", json_incref(leases));
-    json_decref(leases);
     etcd_send(answer, body);
 }

@@ -119,6 +119,13 @@ void etcd_number(json_t *object, const char *name, uint64_t number)
         etcd_id(object, name, number);
 }
 
+void etcd_append(json_t *object, const char *name, json_t *item)
+{
+    if (!json_object_get(object, name))
+        edge_json_put(object, name, json_array());
+    (void)json_array_append_new(json_object_get(object, name), item);
+}
+
 json_t *etcd_document(const struct edge *edge, uint64_t revision)
 {
     json_t *document = json_object(), *header = json_object();

@@ -191,7 +191,7 @@ void etcd_txn_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct etcd_ask *ask = etcd_ask_of(answer->slot);
     const struct etcd_act *acts = ask->acts;
-    json_t *body, *responses;
+    json_t *body;
     struct table_reply reply;
     unsigned count;
 
@@ -206,12 +206,8 @@ void etcd_txn_reply(struct edge_answer *answer, const struct result *result)
     body = etcd_document(answer->edge, result->revision);
     if (reply.is_then)
         edge_json_put(body, "succeeded", json_true());
-    responses = json_array();
     for (unsigned i = 0; i < count; i++)
-        (void)json_array_append_new(responses,
-                                    txn_response(answer->edge, &acts[i], &reply, result->revision));
-    if (count > 0)
-        edge_json_put(body, "responses", json_incref(responses));
-    json_decref(responses);
+        etcd_append(body, "responses",
+                    txn_response(answer->edge, &acts[i], &reply, result->revision));
     etcd_send(answer, body);
 }
