@@ -29,6 +29,7 @@
 #include <string.h>
 
 #include "ensure.h"
+#include "bisect.h"
 
 #define BALANCE_LOAD_FRESH INSTANT_S(1)     /* a load older than this is not believed (Prequal) */
 #define BALANCE_FADE INSTANT_S(10)          /* the latency halves in this time without an answer */
@@ -77,17 +78,10 @@ uint32_t balance_load_pack(uint32_t in_flight, uint32_t latency_us)
 /* The index of `id8`, or of the first record behind where it would stand. */
 static uint32_t balance_search(const struct balance *balance, uint64_t id8)
 {
-    uint32_t low = 0, high = balance->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (balance->peers[middle].id8 < id8)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, balance->count, balance->peers[at].id8 < id8);
+    return at;
 }
 
 struct balance_peer *balance_find(const struct balance *balance, uint64_t id8)

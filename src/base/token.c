@@ -9,6 +9,7 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
+#include "bisect.h"
 
 struct tokens {
     uint32_t count, live; /* live: not revoked */
@@ -68,17 +69,10 @@ void tokens_delete(struct tokens *tokens)
 /* The index of an id, or of the first token behind where it would stand. */
 static uint32_t tokens_search(const struct tokens *tokens, uint64_t id)
 {
-    uint32_t low = 0, high = tokens->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (token_id(&tokens->all[middle]) < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, tokens->count, token_id(&tokens->all[at]) < id);
+    return at;
 }
 
 enum status tokens_merge(struct tokens *tokens, const struct token *token)

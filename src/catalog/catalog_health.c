@@ -11,22 +11,16 @@
 
 #include "ensure.h"
 #include "hash.h"
+#include "bisect.h"
 
 /* --- peers */
 
 static uint32_t peer_search(const struct catalog *catalog, uint64_t id8)
 {
-    uint32_t low = 0, high = catalog->peer_count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (catalog->peers[middle].id8 < id8)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, catalog->peer_count, catalog->peers[at].id8 < id8);
+    return at;
 }
 
 const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t id8)

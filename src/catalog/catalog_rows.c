@@ -3,6 +3,7 @@
 
 #include "catalog_private.h"
 #include "ensure.h"
+#include "bisect.h"
 
 static int rows_compare(const struct catalog_entry *a, const struct catalog_entry *b)
 {
@@ -17,17 +18,10 @@ static int rows_compare(const struct catalog_entry *a, const struct catalog_entr
 
 uint32_t catalog_rows_search(const struct catalog_rows *rows, const struct catalog_entry *entry)
 {
-    uint32_t low = 0, high = rows->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (rows_compare(rows->at[middle], entry) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, rows->count, rows_compare(rows->at[at], entry) < 0);
+    return at;
 }
 
 uint32_t catalog_rows_named(const struct catalog_rows *rows, struct slice name)

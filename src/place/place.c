@@ -32,6 +32,7 @@
 #include "hash.h"
 #include "place_private.h"
 #include "prefix.h"
+#include "bisect.h"
 
 enum place_set { PLACE_BASE, PLACE_TARGET };
 
@@ -85,17 +86,10 @@ void place_delete(struct place *place)
 /* The index of `id8`, or of the first record behind where it would stand. */
 static uint32_t place_search(const struct place *place, uint64_t id8)
 {
-    uint32_t low = 0, high = place->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (id_prefix(&place->records[middle].id) < id8)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, place->count, id_prefix(&place->records[at].id) < id8);
+    return at;
 }
 
 static bool place_holds(const struct place *place, uint32_t index, uint64_t id8)

@@ -16,6 +16,7 @@
 #include "ensure.h"
 #include "hash.h"
 #include "place.h"
+#include "bisect.h"
 
 #define SPACE_DEFAULT "_default"
 #define SPACES_MAX (NAMESPACES_MAX + NAMESPACES_GONE_MAX)
@@ -134,17 +135,10 @@ static struct slice space_name(const struct space_record *record)
 /* The index of a name, or of the first record behind where it would stand. */
 static uint32_t space_search(const struct place_spaces *spaces, struct slice name)
 {
-    uint32_t low = 0, high = spaces->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (slice_compare(space_name(&spaces->records[middle]), name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, spaces->count, slice_compare(space_name(&spaces->records[at]), name) < 0);
+    return at;
 }
 
 /* How many records are deleted, and which of them was first: `first` is spaces->count if none is.

@@ -11,6 +11,7 @@
  * incarnation: these begin at a clock, so it is the oldest, and who tells of it again is not
  * believed. So all peers keep the same ones, in whatever order they hear of them. */
 #include "swim_private.h"
+#include "bisect.h"
 
 struct swim_state swim_merge(struct swim_state a, struct swim_state b)
 {
@@ -25,17 +26,10 @@ struct swim_state swim_merge(struct swim_state a, struct swim_state b)
 
 uint32_t swim_lower(const struct swim *swim, uint64_t id8)
 {
-    uint32_t low = 0, high = swim->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (swim->members[swim->order[middle]].id8 < id8)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    BISECT(at, swim->count, swim->members[swim->order[at]].id8 < id8);
+    return at;
 }
 
 uint32_t swim_slot(const struct swim *swim, uint64_t id8)
