@@ -19,6 +19,7 @@
 
 #include "op.h"
 #include "table.h"
+#include "txn.h"
 
 struct flow;
 
@@ -51,6 +52,15 @@ static inline bool flow_continue(struct flow *flow, const struct op *op)
 {
     flow->op = *op;
     return true;
+}
+
+/* flow_is_committed returns whether a result is that of a transaction whose conditions held. */
+static inline bool flow_is_committed(const struct result *result)
+{
+    struct txn_reply reply;
+
+    return result->status == STATUS_OK && result->value_count > 0 &&
+           txn_reply_open(result->values[0].body, &reply) && reply.is_then;
 }
 
 /* --- locks, semaphores and elections (docs/internals/tables.md#locks) */

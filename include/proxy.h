@@ -76,7 +76,7 @@ enum status proxy_answer_read(struct proxy_head *head, struct slice bytes) MUST_
  * is none. */
 struct slice proxy_field_find(const struct proxy_head *head, struct slice name);
 /* proxy_field_drop takes the fields of a name out. */
-void proxy_field_drop(struct proxy_head *head, const char *name);
+void proxy_field_drop(struct proxy_head *head, struct slice name);
 /* proxy_authenticates_connection returns whether a request uses NTLM or Negotiate (RFC 4559). A
  * server applies such a login to all later requests on the same connection. */
 bool proxy_authenticates_connection(const struct proxy_head *head);

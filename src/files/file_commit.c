@@ -123,7 +123,7 @@ static bool commit_txn_done(struct flow *flow, const struct result *result)
 
     if (result->status != STATUS_OK)
         return commit_error(write, result);
-    if (file_txn_is_applied(result))
+    if (flow_is_committed(result))
         return file_finish(base, FILE_OK);
     if (write->pinned != 0)
         return commit_fail(write, FILE_PRECONDITION);

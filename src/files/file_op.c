@@ -229,14 +229,6 @@ bool file_txn(struct file_flow *flow, flow_step *step, const struct change *chan
     return true;
 }
 
-bool file_txn_is_applied(const struct result *result)
-{
-    struct txn_reply reply;
-
-    return result->status == STATUS_OK && result->value_count > 0 &&
-           txn_reply_open(result->values[0].body, &reply) && reply.is_then;
-}
-
 bool file_record_close(struct file_flow *flow, flow_step *step, struct slice key, uint64_t revision,
                        struct slice value)
 {

@@ -95,7 +95,7 @@ static bool upload_aborted(struct flow *flow, const struct result *result)
 
     if (result->status != STATUS_OK)
         return file_fail(base, result);
-    return file_finish(base, file_txn_is_applied(result) ? FILE_OK : FILE_NO_UPLOAD);
+    return file_finish(base, flow_is_committed(result) ? FILE_OK : FILE_NO_UPLOAD);
 }
 
 static bool upload_abort(struct flow *flow, const struct result *result)

@@ -106,10 +106,8 @@ struct change {
     bool may_expire;     /* it gets the TTL of its namespace */
     uint64_t expires_ms; /* otherwise its expiry; 0: none */
 };
-/* file_txn prepares a transaction. file_txn_is_applied returns whether its conditions held, if the
- * result is STATUS_OK. */
+/* file_txn prepares a transaction. */
 bool file_txn(struct file_flow *flow, flow_step *step, const struct change *changes, size_t count);
-bool file_txn_is_applied(const struct result *result);
 /* file_record_close prepares the transaction that replaces the record `key` of an upload by one for
  * the collector. With a revision other than 0, the record must be unchanged. */
 bool file_record_close(struct file_flow *flow, flow_step *step, struct slice key, uint64_t revision,

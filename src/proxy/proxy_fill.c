@@ -18,7 +18,7 @@ static struct blob *head_of_copy(struct proxy_head *head, uint64_t wall_ms)
     date_http(wall_ms, date + 6);
     if (!proxy_value(head, "date").data)
         told.lines = slice_text(date);
-    proxy_field_drop(head, "age");
+    proxy_field_drop(head, slice_text("age"));
     head->is_chunked = head->has_length = false;
     proxy_answer_write(head, &told, &out);
     if (out.is_full || proxy_answer_read(&again, writer_done(&out)) != STATUS_OK)
@@ -95,7 +95,7 @@ static void copy_freshen(struct proxy_visit *visit, const struct proxy_head *new
             continue;
         (void)snprintf(name, sizeof(name), "%.*s", (int)said.size, (const char *)said.data);
         if (proxy_value(news, name).data == news->fields[i].value.data)
-            proxy_field_drop(&head, name); /* the first of its name: the old ones go */
+            proxy_field_drop(&head, said); /* the first of its name: the old ones go */
     }
     for (unsigned i = 0; i < news->count && head.count < PROXY_FIELDS_MAX; i++)
         if (is_updated(&news->fields[i]))

@@ -156,16 +156,6 @@ static bool filter_compress(struct proxy_filter *filter, uint8_t *bytes, size_t 
 
 /* --- headers */
 
-static void filter_remove(struct proxy_head *head, struct slice name)
-{
-    unsigned kept = 0;
-
-    for (unsigned i = 0; i < head->count; i++)
-        if (service_name_compare(head->fields[i].name, name) != 0)
-            head->fields[kept++] = head->fields[i];
-    head->count = kept;
-}
-
 /* Applies the route's headers to the parsed fields. An error keeps its own caching headers, so that
  * a long lifetime that is meant for the content does not apply to it. */
 static bool filter_set_headers(struct proxy_head *head, struct slice headers)
@@ -176,7 +166,7 @@ static bool filter_set_headers(struct proxy_head *head, struct slice headers)
         if (head->status >= 400 &&
             (text_is_word(name, "cache-control") || text_is_word(name, "expires")))
             continue;
-        filter_remove(head, name);
+        proxy_field_drop(head, name);
         if (value.size > 0 && head->count == PROXY_FIELDS_MAX)
             return false;
         if (value.size > 0)
@@ -218,8 +208,8 @@ static bool filter_write_head(struct proxy_filter *filter, struct proxy_head *he
     bool is_compressible, is_coded;
 
     if (is_private) { /* a CDN prefers these to Cache-Control */
-        filter_remove(head, slice_text("cdn-cache-control"));
-        filter_remove(head, slice_text("surrogate-control"));
+        proxy_field_drop(head, slice_text("cdn-cache-control"));
+        proxy_field_drop(head, slice_text("surrogate-control"));
     }
     if (!filter_set_headers(head, headers))
         return false;

@@ -350,12 +350,12 @@ enum status proxy_answer_read(struct proxy_head *head, struct slice bytes)
 
 /* --- questions about a head */
 
-void proxy_field_drop(struct proxy_head *head, const char *name)
+void proxy_field_drop(struct proxy_head *head, struct slice name)
 {
     unsigned kept = 0;
 
     for (unsigned i = 0; i < head->count; i++)
-        if (!text_is_word(head->fields[i].name, name))
+        if (service_name_compare(head->fields[i].name, name) != 0)
             head->fields[kept++] = head->fields[i];
     head->count = kept;
 }

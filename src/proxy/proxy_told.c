@@ -12,7 +12,7 @@ static void head_without_body(struct proxy_head *head)
     head->status = 304;
     head->reason = slice_text("Not Modified");
     for (unsigned i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
-        proxy_field_drop(head, fields[i]);
+        proxy_field_drop(head, slice_text(fields[i]));
 }
 
 void proxy_cache_tell(const struct proxy_visit *visit, struct proxy_head *head)
@@ -31,7 +31,7 @@ void proxy_cache_tell(const struct proxy_visit *visit, struct proxy_head *head)
         head->reason =
             slice_text(visit->part.size > 0 ? "Partial Content" : "Range Not Satisfiable");
         if (visit->part.size == 0) /* an empty body is not valid in any coding */
-            proxy_field_drop(head, "content-encoding");
+            proxy_field_drop(head, slice_text("content-encoding"));
     }
 }
 

@@ -283,8 +283,8 @@ void proxy_cache_ask(const struct proxy_visit *visit, struct proxy_head *head, s
 
     if (!visit->asked || (!visit->copy && !page_is_cacheable(visit->page, visit->shown)))
         return;
-    proxy_field_drop(head, "if-none-match");
-    proxy_field_drop(head, "if-modified-since");
+    proxy_field_drop(head, slice_text("if-none-match"));
+    proxy_field_drop(head, slice_text("if-modified-since"));
     if (!visit->copy || proxy_answer_read(&kept, blob_slice(visit->copy->head)) != STATUS_OK)
         return;
     tag = proxy_value(&kept, "etag");

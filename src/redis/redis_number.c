@@ -194,6 +194,15 @@ uint64_t redis_draw(const struct redis_call *call, uint64_t turn, uint64_t bound
     return prng_below(&prng, bound);
 }
 
+bool redis_arg_pop_count(struct redis_call *call, int64_t *count)
+{
+    if (call->count > 3)
+        return reply_refuse(call, REPLY_SYNTAX);
+    if (call->count == 3 && (!redis_integer(call->args[2], count) || *count < 0))
+        return reply_refuse(call, REPLY_NOT_POSITIVE);
+    return true;
+}
+
 bool redis_word(struct slice text, const char *word)
 {
     return text_word_compare(text, word) == 0;

@@ -283,6 +283,8 @@ bool redis_when(struct redis_call *call, uint32_t index, unsigned unit, uint64_t
 bool redis_integer(struct slice text, int64_t *number);
 /* redis_arg_integer reads one of a command; false: an error is replied. */
 bool redis_arg_integer(struct redis_call *call, uint32_t index, int64_t *number);
+/* redis_arg_pop_count reads the optional count of SPOP and ZPOPMIN. False: an error is replied. */
+bool redis_arg_pop_count(struct redis_call *call, int64_t *count);
 /* redis_digits writes a number and returns it; `room` has REDIS_NUMBER_ROOM bytes. */
 struct slice redis_digits(int64_t number, uint8_t *room);
 /* redis_add_decimal adds two decimal numbers exactly. NULL; or the error. */

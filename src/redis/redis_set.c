@@ -90,15 +90,7 @@ void redis_cmd_spop(struct redis_call *call)
     struct redis_at at;
     int64_t wanted = 1;
 
-    if (call->count > 3) {
-        reply_error(call, REPLY_SYNTAX);
-        return;
-    }
-    if (call->count == 3 && (!redis_integer(call->args[2], &wanted) || wanted < 0)) {
-        reply_error(call, REPLY_NOT_POSITIVE);
-        return;
-    }
-    if (!redis_open(call, REDIS_SET, &set))
+    if (!redis_arg_pop_count(call, &wanted) || !redis_open(call, REDIS_SET, &set))
         return;
     if ((uint64_t)wanted > set.seqs[0].count)
         wanted = (int64_t)set.seqs[0].count;

@@ -126,11 +126,10 @@ struct stream_range {
     bool is_back;
 };
 void stream_say_range(const struct stream *stream, const struct stream_range *range);
-/* stream_refuse replies an error with a name for each "%". stream_sub finds a subcommand and looks
- * whether it has as many arguments as it needs; NULL: an error is replied. */
+/* stream_refuse replies an error with a name for each "%". stream_sub runs a subcommand, or refuses
+ * it if it is unknown or has the wrong number of arguments. */
 void stream_refuse(struct redis_call *call, const char *text, struct slice a, struct slice b);
-const struct stream_subcommand *stream_sub(struct redis_call *call,
-                                           const struct stream_subcommand *subs);
+void stream_sub(struct redis_call *call, const struct stream_subcommand *subs);
 void stream_refuse_sub(struct redis_call *call);
 
 /* --- redis_stream_group.c */

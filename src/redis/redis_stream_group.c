@@ -191,10 +191,8 @@ void redis_cmd_xgroup(struct redis_call *call)
         {"setid", -5, group_setid},
         {NULL, 0, NULL},
     };
-    const struct stream_subcommand *sub = stream_sub(call, subs);
 
-    if (sub)
-        sub->run(call);
+    stream_sub(call, subs);
 }
 
 /* --- XREADGROUPOF key group consumer [COUNT n] [NOACK] id: XREADGROUP of one stream. XNEWS tells

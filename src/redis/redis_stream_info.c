@@ -275,8 +275,6 @@ void redis_cmd_xinfo(struct redis_call *call)
         {"stream", -3, info_stream},
         {NULL, 0, NULL},
     };
-    const struct stream_subcommand *sub = stream_sub(call, subs);
 
-    if (sub)
-        sub->run(call);
+    stream_sub(call, subs);
 }

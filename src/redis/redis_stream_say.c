@@ -196,24 +196,22 @@ void stream_refuse_sub(struct redis_call *call)
                   call->args[1], say_upper(call));
 }
 
-const struct stream_subcommand *stream_sub(struct redis_call *call,
-                                           const struct stream_subcommand *subs)
+void stream_sub(struct redis_call *call, const struct stream_subcommand *subs)
 {
     const struct stream_subcommand *sub = subs;
 
     while (sub->name && !redis_word(call->args[1], sub->name))
         sub++;
-    if (!sub->name) {
+    if (!sub->name)
         stream_refuse(call, "ERR unknown subcommand '%'. Try % HELP.", call->args[1],
                       say_upper(call));
-        return NULL;
-    }
-    if (sub->arity > 0 ? call->count == (uint32_t)sub->arity : call->count >= (uint32_t)-sub->arity)
-        return sub;
-    stream_refuse(call,
-                  redis_word(call->args[0], "xinfo")
-                      ? "ERR wrong number of arguments for 'xinfo|%' command"
-                      : "ERR wrong number of arguments for 'xgroup|%' command",
-                  slice_text(sub->name), SLICE_NONE);
-    return NULL;
+    else if (sub->arity > 0 ? call->count == (uint32_t)sub->arity
+                            : call->count >= (uint32_t)-sub->arity)
+        sub->run(call);
+    else
+        stream_refuse(call,
+                      redis_word(call->args[0], "xinfo")
+                          ? "ERR wrong number of arguments for 'xinfo|%' command"
+                          : "ERR wrong number of arguments for 'xgroup|%' command",
+                      slice_text(sub->name), SLICE_NONE);
 }

@@ -367,15 +367,7 @@ static void zset_pop(struct redis_call *call, bool is_last)
     struct redis_parts zset;
     int64_t wanted = 1;
 
-    if (call->count > 3) {
-        reply_error(call, REPLY_SYNTAX);
-        return;
-    }
-    if (call->count == 3 && (!redis_integer(call->args[2], &wanted) || wanted < 0)) {
-        reply_error(call, REPLY_NOT_POSITIVE);
-        return;
-    }
-    if (!zset_open(call, &zset))
+    if (!redis_arg_pop_count(call, &wanted) || !zset_open(call, &zset))
         return;
     if ((uint64_t)wanted > zset.seqs[1].count)
         wanted = (int64_t)zset.seqs[1].count;

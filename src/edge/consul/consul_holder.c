@@ -81,7 +81,7 @@ static bool holder_released(struct flow *flow, const struct result *result)
     struct consul_holders *holders = &consul_keys_of(flow)->holders;
     struct holder first;
 
-    if (result->status == STATUS_OK && (flow->op.kind != OP_UPDATE || consul_is_committed(result)))
+    if (result->status == STATUS_OK && (flow->op.kind != OP_UPDATE || flow_is_committed(result)))
         return holder_next(flow, result);
     if (!consul_is_read(result) && result->status != STATUS_PRECONDITION)
         return false;

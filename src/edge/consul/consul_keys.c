@@ -139,11 +139,3 @@ bool consul_commit(struct flow *flow, flow_step *step)
 
     return consul_next(flow, &op, step);
 }
-
-bool consul_is_committed(const struct result *result)
-{
-    struct txn_reply reply;
-
-    return result->status == STATUS_OK && result->value_count > 0 &&
-           txn_reply_open(result->values[0].body, &reply) && reply.is_then;
-}

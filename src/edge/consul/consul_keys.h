@@ -141,11 +141,9 @@ bool consul_keys_refuse(struct edge_answer *answer);
 uint32_t consul_wait_ms(struct flow *flow, bool polls);
 /* consul_get_op returns a linearizable read. */
 struct op consul_get_op(const struct consul_keys *keys, struct slice ns, struct slice key);
-/* consul_part_add appends a part to the transaction in `keys->request`. consul_commit sends it, and
- * consul_is_committed returns whether the result says that its conditions held. */
+/* consul_part_add appends a part to the transaction in `keys->request`. consul_commit sends it. */
 void consul_part_add(struct consul_keys *keys, const struct txn_part *part);
 bool consul_commit(struct flow *flow, flow_step *step);
-bool consul_is_committed(const struct result *result);
 
 /* consul_is_read returns whether a read has succeeded, even if it has found nothing. */
 static inline bool consul_is_read(const struct result *result)

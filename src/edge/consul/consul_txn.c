@@ -107,7 +107,7 @@ static bool txn_committed(struct flow *flow, const struct result *result)
     if (result->status != STATUS_OK)
         return false;
     txn_of(flow)->at = 0;
-    return consul_is_committed(result) ? txn_next_index(flow) : txn_retry(flow);
+    return flow_is_committed(result) ? txn_next_index(flow) : txn_retry(flow);
 }
 
 static struct slice txn_meta(struct consul_keys *keys, const struct consul_txn_key *key)
