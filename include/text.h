@@ -20,6 +20,17 @@ static inline uint8_t text_lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? c | 0x20 : c;
 }
+static inline bool text_is_digit(int c)
+{
+    return c >= '0' && c <= '9';
+}
+/* text_hex_digit returns the value of a hex digit in either case, or -1. */
+static inline int text_hex_digit(uint8_t c)
+{
+    if (text_is_digit(c))
+        return c - '0';
+    return text_lower(c) >= 'a' && text_lower(c) <= 'f' ? text_lower(c) - 'a' + 10 : -1;
+}
 /* text_is_word returns whether a text equals `word`, ignoring case. */
 static inline bool text_is_word(struct slice text, const char *word)
 {

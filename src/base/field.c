@@ -1,6 +1,7 @@
 /* field.c: characters of HTTP. Values are long and plain as a rule: eight bytes are looked at once.
  */
 #include "field.h"
+#include "text.h"
 
 #define EVERY_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
 
@@ -57,14 +58,11 @@ size_t field_hex(struct slice text, uint64_t *number)
 
     *number = 0;
     for (; digits < text.size; digits++) {
-        uint8_t digit = text.data[digits], low = digit | 0x20;
+        int digit = text_hex_digit(text.data[digits]);
 
-        if (digit >= '0' && digit <= '9')
-            *number = *number << 4 | (digit - '0');
-        else if (low >= 'a' && low <= 'f')
-            *number = *number << 4 | (low - 'a' + 10u);
-        else
+        if (digit < 0)
             break;
+        *number = *number << 4 | (unsigned)digit;
     }
     return digits;
 }

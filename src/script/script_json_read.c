@@ -1,6 +1,7 @@
 /* script_json_read.c: cjson.decode. It reads a little more than JSON: numbers in hexadecimal, inf
  * and nan, unless the script has switched that off. Errors have the words that Redis has. */
 #include "script_room.h"
+#include "text.h"
 #include <stdlib.h>
 
 struct json_text {
@@ -67,15 +68,11 @@ static int32_t json_hex(const struct json_text *text, size_t at)
     int32_t value = 0;
 
     for (size_t i = at; i < at + 4; i++) {
-        uint8_t digit = i < text->all.size ? text->all.data[i] : 0;
-        uint8_t letter = digit | 0x20;
+        int digit = i < text->all.size ? text_hex_digit(text->all.data[i]) : -1;
 
-        if (digit >= '0' && digit <= '9')
-            value = value * 16 + digit - '0';
-        else if (letter >= 'a' && letter <= 'f')
-            value = value * 16 + letter - 'a' + 10;
-        else
+        if (digit < 0)
             return -1;
+        value = value * 16 + digit;
     }
     return value;
 }

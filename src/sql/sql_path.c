@@ -1,11 +1,7 @@
 /* sql_path.c: follows JSON paths, such as $.a."b c"[0][#-1], with the syntax of SQLite 3.40. A
  * label matches a name however each of them is escaped, so Köln finds "K\u00f6ln". */
 #include "sql_document.h"
-
-static bool path_is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
+#include "text.h"
 
 static struct slice without_quotes(struct slice text)
 {
@@ -104,8 +100,8 @@ static int path_step_index(struct sql_path *path, const char *at, char close)
     uint64_t index = 0;
 
     if (is_from_end)
-        at += at[1] == '-' && path_is_digit(at[2]) ? 2 : 1;
-    for (; path_is_digit(*at) && at[-(at > begin)] != '#'; at++)
+        at += at[1] == '-' && text_is_digit(at[2]) ? 2 : 1;
+    for (; text_is_digit(*at) && at[-(at > begin)] != '#'; at++)
         index = index > UINT32_MAX ? index : index * 10 + (uint64_t)(*at - '0');
     path->state = PATH_MISSING;
     if (code != SQLITE_OK || (is_from_end && (!is_array || index > array->count)))
@@ -152,7 +148,7 @@ int sql_path_find_operand(struct sql_path *path, struct sql_document *document, 
     *path = (struct sql_path){.document = document, .rest = text + (*text == '$')};
     if (*text == '$' || *text == '[')
         return path_finish(path, SQLITE_OK);
-    if (path_is_digit(*text) && (is_number || sql_node_kind(document, 0) != '{'))
+    if (text_is_digit(*text) && (is_number || sql_node_kind(document, 0) != '{'))
         return path_step_index(path, text, 0);
     return path_finish(path, path_step_label(path, text));
 }

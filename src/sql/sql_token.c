@@ -3,17 +3,13 @@
 #include <sodium.h>
 
 #include "sql_private.h"
+#include "text.h"
 
 #define PADDING 4 /* tokens of the kind TOKEN_END on each side */
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool is_word(char c)
 {
-    return is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || c == '$' ||
+    return text_is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || c == '$' ||
            (c & 0x80);
 }
 
@@ -56,14 +52,14 @@ static const char *read_token(const char *at, struct sql_token *token, uint8_t *
 
     if (strchr("'\"`[", *at))
         return read_quoted(at, token, names);
-    if (is_digit(*at) || (*at == '.' && is_digit(at[1]))) {
+    if (text_is_digit(*at) || (*at == '.' && text_is_digit(at[1]))) {
         token->kind = TOKEN_NUMBER;
         while (is_word(*at) || *at == '.' ||
                ((*at == '+' || *at == '-') && (at[-1] | 0x20) == 'e' && (start[1] | 0x20) != 'x'))
             at++;
     } else if (strchr("?:@$", *at)) {
         token->kind = TOKEN_PARAMETER;
-        for (at++; *start == '?' ? is_digit(*at) : is_word(*at);)
+        for (at++; *start == '?' ? text_is_digit(*at) : is_word(*at);)
             at++;
     } else if (is_word(*at)) {
         token->kind = TOKEN_WORD;

@@ -4,11 +4,6 @@
 #include <strings.h>
 #include "edge_http.h"
 
-static bool edge_is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
 /* Exactly four decimal numbers up to 255: "127.1" or "0x7f.1" are names, and not ours. */
 static bool edge_is_ipv4(struct slice text)
 {
@@ -23,7 +18,7 @@ static bool edge_is_ipv4(struct slice text)
             continue;
         }
         number = number * 10 + (unsigned)(text.data[i] - '0');
-        if (!edge_is_digit(text.data[i]) || ++digits > 3 || number > 255)
+        if (!text_is_digit(text.data[i]) || ++digits > 3 || number > 255)
             return false;
     }
     return dots == 3 && digits > 0;
@@ -38,7 +33,7 @@ static bool edge_is_ipv6(struct slice text)
         uint8_t c = text.data[i];
 
         colons += c == ':';
-        if (!edge_is_digit(c) && c != ':' && c != '.' && !((c | 0x20) >= 'a' && (c | 0x20) <= 'f'))
+        if (!text_is_digit(c) && c != ':' && c != '.' && !((c | 0x20) >= 'a' && (c | 0x20) <= 'f'))
             return false;
     }
     return colons >= 2 && colons <= 7 && text.size <= 45;
@@ -50,7 +45,7 @@ static bool edge_host_split(struct slice host, struct slice *name)
     size_t at = host.size;
     unsigned port = 0;
 
-    while (at > 0 && edge_is_digit(host.data[at - 1]))
+    while (at > 0 && text_is_digit(host.data[at - 1]))
         at--;
     *name = host;
     if (at == 0 || host.data[at - 1] != ':')

@@ -131,7 +131,7 @@ static void attributes_put_encoding(struct buffer *out, struct slice list)
     while (list.size > 0) {
         struct slice coding = s3_split(&list, ',');
 
-        if (s3_is_any_case(s3_trim(coding), slice_text("aws-chunked")))
+        if (text_is_word(s3_trim(coding), "aws-chunked"))
             continue;
         s3_put(out, out->size > start ? "," : "");
         s3_add(out, out->size > start ? coding : s3_trim(coding));

@@ -21,7 +21,7 @@ static const struct {
 enum s3_algorithm s3_checksum_named(struct slice header)
 {
     for (enum s3_algorithm algorithm = SUM_CRC32C; algorithm < SUMS; algorithm++)
-        if (s3_is_any_case(header, slice_text(ALGORITHMS[algorithm].header)))
+        if (text_is_word(header, ALGORITHMS[algorithm].header))
             return algorithm;
     return SUM_NONE;
 }

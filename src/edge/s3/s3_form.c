@@ -37,7 +37,7 @@ static struct slice form_parameter(struct slice header, const char *name)
         } else {
             value = s3_trim(s3_split(&header, ';'));
         }
-        if (s3_is_any_case(found, slice_text(name)))
+        if (text_is_word(found, name))
             return value;
     }
     return slice_text("");
@@ -237,8 +237,8 @@ bool s3_post_object(struct s3_request *request)
     struct slice boundary = form_parameter(type, "boundary");
     struct s3_form *form = &request->form;
 
-    if (!s3_is_any_case(s3_trim(s3_split(&type, ';')), slice_text("multipart/form-data")) ||
-        boundary.size == 0 || boundary.size > BOUNDARY_MAX)
+    if (!text_is_word(s3_trim(s3_split(&type, ';')), "multipart/form-data") || boundary.size == 0 ||
+        boundary.size > BOUNDARY_MAX)
         return form_malformed(request, "a POST to a bucket must be multipart/form-data");
     if (s3_find(&request->headers, "if-match") || s3_find(&request->headers, "if-none-match") ||
         s3_find(&request->headers, "content-md5"))

@@ -245,9 +245,7 @@ static inline bool s3_is(struct slice text, const char *word)
 {
     return slice_equal(text, slice_text(word));
 }
-/* s3_is_any_case compares two texts without regard to the case of ASCII letters. */
-bool s3_is_any_case(struct slice text, struct slice word);
-/* s3_word_any_case returns the word of a space-separated list that matches `text` in that way, or
+/* s3_word_any_case returns the word of a space-separated list that equals `text`, ignoring case, or
  * an empty slice. */
 struct slice s3_word_any_case(const char *list, struct slice text);
 static inline struct slice s3_slice(const struct buffer *buffer)

@@ -3,19 +3,13 @@
 
 #include "s3_impl.h"
 
-bool s3_is_any_case(struct slice text, struct slice word)
-{
-    return text.size == word.size &&
-           (text.size == 0 ||
-            strncasecmp((const char *)text.data, (const char *)word.data, text.size) == 0);
-}
-
 struct slice s3_word_any_case(const char *list, struct slice text)
 {
     for (struct slice rest = slice_text(list); rest.size > 0;) {
         struct slice word = s3_split(&rest, ' ');
 
-        if (s3_is_any_case(text, word))
+        if (text.size == word.size &&
+            strncasecmp((const char *)text.data, (const char *)word.data, word.size) == 0)
             return word;
     }
     return slice_text("");

@@ -4,15 +4,6 @@
 #include "text.h"
 #include "ensure.h"
 
-static int edge_hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 bool edge_path_takes(struct slice path, size_t *at, char letter)
 {
     size_t left = path.size - *at;
@@ -22,8 +13,8 @@ bool edge_path_takes(struct slice path, size_t *at, char letter)
         ++*at;
         return true;
     }
-    if (left < 3 || text[0] != '%' || letter == '/' || edge_hex_value(text[1]) != letter >> 4 ||
-        edge_hex_value(text[2]) != (letter & 15))
+    if (left < 3 || text[0] != '%' || letter == '/' || text_hex_digit(text[1]) != letter >> 4 ||
+        text_hex_digit(text[2]) != (letter & 15))
         return false;
     *at += 3;
     return true;
@@ -47,8 +38,8 @@ bool edge_percent_decode(struct buffer *text, struct slice raw, char plus, struc
         uint8_t c = raw.data[i];
 
         if (c == '%') {
-            int high = i + 2 < raw.size ? edge_hex_value(raw.data[i + 1]) : -1;
-            int low = i + 2 < raw.size ? edge_hex_value(raw.data[i + 2]) : -1;
+            int high = i + 2 < raw.size ? text_hex_digit(raw.data[i + 1]) : -1;
+            int low = i + 2 < raw.size ? text_hex_digit(raw.data[i + 2]) : -1;
 
             if (high < 0 || low < 0)
                 return false;
