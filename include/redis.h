@@ -106,4 +106,11 @@ const char *redis_type_name(struct slice body);
 /* Returns the bytes that GETRANGE selects. Negative positions count from the end. */
 struct slice redis_substring(struct slice text, int64_t from, int64_t to);
 
+/* redis_arity_fits returns whether a command may have `count` arguments, including its name. An
+ * arity of -n means at least n. */
+static inline bool redis_arity_fits(int arity, uint32_t count)
+{
+    return arity > 0 ? count == (uint32_t)arity : count >= (uint32_t)-arity;
+}
+
 #endif

@@ -338,9 +338,7 @@ bool run_command(struct redis_run *run, const struct run_call *call, struct slic
 
     if (!command) /* perhaps an internal command */
         return at > 0 && run_on_key(run, call, at, reply);
-    if ((command->arity > 0 ? call->count != (uint32_t)command->arity
-                            : call->count < (uint32_t)-command->arity) ||
-        (call->is_read_only && command->writes))
+    if (!redis_arity_fits(command->arity, call->count) || (call->is_read_only && command->writes))
         return false;
     if (run_has_parts(command, call->count) && (at == 0 || call->count > 2))
         return run_parts(run, call, command, reply);

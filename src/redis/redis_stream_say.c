@@ -205,8 +205,7 @@ void stream_sub(struct redis_call *call, const struct stream_subcommand *subs)
     if (!sub->name)
         stream_refuse(call, "ERR unknown subcommand '%'. Try % HELP.", call->args[1],
                       say_upper(call));
-    else if (sub->arity > 0 ? call->count == (uint32_t)sub->arity
-                            : call->count >= (uint32_t)-sub->arity)
+    else if (redis_arity_fits(sub->arity, call->count))
         sub->run(call);
     else
         stream_refuse(call,

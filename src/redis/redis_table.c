@@ -137,9 +137,7 @@ void redis_call_make(struct redis_call *call)
     if (!command)
         reply_error(call,
                     "ERR the peer that stores this key does not support the command: upgrade it");
-    else if (call->count <= command->key ||
-             (command->arity > 0 ? call->count != (uint32_t)command->arity
-                                 : call->count < (uint32_t)-command->arity))
+    else if (call->count <= command->key || !redis_arity_fits(command->arity, call->count))
         reply_error(call, "ERR wrong number of arguments");
     else if (command->writes && call->edit->events)
         redis_event_run(call, command->name, command->run);

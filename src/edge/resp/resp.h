@@ -439,8 +439,6 @@ void resp_args(struct resp_call *call);
  * false if it is incomplete, unknown or very long. It overwrites the arguments of all other calls.
  */
 bool resp_read_ahead(struct resp_call *next, size_t *at);
-/* Returns whether a command has a valid number of arguments. */
-bool resp_has_arity(const struct resp_call *call);
 /* resp_op_reset initializes call->op to the state from which a command builds its request. */
 void resp_op_reset(struct resp_call *call);
 /* resp_args_part has a new part take the next arguments of its command, which resp_keep copied. */

@@ -82,13 +82,6 @@ bool resp_read_ahead(struct resp_call *next, size_t *at)
     return true;
 }
 
-bool resp_has_arity(const struct resp_call *call)
-{
-    int arity = call->command->arity;
-
-    return arity > 0 ? call->count == (uint32_t)arity : call->count >= (uint32_t)-arity;
-}
-
 /* Reads `count` arguments out of a copy, to stand from place `at` on. */
 static void args_take(struct edge *edge, struct reader *in, uint32_t at, uint32_t count)
 {

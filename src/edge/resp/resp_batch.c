@@ -64,7 +64,7 @@ static bool batch_takes(struct resp_call *call, struct slice *key)
     const struct resp_command *command = call->command;
     unsigned at = redis_key_at(slice_text(command->name));
 
-    if (at == 0 || at >= call->count || !resp_has_arity(call) ||
+    if (at == 0 || at >= call->count || !redis_arity_fits(call->command->arity, call->count) ||
         (command->render != resp_value && !resp_is_edit(call)) ||
         (command->scope != SCOPE_READ && !batch_is_short(call)))
         return false;
@@ -168,9 +168,9 @@ static bool batch_add_set(struct resp_call *call)
     struct txn_part part;
     uint8_t expiry[16];
 
-    if (call->command->build != resp_set || !resp_has_arity(call) || !batch_is_short(call) ||
-        !batch_may_use(call, call->args[1]) || resp_set(call) != RESP_OP || op->kind != OP_PUT ||
-        op->condition != 0)
+    if (call->command->build != resp_set || !redis_arity_fits(call->command->arity, call->count) ||
+        !batch_is_short(call) || !batch_may_use(call, call->args[1]) || resp_set(call) != RESP_OP ||
+        op->kind != OP_PUT || op->condition != 0)
         return false;
     bytes_store_u64(expiry, op->kv.ttl_ms);
     bytes_store_u64(expiry + 8, op->kv.expires_ms);

@@ -5,6 +5,7 @@
  * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
  * commands can run as one op (resp_program.c, resp_batch.c). */
 #include "resp_run.h"
+#include "redis.h"
 #include <stdlib.h>
 
 #define STRANGER_ARGS 10u   /* of a client that has yet to show a token: HELLO 3 AUTH ... */
@@ -34,8 +35,7 @@ static bool resp_is_paused(const struct resp *resp, const struct slice *args, ui
     const struct resp_command *command = resp->last;
 
     if (resp->base.now >= peer->paused_until || !command || resp_is_stranger(&resp->base) ||
-        (command->arity > 0 ? count != (uint32_t)command->arity
-                            : count < (uint32_t)-command->arity))
+        !redis_arity_fits(command->arity, count))
         return false;
     if (peer->pauses_reads)
         return command->render != resp_client && command->render != resp_auth;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "resp_run.h"
+#include "redis.h"
 
 #define PROGRAM_COMMANDS_MAX 1024u
 #define INPUT_SIZE_MOST (256u << 10) /* bytes of input, after which no further unit is added */
@@ -108,7 +109,7 @@ static bool encode_command(struct encoder *encoder, bool is_in_block)
     struct resp_call *call = &encoder->call;
     const struct resp_command *command = call->command;
 
-    if (!resp_has_arity(call) ||
+    if (!redis_arity_fits(call->command->arity, call->count) ||
         !(program_takes(call) ||
           (is_in_block && (command->render == resp_published || command->render == resp_time))))
         return false;

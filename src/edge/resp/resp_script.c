@@ -150,8 +150,7 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
         return false;
     if (!command)
         error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
-    else if (command->arity > 0 ? here->count != (uint32_t)command->arity
-                                : here->count < (uint32_t)-command->arity)
+    else if (!redis_arity_fits(command->arity, here->count))
         error = "Wrong number of args calling Redis command from script";
     else if (command->build == resp_take || strcmp(command->name, "blmove") == 0 ||
              strcmp(command->name, "brpoplpush") == 0)
@@ -228,11 +227,9 @@ static bool script_put(struct resp_call *call, const struct script_input *input,
 {
     struct slice *args =
         resp_peer(call->conn->edge)->args; /* the text takes the place of the number */
-    bool is_good;
 
     args[2] = input->text;
-    is_good = redis_step_put(text, EDIT_SCRIPT, call->resp->is_resp3, args + 2, call->count - 2);
-    return is_good;
+    return redis_step_put(text, EDIT_SCRIPT, call->resp->is_resp3, args + 2, call->count - 2);
 }
 
 RESP_BUILD(resp_eval)

@@ -4,6 +4,7 @@
 
 #include "glob.h"
 #include "resp.h"
+#include "redis.h"
 
 static const struct resp_command RESP_COMMANDS[] = {
 #define COMMAND(...) {__VA_ARGS__},
@@ -189,7 +190,7 @@ static enum resp_verdict table_get_keys(struct resp_call *call)
     keys = table_keys_of(command);
     if (keys.step == 0 && !movable)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "The command has no key arguments");
-    if (command->arity > 0 ? count != command->arity : count < -command->arity)
+    if (!redis_arity_fits(command->arity, (uint32_t)count))
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "Invalid number of arguments specified for command");
     more = movable ? table_find_movable(movable, args, (uint32_t)count, &first) : 0;
