@@ -89,8 +89,7 @@
     16384 /* bytes of a frame's body in one record: a value never delays a ping */
 #define FRAME_BODY_MAX (OBJECT_SIZE_MAX + 65536u) /* bytes of one reassembled message */
 #define CONTROL_SIZE_MAX (1u << 20)               /* bytes of a control message */
-#define RECORD_SENT_SIZE 8 /* bytes in front of the frames of a record: when it left */
-#define LINKS_PER_PEER_MAX 2
+#define RECORD_SENT_SIZE 8           /* bytes in front of the frames of a record: when it left */
 #define SEEDS_MAX 64                 /* no reason but a bound */
 #define MESSAGES_PER_DATAGRAM_MAX 64 /* the smallest message takes 20 bytes */
 

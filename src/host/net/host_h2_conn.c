@@ -9,9 +9,8 @@
 #include "os/host_sys.h"
 #include "core/host_watch.h"
 
-#define READS_MAX 4u          /* per event */
-#define OUT_SIZE (64u << 10)  /* bytes that are written at once */
-#define FRAME_MAX (17u << 10) /* bytes: 16384 and what stands before them, or a head */
+#define READS_MAX 4u         /* per event */
+#define OUT_SIZE (64u << 10) /* bytes that are written at once */
 
 /* --- what the library says */
 
