@@ -505,9 +505,20 @@ bool resp_is_edit(const struct resp_call *call);
 /* resp_edit_name is what a command about several keys asks of each: GET for MGET. */
 const char *resp_edit_name(const struct resp_command *command);
 /* resp_edit_ask makes call->op of steps for its key. */
-void resp_edit_ask(struct resp_call *call, struct slice steps);
+static inline void resp_edit_ask(struct resp_call *call, struct slice steps)
+{
+    call->op->kind = OP_UPDATE;
+    call->op->kv.update = UPDATE_EDIT;
+    call->op->kv.returns_value = true;
+    call->op->kv.body = steps;
+}
 /* resp_txn_ask makes call->op a transaction of `parts`. */
-void resp_txn_ask(struct resp_call *call, struct slice parts);
+static inline void resp_txn_ask(struct resp_call *call, struct slice parts)
+{
+    resp_edit_ask(call, parts);
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = true;
+}
 /* resp_steps_clear empties a slot's text, to take the steps or parts of an op. */
 static inline void resp_steps_clear(struct buffer *text)
 {

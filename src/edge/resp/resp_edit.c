@@ -32,21 +32,6 @@ const char *resp_edit_name(const struct resp_command *command)
                                                 : command->name;
 }
 
-void resp_edit_ask(struct resp_call *call, struct slice steps)
-{
-    call->op->kind = OP_UPDATE;
-    call->op->kv.update = UPDATE_EDIT;
-    call->op->kv.returns_value = true;
-    call->op->kv.body = steps;
-}
-
-void resp_txn_ask(struct resp_call *call, struct slice parts)
-{
-    resp_edit_ask(call, parts);
-    call->op->kv.update = UPDATE_TXN;
-    call->op->kv.is_multi_row = true;
-}
-
 bool resp_is_keyless_help(const struct resp_call *call)
 {
     return call->count == 2 && resp_is_word(call->args[1], "help") &&
