@@ -7,103 +7,33 @@
 #include "node_room.h"
 #include "quota/node_quota.h"
 #include "watch/node_watch.h"
-#include "channel/node_channel.h"
-#include "hint/node_hint.h"
-#include "history/node_history.h"
-#include "gc/node_gc.h"
 #include "repair/node_repair.h"
-#include "move/node_move.h"
 #include "keys/node_keys.h"
-#include "request/node_request.h"
 #include "bulk/node_bulk.h"
 #include "rollback/node_rollback.h"
 #include "admin/node_admin.h"
 #include "service/node_service.h"
 #include "sql/node_sql.h"
-#include "strong/node_strong.h"
 
 #define SPIN_RUNS 1000u             /* a timer that stays due for so many runs is stuck */
 #define SPIN_PAUSE_US INSTANT_MS(1) /* the timers then run at most this often */
 
-/* What each peer looks at once a second. */
-static void node_second(struct node *node)
+static void node_tick(struct node *node)
 {
-    heap_set(&node->timers, &node->forget_timer.in_timers, node->now + INSTANT_S(1));
-    node_witness_tick(node);
-    node_rollback_tick(node);
-    if (!node->place || node->phase != NODE_OPEN || node->is_leaving)
-        return;
-    node_forget_watch(node);
-    node_gone_watch(node);
-    node_expel_watch(node);
-    node_forget_dead(node);
-    node_new_owner_tick(node);
-    node_ownerless_tick(node);
-    node_owed_tick(node);
-    node_cell_tick(node);
-    node_remote_poll(node);
-    node_spent_tick(node);
-    node_place_label(node);
-    node_jobs_watch(node);
-    node_pace_tick(node);
-    node_available_tick(node);
-    node_roots_tick(node);
-    node_policies_tick(node);
-    node_logs_tick(node);
-    node_erase_next(node);
+    node_wake(node, SUBSYSTEM_LOOP, node->now + INSTANT_S(1));
+    node_each_hook (node, tick, it)
+        if ((*it)->ticks_always || (node->place && node->phase == NODE_OPEN && !node->is_leaving))
+            (*it)->tick(node);
 }
 
-static void node_save(struct node *node)
-{
-    node_keys_tick(node);
-    node_services_save(node);
-    node_persist(node);
-    node_sequence_tick(node);
-}
+const struct node_subsystem node_loop_subsystem = {.state_size = sizeof(struct node_loop),
+                                                   .timer = node_tick};
 
-static void node_collect(struct node *node)
+void node_settle(struct node *node)
 {
-    node_gc_expiry_tick(node);
-    node_gc_tick(node);
-}
-
-static void node_nslock_due(struct node *node)
-{
-    node_nslock_tick(node, node_ask);
-}
-
-/* The handlers of the timers that a node has once. */
-static void (*const NODE_TIMERS[])(struct node *node) = {
-    [TIMER_JOIN] = node_join_start,
-    [TIMER_PERSIST] = node_save,
-    [TIMER_SYNC] = node_sync_tick,
-    [TIMER_MOVE] = node_move_tick,
-    [TIMER_HANDOFF] = node_handoff_tick,
-    [TIMER_GC] = node_collect,
-    [TIMER_FORGET] = node_second,
-    [TIMER_SCRUB] = node_scrub_tick,
-    [TIMER_QUARANTINE] = node_quarantine_tick,
-    [TIMER_COUNT] = node_recount_tick,
-    [TIMER_HINT] = node_hint_tick,
-    [TIMER_WATCH] = node_watch_tick,
-    [TIMER_NOTIFY] = node_notes_tick,
-    [TIMER_MISPLACED] = node_misplaced_tick,
-    [TIMER_SERVICE] = node_services_tick,
-    [TIMER_QUOTA] = node_quota_tick,
-    [TIMER_LEASE] = node_leases_tick,
-    [TIMER_SQL] = node_sql_tick,
-    [TIMER_LOG] = node_logs_expire,
-    [TIMER_NSLOCK] = node_nslock_due,
-};
-
-static void node_timer_due(struct node *node, struct node_timer *timer)
-{
-    if (timer->kind == TIMER_TASK)
-        node_task_expired(node, list_entry(timer, struct node_task, timer));
-    else if (timer->kind == TIMER_LINK)
-        node_link_expired(node, list_entry(timer, struct node_link, timer));
-    else
-        NODE_TIMERS[timer->kind](node);
+    do
+        node_run_deferred(node);
+    while (node_group_next(node));
 }
 
 static instant node_first_due(const struct node *node)
@@ -122,7 +52,7 @@ static void node_expire(struct node *node)
 {
     struct heap_node *first;
 
-    node->expired = node->now;
+    node->state.loop->expired = node->now;
     if (instant_is_due(swim_deadline(node->swim), node->now))
         swim_expire(node->swim, node->now, node_stamp(node));
     node_settle(node);
@@ -142,11 +72,12 @@ static void node_expire(struct node *node)
         }
         timer->fired = node->now;
         heap_remove(&node->timers, first);
-        node_timer_due(node, timer);
+        timer->fire(node, timer);
         node_settle(node);
     }
-    node->overdue_runs = node_first_due(node) <= node->now + 1 ? node->overdue_runs + 1 : 0;
-    if (node->overdue_runs == SPIN_RUNS)
+    node->state.loop->overdue_runs =
+        node_first_due(node) <= node->now + 1 ? node->state.loop->overdue_runs + 1 : 0;
+    if (node->state.loop->overdue_runs == SPIN_RUNS)
         node_trace(node, TRACE_TIMER_SPINS, SPIN_RUNS, 0, 0);
 }
 
@@ -158,14 +89,7 @@ static void node_cancel(struct node *node, ticket asker)
         if (task->id != 0 && task->kind == TASK_CLIENT && task->ticket == asker)
             task->is_cancelled = true; /* a write already sent goes on */
     }
-    node_watchers_cancel(node->watchers, asker);
-    node_watchers_cancel(&node->events->watchers, asker);
-    node_watch_cancel(node, asker);
-    node_nslock_cancel(node, asker);
-    node_listen_cancel(node, asker);
-    node_service_cancel(node, asker);
-    node_sql_cancel(node, asker);
-    node_rollback_abandon(node, asker);
+    node_call_hooks(cancel, node, asker);
 }
 
 /* What the driver knows of services and their clients. */
@@ -267,22 +191,16 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     if (node->is_recovering)
         node_available_recovers(node);
     node_settle(node);
-    while (node->rollbacks && node_rollback_drive(node, node_request))
+    while (node_rollback_drive(node, node_request))
         node_settle(node);
-    node->fx = NULL;
-}
-
-void node_flush(struct node *node, struct effects *effects)
-{
-    node->fx = effects;
-    while (!list_is_empty(&node->packed))
-        node_send_packed(node, list_entry(node->packed.next, struct node_link, in_packed));
     node->fx = NULL;
 }
 
 instant node_deadline(const struct node *node)
 {
-    instant earliest = node->expired + (node->overdue_runs < SPIN_RUNS ? 1 : SPIN_PAUSE_US), due;
+    instant earliest = node->state.loop->expired +
+                       (node->state.loop->overdue_runs < SPIN_RUNS ? 1 : SPIN_PAUSE_US),
+            due;
 
     if (node->phase == NODE_STOPPED || node->phase == NODE_CLOSED)
         return INSTANT_NEVER;

@@ -285,7 +285,7 @@ static const struct ask_kind {
     [OP_EVENTS] = {.serve = ask_feed},
     [OP_HOT] = {.answer = node_view_work},
     [OP_CONFLICTS] = {.answer = node_view_work},
-    [OP_GOSSIP] = {.answer = node_view_work},
+    [OP_GOSSIP] = {.answer = node_gossip_show},
     [OP_MESH] = {.begin = node_mesh_begin},
     [OP_RING] = {.answer = node_ring},
     [OP_OVERLAY] = {.begin = node_overlay_begin},

@@ -62,11 +62,3 @@ void node_table_received(struct node *node, const struct swim_from *sender,
     if (table->is_reply && ours && ours == table->founding && node->is_place_due)
         node_place_start(node); /* what they know of our place came before this answer */
 }
-
-/* The settings of namespaces changed. */
-void node_spaces_changed(struct node *node)
-{
-    node_classes_changed(node);
-    node_quota_follow(node);
-    node_nslock_follow(node);
-}

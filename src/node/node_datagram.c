@@ -137,17 +137,18 @@ static void datagram_message(struct node *node, struct seal_opened *opened,
 
 void node_datagram(struct node *node, const struct event *event)
 {
+    SCRATCH uint8_t plain[DATAGRAM_SIZE_MAX];
     struct seal_opened opened = {0};
     const struct address *from = &event->datagram.from;
-    enum status status =
-        seal_datagram_open(node->seal, event->datagram.bytes, node->datagram, &opened);
+    enum status status = seal_datagram_open(node->seal, event->datagram.bytes, plain, &opened);
 
     metric_add(&node->metrics, METRIC_MESH_BYTES_IN, event->datagram.bytes.size);
     if (status != STATUS_OK) {
         datagram_refused(node, status, event, opened.key_id);
         return;
     }
-    if (!node->is_swimming) { /* `sys` is being read, which tells what is older than this life */
+    if (!node->state.join
+             ->is_gossiping) { /* `sys` is being read, which tells what is older than this life */
         metric_add(&node->metrics, METRIC_DROP_UNVERIFIED, 1);
         return;
     }

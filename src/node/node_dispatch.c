@@ -175,7 +175,8 @@ static void round_answered(struct node *node, struct node_task *round,
 
 // clang-format off
 #define OPERATION .begin = op_begin, .loaded = node_coord_row, .stored = op_stored, \
-                  .answered = op_answered, .expired = op_expired
+                  .answered = op_answered, .logged = node_direct_logged, \
+                  .expired = op_expired
 #define MERGE .loaded = node_replica_merge, .stored = node_replica_stored, .expired = node_task_end
 
 const struct task_handlers node_task_handlers[] = {
@@ -196,6 +197,7 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_HINT] = {.loaded = node_hint_row, .expired = hint_expired},
     [TASK_ROUND] = {.begin = node_strong_resume, .loaded = node_proposer_loaded,
                     .stored = node_proposer_stored, .answered = round_answered,
+                    .logged = node_strong_logged,
                     .expired = node_task_end},
     [TASK_LOG] = {.loaded = node_log_loaded, .stored = node_log_item_done,
                   .answered = node_log_answered},

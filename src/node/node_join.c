@@ -11,6 +11,8 @@
  * may be waiting for it, or may never return, so it founds whatever its id is, and counts a refused
  * connection as a seed that is new. It does not answer new peers with a smaller id, which would
  * otherwise found too. */
+#include <stdlib.h>
+
 #include "node_room.h"
 #include "move/node_move.h"
 #include "service/node_service.h"
@@ -43,11 +45,11 @@ void node_join_later(struct node *node)
         is_alone ? JOIN_ALONE_US : profile_numbers(node->config.profile)->absent_seed_us;
 
     if (!node->is_founded) {
-        wait = instant_min(JOIN_FIRST_US << instant_min(node->join_round, 8), JOIN_RETRY_MAX_US);
-        node->join_round++;
+        wait = instant_min(JOIN_FIRST_US << instant_min(node->state.join->round, 8),
+                           JOIN_RETRY_MAX_US);
+        node->state.join->round++;
     }
-    heap_set(&node->timers, &node->join_timer.in_timers,
-             node->now + prng_jitter(&node->prng, wait, 25));
+    node_wake(node, SUBSYSTEM_JOIN, node->now + prng_jitter(&node->prng, wait, 25));
 }
 
 static void join_found(struct node *node)
@@ -60,7 +62,7 @@ static void join_found(struct node *node)
                                      .partition_bits = node->config.partition_bits,
                                      .replicas = node->config.replicas};
 
-    ensure(!node->is_founded && !node->is_uncounted);
+    ensure(!node->is_founded && !node->state.join->is_uncounted);
     record.founder = *node_self(node);
     node->ports.entropy.fill(node->ports.entropy.context, record.hash_seed, HASH_SEED_SIZE);
     node_trace(node, TRACE_FOUNDED, record.stamp, 0, 0);
@@ -82,12 +84,13 @@ static void join_found(struct node *node)
 /* Every seed of this round has answered or failed. */
 static void join_settle(struct node *node)
 {
-    uint32_t others = node->seed_count - node->seeds_self;
+    uint32_t others = node->state.join->seed_count - node->state.join->seeds_self;
 
-    if (node->seeds_open > 0)
+    if (node->state.join->seeds_open > 0)
         return;
-    if (!node->is_founded && !node->is_uncounted && node->seed_count > 0 && !node_is_guest(node) &&
-        node->seeds_new == others && (node->is_new_smallest || node->config.are_seeds_volatile))
+    if (!node->is_founded && !node->state.join->is_uncounted && node->state.join->seed_count > 0 &&
+        !node_is_guest(node) && node->state.join->seeds_new == others &&
+        (node->state.join->is_new_smallest || node->config.are_seeds_volatile))
         join_found(node);
     node_join_later(node);
 }
@@ -96,19 +99,21 @@ void node_join_start(struct node *node)
 {
     bool is_alone = !node->is_joined || swim_alive_count(node->swim) <= 1;
 
-    if (node->seeds_text[0] == 0 || node->are_seeds_kept) {
+    if (node->state.join->seeds_text[0] == 0 || node->state.join->are_seeds_kept) {
         /* Rows of a cluster nobody remembers: never founded over. Seeds must be given. */
-        if (!node->is_founded && !node->is_uncounted && !node->are_seeds_kept)
+        if (!node->is_founded && !node->state.join->is_uncounted &&
+            !node->state.join->are_seeds_kept)
             join_found(node);
         else if (is_alone)
             node_join_remembered(node);
-        if (node->seeds_text[0] == 0 || !is_alone)
+        if (node->state.join->seeds_text[0] == 0 || !is_alone)
             return;
     }
-    if (node->is_resolving)
+    if (node->state.join->is_resolving)
         return;
-    node->is_resolving = true;
-    effects_push(node->fx, EFFECT_RESOLVE)->resolve.names = slice_text(node->seeds_text);
+    node->state.join->is_resolving = true;
+    effects_push(node->fx, EFFECT_RESOLVE)->resolve.names =
+        slice_text(node->state.join->seeds_text);
 }
 
 void node_join_seeds(struct node *node, const struct event *event)
@@ -116,37 +121,38 @@ void node_join_seeds(struct node *node, const struct event *event)
     uint32_t known = event->seeds.count,
              count = known < NODE_SEED_ADDRESSES_MAX ? known : NODE_SEED_ADDRESSES_MAX;
 
-    memcpy(node->seeds, event->seeds.addresses, count * sizeof(struct address));
-    node->is_resolving = false;
-    node->seed_count = count;
-    node->seeds_open = node->seeds_new = node->seeds_self = node->seeds_silent = 0;
-    node->is_new_smallest = true;
-    node->seeds_open = 1; /* held while dialling, so that nothing settles half-way */
+    memcpy(node->state.join->seeds, event->seeds.addresses, count * sizeof(struct address));
+    node->state.join->is_resolving = false;
+    node->state.join->seed_count = count;
+    node->state.join->seeds_open = node->state.join->seeds_new = node->state.join->seeds_self =
+        node->state.join->seeds_silent = 0;
+    node->state.join->is_new_smallest = true;
+    node->state.join->seeds_open = 1; /* held while dialling, so that nothing settles half-way */
     for (uint32_t i = 0; i < count; i++) {
-        if (node->is_joined && node_is_alive_at(node, &node->seeds[i]))
+        if (node->is_joined && node_is_alive_at(node, &node->state.join->seeds[i]))
             continue;
 
-        struct node_link *link = node_link_dial(node, &node->seeds[i]);
+        struct node_link *link = node_link_dial(node, &node->state.join->seeds[i]);
 
         if (!link)
             continue;
         link->is_join = true;
-        node->seeds_open++;
+        node->state.join->seeds_open++;
     }
-    node->seeds_open--;
+    node->state.join->seeds_open--;
     join_settle(node);
 }
 
 void node_join_failed(struct node *node, enum status reason)
 {
     if (reason == STATUS_OURSELVES)
-        node->seeds_self++;
+        node->state.join->seeds_self++;
     else if (reason == STATUS_REFUSED && node->config.are_seeds_volatile)
-        node->seeds_new++;
+        node->state.join->seeds_new++;
     else
-        node->seeds_silent++;
-    if (node->seeds_open > 0)
-        node->seeds_open--;
+        node->state.join->seeds_silent++;
+    if (node->state.join->seeds_open > 0)
+        node->state.join->seeds_open--;
     join_settle(node);
 }
 
@@ -221,7 +227,7 @@ static bool join_reconcile(struct node *node, struct slice bytes, uint64_t peer)
     }
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);
     node_trace(node, TRACE_FOUNDING_CONFLICT, peer, 0, 0);
-    node->split_until = node->now + JOIN_SPLIT_US;
+    node->state.join->split_until = node->now + JOIN_SPLIT_US;
     return false;
 }
 
@@ -300,9 +306,9 @@ static void join_answered(struct node *node, struct node_link *link,
         return; /* nobody asked */
     link->is_join = false;
     if (joined->founding.size == 0 && !node->is_founded) {
-        node->seeds_new++;
+        node->state.join->seeds_new++;
         if (link->peer < node->self)
-            node->is_new_smallest = false;
+            node->state.join->is_new_smallest = false;
     }
     if (join_reconcile(node, joined->founding, link->peer) &&
         node_record_received(node, &from, joined->record, &id8) && node->is_founded) {
@@ -316,8 +322,8 @@ static void join_answered(struct node *node, struct node_link *link,
         node_table_send(node, link->peer, false, TABLE_RANGES_ALL);
         node_overlay_seek(node, joined->contacts);
     }
-    if (was_join && node->seeds_open > 0)
-        node->seeds_open--;
+    if (was_join && node->state.join->seeds_open > 0)
+        node->state.join->seeds_open--;
     join_settle(node);
 }
 
@@ -328,3 +334,56 @@ void node_join_message(struct node *node, struct node_link *link, const struct m
     else if (message->kind == MESSAGE_JOINED)
         join_answered(node, link, &message->joined);
 }
+
+uint32_t node_silent_seeds(const struct node *node)
+{
+    uint32_t absent = 0;
+
+    for (uint32_t i = 0;
+         i < node->state.join->seed_count && absent < node->state.join->seeds_silent; i++)
+        absent += !node->is_joined || !node_is_alive_at(node, &node->state.join->seeds[i]);
+    return absent;
+}
+
+static bool join_open(struct node *node)
+{
+    size_t size = strlen(node->config.seeds) + 1;
+    char *text = node->state.join->seeds_text = malloc(size);
+
+    return text && memcpy(text, node->config.seeds, size);
+}
+
+static void join_close(struct node *node)
+{
+    free(node->state.join->seeds_text);
+}
+
+static void join_show(struct node *node, struct result_cluster *status)
+{
+    const struct node_join *join = node->state.join;
+
+    status->seeds = join->are_seeds_kept ? 0 : join->seed_count;
+    status->seeds_silent = join->are_seeds_kept ? 0 : node_silent_seeds(node);
+    status->is_split = node->now < join->split_until;
+}
+
+static void join_persist(struct node *node, struct node_sys_rows *out)
+{
+    const struct node_join *join = node->state.join;
+
+    if (node->is_joined && join->seeds_text[0] && !join->are_seeds_kept)
+        node_persist_row(node, &out->rows[out->count++], slice_text(NODE_SYS_SEEDS),
+                         slice_text(join->seeds_text));
+}
+
+const struct node_subsystem node_join_subsystem = {.state_size = sizeof(struct node_join),
+                                                   .open = join_open,
+                                                   .close = join_close,
+                                                   .timer = node_join_start,
+                                                   .show = join_show,
+                                                   .sys_prefix = NODE_SYS_SEEDS,
+                                                   .load = node_join_keep,
+                                                   .persist = join_persist,
+                                                   .linked = node_join_check,
+                                                   .seed_linked = node_join_linked,
+                                                   .seed_failed = node_join_failed};

@@ -15,84 +15,6 @@
 #include "strong/node_strong.h"
 #include "service/node_service.h"
 
-/* A signed self record: checked here, so that swim only ever sees genuine ones. */
-bool node_record_received(struct node *node, const struct swim_from *from, struct slice bytes,
-                          uint64_t *id8)
-{
-    struct self_record record;
-    struct slice part, signature;
-    struct node_id id;
-    bool was_known;
-
-    if (wire_self_decode(bytes, node->keyring.cluster_id, &record, &part, &signature) !=
-        STATUS_OK) {
-        metric_add(&node->metrics, METRIC_DROP_MALFORMED, 1);
-        return false;
-    }
-    id = hash_node_id(record.public_key);
-    *id8 = id_prefix(&id);
-    if (swim_knows_record(node->swim, *id8, bytes)) {
-        /* the very bytes we hold: no need to verify them again */
-    } else if (seal_record_verify(record.public_key, part, signature.data) != STATUS_OK) {
-        metric_add(&node->metrics, METRIC_DROP_SIGNATURE, 1);
-        return false;
-    }
-    was_known = seal_peer_known(node->seal, *id8);
-    if (*id8 != node->self && seal_peer_add(node->seal, record.public_key) != STATUS_OK)
-        return false; /* no room to seal for it, so it cannot be a member of this view */
-    swim_receive_record(node->swim, node->now, from, &record, bytes);
-    if (!was_known && node_is_in_cell(node, &id) && !swim_find(node->swim, *id8))
-        seal_peer_remove(node->seal, *id8); /* somebody still tells of one that is gone */
-    return true;
-}
-
-/* Messages that may come by datagram or by stream alike, and records. */
-void node_peer_message(struct node *node, const struct swim_from *sender,
-                       const struct message *message)
-{
-    uint64_t subject;
-
-    node_peer_heard(node, sender->id8);
-    if ((message->kind == MESSAGE_PLACE || message->kind == MESSAGE_NAMESPACE) &&
-        node_peer_is_too_old(node, sender->id8))
-        return;
-    switch (message->kind) {
-    case MESSAGE_PING:
-        node_rows_heard(node, sender->id8, message->ping.rows);
-        node_services_heard(node, sender->id8, message->ping.services);
-        swim_receive(node->swim, node->now, sender, message);
-        break;
-    case MESSAGE_ACK:
-        node_rows_heard(node, sender->id8, message->ack.rows);
-        node_clock_heard(node, sender, &message->ack);
-        node_lag_heard(node, sender->id8, &message->ack);
-        swim_receive(node->swim, node->now, sender, message);
-        break;
-    case MESSAGE_PING_REQ:
-    case MESSAGE_NACK:
-    case MESSAGE_UPDATE:
-    case MESSAGE_RECORD_GET:
-        swim_receive(node->swim, node->now, sender, message);
-        break;
-    case MESSAGE_SELF:
-        (void)node_record_received(node, sender, message->self.record, &subject);
-        break;
-    case MESSAGE_PLACE:
-        if (node->phase != NODE_READING) /* or it would pass for a record from the disk */
-            node_place_received(node, message->place.record);
-        break;
-    case MESSAGE_NAMESPACE:
-        node_space_received(node, message->namespace.record);
-        break;
-    case MESSAGE_FIND_NODE:
-    case MESSAGE_NODES:
-        node_overlay_message(node, sender->id8, &sender->address, message);
-        break;
-    default: /* a kind that only streams carry, in a datagram: wire refused it already */
-        break;
-    }
-}
-
 /* Who gives its rows away, who is given up, whose share changes, how far all that is, who has
  * nothing astray, who wants to hear of changes, and what is only passed on. */
 static bool message_of_placement(struct node *node, uint64_t peer, const struct frame *frame,
@@ -171,7 +93,7 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
 static bool message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
-    if (node->nslocks && node_nslock_fences(node, peer, message))
+    if (node_nslock_fences(node, peer, message))
         return false;
     if (message->kind == MESSAGE_NAMESPACE && frame->request != 0 &&
         !node_nslock_has_lease(node, frame->request))

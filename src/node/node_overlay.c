@@ -176,3 +176,31 @@ bool node_overlay_is_watched(void *context, const struct node_id *id)
 
     return view && view->rank == RANK_ALIVE;
 }
+
+static void kad_output(struct node *node, const void *deferred)
+{
+    const struct kad_output *fact = deferred;
+
+    if (fact->kind == KAD_STEP)
+        node_overlay_step(node, fact);
+    else if (fact->kind == KAD_DONE)
+        node_overlay_done(node, fact);
+}
+
+void node_kad_emit(void *context, const struct kad_output *output)
+{
+    struct node *node = context;
+    struct kad_output *fact;
+
+    if (output->kind == KAD_SEND) {
+        node_overlay_send(node, output);
+        return;
+    }
+    fact = node_defer(node, kad_output, sizeof(*fact));
+    *fact = *output;
+    if (output->kind == KAD_STEP)
+        fact->to = effects_copy_items(node->fx, output->to, sizeof(*output->to));
+    else
+        fact->contacts = effects_copy_items(node->fx, output->contacts,
+                                            output->count * sizeof(*output->contacts));
+}

@@ -22,12 +22,12 @@ enum status node_rejoin(struct node *node)
             seeds.seeds.count < NODE_SEED_ADDRESSES_MAX)
             known[seeds.seeds.count++] = view->address;
     }
-    if (seeds.seeds.count == 0 && node->seeds_text[0] == 0)
+    if (seeds.seeds.count == 0 && node->state.join->seeds_text[0] == 0)
         return STATUS_CONFLICT; /* nobody would tell us of the others */
     node_trace(node, TRACE_REJOINING, seeds.seeds.count, 0, 0);
     swim_forget(node->swim);
     node->is_joined = false;
-    node->join_round = 0;
+    node->state.join->round = 0;
     if (seeds.seeds.count > 0)
         node_join_seeds(node, &seeds);
     else
@@ -62,16 +62,17 @@ void node_join_remembered(struct node *node)
 
 /* The seeds of an earlier start stand in for those that nobody gave us: whoever came with an invite
  * is told of none later, and a name in it may lead to where the others are by now. */
-void node_join_keep(struct node *node, struct slice seeds)
+void node_join_keep(struct node *node, struct slice key, struct slice seeds)
 {
-    char *text = node->seeds_text[0] == 0 ? calloc(1, seeds.size + 1) : NULL;
+    char *text = node->state.join->seeds_text[0] == 0 ? calloc(1, seeds.size + 1) : NULL;
 
+    (void)key;
     if (!text)
         return;
     memcpy(text, seeds.data, seeds.size);
-    free(node->seeds_text);
-    node->seeds_text = text;
-    node->are_seeds_kept = true;
+    free(node->state.join->seeds_text);
+    node->state.join->seeds_text = text;
+    node->state.join->are_seeds_kept = true;
 }
 
 /* Has other seeds from now on, comma separated or those of an invite, and goes looking for them. */
@@ -88,10 +89,10 @@ enum status node_join_through(struct node *node, struct slice seeds)
     if (!text)
         return status == STATUS_OK ? STATUS_MEMORY : status;
     memcpy(text, seeds.data, seeds.size);
-    free(node->seeds_text);
-    node->seeds_text = text;
-    node->are_seeds_kept = false;
-    node->join_round = 0;
+    free(node->state.join->seeds_text);
+    node->state.join->seeds_text = text;
+    node->state.join->are_seeds_kept = false;
+    node->state.join->round = 0;
     node_join_start(node);
     return STATUS_OK;
 }

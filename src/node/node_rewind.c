@@ -13,13 +13,6 @@
 #include "gc/node_gc.h"
 #include "watch/node_watch.h"
 
-void node_rewind_note(struct node *node, uint64_t from)
-{
-    node->rewinds++;
-    node->rewound = from > node->rewound ? from : node->rewound;
-    node_persist_soon(node);
-}
-
 void node_rewind(struct node *node)
 {
     uint64_t last = node->clock.last;
@@ -34,6 +27,6 @@ void node_rewind(struct node *node)
     seal_lower_floors(node->seal, crdt_stamp_of(node->wall_ms));
     if (node->history.newest_since < last)
         node->history.newest_since = last; /* versions up to then may have been retained */
-    node->hlc_limit_ms = 0;                /* the next tick stores a lower one */
+    node_persist_clock(node);
     node_trace(node, TRACE_CLOCK_REWOUND, (crdt_stamp_ms(last) - node->wall_ms) / 1000, 0, 0);
 }

@@ -3,10 +3,7 @@
 #ifndef GOSSAMER_NODE_ROOM_H
 #define GOSSAMER_NODE_ROOM_H
 
-#include "core/node_core.h"
-
-/* node_above.c */
-extern const struct node_above node_above;
+#include "keys/node_keys.h"
 
 /* node_ask.c */
 void node_ask(struct node *node, const struct op *op, ticket asker);
@@ -14,19 +11,13 @@ void node_ask(struct node *node, const struct op *op, ticket asker);
 /* node_boot.c */
 void node_opened(struct node *node, const struct event *event);
 void node_founding_adopt(struct node *node, const struct founding_record *record);
-void node_boot_loaded(struct node *node, enum node_read_kind kind, const struct event *event);
 
 /* node_commit.c */
 void node_stored(struct node *node, const struct event *event);
-void node_row_queued(struct node *node, struct node_write *write, struct slice row_key,
-                     const struct crdt_object *object);
-void node_row_stored(struct node *node, struct node_write *done, struct slice row_key,
-                     enum status status);
 
 /* node_compare.c */
 void node_table_received(struct node *node, const struct swim_from *sender,
                          const struct message *message);
-void node_spaces_changed(struct node *node);
 
 /* node_datagram.c */
 void node_datagram(struct node *node, const struct event *event);
@@ -34,12 +25,10 @@ void node_datagram(struct node *node, const struct event *event);
 /* node_dispatch.c */
 extern const struct task_handlers node_task_handlers[];
 
-/* node_facts.c */
+/* node_gossip.c, node_overlay.c, node_quorum_output.c: the outputs of modules */
 void node_swim_emit(void *context, const struct swim_output *output);
 void node_kad_emit(void *context, const struct kad_output *output);
 void node_quorum_emit(void *context, const struct quorum_output *output);
-void node_sync_emit(void *context, const struct sync_output *output);
-void node_settle(struct node *node);
 
 /* node_join.c */
 void node_join_later(struct node *node);
@@ -51,9 +40,6 @@ void node_join_check(struct node *node, struct node_link *link);
 void node_join_booted(struct node *node);
 void node_join_ask(struct node *node, uint64_t id8);
 void node_join_message(struct node *node, struct node_link *link, const struct message *message);
-
-/* node_loaded.c */
-void node_loaded(struct node *node, const struct event *event);
 
 /* node_message.c */
 bool node_record_received(struct node *node, const struct swim_from *from, struct slice bytes,
@@ -85,8 +71,12 @@ void node_pipeline_stored(struct node *node, struct node_task *task, enum status
 /* node_rejoin.c */
 enum status node_rejoin(struct node *node);
 void node_join_remembered(struct node *node);
-void node_join_keep(struct node *node, struct slice seeds);
+void node_join_keep(struct node *node, struct slice key, struct slice seeds);
 enum status node_join_through(struct node *node, struct slice seeds);
+
+/* node_join.c */
+uint32_t node_silent_seeds(const struct node *node);
+void node_gossip_show(struct node *node, const struct op *op, struct result *result);
 
 /* node_rooms.c */
 bool node_rooms_found(struct node *node);
@@ -95,7 +85,14 @@ bool node_rooms_found(struct node *node);
 
 /* Sets the HLC back if it is far ahead of the confirmed time. */
 void node_rewind(struct node *node);
-/* Records that the HLC has fallen from the timestamp `from`, so that timestamps can repeat. */
-void node_rewind_note(struct node *node, uint64_t from);
+
+/* node.c */
+struct node_loop {
+    instant expired;       /* when the timers last ran */
+    uint32_t overdue_runs; /* consecutive runs that left a timer due at once */
+};
+
+/* Handles what has been deferred in this step. */
+void node_settle(struct node *node);
 
 #endif

@@ -5,7 +5,6 @@
 
 #include "bulk/node_bulk.h"
 #include "node_cluster.h"
-#include "node_jobs.h"
 #include "node_members.h"
 
 /* --- node_census.c */
@@ -27,8 +26,6 @@ void node_events_add(struct node *node, const struct result_event *event);
 
 /* --- node_jobs.c */
 
-/* Records when each job started. Called once a second. */
-void node_jobs_watch(struct node *node);
 /* Queries all peers for their jobs, or pauses, resumes or cancels jobs. */
 void node_jobs_begin(struct node *node, struct node_task *task);
 /* Handles another peer's query for jobs, or the reply to ours. */

@@ -55,12 +55,7 @@ struct slice node_listeners_total(struct node *node, const struct node_task *tas
 struct reader node_mesh_facts(struct node *node, const struct node_task *task);
 bool node_mesh_next(struct reader *all, uint64_t *peer, struct reader *facts);
 
-/* node_pause.c */
-void node_jobs_told(struct node *node, const struct message_jobs *told);
-
 /* node_jobs.c */
-/* Returns whether this peer has a job that fetches rows from other peers. */
-bool node_jobs_can_pause(struct node *node);
 
 /* node_picture.c */
 /* Bytes of each row in a picture of the mesh, of a key at least so many (node_picture.c). */

@@ -64,14 +64,6 @@ static void query_away(struct node *node, struct result_cluster *cluster)
     }
 }
 
-/* Returns whether the peer that was last refused as too old has come back with a newer version. */
-static bool cluster_is_upgraded(struct node *node)
-{
-    uint64_t id8 = node_peer_named(node, slice_of(node->too_old.text, node->too_old.size));
-
-    return node_rank(node, id8) == RANK_ALIVE && !node_peer_is_too_old(node, id8);
-}
-
 static uint32_t cluster_count_weightless(const struct node *node)
 {
     uint32_t count = 0;
@@ -99,53 +91,38 @@ void node_query_cluster(struct node *node, struct result *result)
         ranks[node_rank_told(node, swim_at(node->swim, i))]++;
     for (uint32_t i = 0; node->place && i < place_count(node->place); i++)
         states[place_at(node->place, i)->state]++;
-    *cluster = (struct result_cluster){
-        .alive = ranks[RANK_ALIVE],
-        .suspect = ranks[RANK_SUSPECT],
-        .dead = ranks[RANK_DEAD],
-        .left = ranks[RANK_LEFT],
-        .joining = states[PLACE_JOINING],
-        .active = states[PLACE_ACTIVE],
-        .leaving = states[PLACE_LEAVING],
-        .weighing = states[PLACE_WEIGHING],
-        .forgotten = states[PLACE_GONE],
-        .weightless = cluster_count_weightless(node),
-        .forget_wait = node->forget->wait,
-        .is_draining = node->is_draining,
-        .cell_bits = (uint8_t)node_cell_depth(node),
-        .layout = node_layout(node),
-        .replicas = node->place ? place_replicas(node->place, 0) : node->founding.replicas,
-        .is_founded = node->is_founded,
-        .is_ready = node_is_ready(node),
-        .partitions_uncounted = node_uncounted(node),
-        .is_recovering = node->is_recovering,
-        .is_read_only = node->is_read_only || node_full_is(node),
-        .scrub_age_s = node_scrub_age_s(node),
-        .scrub_rows = node->metrics.values[METRIC_SCRUB_ROWS],
-        .rows_corrupt = node->metrics.values[METRIC_STORE_CORRUPT],
-        .rows_repaired = node->metrics.values[METRIC_STORE_MENDED],
-        .rows_quarantined = node->quarantined.count,
-        .has_strong = node_has_strong(node),
-        .lease_tables = node->metrics.values[METRIC_LEASE_TABLES],
-        .leases_ended = node->metrics.values[METRIC_LEASES_ENDED],
-        .lease_ended_s = (node->now - node->lease_ended) / 1000000u,
-        .blocked = node->blocked_count,
-        .seeds = node->are_seeds_kept ? 0 : node->seed_count,
-        .seeds_silent = node->are_seeds_kept ? 0 : node_silent_seeds(node),
-        .too_old = node->now < node->too_old_until && !cluster_is_upgraded(node)
-                       ? node->too_old
-                       : (struct label){0},
-        .is_split = node->now < node->split_until,
-        .key_id_seen = node->now < node->key_state->seen_until ? node->key_state->seen : 0,
-        .key_id_ours = node->keyring.keys[0].id,
-        .key_from = node->key_state->from};
+    *cluster = (struct result_cluster){.alive = ranks[RANK_ALIVE],
+                                       .suspect = ranks[RANK_SUSPECT],
+                                       .dead = ranks[RANK_DEAD],
+                                       .left = ranks[RANK_LEFT],
+                                       .joining = states[PLACE_JOINING],
+                                       .active = states[PLACE_ACTIVE],
+                                       .leaving = states[PLACE_LEAVING],
+                                       .weighing = states[PLACE_WEIGHING],
+                                       .forgotten = states[PLACE_GONE],
+                                       .weightless = cluster_count_weightless(node),
+                                       .is_draining = node->is_draining,
+                                       .cell_bits = (uint8_t)node_cell_depth(node),
+                                       .layout = node_layout(node),
+                                       .replicas = node->place ? place_replicas(node->place, 0)
+                                                               : node->founding.replicas,
+                                       .is_founded = node->is_founded,
+                                       .is_ready = node_is_ready(node),
+                                       .partitions_uncounted = node_uncounted(node),
+                                       .is_recovering = node->is_recovering,
+                                       .is_read_only = node->is_read_only || node->is_full,
+                                       .scrub_age_s = node_scrub_age_s(node),
+                                       .scrub_rows = node->metrics.values[METRIC_SCRUB_ROWS],
+                                       .rows_corrupt = node->metrics.values[METRIC_STORE_CORRUPT],
+                                       .rows_repaired = node->metrics.values[METRIC_STORE_MENDED],
+                                       .rows_quarantined = node->quarantined.count,
+                                       .has_strong = node_has_strong(node)};
     result->view.digest = node_digest(node);
     cluster->tombstones = node_tombstones(node, &absent);
     if (absent)
         cluster->tombstones_absent = node_peer_name(node, absent);
     node_clock_show(node, cluster);
-    if (node->forget->wait != FORGET_NOBODY)
-        cluster->forget_name = node_peer_name(node, node->forget->waiting);
+    node_call_hooks(show, node, cluster);
     if (node->place) {
         cluster->partitions = place_partitions_used(node->place);
         query_away(node, cluster);

@@ -28,7 +28,7 @@ static bool copies_is_up(struct node *node, uint64_t id8)
 /* Looks at the owners of a partition: who speaks for it, and how many copies are there. */
 static void copies_look(struct node *node, uint32_t partition)
 {
-    struct node_copies *copies = node->copies;
+    struct node_copies *copies = node->state.copies;
     unsigned live = 0, behind = 0, wanted, level;
     struct place_owners owners;
     uint64_t first = 0;
@@ -68,13 +68,13 @@ void node_copies_follow(struct node *node)
     uint64_t basis = node_view_basis(node, node_peer_is_reachable) + node_available_recovery(node) +
                      node_available_missing(node);
 
-    if (node->copies->basis == basis)
+    if (node->state.copies->basis == basis)
         return;
-    *node->copies = (struct node_copies){.basis = basis,
-                                         .asked = node->copies->asked,
-                                         .known = node->copies->known,
-                                         .total = node->copies->total,
-                                         .own = node->copies->own};
+    *node->state.copies = (struct node_copies){.basis = basis,
+                                               .asked = node->state.copies->asked,
+                                               .known = node->state.copies->known,
+                                               .total = node->state.copies->total,
+                                               .own = node->state.copies->own};
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
         if (place_is_ours(node->place, p))
             copies_look(node, p);
@@ -91,14 +91,14 @@ static uint32_t copies_keys(struct node *node, uint32_t partition)
 /* Counts what this peer speaks for; nothing while it does not know its rows. */
 static struct node_copies_told copies_own(struct node *node)
 {
-    struct node_copies_told own = {.basis = node->copies->basis};
+    struct node_copies_told own = {.basis = node->state.copies->basis};
 
     if (!node_is_counted(node) || node->is_recovering)
         return own;
-    own.partitions = node->copies->spoken;
+    own.partitions = node->state.copies->spoken;
     own.audit = node_audit_keys(node);
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        unsigned level = copies_level(node->copies, p);
+        unsigned level = copies_level(node->state.copies, p);
 
         if (level != 0)
             own.keys[level - 1] += copies_keys(node, p);
@@ -110,12 +110,12 @@ static void copies_ask(struct node *node)
 {
     struct message ask = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_KEYS}};
 
-    if (node->copies->asked != 0 && node->now - node->copies->asked < ASK_US)
+    if (node->state.copies->asked != 0 && node->now - node->state.copies->asked < ASK_US)
         return;
-    if (node->now - node->copies->asked > KNOWN_US) /* the last replies are out of date */
+    if (node->now - node->state.copies->asked > KNOWN_US) /* the last replies are out of date */
         list_for_each (&node->peer_list, link)
             list_entry(link, struct node_peer, in_peers)->copies = (struct node_copies_told){0};
-    node->copies->asked = node->now;
+    node->state.copies->asked = node->now;
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
         uint64_t id8 = id_prefix(&view->id);
@@ -156,7 +156,7 @@ static bool copies_weigh(struct node *node, unsigned class, struct copies_ratio 
                       !node_available_lacks(node, owners.peers[i].id8, p);
         live += is_live;
         lost += !is_live && owners.base_count + owners.gone_count > 0;
-        if (copies_level(node->copies, p) != 0) {
+        if (copies_level(node->state.copies, p) != 0) {
             keys += copies_keys(node, p);
             sampled++;
         }
@@ -170,7 +170,7 @@ static bool copies_weigh(struct node *node, unsigned class, struct copies_ratio 
  * sample of each class, all partitions are assumed to be equally full. */
 static struct copies_ratio copies_ratio(struct node *node)
 {
-    struct copies_ratio even = {node->copies->live, node->copies->lost}, weighed = {0};
+    struct copies_ratio even = {node->state.copies->live, node->state.copies->lost}, weighed = {0};
     const struct place *place = node->place;
 
     if (even.lost == 0 || !place_has_classes(place) || !node_is_counted(node) ||
@@ -220,7 +220,7 @@ static struct node_copies_told copies_sum(struct node *node)
 static uint64_t copies_total(struct node *node, uint64_t counted, uint32_t partitions,
                              struct copies_ratio ratio)
 {
-    struct node_copies *copies = node->copies;
+    struct node_copies *copies = node->state.copies;
     uint64_t own = node->keys - sync_dead_total(node->sync);
     bool is_late =
         (copies->lost == 0 || own != copies->own) && node->now - copies->known > KNOWN_US;
@@ -239,7 +239,7 @@ static uint64_t copies_total(struct node *node, uint64_t counted, uint32_t parti
 void node_copies_show(struct node *node, struct result_copies *shown)
 {
     uint64_t *const levels[] = {&shown->full, &shown->fewer, &shown->single};
-    const struct node_copies *copies = node->copies;
+    const struct node_copies *copies = node->state.copies;
     uint64_t counted = 0, live, rest;
     struct node_copies_told sum;
     struct copies_ratio ratio;
@@ -299,3 +299,5 @@ void node_copies_message(struct node *node, uint64_t peer, const struct message_
     reply.mesh.facts = writer_done(&out);
     (void)node_send_plain(node, peer, &reply);
 }
+
+const struct node_subsystem node_copies_subsystem = {.state_size = sizeof(struct node_copies)};

@@ -81,7 +81,7 @@ void node_events_add(struct node *node, const struct result_event *event)
 {
     static const struct op op = {.kind = OP_EVENTS};
     static const struct node_outcome outcome = {.status = STATUS_OK};
-    struct node_events *events = node->events;
+    struct node_events *events = node->state.events;
     uint32_t folded = events_are_many[event->code] ? events_fold(events, event->code) : 0;
     struct result_event *told;
 
@@ -102,7 +102,7 @@ void node_events_add(struct node *node, const struct result_event *event)
 
 void node_events_show(struct node *node, struct result *result)
 {
-    const struct node_events *events = node->events;
+    const struct node_events *events = node->state.events;
     uint32_t count = events->count < EVENTS_MAX ? (uint32_t)events->count : EVENTS_MAX;
     struct result_event *shown = effects_alloc(node->fx, (count + 1) * sizeof(*shown));
 
@@ -111,3 +111,6 @@ void node_events_show(struct node *node, struct result *result)
     result->events.items = shown;
     result->events.count = count;
 }
+
+const struct node_subsystem node_events_subsystem = {.state_size = sizeof(struct node_events),
+                                                     .traced = node_events_add};

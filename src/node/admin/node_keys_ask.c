@@ -74,7 +74,7 @@ static void keys_ask(struct node *node, struct node_task *task, bool is_changed)
 
     node_task_go(task, STEP_LIST);
     task->keys.is_changed = is_changed;
-    task->keys.round = ++node->key_state->round;
+    task->keys.round = ++node->state.keys->round;
     ask.keys.round = task->keys.round;
     for (uint32_t i = 0; i < count; i++) {
         if (!node_peer_is_reachable(node, ids[i]))
@@ -214,7 +214,7 @@ void node_keys_begin(struct node *node, struct node_task *task)
             node_task_fail(node, task, STATUS_NOT_READY);
         return;
     }
-    task->keys.round = node->key_state->round;
+    task->keys.round = node->state.keys->round;
     if (task->op.keys.step == KEY_INSTALL)
         keys_step(node, task);
     else if (task->op.keys.step != KEY_LIST &&
@@ -226,7 +226,7 @@ void node_keys_begin(struct node *node, struct node_task *task)
 
 void node_keys_answer(struct node *node)
 {
-    struct node_keys *keys = node->key_state;
+    struct node_keys *keys = node->state.keys;
     struct message reply = {.kind = MESSAGE_KEYS,
                             .keys = {.is_reply = 1,
                                      .stamp = keys->saved_stamp,
@@ -254,12 +254,12 @@ void node_keys_asked(struct node *node, uint64_t peer, const struct frame *frame
     struct node_peer *known = node_peer(node, peer);
 
     if (!keys->is_reply) {
-        if (node->key_state->asker_count == NODE_KEYS_ASKERS)
+        if (node->state.keys->asker_count == NODE_KEYS_ASKERS)
             return; /* it counts us as missing and asks again */
-        node->key_state->askers[node->key_state->asker_count].peer = peer;
-        node->key_state->askers[node->key_state->asker_count].request = frame->request;
-        node->key_state->askers[node->key_state->asker_count++].round = keys->round;
-        if (!node->key_state->is_saving)
+        node->state.keys->askers[node->state.keys->asker_count].peer = peer;
+        node->state.keys->askers[node->state.keys->asker_count].request = frame->request;
+        node->state.keys->askers[node->state.keys->asker_count++].round = keys->round;
+        if (!node->state.keys->is_saving)
             node_keys_answer(node);
         return;
     }

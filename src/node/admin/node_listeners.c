@@ -49,7 +49,7 @@ static void listeners_list(struct node *node, enum listen_kind kind, struct slic
     const struct map_entry *entry = NULL;
     struct slice name;
 
-    while ((entry = map_next(&node->channels->names[kind], entry, &name, NULL))) {
+    while ((entry = map_next(node_listen_names(node, kind), entry, &name, NULL))) {
         if (out->size + 6 + name.size > out->capacity)
             return; /* listeners_are_truncated detects this */
         if (pattern.size > 0 && !glob_matches(pattern, name))

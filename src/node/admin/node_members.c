@@ -25,15 +25,16 @@ void node_watchers_member(struct node *node, uint64_t id8)
 {
     static const struct op op = {.kind = OP_MEMBERS};
     static const struct node_outcome outcome = {.status = STATUS_OK};
-    const struct swim_view *view = node->watchers->count ? swim_find(node->swim, id8) : NULL;
+    const struct swim_view *view = node->state.watchers->count ? swim_find(node->swim, id8) : NULL;
     struct result_member *member;
 
     if (!view)
         return;
     member = effects_alloc(node->fx, sizeof(*member));
     node_query_member(node, view, member);
-    for (uint32_t i = 0; i < node->watchers->count; i++) {
-        struct result *result = node_reply_client(node, &op, node->watchers->tickets[i], &outcome);
+    for (uint32_t i = 0; i < node->state.watchers->count; i++) {
+        struct result *result =
+            node_reply_client(node, &op, node->state.watchers->tickets[i], &outcome);
 
         result->is_more = true;
         result->view.members = member;
@@ -78,8 +79,25 @@ void node_watchers_query(struct node *node, const struct op *op, ticket asker,
         node_events_show(node, result);
     else
         watch_members(node, result);
-    result->is_more = op->feed.is_followed &&
-                      watch_begin(is_events ? &node->events->watchers : node->watchers, asker);
+    result->is_more =
+        op->feed.is_followed &&
+        watch_begin(is_events ? &node->state.events->watchers : node->state.watchers, asker);
     if (op->feed.is_followed && !result->is_more)
         result->status = STATUS_OVERLOAD;
 }
+
+static void watchers_cancel(struct node *node, ticket asker)
+{
+    node_watchers_cancel(node->state.watchers, asker);
+    node_watchers_cancel(&node->state.events->watchers, asker);
+}
+
+static void watchers_rank_changed(struct node *node, const struct swim_output *change)
+{
+    node_watchers_member(node, change->id8);
+}
+
+const struct node_subsystem node_watchers_subsystem = {.state_size = sizeof(struct node_watchers),
+                                                       .cancel = watchers_cancel,
+                                                       .rank_changed = watchers_rank_changed,
+                                                       .place_changed = node_watchers_member};

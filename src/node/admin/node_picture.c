@@ -22,11 +22,6 @@
 /* Notes are read until too few bytes remain for another, so older peers ignore the usage. */
 _Static_assert(PICTURE_USAGE < PICTURE_NOTE, "the usage must not be read as a note");
 
-void node_set_usage(struct node *node, const struct mesh_usage *usage)
-{
-    node->pace->usage = *usage;
-}
-
 static void picture_rates(struct writer *out, const struct mesh_sample *rates)
 {
     write_u32(out, rates->reads);
@@ -110,7 +105,7 @@ static void picture_keys(struct writer *out, const struct result *named)
 /* Samples behind one, the oldest first, and what was noted in them. */
 static void picture_past(struct node *node, struct writer *out, const struct message_mesh *ask)
 {
-    const struct node_pace *pace = node->pace;
+    const struct node_pace *pace = node_pace(node);
     uint64_t first = pace->sample > MESH_SAMPLES ? pace->sample - MESH_SAMPLES : 1, end;
     uint64_t notes = pace->note_count < PACE_NOTES ? pace->note_count : PACE_NOTES;
     uint32_t count = ask->count < MESH_SAMPLES ? ask->count : MESH_SAMPLES;
@@ -170,10 +165,10 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
     picture_keys(&out, &hot);
     picture_keys(&out, &conflicts);
     picture_past(node, &out, ask);
-    write_u32(&out, node->pace->usage.cpu);
-    write_u64(&out, node->pace->usage.memory);
-    write_u64(&out, node->pace->usage.disk_free);
-    write_u64(&out, node->pace->usage.disk_size);
+    write_u32(&out, node_pace(node)->usage.cpu);
+    write_u64(&out, node_pace(node)->usage.memory);
+    write_u64(&out, node_pace(node)->usage.disk_free);
+    write_u64(&out, node_pace(node)->usage.disk_size);
     ensure(!out.is_full);
     return writer_done(&out);
 }

@@ -20,11 +20,11 @@ void node_query_self(struct node *node, const struct op *op, struct result *resu
                                  .uptime_s = (node->now - node->started) / 1000000u,
                                  .keys = node->keys - node_audit_keys(node),
                                  .bytes = node->bytes,
-                                 .is_read_only = node->is_read_only || node_full_is(node),
+                                 .is_read_only = node->is_read_only || node->is_full,
                                  .is_recovering = node->is_recovering,
                                  .is_draining = node->is_draining,
                                  .is_ready = node_is_ready(node),
-                                 .blocked = node->blocked_count};
+                                 .blocked = node_blocked_count(node)};
     if (node->is_founded)
         self->founding_id = node->founding.stamp ^ id_prefix(&node->founding.founder);
     memcpy(self->cluster_id, node->keyring.cluster_id, CLUSTER_ID_SIZE);

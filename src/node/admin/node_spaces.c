@@ -86,7 +86,7 @@ struct slice node_spaces_tell(struct node *node, bool with_ttls)
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         is_estimate |= shares[i].owned != shares[i].held;
     write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | (with_ttls ? SPACES_TTLS : 0) |
-                       (node->sizes->rest.keys > 0 ? SPACES_PARTIAL : 0));
+                       (node_sizes_rest(node)->keys > 0 ? SPACES_PARTIAL : 0));
     node_sizes_write(node, &all);
     in = reader_over(writer_done(&all));
     while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
@@ -170,7 +170,8 @@ static uint32_t spaces_merge(struct result_space *rows, uint32_t count)
 /* What all copies that are there take, for each key once. */
 uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replicas)
 {
-    uint64_t live = node->copies->copies, wanted = node->copies->wanted, times = replicas * live;
+    uint64_t live = node->state.copies->copies, wanted = node->state.copies->wanted,
+             times = replicas * live;
 
     if (sum == 0 || times == 0)
         return 0;

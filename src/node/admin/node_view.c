@@ -108,20 +108,6 @@ struct hash16 node_fingerprint(const struct node *node, uint32_t partition, uint
     return sync_fingerprint(node->sync, partition, count);
 }
 
-static void view_services(struct node *node)
-{
-    static const enum metric states[] = {[HEALTH_CRITICAL] = METRIC_SERVICES_CRITICAL,
-                                         [HEALTH_WARNING] = METRIC_SERVICES_WARNING,
-                                         [HEALTH_PASSING] = METRIC_SERVICES_PASSING};
-
-    for (unsigned i = 0; i <= HEALTH_PASSING; i++)
-        metric_set(&node->metrics, states[i], 0);
-    for (uint32_t i = 0; i < catalog_count(node->catalog); i++)
-        if (!catalog_at(node->catalog, i)->is_remote)
-            metric_add(&node->metrics,
-                       states[catalog_health(node->catalog, catalog_at(node->catalog, i))], 1);
-}
-
 const struct metrics *node_metrics(struct node *node)
 {
     uint64_t absent;
@@ -142,10 +128,7 @@ const struct metrics *node_metrics(struct node *node)
     metric_set(&node->metrics, METRIC_EJECTIONS, balance_ejections(node->balance));
     metric_set(&node->metrics, METRIC_LOCAL_HEALTH, swim_health(node->swim));
     metric_set(&node->metrics, METRIC_KEYS, node->keys - node_audit_keys(node));
-    metric_set(&node->metrics, METRIC_WATCHERS, 0);
-    for (uint32_t i = 0; i < node->watches->count; i++)
-        metric_add(&node->metrics, METRIC_WATCHERS, node->watches->items[i]->origin == 0);
-    view_services(node);
+    node_call_hooks(gauges, node);
     metric_set(&node->metrics, METRIC_HINTS_PENDING, node_hints(node));
     metric_set(&node->metrics, METRIC_TOMBSTONES, node_tombstones(node, &absent));
     metric_set(&node->metrics, METRIC_STORE_BYTES, node->bytes);
@@ -156,41 +139,11 @@ const struct metrics *node_metrics(struct node *node)
     return &node->metrics;
 }
 
-static void view_gossip(struct node *node, struct result *result)
-{
-    struct result_gossip *gossip = effects_alloc(node->fx, sizeof(*gossip));
-    const uint64_t *metrics = node->metrics.values;
-    struct swim_work work = swim_work(node->swim);
-
-    *gossip = (struct result_gossip){.incarnation = node_own_incarnation(node),
-                                     .digest = node_digest(node),
-                                     .health = swim_health(node->swim),
-                                     .health_max = SWIM_HEALTH_MAX,
-                                     .period_us = work.period_us,
-                                     .suspicion_us = work.suspicion_us,
-                                     .members = swim_count(node->swim),
-                                     .live = swim_alive_count(node->swim),
-                                     .suspects = work.suspects,
-                                     .news = work.news,
-                                     .probes = work.probes,
-                                     .seeds = node->seed_count,
-                                     .seeds_silent = node_silent_seeds(node),
-                                     .suspicions = metrics[METRIC_SUSPICIONS],
-                                     .refutations = metrics[METRIC_REFUTATIONS],
-                                     .messages_in = metrics[METRIC_MESH_MESSAGES_IN],
-                                     .messages_out = metrics[METRIC_MESH_MESSAGES_OUT],
-                                     .bytes_in = metrics[METRIC_MESH_BYTES_IN],
-                                     .bytes_out = metrics[METRIC_MESH_BYTES_OUT]};
-    result->gossip = gossip;
-}
-
 /* What this peer is busy with. */
 void node_view_work(struct node *node, const struct op *op, struct result *result)
 {
     if (op->kind == OP_HOT)
         node_hot_show(node, result);
-    else if (op->kind == OP_CONFLICTS)
-        node_conflicts_show(node, result);
     else
-        view_gossip(node, result);
+        node_conflicts_show(node, result);
 }

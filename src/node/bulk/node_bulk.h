@@ -31,10 +31,6 @@ bool node_barrier_holds(struct node *node, struct node_task *task, uint32_t from
 
 /* --- node_cover.c */
 
-/* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
-bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
-                      const uint64_t *peers, unsigned count);
-
 /* --- node_erase.c */
 
 /* Starts a deletion by prefix, and describes the job in `result`. */
@@ -137,13 +133,14 @@ void node_nslock_cancel(struct node *node, ticket asker);
 /* Handles NSLOCK and NSLOCKED. */
 void node_nslock_message(struct node *node, uint64_t peer, const struct message *message);
 /* Returns whether a message must be ignored because its sender is no member of an exclusive lock.
- * This function and the next two require node->nslocks. */
+ */
 bool node_nslock_fences(const struct node *node, uint64_t peer, const struct message *message);
 /* Logs a stored row for the snapshots that cover it. */
-void node_nslock_stored(struct node *node, const struct node_write *write, struct slice row_key);
+void node_nslock_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                        enum status status);
 /* Advances all locks, and passes the requests that they no longer delay to `start`. */
 typedef void node_nslock_start(struct node *node, const struct op *op, ticket asker);
-void node_nslock_tick(struct node *node, node_nslock_start *start);
+void node_nslock_tick(struct node *node);
 void node_nslocks_close(struct node *node);
 
 /* --- node_page.c */

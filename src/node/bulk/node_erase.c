@@ -25,7 +25,7 @@
 
 static bool erase_is_same(struct node *node, const struct op *op)
 {
-    const struct node_task *task = node_task_find(node, node->erase->task);
+    const struct node_task *task = node_task_find(node, node->state.erase->task);
 
     return task && slice_equal(task->op.ns, op->ns) &&
            slice_equal(task->op.erase.prefix, op->erase.prefix) && task->op.key.size == 0;
@@ -59,24 +59,25 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
         return STATUS_NOT_READY;
     if (op->consistency == CONSISTENCY_ONE && node_space_is_strong(node, op->ns, op->key))
         return STATUS_ONE_ORDER; /* as each of its deletes would be told */
-    if (node->erase->task && !erase_is_same(node, op))
+    if (node->state.erase->task && !erase_is_same(node, op))
         return STATUS_CONFLICT;
-    if (node->erase->task) {
-        node->erase->is_repeated = true; /* keys may have been written behind it */
+    if (node->state.erase->task) {
+        node->state.erase->is_repeated = true; /* keys may have been written behind it */
         return STATUS_OK;
     }
     task = node_task_for(node, TASK_CLIENT, op);
     if (!task)
         return STATUS_OVERLOAD;
-    *node->erase = (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
-    erase_name(node->erase, op);
+    *node->state.erase =
+        (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
+    erase_name(node->state.erase, op);
     task->ticket = asker;
     task->is_cancelled = !op->awaits_job;
     task->deadline = node->now + ERASE_KEY_US;
     node_group_begin(node, task);
-    if (!node->erase->task || task->leads)
+    if (!node->state.erase->task || task->leads)
         return STATUS_OK;
-    *node->erase = (struct node_erase){0}; /* no group is free */
+    *node->state.erase = (struct node_erase){0}; /* no group is free */
     node_task_end(node, task);
     return STATUS_OVERLOAD;
 }
@@ -95,7 +96,7 @@ void node_erase_begin(struct node *node, const struct op *op, struct result *res
 
 bool node_erase_job(struct node *node, struct result_job *job)
 {
-    const struct node_erase *erase = node->erase;
+    const struct node_erase *erase = node->state.erase;
     uint64_t took = (erase->task ? node->now : erase->ended) - erase->began;
 
     if (erase->began == 0)
@@ -113,23 +114,23 @@ bool node_erase_job(struct node *node, struct result_job *job)
 
 void node_erase_cancel(struct node *node)
 {
-    struct node_task *task = node_task_find(node, node->erase->task);
+    struct node_task *task = node_task_find(node, node->state.erase->task);
 
     if (!task)
         return;
-    node->erase->is_cancelled = true;
-    node_group_run(node, &node->groups[task->leads - 1]);
+    node->state.erase->is_cancelled = true;
+    node_group_run(node, &node->state.groups->items[task->leads - 1]);
 }
 
 void node_erase_pause(struct node *node, bool is_paused)
 {
-    struct node_task *task = node_task_find(node, node->erase->task);
+    struct node_task *task = node_task_find(node, node->state.erase->task);
 
     if (!task)
         return;
-    node->erase->is_paused = is_paused;
-    node->erase->moved = node->now;
-    node_group_run(node, &node->groups[task->leads - 1]);
+    node->state.erase->is_paused = is_paused;
+    node->state.erase->moved = node->now;
+    node_group_run(node, &node->state.groups->items[task->leads - 1]);
 }
 
 /* --- the group */
@@ -195,7 +196,7 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
 {
     struct node_task *parent = group->parent;
     struct op op = parent->op;
-    bool is_later = node->erase->task != 0;
+    bool is_later = node->state.erase->task != 0;
     ticket asker;
 
     ensure(parent->leads > 0);
@@ -203,7 +204,7 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
         (group->sum.status == STATUS_OK && group->stage == GROUP_DONE))
         return false;
     if (parent->done) { /* it is one of a job, which does it again */
-        node->erase->moved = node->now;
+        node->state.erase->moved = node->now;
         return false;
     }
     if (group->is_root_sent && !group->is_root_gone)
@@ -235,11 +236,11 @@ bool node_erase_step(struct node *node, struct node_group *group)
     struct reader in = reader_over(slice_of(group->names.data, group->names.size));
     struct op op = node_group_op(group, OP_DELETE);
 
-    node->erase->done = group->oks;
+    node->state.erase->done = group->oks;
     group->parent->deadline = node->now + ERASE_KEY_US;
     in.at = group->name_at;
-    if (node->erase->is_cancelled || node->erase->is_paused || group->open >= ERASE_OPEN_MAX ||
-        (reader_left(&in) == 0 && group->is_asked))
+    if (node->state.erase->is_cancelled || node->state.erase->is_paused ||
+        group->open >= ERASE_OPEN_MAX || (reader_left(&in) == 0 && group->is_asked))
         return false;
     if (group->is_asked) {
         erase_next(node, &in, &op);
@@ -281,10 +282,10 @@ static void erase_end(struct node *node, struct node_group *group, enum job_stat
 {
     struct node_task *parent = group->parent;
 
-    ensure(node->erase->task == parent->id);
-    node->erase->task = 0;
-    node->erase->state = state;
-    node->erase->ended = node->now;
+    ensure(node->state.erase->task == parent->id);
+    node->state.erase->task = 0;
+    node->state.erase->state = state;
+    node->state.erase->ended = node->now;
     node_erase_tell(node, group, state);
     node_group_end(node, parent);
     node_task_end(node, parent);
@@ -307,7 +308,7 @@ static void erase_turn(struct node_group *group, bool is_good)
 /* Nothing of the page is in work any more. False: the group is of another kind. */
 bool node_erase_rests(struct node *node, struct node_group *group)
 {
-    struct node_erase *erase = node->erase;
+    struct node_erase *erase = node->state.erase;
     struct node_task *parent = group->parent;
     bool is_good =
         group->sum.status == STATUS_OK && group->is_asked && group->name_at == group->names.size;
@@ -336,3 +337,5 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     }
     return true;
 }
+
+const struct node_subsystem node_erase_subsystem = {.state_size = sizeof(struct node_erase)};

@@ -7,6 +7,14 @@
 
 #define ERASE_WAITING_MAX 16 /* sets and maps that were too large for a request, beside the job */
 
+/* Deletions that begin when the present one has ended (node_erase_wait.c). */
+struct node_erase_queue {
+    struct op ops[ERASE_WAITING_MAX];
+    struct blob *memory[ERASE_WAITING_MAX]; /* owned: what they point at */
+    ticket askers[ERASE_WAITING_MAX];       /* who wants to hear of the end; 0: nobody */
+    uint32_t count;
+};
+
 struct node_erase {
     uint64_t task;             /* that leads it; 0: it has ended, or there was none */
     enum job_state state;      /* how it ended */
@@ -18,14 +26,6 @@ struct node_erase {
     bool is_repeated;          /* it was requested again, so it must start over at the end */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
-};
-
-/* Deletions that begin when the present one has ended (node_erase_wait.c). */
-struct node_erase_queue {
-    struct op ops[ERASE_WAITING_MAX];
-    struct blob *memory[ERASE_WAITING_MAX]; /* owned: what they point at */
-    ticket askers[ERASE_WAITING_MAX];       /* who wants to hear of the end; 0: nobody */
-    uint32_t count;
 };
 
 #endif

@@ -9,7 +9,7 @@ void node_erase_waited(struct node *node, const struct op *op, ticket asker)
 {
     struct node_outcome outcome = {.status = STATUS_CONFLICT};
 
-    if (!node->erase->task)
+    if (!node->state.erase->task)
         outcome.status = node_erase_start(node, op, asker);
     if (outcome.status != STATUS_OK)
         (void)node_reply_client(node, op, asker, &outcome);
@@ -51,7 +51,7 @@ void node_erase_goes_on(struct node *node, const struct node_task *task, bool is
 
 bool node_erase_later(struct node *node, const struct op *op, ticket asker)
 {
-    struct node_erase_queue *queue = node->erase_queue;
+    struct node_erase_queue *queue = node->state.erase_queue;
 
     ensure(queue->count <= ERASE_WAITING_MAX);
     if (queue->count == ERASE_WAITING_MAX ||
@@ -64,9 +64,9 @@ bool node_erase_later(struct node *node, const struct op *op, ticket asker)
 
 void node_erase_next(struct node *node)
 {
-    struct node_erase_queue *queue = node->erase_queue;
+    struct node_erase_queue *queue = node->state.erase_queue;
 
-    if (queue->count == 0 || node->erase->task ||
+    if (queue->count == 0 || node->state.erase->task ||
         node_erase_start(node, &queue->ops[0], queue->askers[0]) != STATUS_OK)
         return; /* in a second again */
     blob_drop(&queue->memory[0]);
@@ -80,6 +80,11 @@ void node_erase_next(struct node *node)
 
 void node_erase_forget(struct node *node)
 {
-    while (node->erase_queue->count > 0)
-        blob_drop(&node->erase_queue->memory[--node->erase_queue->count]);
+    while (node->state.erase_queue->count > 0)
+        blob_drop(&node->state.erase_queue->memory[--node->state.erase_queue->count]);
 }
+
+const struct node_subsystem node_erase_queue_subsystem = {.state_size =
+                                                              sizeof(struct node_erase_queue),
+                                                          .close = node_erase_forget,
+                                                          .tick = node_erase_next};

@@ -240,7 +240,7 @@ static void flush_child_done(struct node *node, struct node_task *child,
         flush_deleted(node, flush, &child->op, outcome);
     }
     if (flush)
-        node_nslock_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
     node_task_end(node, child);
 }
 
@@ -354,6 +354,6 @@ enum status node_flush_step(struct node *node, struct nslock_holder *holder)
         node_nslock_announce(node, holder, slice_of(flush->clean.data, flush->clean.size));
     flush->clean.size = 0;
     if (node->now < flush->retry_at)
-        node_nslock_wake(node, flush->retry_at);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, flush->retry_at);
     return flush_is_walked(flush) ? STATUS_OK : STATUS_INCOMPLETE;
 }

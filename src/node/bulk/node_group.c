@@ -35,15 +35,15 @@ static bool group_start(struct node *node, struct node_task *parent)
 
     ensure(parent->step == STEP_GROUP && parent->leads == 0);
     for (unsigned i = 0; i < NODE_GROUPS_MAX && !group; i++)
-        if (!node->groups[i].parent)
-            group = &node->groups[i];
+        if (!node->state.groups->items[i].parent)
+            group = &node->state.groups->items[i];
     if (!group)
         return false;
     *group = (struct node_group){.number = group->number, .parent = parent};
     buffer_init(&group->names, GROUP_BYTES_MAX);
     buffer_init(&group->after, ROW_NAME_SIZE_MAX);
     buffer_init(&group->rows, GROUP_BYTES_MAX * 4);
-    parent->leads = (uint8_t)(group - node->groups + 1);
+    parent->leads = (uint8_t)(group - node->state.groups->items + 1);
     if (node_op_is_write(&parent->op) && parent->op.retry_text.size == 0)
         node_idempotency_name(node, parent);
     /* A deleted collection counts as absent until an element is removed. */
@@ -65,27 +65,27 @@ void node_group_begin(struct node *node, struct node_task *parent)
     node_task_go(parent, STEP_GROUP);
     parent->coord.path_size = 0;
     heap_set(&node->timers, &parent->timer.in_timers, parent->deadline);
-    if (!list_is_empty(&node->group_queue) || !group_start(node, parent))
-        list_push_back(&node->group_queue, &parent->in_load);
+    if (!list_is_empty(&node->state.groups->queue) || !group_start(node, parent))
+        list_push_back(&node->state.groups->queue, &parent->in_load);
 }
 
 bool node_group_next(struct node *node)
 {
-    struct list *first = node->group_queue.next;
+    struct list *first = node->state.groups->queue.next;
 
-    if (list_is_empty(&node->group_queue))
+    if (list_is_empty(&node->state.groups->queue))
         return false;
     list_remove(first);
     if (group_start(node, list_entry(first, struct node_task, in_load)))
         return true;
-    list_push_front(&node->group_queue, first);
+    list_push_front(&node->state.groups->queue, first);
     return false;
 }
 
 /* The parent's task ends; children that are out answer to nobody. */
 void node_group_end(struct node *node, struct node_task *parent)
 {
-    struct node_group *group = &node->groups[parent->leads - 1];
+    struct node_group *group = &node->state.groups->items[parent->leads - 1];
 
     ensure(parent->leads > 0 && group->parent == parent);
     parent->leads = 0;
@@ -102,7 +102,8 @@ bool node_group_child(struct node *node, struct node_group *group, const struct 
         return false;
     if (group->parent->op.session.size > 0 && op->session.size == 0)
         node_space_require_quorum(node, &child->op); /* a token cannot list all rows */
-    node_task_child(child, node_group_heard, group->number, (uint32_t)(group - node->groups));
+    node_task_child(child, node_group_heard, group->number,
+                    (uint32_t)(group - node->state.groups->items));
     group->open++;
     node_task_begin(node, child);
     return true;
@@ -221,7 +222,7 @@ static void group_finish(struct node *node, struct node_group *group)
 /* Time is up. What is out may still happen. */
 void node_group_expired(struct node *node, struct node_task *parent)
 {
-    struct node_group *group = &node->groups[parent->leads - 1];
+    struct node_group *group = &node->state.groups->items[parent->leads - 1];
 
     if (group->stage == GROUP_ERASE) { /* its next turn has come */
         node_group_run(node, group);
@@ -266,7 +267,7 @@ bool node_group_intercepts(struct node *node, struct node_task *task,
 
 struct node_group *node_group_of(struct node *node, const struct node_task *child)
 {
-    struct node_group *group = &node->groups[child->part];
+    struct node_group *group = &node->state.groups->items[child->part];
 
     ensure(child->done == node_group_heard);
     return group->parent && group->number == child->parent ? group : NULL;
@@ -363,3 +364,18 @@ void node_group_run(struct node *node, struct node_group *group)
         group_finish(node, group);
     }
 }
+
+static bool groups_open(struct node *node)
+{
+    list_init(&node->state.groups->queue);
+    return true;
+}
+
+static void groups_close(struct node *node)
+{
+    for (unsigned i = 0; i < NODE_GROUPS_MAX; i++)
+        node_group_free(&node->state.groups->items[i]);
+}
+
+const struct node_subsystem node_groups_subsystem = {
+    .state_size = sizeof(struct node_groups), .open = groups_open, .close = groups_close};

@@ -45,5 +45,9 @@ struct node_group {
     struct blob *token;    /* HEAD: the session token after the read of the head */
     struct node_outcome sum;
 };
+struct node_groups {
+    struct node_group items[NODE_GROUPS_MAX];
+    struct list queue; /* tasks that wait for a free group */
+};
 
 #endif

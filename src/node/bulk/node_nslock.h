@@ -84,8 +84,6 @@ struct nslock_holder {
 };
 
 struct node_nslocks {
-    struct node_timer timer;
-    instant due; /* of the timer */
     struct list holders, leases;
     struct list delayed; /* requests of clients, the oldest first */
     bool has_moves;      /* the keys of a namespace are moving to another placement */
@@ -95,8 +93,6 @@ struct node_nslocks {
 
 /* Returns the state, which is allocated at its first use. NULL: out of memory. */
 struct node_nslocks *node_nslocks(struct node *node);
-/* Schedules a tick for `when`, unless one comes earlier. */
-void node_nslock_wake(struct node *node, instant when);
 /* Removes the first namespace from `names`, and returns it. */
 struct slice node_nslock_next_name(struct slice *names);
 bool node_nslock_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key);

@@ -52,8 +52,8 @@ static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint6
 
 struct nslock_holder *node_nslock_find(struct node *node, uint64_t id)
 {
-    if (node->nslocks)
-        list_for_each (&node->nslocks->holders, link)
+    if (node->state.nslocks)
+        list_for_each (&node->state.nslocks->holders, link)
             if (list_entry(link, struct nslock_holder, link)->id == id)
                 return list_entry(link, struct nslock_holder, link);
     return NULL;
@@ -183,7 +183,7 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
 
     if (!peer)
         return;
-    node_nslock_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
     if (reply->poll == 0) {
         if (peer->is_member && holder->flush)
             node_flush_wanted(node, holder, reply->keys);
@@ -318,7 +318,7 @@ static enum status holder_new(struct node *node, const struct op *op, ticket ask
 
     if (!holder)
         return STATUS_OVERLOAD;
-    list_push_back(&node->nslocks->holders, &holder->link);
+    list_push_back(&node->state.nslocks->holders, &holder->link);
     holder->peers = malloc(CELL_MAX * sizeof(*holder->peers));
     holder->id = prng_next(&node->prng) >> 1;
     holder->asker = asker;
@@ -370,7 +370,7 @@ static enum status holder_join(struct node *node, struct nslock_holder *holder)
 
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
         if (node->now < until && peer->lease == 0 && node_rank(node, peer->id8) == RANK_ALIVE) {
-            node_nslock_wake(node, until);
+            node_wake_by(node, SUBSYSTEM_NSLOCKS, until);
             return STATUS_INCOMPLETE;
         }
     }
@@ -395,7 +395,7 @@ static void holder_change_settings(struct node *node, struct nslock_holder *hold
     holder->op.lock = holder->id;
     effects_hold_blob(node->fx, blob_take(holder->memory));
     start(node, &holder->op, asker);
-    node_nslock_wake(node, node->now + DRAIN_POLL_US);
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now + DRAIN_POLL_US);
 }
 
 static enum status holder_drain(struct node *node, struct nslock_holder *holder,
@@ -420,7 +420,7 @@ static enum status holder_drain(struct node *node, struct nslock_holder *holder,
     } else if (node->now >= holder->polled_at + DRAIN_POLL_US) {
         node_nslock_poll(node, holder);
     } else {
-        node_nslock_wake(node, holder->polled_at + DRAIN_POLL_US);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, holder->polled_at + DRAIN_POLL_US);
     }
     return STATUS_INCOMPLETE;
 }
@@ -440,7 +440,7 @@ static bool holder_has_task(struct node *node, const struct nslock_holder *holde
 static enum status holder_work(struct node *node, struct nslock_holder *holder)
 {
     if (holder_changes_settings(&holder->op)) {
-        node_nslock_wake(node, node->now + DRAIN_POLL_US);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now + DRAIN_POLL_US);
         return holder_has_task(node, holder) ? STATUS_INCOMPLETE : STATUS_CLOSED;
     }
     if (node->now >= holder->used_at + NSLOCK_RENEW_US && holder_has_task(node, holder))

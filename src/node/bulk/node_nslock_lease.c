@@ -41,20 +41,12 @@ struct nslock_delayed {
 
 struct node_nslocks *node_nslocks(struct node *node)
 {
-    if (!node->nslocks && (node->nslocks = calloc(1, sizeof(*node->nslocks)))) {
-        node->nslocks->timer.kind = TIMER_NSLOCK;
-        node->nslocks->due = INSTANT_NEVER;
-        list_init(&node->nslocks->holders);
-        list_init(&node->nslocks->leases);
-        list_init(&node->nslocks->delayed);
+    if (!node->state.nslocks && (node->state.nslocks = calloc(1, sizeof(*node->state.nslocks)))) {
+        list_init(&node->state.nslocks->holders);
+        list_init(&node->state.nslocks->leases);
+        list_init(&node->state.nslocks->delayed);
     }
-    return node->nslocks;
-}
-
-void node_nslock_wake(struct node *node, instant when)
-{
-    node->nslocks->due = instant_min(node->nslocks->due, when);
-    heap_set(&node->timers, &node->nslocks->timer.in_timers, node->nslocks->due);
+    return node->state.nslocks;
 }
 
 /* --- scopes */
@@ -147,7 +139,7 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 
 bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope *scope)
 {
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
         if (lease->mode == NSLOCK_FLUSH && scope_overlaps(&lease->scope, scope))
@@ -158,7 +150,7 @@ bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope 
 
 bool node_nslock_declines(const struct node *node, const struct op *op)
 {
-    return node->nslocks && op_is_update(op, UPDATE_PROGRAM) &&
+    return node->state.nslocks && op_is_update(op, UPDATE_PROGRAM) &&
            node_nslock_is_flushing(node, &(struct nslock_scope){.names = op->ns});
 }
 
@@ -174,7 +166,7 @@ static bool lease_wants_key(struct node *node, struct nslock_lease *lease, struc
     if (!map_get(&lease->requested, digest) &&
         map_put(&lease->requested, digest, lease) == STATUS_OK &&
         node_flush_append(&lease->wanted, ns, key))
-        node_nslock_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
     return false;
 }
 
@@ -218,7 +210,7 @@ static void lease_send_wanted(struct node *node, struct nslock_lease *lease)
 /* Remembers the keys that the holder has announced. */
 static void lease_announced(struct node *node, const struct message_nslocked *message)
 {
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
         struct reader in = reader_over(message->keys);
 
@@ -229,7 +221,7 @@ static void lease_announced(struct node *node, const struct message_nslocked *me
         while (reader_left(&in) >= sizeof(struct hash16) &&
                map_put(&lease->clean, read_slice(&in, sizeof(struct hash16)), lease) == STATUS_OK)
             ;
-        node_nslock_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
     }
 }
 
@@ -249,10 +241,10 @@ void node_nslock_follow(struct node *node)
 {
     bool has_moves = node_space_is_moving(node, SLICE_NONE);
 
-    if (has_moves ? !node_nslocks(node) : !node->nslocks || !node->nslocks->has_moves)
+    if (has_moves ? !node_nslocks(node) : !node->state.nslocks || !node->state.nslocks->has_moves)
         return;
-    node->nslocks->has_moves = has_moves;
-    node_nslock_wake(node, node->now);
+    node->state.nslocks->has_moves = has_moves;
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
 }
 
 /* Returns whether a request uses a namespace whose keys are moving. A snapshot may be meant for
@@ -262,7 +254,8 @@ static bool lease_meets_move(const struct node *node, const struct op *op)
 {
     if (op->kind == OP_SNAPSHOT || (op->kind == OP_SCAN && op->scan.is_degraded_only))
         return false;
-    for (uint32_t i = 0; node->nslocks->has_moves && i < place_spaces_count(node->spaces); i++) {
+    for (uint32_t i = 0; node->state.nslocks->has_moves && i < place_spaces_count(node->spaces);
+         i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
         struct nslock_scope scope = {.names = slice_of(record->name, record->name_size)};
 
@@ -277,7 +270,7 @@ static bool lease_delays(struct node *node, const struct op *op, enum nslock_mod
 {
     if (lease_meets_move(node, op))
         return true;
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
         if (lease->mode < least || !scope_has_op(&lease->scope, op) ||
@@ -291,7 +284,7 @@ static bool lease_delays(struct node *node, const struct op *op, enum nslock_mod
 
 bool node_nslock_blocks_scan(struct node *node, struct slice ns)
 {
-    return node->nslocks &&
+    return node->state.nslocks &&
            lease_delays(node, &(struct op){.kind = OP_SCAN, .ns = ns}, NSLOCK_EXCLUSIVE);
 }
 
@@ -332,7 +325,7 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
         lease_refuse(node, op, asker, STATUS_UNREACHABLE);
         return true;
     }
-    if (!node->nslocks || !lease_delays(node, op, NSLOCK_PAUSE))
+    if (!node->state.nslocks || !lease_delays(node, op, NSLOCK_PAUSE))
         return false;
     delayed = calloc(1, sizeof(*delayed));
     if (!delayed || !node_op_keep(&delayed->op, &delayed->memory, op)) {
@@ -342,8 +335,8 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
     }
     delayed->asker = asker;
     delayed->since = node->now;
-    list_push_back(&node->nslocks->delayed, &delayed->link);
-    node_nslock_wake(node, node->now + INSTANT_MS(lease_patience(node, op)));
+    list_push_back(&node->state.nslocks->delayed, &delayed->link);
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now + INSTANT_MS(lease_patience(node, op)));
     return true;
 }
 
@@ -351,7 +344,7 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
  * overlapping pauses would starve writers. A timeout that the client has set keeps running. */
 static void lease_resume(struct node *node, node_nslock_start *start)
 {
-    list_for_each_safe (&node->nslocks->delayed, link) {
+    list_for_each_safe (&node->state.nslocks->delayed, link) {
         struct nslock_delayed *delayed = list_entry(link, struct nslock_delayed, link);
         uint64_t waited_ms = (node->now - delayed->since) / 1000u;
         struct op *op = &delayed->op;
@@ -363,7 +356,8 @@ static void lease_resume(struct node *node, node_nslock_start *start)
             effects_hold_blob(node->fx, blob_take(delayed->memory));
             start(node, op, delayed->asker);
         } else {
-            node_nslock_wake(node, delayed->since + INSTANT_MS(lease_patience(node, op)));
+            node_wake_by(node, SUBSYSTEM_NSLOCKS,
+                         delayed->since + INSTANT_MS(lease_patience(node, op)));
             continue;
         }
         lease_delayed_free(delayed);
@@ -372,12 +366,12 @@ static void lease_resume(struct node *node, node_nslock_start *start)
 
 void node_nslock_cancel(struct node *node, ticket asker)
 {
-    if (!node->nslocks)
+    if (!node->state.nslocks)
         return;
-    list_for_each_safe (&node->nslocks->delayed, link)
+    list_for_each_safe (&node->state.nslocks->delayed, link)
         if (list_entry(link, struct nslock_delayed, link)->asker == asker)
             lease_delayed_free(list_entry(link, struct nslock_delayed, link));
-    list_for_each (&node->nslocks->holders, link)
+    list_for_each (&node->state.nslocks->holders, link)
         if (list_entry(link, struct nslock_holder, link)->asker == asker)
             list_entry(link, struct nslock_holder, link)->asker = 0;
 }
@@ -406,7 +400,7 @@ static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct
  * finish, and neither holder knows of the other. */
 static bool lease_is_deadlocked(const struct node *node, const struct nslock_lease *lease)
 {
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         const struct nslock_lease *other = list_entry(link, struct nslock_lease, link);
 
         for (struct slice names = lease->scope.names; other->id < lease->id && names.size > 0;) {
@@ -431,12 +425,14 @@ bool node_nslock_fences(const struct node *node, uint64_t peer, const struct mes
                                                          : SLICE_NONE;
     bool reads_all = message->kind == MESSAGE_SCAN && message->scan.is_backup && ns.size == 0;
 
+    if (!node->state.nslocks)
+        return false;
     if (slice_equal(ns, slice_text(LOG_NAMESPACE))) /* the key names the namespace of the log */
         ns = message->kind == MESSAGE_GET_OBJ   ? message->get_obj.key
              : message->kind == MESSAGE_PUT_OBJ ? message->put_obj.key
              : message->kind == MESSAGE_PREPARE ? message->prepare.key
                                                 : ns;
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
         if (reads_all ? lease_excludes(lease, peer) : lease_fences(lease, peer, ns))
@@ -445,15 +441,17 @@ bool node_nslock_fences(const struct node *node, uint64_t peer, const struct mes
     return false;
 }
 
-void node_nslock_stored(struct node *node, const struct node_write *write, struct slice row_key)
+void node_nslock_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                        enum status status)
 {
     struct slice ns, key;
     uint64_t prefix;
 
-    if (list_is_empty(&node->nslocks->leases) ||
+    if (!node->state.nslocks || list_is_empty(&node->state.nslocks->leases) ||
+        status != STATUS_OK || write->is_delete ||
         store_key_split(row_key, &prefix, &ns, &key) != STATUS_OK || store_name_is_element(key))
         return;
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
         uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
@@ -470,9 +468,9 @@ void node_nslock_stored(struct node *node, const struct node_write *write, struc
 
 bool node_nslock_has_lease(const struct node *node, uint64_t number)
 {
-    if (!node->nslocks)
+    if (!node->state.nslocks)
         return false;
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
         if (lease->number == number) /* the lease of another member may expire a little earlier */
@@ -483,7 +481,7 @@ bool node_nslock_has_lease(const struct node *node, uint64_t number)
 
 bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder *holder)
 {
-    list_for_each (&node->nslocks->leases, link) {
+    list_for_each (&node->state.nslocks->leases, link) {
         const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
         if (lease->id < holder->id && lease->mode >= NSLOCK_EXCLUSIVE &&
@@ -497,7 +495,7 @@ bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder
  * began before the lease, requests from fenced peers, snapshots, and locks that go first. */
 static bool lease_is_drained(struct node *node, const struct nslock_lease *lease)
 {
-    list_for_each (&node->nslocks->holders, link) {
+    list_for_each (&node->state.nslocks->holders, link) {
         const struct nslock_holder *holder = list_entry(link, struct nslock_holder, link);
 
         if (holder->id != lease->id && scope_overlaps(&holder->scope, &lease->scope) &&
@@ -536,14 +534,14 @@ static void lease_free(struct nslock_lease *lease)
 
 static void lease_end(struct node *node, struct nslock_lease *lease)
 {
-    list_for_each (&node->nslocks->delayed, link) {
+    list_for_each (&node->state.nslocks->delayed, link) {
         struct nslock_delayed *delayed = list_entry(link, struct nslock_delayed, link);
 
         delayed->is_lifted |=
             lease->mode >= NSLOCK_PAUSE && scope_has_op(&lease->scope, &delayed->op);
     }
     lease_free(lease);
-    node_nslock_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
 }
 
 /* Returns the lease of a lock, which is created if this peer has none. NULL: out of memory. */
@@ -551,7 +549,7 @@ static struct nslock_lease *lease_of(struct node *node, const struct message_nsl
 {
     struct nslock_lease *lease;
 
-    list_for_each (&node->nslocks->leases, link)
+    list_for_each (&node->state.nslocks->leases, link)
         if (list_entry(link, struct nslock_lease, link)->id == poll->id)
             return list_entry(link, struct nslock_lease, link);
     lease = calloc(1, sizeof(*lease));
@@ -567,14 +565,14 @@ static struct nslock_lease *lease_of(struct node *node, const struct message_nsl
     buffer_init(&lease->wanted, NSLOCK_KEYS_MAX);
     map_init(&lease->clean, 2 * LEASE_CLEAN_MAX, node->founding.hash_seed);
     map_init(&lease->requested, LEASE_CLEAN_MAX, node->founding.hash_seed);
-    list_push_back(&node->nslocks->leases, &lease->link);
+    list_push_back(&node->state.nslocks->leases, &lease->link);
     return lease;
 }
 
 /* Starts to sync the settings of the namespaces, unless that is done or in progress. */
 static enum nslock_saved lease_save(struct node *node)
 {
-    if (node->spaces_synced == node->spaces_changed)
+    if (node_persist_is_synced(node, SYNCED_SPACES))
         return NSLOCK_SAVED;
     if (node->is_out_of_reserve)
         return NSLOCK_NO_SPACE;
@@ -594,12 +592,12 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
         return;
     }
     if (poll->mode == NSLOCK_FLUSH)
-        node_nslock_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
     /* The holder may have missed the latest settings, and would undo them. */
     if (holder != node->self && poll->mode == NSLOCK_EXCLUSIVE &&
         slice_has_prefix(NSLOCK_NO_KEYS, poll->prefix)) {
         node_space_send(node, holder, poll->names);
-        node->above->policy_send(node, holder, poll->names);
+        node_policy_send(node, holder, poll->names);
     }
     map_close(&lease->requested);
     lease->holder = holder;
@@ -612,7 +610,7 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
     lease->members = blob_keep(poll->members);
     if (lease_is_deadlocked(node, lease))
         lease->number += 2; /* the holder will notice that its lease is lost */
-    node_nslock_wake(node, node->now + NSLOCK_RENEW_US);
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now + NSLOCK_RENEW_US);
     reply.nslocked = (struct message_nslocked){.id = lease->id,
                                                .poll = lease->poll,
                                                .lease = lease->number,
@@ -643,11 +641,11 @@ void node_nslock_message(struct node *node, uint64_t peer, const struct message 
         node_nslock_replied(node, peer, &message->nslocked);
 }
 
-void node_nslock_tick(struct node *node, node_nslock_start *start)
+void node_nslock_tick(struct node *node)
 {
-    struct node_nslocks *locks = node->nslocks;
+    node_nslock_start *start = node->above->ask;
+    struct node_nslocks *locks = node->state.nslocks;
 
-    locks->due = INSTANT_NEVER;
     list_for_each_safe (&locks->holders, link)
         node_nslock_step(node, list_entry(link, struct nslock_holder, link), start);
     list_for_each_safe (&locks->leases, link)
@@ -657,19 +655,38 @@ void node_nslock_tick(struct node *node, node_nslock_start *start)
     list_for_each (&locks->leases, link)
         lease_send_wanted(node, list_entry(link, struct nslock_lease, link));
     if (!list_is_empty(&locks->leases) || !list_is_empty(&locks->holders))
-        node_nslock_wake(node, node->now + NSLOCK_RENEW_US);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now + NSLOCK_RENEW_US);
 }
 
 void node_nslocks_close(struct node *node)
 {
-    if (!node->nslocks)
+    if (!node->state.nslocks)
         return;
-    list_for_each_safe (&node->nslocks->holders, link)
+    list_for_each_safe (&node->state.nslocks->holders, link)
         node_nslock_free(list_entry(link, struct nslock_holder, link));
-    list_for_each_safe (&node->nslocks->leases, link)
+    list_for_each_safe (&node->state.nslocks->leases, link)
         lease_free(list_entry(link, struct nslock_lease, link));
-    list_for_each_safe (&node->nslocks->delayed, link)
+    list_for_each_safe (&node->state.nslocks->delayed, link)
         lease_delayed_free(list_entry(link, struct nslock_delayed, link));
-    free(node->nslocks);
-    node->nslocks = NULL;
+    free(node->state.nslocks);
+    node->state.nslocks = NULL;
 }
+
+/* A record that a peer with a lease receives may be a proposal, which its author adopts only now.
+ */
+static void nslocks_space_changed(struct node *node, const struct space_record *record,
+                                  bool is_received)
+{
+    node_nslock_follow(node);
+    if (!is_received || !node->state.nslocks || record->replicas_stamp != record->stamp)
+        return;
+    node_persist(node);
+    node_space_send(node, record->by == node->self ? 0 : record->by,
+                    slice_of(record->name, record->name_size));
+}
+
+const struct node_subsystem node_nslocks_subsystem = {.close = node_nslocks_close,
+                                                      .timer = node_nslock_tick,
+                                                      .cancel = node_nslock_cancel,
+                                                      .row_stored = node_nslock_stored,
+                                                      .space_changed = nslocks_space_changed};

@@ -172,7 +172,7 @@ static void list_scan(struct node *node, uint64_t peer, uint64_t request,
         until = list_index(node, list, SLICE_NONE, room);
         range.until = range.from; /* nothing; page_named_loaded continues */
     }
-    read = node_read_start(node, READ_LIST, &range);
+    read = node_read_start(node, node_list_loaded, &range);
     if (!read) {
         list_answer(node, peer, request, STATUS_OVERLOAD, NULL);
         return;

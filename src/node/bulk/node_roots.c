@@ -25,9 +25,10 @@ void node_roots_note(struct node *node, struct slice ns, struct slice key)
     size_t size = 3 + ns.size + key.size;
     struct writer out;
 
-    if (!node->roots && (node->roots = calloc(1, sizeof(*node->roots))))
-        buffer_init(&node->roots->keys, ROOTS_SIZE_MAX);
-    out = writer_over(node->roots ? buffer_reserve(&node->roots->keys, size) : NULL, size);
+    if (!node->state.roots && (node->state.roots = calloc(1, sizeof(*node->state.roots))))
+        buffer_init(&node->state.roots->keys, ROOTS_SIZE_MAX);
+    out = writer_over(node->state.roots ? buffer_reserve(&node->state.roots->keys, size) : NULL,
+                      size);
     if (!out.data)
         return;
     write_u8(&out, (uint8_t)ns.size);
@@ -35,12 +36,12 @@ void node_roots_note(struct node *node, struct slice ns, struct slice key)
     write_u16(&out, (uint16_t)key.size);
     write_slice(&out, key);
     /* The elements of one collection arrive together. */
-    if (node->roots->last >= node->roots->soon &&
-        node->roots->last + size == node->roots->keys.size &&
+    if (node->state.roots->last >= node->state.roots->soon &&
+        node->state.roots->last + size == node->state.roots->keys.size &&
         memcmp(out.data - size, out.data, size) == 0)
         return;
-    node->roots->last = node->roots->keys.size;
-    node->roots->keys.size += size;
+    node->state.roots->last = node->state.roots->keys.size;
+    node->state.roots->keys.size += size;
 }
 
 static node_task_done roots_read;
@@ -48,7 +49,7 @@ static node_task_done roots_read;
 /* Checks the keys that are due, one at a time. */
 static void roots_run(struct node *node)
 {
-    struct node_roots *roots = node->roots;
+    struct node_roots *roots = node->state.roots;
 
     if (roots->is_running)
         return;
@@ -78,16 +79,16 @@ static void roots_read(struct node *node, struct node_task *task,
 {
     if (outcome->status == STATUS_UNREACHABLE || outcome->status == STATUS_OVERLOAD) {
         node_roots_note(node, task->op.ns, task->op.key);
-        node->roots->due = node->roots->at;
+        node->state.roots->due = node->state.roots->at;
     }
     node_task_end(node, task);
-    node->roots->is_reading = false;
+    node->state.roots->is_reading = false;
     roots_run(node);
 }
 
 void node_roots_tick(struct node *node)
 {
-    struct node_roots *roots = node->roots;
+    struct node_roots *roots = node->state.roots;
 
     if (!roots || roots->keys.size == 0)
         return;
@@ -129,8 +130,43 @@ void node_roots_restore(struct node *node, struct slice ns, struct slice key, ui
 
 void node_roots_close(struct node *node)
 {
-    if (node->roots)
-        buffer_close(&node->roots->keys);
-    free(node->roots);
-    node->roots = NULL;
+    if (node->state.roots)
+        buffer_close(&node->state.roots->keys);
+    free(node->state.roots);
+    node->state.roots = NULL;
 }
+
+/* An element that arrives by repair or handoff may be later than the check of its root. */
+static void roots_check_element(struct node *node, const struct node_write *write,
+                                const struct crdt_object *object)
+{
+    const struct node_task *task = node_task_find(node, write->task);
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    SCRATCH struct crdt_object root;
+    struct slice key, row;
+    enum status status;
+
+    if (!task || task->kind != TASK_MERGE || !node_row_collection(task->op.key) ||
+        crdt_object_types(object) == 0)
+        return;
+    key = store_name_key(task->op.key);
+    status =
+        node_row_get(node, store_key_obj(task->hash_prefix, task->op.ns, key, buffer), true, &row);
+    if (status != STATUS_OK || crdt_object_decode(row, &root) != STATUS_OK ||
+        !(crdt_object_types(&root) & CRDT_ROOT_TYPES))
+        node_roots_note(node, task->op.ns, key);
+}
+
+static void roots_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                             const struct crdt_object *object)
+{
+    struct slice ns, key;
+    uint64_t prefix;
+
+    if (write->deletes_root && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK)
+        node_roots_note(node, ns, key);
+    roots_check_element(node, write, object);
+}
+
+const struct node_subsystem node_roots_subsystem = {
+    .close = node_roots_close, .tick = node_roots_tick, .row_queued = roots_row_queued};

@@ -423,7 +423,7 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
     } else if (status != STATUS_OK && status != STATUS_MISSING) {
         return status;
     }
-    read = node_read_start(node, READ_ROWS, &range);
+    read = node_read_start(node, node_scan_loaded, &range);
     if (!read)
         return STATUS_OVERLOAD;
     read->peer = peer;

@@ -201,7 +201,7 @@ static void snapshot_child_done(struct node *node, struct node_task *child,
                            !snapshot_read_members(node, holder, outcome);
     }
     if (holder && --holder->snapshot->open <= DOUBT_READS_MAX / 2)
-        node_nslock_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
     node_task_end(node, child);
 }
 
@@ -270,7 +270,7 @@ static void snapshot_barrier_done(struct node *node, struct node_task *child,
     if (!node_barrier_heard(node, holder ? &holder->snapshot->barrier : NULL, child, outcome))
         return;
     snapshot_poll(node, holder);
-    node_nslock_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
 }
 
 /* Polls the members for all changes up to this instant. */

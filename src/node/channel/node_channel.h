@@ -35,18 +35,18 @@ struct node_channels {
     struct list receivers;  /* other peers that want this peer's events */
     bool is_ticking;        /* keyspace events or tracking have subscribers, and the timer is set */
     uint32_t tick_count;
-    struct node_timer timer;
-    struct map streams;   /* id -> the last messages of a publishing process (node_witness.c) */
-    uint64_t published;   /* the number of this process's last message */
-    instant published_at; /* and its time */
-    instant verified;     /* the witnesses have reported all that was published before */
+    struct map streams;      /* id -> the last messages of a publishing process (node_witness.c) */
+    uint64_t published;      /* the number of this process's last message */
+    instant published_at;    /* and its time */
+    instant verified;        /* the witnesses have reported all that was published before */
+    uint64_t script_flushes; /* see node_script_flushes */
     uint64_t forwarders[CELL_DEPTH_MAX]; /* that pass messages on to other cells; 0: none yet */
 };
 
 /* --- node_listen.c */
 
 /* Makes the tables; node_channels_close frees them. */
-void node_channels_open(struct node *node, const uint8_t seed[HASH_SEED_SIZE]);
+bool node_channels_open(struct node *node);
 void node_channels_close(struct node *node);
 /* A client begins to listen to something, or ends (OP_SUBSCRIBE). */
 void node_listen(struct node *node, const struct op *op, ticket asker);
@@ -105,5 +105,7 @@ void node_witness_query(struct node *node);
 void node_witness_tick(struct node *node);
 /* Handles WITNESS. */
 void node_witness_message(struct node *node, uint64_t id8, const struct message_witness *message);
+/* Returns a map whose keys are the names or patterns that have subscribers at this peer. */
+const struct map *node_listen_names(const struct node *node, unsigned kind);
 
 #endif

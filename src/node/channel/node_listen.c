@@ -43,19 +43,19 @@ struct listen_delayed {
     struct blob *memory;
 };
 
-void node_channels_open(struct node *node, const uint8_t seed[HASH_SEED_SIZE])
+bool node_channels_open(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
 
     for (unsigned kind = 0; kind < LISTEN_KINDS; kind++)
-        map_init(&channels->names[kind], LISTEN_BYTES_MAX / MAP_ENTRY, seed);
-    map_init(&channels->by_client, LISTENERS_MAX, seed);
-    map_init(&channels->by_ticket, LISTENERS_MAX, seed);
-    map_init(&channels->recent, NOTIFY_RECENT_MAX, seed);
-    map_init(&channels->streams, WITNESS_STREAMS_MAX, seed);
+        node_map_init(node, &channels->names[kind], LISTEN_BYTES_MAX / MAP_ENTRY);
+    node_map_init(node, &channels->by_client, LISTENERS_MAX);
+    node_map_init(node, &channels->by_ticket, LISTENERS_MAX);
+    node_map_init(node, &channels->recent, NOTIFY_RECENT_MAX);
+    node_map_init(node, &channels->streams, WITNESS_STREAMS_MAX);
     list_init(&channels->delayed);
     list_init(&channels->receivers);
-    channels->timer.kind = TIMER_NOTIFY;
+    return true;
 }
 
 static struct slice listen_name(const struct node_channel *channel)
@@ -83,7 +83,7 @@ static bool listen_is_subscriber(const struct node_listener *listener)
 
 bool node_listen_has_subscribers(const struct node *node)
 {
-    const struct map *names = node->channels->names;
+    const struct map *names = node->state.channels->names;
 
     return names[LISTEN_CHANNEL].count + names[LISTEN_PATTERN].count + names[LISTEN_SHARD].count >
            0;
@@ -230,21 +230,22 @@ static void listen_delayed_free(struct node_channels *channels, struct listen_de
 
 void node_listen_cancel(struct node *node, ticket asker)
 {
-    struct node_listener *listener = map_get(&node->channels->by_ticket, listen_key(&asker));
-    uint32_t before = node->channels->delayed_count;
+    struct node_listener *listener = map_get(&node->state.channels->by_ticket, listen_key(&asker));
+    uint32_t before = node->state.channels->delayed_count;
 
-    list_for_each_safe (&node->channels->delayed, at)
+    list_for_each_safe (&node->state.channels->delayed, at)
         if (list_entry(at, struct listen_delayed, in_delayed)->ticket == asker)
-            listen_delayed_free(node->channels, list_entry(at, struct listen_delayed, in_delayed));
+            listen_delayed_free(node->state.channels,
+                                list_entry(at, struct listen_delayed, in_delayed));
     if (listener)
-        listener_free(node->channels, listener);
-    if (listener || node->channels->delayed_count < before)
+        listener_free(node->state.channels, listener);
+    if (listener || node->state.channels->delayed_count < before)
         node_notes_rest(node);
 }
 
 void node_channels_close(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     const struct map_entry *entry;
     void *listener;
 
@@ -285,7 +286,7 @@ static void listen_end_all(struct node *node, struct node_listener *listener, en
             continue;
         rows[result->channels.count++] =
             listen_row(node, listen_name(tap->channel), listen_total(listener, its) - 1);
-        listen_end(node->channels, tap);
+        listen_end(node->state.channels, tap);
     }
 }
 
@@ -302,14 +303,15 @@ static enum status listen_each(struct node *node, struct node_listener *listener
     result->channels.items = rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
     while (reader_left(&in) > 0) {
         struct slice name = read_slice(&in, read_u32(&in));
-        struct node_channel *channel = map_get(&node->channels->names[op->subscribe.listen], name);
+        struct node_channel *channel =
+            map_get(&node->state.channels->names[op->subscribe.listen], name);
         struct node_tap *tap = channel && listener ? listen_find(listener, channel) : NULL;
 
         if (op->subscribe.is_subscribe &&
-            !listen_begin(node->channels, listener, op->subscribe.listen, name))
+            !listen_begin(node->state.channels, listener, op->subscribe.listen, name))
             return STATUS_OVERLOAD;
         if (!op->subscribe.is_subscribe && tap)
-            listen_end(node->channels, tap);
+            listen_end(node->state.channels, tap);
         rows[result->channels.count++] =
             listen_row(node, name, listener ? listen_total(listener, op->subscribe.listen) : 0);
     }
@@ -323,7 +325,7 @@ static bool listen_watch_keys(struct node *node, const struct op *op)
         return node_notes_keys(node, op->ns);
     if (op->ns.size == 0)
         return true;
-    node->channels->notify = op->subscribe.notify_mask;
+    node->state.channels->notify = op->subscribe.notify_mask;
     return node_notes_want(node, op->ns, op->subscribe.databases);
 }
 
@@ -331,19 +333,19 @@ static void listen_serve(struct node *node, const struct op *op, ticket asker, b
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
     struct node_listener *listener =
-        map_get(&node->channels->by_client, listen_key(&op->subscribe.subscriber));
+        map_get(&node->state.channels->by_client, listen_key(&op->subscribe.subscriber));
     struct result *result = node_reply_client(node, op, asker, &outcome);
 
     ensure(op->subscribe.listen < LISTEN_KINDS ||
            (!op->subscribe.is_subscribe && op->subscribe.names.size == 0));
     if (!listener && op->subscribe.is_subscribe) {
-        listener = listener_new(node->channels, op->subscribe.subscriber, asker);
+        listener = listener_new(node->state.channels, op->subscribe.subscriber, asker);
         result->is_more = listener != NULL;
     }
     if (listener && !listen_is_subscriber(listener))
         listener->since = node->now;
     if (!node_listen_has_subscribers(node))
-        node->channels->verified = node->now;
+        node->state.channels->verified = node->now;
     if (op->subscribe.is_subscribe && (!listener || !is_watched))
         result->status = listener && op->subscribe.databases.size > 0 && node_cell_depth(node) > 0
                              ? STATUS_NO_ORDER
@@ -360,7 +362,7 @@ static void listen_serve(struct node *node, const struct op *op, ticket asker, b
 
 bool node_listen_delay(struct node *node, const struct op *op, ticket asker)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     struct listen_delayed *delayed =
         channels->delayed_count < LISTENERS_MAX ? calloc(1, sizeof(*delayed)) : NULL;
 
@@ -378,14 +380,14 @@ void node_listen_resume(struct node *node)
 {
     struct list *at;
 
-    while ((at = list_pop_front(&node->channels->delayed))) {
+    while ((at = list_pop_front(&node->state.channels->delayed))) {
         struct listen_delayed *delayed = list_entry(at, struct listen_delayed, in_delayed);
 
         if (delayed->op.kind == OP_NOTIFY)
             node_notes_reply(node, &delayed->op, delayed->ticket);
         else
             listen_serve(node, &delayed->op, delayed->ticket, true);
-        listen_delayed_free(node->channels, delayed);
+        listen_delayed_free(node->state.channels, delayed);
     }
 }
 
@@ -393,7 +395,8 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
 {
     bool is_watched = !op->subscribe.is_subscribe || listen_watch_keys(node, op);
 
-    if (!is_watched || op->subscribe.databases.size == 0 || node->channels->confirm_until == 0)
+    if (!is_watched || op->subscribe.databases.size == 0 ||
+        node->state.channels->confirm_until == 0)
         listen_serve(node, op, asker, is_watched);
     else if (!node_listen_delay(node, op, asker))
         listen_serve(node, op, asker, false);
@@ -401,7 +404,7 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
 
 uint32_t node_listen_count(const struct node *node, enum listen_kind kind, struct slice name)
 {
-    const struct node_channel *channel = map_get(&node->channels->names[kind], name);
+    const struct node_channel *channel = map_get(&node->state.channels->names[kind], name);
 
     return channel ? channel->count : 0;
 }
@@ -467,7 +470,7 @@ void node_listen_fail(struct node *node, struct slice prefix)
         const struct map_entry *entry = NULL;
         void *channel;
 
-        while ((entry = map_next(&node->channels->names[kinds[i]], entry, NULL, &channel)))
+        while ((entry = map_next(&node->state.channels->names[kinds[i]], entry, NULL, &channel)))
             if (listen_may_cover(channel, prefix))
                 (void)listen_hear(node, channel,
                                   &(struct result_heard){.channel = listen_name(channel)},
@@ -485,7 +488,7 @@ void node_listen_missed(struct node *node, instant sent)
     const struct map_entry *entry = NULL;
     void *value;
 
-    while ((entry = map_next(&node->channels->by_client, entry, NULL, &value))) {
+    while ((entry = map_next(&node->state.channels->by_client, entry, NULL, &value))) {
         const struct node_listener *listener = value;
         struct effect *effect;
 
@@ -501,7 +504,7 @@ void node_listen_missed(struct node *node, instant sent)
 static uint32_t listen_match(struct node *node, enum listen_kind kind, struct slice name,
                              struct result_heard *what)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     struct node_channel *channel = map_get(&channels->names[kind], name);
     const struct map_entry *entry = NULL;
     struct slice pattern;
@@ -529,3 +532,23 @@ uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slic
 {
     return listen_match(node, kind, name, NULL);
 }
+
+const struct map *node_listen_names(const struct node *node, unsigned kind)
+{
+    return &node->state.channels->names[kind];
+}
+
+static void channels_rank_changed(struct node *node, const struct swim_output *change)
+{
+    if (change->rank == RANK_ALIVE)
+        node_witness_query(node); /* in a rolling restart, the next peer may stop at once */
+}
+
+const struct node_subsystem node_channels_subsystem = {.state_size = sizeof(struct node_channels),
+                                                       .open = node_channels_open,
+                                                       .close = node_channels_close,
+                                                       .timer = node_notes_tick,
+                                                       .tick = node_witness_tick,
+                                                       .ticks_always = true,
+                                                       .cancel = node_listen_cancel,
+                                                       .rank_changed = channels_rank_changed};

@@ -47,7 +47,7 @@ static unsigned notes_classes(const struct node_channels *channels)
 static bool notes_watch(struct node *node, struct node_note *note)
 {
     struct op op = {.kind = OP_WATCH, .ns = notes_ns(note), .watch.awaits_gc = !note->is_keys};
-    unsigned classes = notes_classes(node->channels);
+    unsigned classes = notes_classes(node->state.channels);
 
     if (classes != 0 && !note->is_keys && node_cell_depth(node) > 0)
         return false;
@@ -59,7 +59,8 @@ static bool notes_watch(struct node *node, struct node_note *note)
     }
     /* Tracking can flush everything after an overflow, but keyspace events would be lost. */
     if (note->watch == 0)
-        note->watch = node_watch_start(node, &op, note->is_keys ? WATCH_KEYS_MAX : NOTES_KEYS_MAX);
+        note->watch = node_watch_start(node, &op, note->is_keys ? WATCH_KEYS_MAX : NOTES_KEYS_MAX,
+                                       node_notes_tell);
     return note->watch != 0;
 }
 
@@ -75,22 +76,22 @@ static void notes_fail(struct node *node, const struct node_note *note)
         write_slice(&prefix, slice_text(kinds[i]));
         write_bytes(&prefix, note->database.text, note->database.size);
         write_slice(&prefix, slice_text("__:"));
-        if (node->channels->notify & (i == 0 ? NOTIFY_KEYSPACE : NOTIFY_KEYEVENT))
+        if (node->state.channels->notify & (i == 0 ? NOTIFY_KEYSPACE : NOTIFY_KEYEVENT))
             node_listen_fail(node, writer_done(&prefix));
     }
 }
 
 void node_notes_lost(struct node *node)
 {
-    for (uint32_t i = 0; i < node->channels->note_count; i++)
-        if (!node->channels->notes[i].is_keys)
-            notes_fail(node, &node->channels->notes[i]);
+    for (uint32_t i = 0; i < node->state.channels->note_count; i++)
+        if (!node->state.channels->notes[i].is_keys)
+            notes_fail(node, &node->state.channels->notes[i]);
 }
 
 /* Adapts the watches and the request for events to the subscriptions and to the cluster. */
 static void notes_update(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     uint8_t buffer[NODE_NOTES_MAX * (1 + NS_SIZE_MAX)];
     struct writer wanted = writer_over(buffer, sizeof(buffer));
     bool ticks = false;
@@ -110,8 +111,7 @@ static void notes_update(struct node *node)
     }
     ticks |= wanted.size > 0;
     if (!ticks || !channels->is_ticking)
-        heap_set(&node->timers, &channels->timer.in_timers,
-                 ticks ? node->now + NOTES_TICK_US : INSTANT_NEVER);
+        node_wake(node, SUBSYSTEM_CHANNELS, ticks ? node->now + NOTES_TICK_US : INSTANT_NEVER);
     channels->is_ticking = ticks;
     node_notify_request(node, writer_done(&wanted), notes_classes(channels));
 }
@@ -127,17 +127,17 @@ static void notes_flush_tracking(struct node *node)
 
         is_degraded |= place_is_in_base(record->state) && !node_owner_is_up(node, record);
     }
-    for (uint32_t i = 0; is_degraded && i < node->channels->note_count; i++)
-        if (node->channels->notes[i].is_keys)
-            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&node->channels->notes[i]),
+    for (uint32_t i = 0; is_degraded && i < node->state.channels->note_count; i++)
+        if (node->state.channels->notes[i].is_keys)
+            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&node->state.channels->notes[i]),
                                    SLICE_NONE);
 }
 
 void node_notes_tick(struct node *node)
 {
-    if (node->place && ++node->channels->tick_count % NOTES_FLUSH_TICKS == 0)
+    if (node->place && ++node->state.channels->tick_count % NOTES_FLUSH_TICKS == 0)
         notes_flush_tracking(node);
-    node->channels->is_ticking = false;
+    node->state.channels->is_ticking = false;
     notes_update(node);
     node_notify_renew(node);
 }
@@ -145,7 +145,7 @@ void node_notes_tick(struct node *node)
 /* The place of a note, which is begun if need be. False: there are too many. */
 static bool notes_begin(struct node *node, const struct node_note *wanted, struct slice ns)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     struct node_note *note = channels->notes, *end = note + channels->note_count;
 
     ensure(ns.size <= NS_SIZE_MAX);
@@ -179,7 +179,7 @@ static bool notes_want_one(struct node *node, struct slice first, struct slice n
 
 bool node_notes_want(struct node *node, struct slice first, struct slice databases)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     uint32_t before = channels->note_count;
     bool is_good = true;
 
@@ -206,7 +206,7 @@ bool node_notes_keys(struct node *node, struct slice ns)
 
 void node_notes_rest(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     uint32_t left = 0;
 
     for (uint32_t i = 0; i < channels->note_count; i++) {
@@ -233,14 +233,14 @@ void node_notes_reply(struct node *node, const struct op *op, ticket asker)
 
 unsigned node_notify_mask(const struct node *node)
 {
-    return node->channels->notify;
+    return node->state.channels->notify;
 }
 
 void node_notes_set(struct node *node, const struct op *op, ticket asker)
 {
-    node->channels->notify = op->notify.mask;
+    node->state.channels->notify = op->notify.mask;
     notes_update(node);
-    if (node->channels->confirm_until == 0 || !node_listen_delay(node, op, asker))
+    if (node->state.channels->confirm_until == 0 || !node_listen_delay(node, op, asker))
         node_notes_reply(node, op, asker);
 }
 
@@ -288,7 +288,7 @@ static void notes_say(struct node *node, const char *what, const struct label *d
 static void notes_publish(struct node *node, const struct node_note *note, struct slice name,
                           uint8_t event)
 {
-    unsigned notify = node->channels->notify;
+    unsigned notify = node->state.channels->notify;
     uint8_t buffer[KEY_SIZE_MAX];
     struct slice key = keyname_key(name, buffer), text;
 
@@ -305,8 +305,8 @@ static void notes_publish(struct node *node, const struct node_note *note, struc
 
 void node_notes_publish(struct node *node, struct slice ns, struct slice key, struct slice events)
 {
-    for (uint32_t i = 0; i < node->channels->note_count; i++) {
-        const struct node_note *note = &node->channels->notes[i];
+    for (uint32_t i = 0; i < node->state.channels->note_count; i++) {
+        const struct node_note *note = &node->state.channels->notes[i];
 
         if (note->is_keys || !slice_equal(notes_ns(note), ns))
             continue;
@@ -318,7 +318,7 @@ void node_notes_publish(struct node *node, struct slice ns, struct slice key, st
 /* A namespace that has become strong keeps its watch until the next tick. */
 void node_notes_tell(struct node *node, uint64_t watch, const struct result *result)
 {
-    const struct node_channels *channels = node->channels;
+    const struct node_channels *channels = node->state.channels;
     enum key_event event = notes_event(result);
 
     for (uint32_t i = 0; i < channels->note_count; i++) {

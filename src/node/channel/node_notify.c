@@ -36,7 +36,7 @@ static void notify_forget(struct node_peer *peer)
 
 unsigned node_notify_classes(struct node *node, struct slice ns)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     unsigned classes =
         channels->wanted && notify_lists(channels->wanted, ns) ? channels->classes : 0;
 
@@ -78,9 +78,10 @@ static void notify_send(struct node *node, const struct op *op, struct slice eve
 
     for (size_t i = 0; i < events.size; i++)
         classes |= events.data[i] == KEY_EVENT_LOST ? ~0u : node_event_class(events.data[i]);
-    if (node->channels->classes & classes && notify_lists(node->channels->wanted, op->ns))
+    if (node->state.channels->classes & classes &&
+        notify_lists(node->state.channels->wanted, op->ns))
         notify_deliver(node, &notify);
-    list_for_each (&node->channels->receivers, at) {
+    list_for_each (&node->state.channels->receivers, at) {
         struct node_peer *peer = list_entry(at, struct node_peer, notify.in_receivers);
 
         if (peer->notify.classes & classes && notify_lists(peer->notify.wanted, op->ns))
@@ -273,7 +274,7 @@ static void notify_asked(struct node *node, struct node_peer *peer,
     peer->notify.wanted = ask->wanted.size > 0 ? blob_copy(ask->wanted) : NULL;
     if (!peer->notify.wanted)
         return;
-    list_push_back(&node->channels->receivers, &peer->notify.in_receivers);
+    list_push_back(&node->state.channels->receivers, &peer->notify.in_receivers);
     peer->notify.wanted_until = node->now + NOTIFY_LEASE_US;
     peer->notify.number = ask->number;
     peer->notify.classes = ask->classes;
@@ -292,7 +293,7 @@ static struct node_peer *notify_member(struct node *node, uint32_t index)
 
 static void notify_ask_all(struct node *node)
 {
-    const struct node_channels *channels = node->channels;
+    const struct node_channels *channels = node->state.channels;
     struct message ask = {.kind = MESSAGE_NOTIFY_ASK,
                           .notify_ask = {.number = channels->number,
                                          .wanted = blob_slice(channels->wanted),
@@ -314,7 +315,7 @@ static void notify_ask_all(struct node *node)
 /* Answers the delayed requests if all peers have confirmed, or the time for that is over. */
 static void notify_confirm(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
 
     if (channels->confirm_until == 0)
         return;
@@ -339,7 +340,7 @@ static void notify_confirm(struct node *node)
 
 void node_notify_request(struct node *node, struct slice wanted, unsigned classes)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
 
     if (slice_equal(wanted, blob_slice(channels->wanted)) &&
         (wanted.size == 0 || classes == channels->classes))
@@ -361,7 +362,7 @@ void node_notify_request(struct node *node, struct slice wanted, unsigned classe
 
 void node_notify_renew(struct node *node)
 {
-    if (!node->channels->wanted)
+    if (!node->state.channels->wanted)
         return;
     list_for_each (&node->peer_list, at) {
         struct node_notify_peer *peer = &list_entry(at, struct node_peer, in_peers)->notify;
@@ -380,9 +381,9 @@ void node_notify_renew(struct node *node)
 static void notify_received(struct node *node, struct node_peer *peer,
                             const struct message_notify *notify)
 {
-    if (!node->channels->wanted)
+    if (!node->state.channels->wanted)
         return;
-    if (node->channels->is_live && notify->sequence != peer->notify.received + 1)
+    if (node->state.channels->is_live && notify->sequence != peer->notify.received + 1)
         node_notes_lost(node);
     peer->notify.received = notify->sequence;
     peer->notify.confirmed = notify->number;
@@ -405,7 +406,7 @@ void node_notify_message(struct node *node, uint64_t id8, const struct message *
 
 void node_notify_close(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
 
     node_notify_forget_order(node, INSTANT_NEVER);
     blob_drop(&channels->wanted);

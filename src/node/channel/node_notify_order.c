@@ -28,7 +28,7 @@ struct recent_key {
 static struct recent_key *order_key(struct node *node, const struct message_notify *notify)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct map *recent = &node->channels->recent;
+    struct map *recent = &node->state.channels->recent;
     struct slice name = store_key_obj(0, notify->ns, notify->key, buffer);
     struct hash16 hash = hash_xxh128(node->founding.hash_seed, name.data, name.size);
     struct slice digest = slice_of(hash.bytes, sizeof(hash.bytes));
@@ -116,7 +116,7 @@ bool node_notify_is_new_expiry(struct node *node, struct slice ns, const struct 
 
 void node_notify_forget_order(struct node *node, instant before)
 {
-    struct map *recent = &node->channels->recent;
+    struct map *recent = &node->state.channels->recent;
     struct slice digest;
     void *key;
 

@@ -37,7 +37,8 @@ static struct message_publish said_deliver(struct node *node, const struct messa
     struct message_publish answer = {.size = (uint32_t)(publish->channel.size + publish->body.size),
                                      .is_failed = status == STATUS_MEMORY};
 
-    node->script_flushes += slice_equal(publish->channel, slice_text(SCRIPT_FLUSH_CHANNEL));
+    node->state.channels->script_flushes +=
+        slice_equal(publish->channel, slice_text(SCRIPT_FLUSH_CHANNEL));
     if (publish->kind == KIND_COUNT)
         answer.heard = node_listen_reach(
             node, publish->body.data[0] ? LISTEN_SHARD : LISTEN_CHANNEL, publish->channel);
@@ -49,7 +50,7 @@ static struct message_publish said_deliver(struct node *node, const struct messa
 
 const uint64_t *node_script_flushes(const struct node *node)
 {
-    return &node->script_flushes;
+    return &node->state.channels->script_flushes;
 }
 
 /* Adds the answer of a peer, which may be this one, to a task. */
@@ -112,7 +113,7 @@ static void said_send(struct node *node, struct said *said, uint64_t to, unsigne
 static void said_pass_on(struct node *node, struct said *said, unsigned bits)
 {
     unsigned depth = node_cell_depth(node), near = bits > depth ? bits : depth;
-    uint64_t *forwarders = node->channels->forwarders;
+    uint64_t *forwarders = node->state.channels->forwarders;
     struct message_publish own;
 
     if (said->message.publish.kind != KIND_COUNT)
@@ -234,7 +235,7 @@ void node_publish_end(struct node *node, struct node_task *task)
     if (!said_is_confirmed(task))
         outcome = said_failure(task->publish.acks, task->publish.required, true);
     if (task->publish.cells > 0)
-        memset(node->channels->forwarders, 0, sizeof(node->channels->forwarders));
+        memset(node->state.channels->forwarders, 0, sizeof(node->state.channels->forwarders));
     if (task->kind == TASK_SPAN) {
         said_answer(node, task->origin, task->request,
                     (struct message_publish){.size = task->publish.size,

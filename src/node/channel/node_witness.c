@@ -43,7 +43,7 @@ static struct slice witness_key(const uint64_t *id)
 /* Forgets the stream that has been idle longest. Its next message will look like a gap. */
 static void witness_evict(struct node *node)
 {
-    struct map *streams = &node->channels->streams;
+    struct map *streams = &node->state.channels->streams;
     const struct map_entry *entry = NULL;
     struct witness_stream *oldest = NULL;
     void *value;
@@ -63,7 +63,7 @@ static void witness_evict(struct node *node)
 /* Finds or adds a stream. NULL: there is no memory, and all subscribers were disconnected. */
 static struct witness_stream *witness_stream(struct node *node, uint64_t id)
 {
-    struct map *streams = &node->channels->streams;
+    struct map *streams = &node->state.channels->streams;
     struct witness_stream *stream = map_get(streams, witness_key(&id));
 
     if (stream)
@@ -91,7 +91,7 @@ static void witness_skip(struct node *node, struct witness_stream *stream, struc
 
 void node_witness_number(struct node *node, struct message_publish *publish)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
 
     publish->stream = (node->self ^ node->epoch) | 1;
     publish->sequence = ++channels->published;
@@ -144,7 +144,7 @@ struct node_witnesses node_witnesses(struct node *node)
  * must include one that has answered and has not restarted. */
 static void witness_verify(struct node *node, instant asked)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     struct node_witnesses all = node_witnesses(node);
     uint32_t answered = 0, remember = 0;
 
@@ -182,7 +182,7 @@ void node_witness_query(struct node *node)
 
 static void witness_answer(struct node *node, uint64_t id8, instant asked)
 {
-    const struct map *streams = &node->channels->streams;
+    const struct map *streams = &node->state.channels->streams;
     struct writer rows = effects_writer(node->fx, (size_t)streams->count * WITNESS_ROW_SIZE + 1);
     struct message answer = {.kind = MESSAGE_WITNESS, .witness = {.is_reply = 1, .asked = asked}};
     const struct map_entry *entry = NULL;
@@ -220,13 +220,13 @@ void node_witness_message(struct node *node, uint64_t id8, const struct message_
     }
     peer->witness_asked = message->asked;
     peer->witness_since = witness_mark(node, 0, message->uptime_us).sent;
-    if (message->asked > node->channels->verified)
+    if (message->asked > node->state.channels->verified)
         witness_verify(node, message->asked);
 }
 
 void node_witness_tick(struct node *node)
 {
-    struct node_channels *channels = node->channels;
+    struct node_channels *channels = node->state.channels;
     const struct map_entry *entry = NULL;
     void *value;
 
@@ -249,7 +249,7 @@ void node_witness_tick(struct node *node)
 
 void node_witness_close(struct node *node)
 {
-    struct map *streams = &node->channels->streams;
+    struct map *streams = &node->state.channels->streams;
     struct slice key;
 
     while (map_next(streams, NULL, &key, NULL))

@@ -18,6 +18,11 @@
 #define CHUNK_TIMEOUT_US INSTANT_S(2)
 #define CHUNKS_CACHED 256u /* for all keys together */
 
+struct node_chunks {
+    struct chunk_cache *cache;         /* owned; NULL until it is used */
+    struct chunk_deletions *deletions; /* the same */
+};
+
 enum chunk_state {
     CHUNK_MISSING,  /* is not in memory, and will be fetched */
     CHUNK_LOADED,   /* is kept for the waiting tasks */
@@ -103,11 +108,11 @@ struct chunk_cache {
 
 static struct chunk_entry *cache_slot(struct node *node, const uint8_t *name)
 {
-    if (!node->chunk_cache) {
-        node->chunk_cache = calloc(1, sizeof(*node->chunk_cache));
-        ensure(node->chunk_cache);
+    if (!node->state.chunks->cache) {
+        node->state.chunks->cache = calloc(1, sizeof(*node->state.chunks->cache));
+        ensure(node->state.chunks->cache);
     }
-    return &node->chunk_cache->chunks[hash_xxh64(0, name, CHUNK_NAME_SIZE) % CHUNKS_CACHED];
+    return &node->state.chunks->cache->chunks[hash_xxh64(0, name, CHUNK_NAME_SIZE) % CHUNKS_CACHED];
 }
 
 static void cache_put(struct node *node, const uint8_t *name, struct blob *bytes)
@@ -121,10 +126,10 @@ static void cache_put(struct node *node, const uint8_t *name, struct blob *bytes
 
 static void cache_close(struct node *node)
 {
-    for (uint32_t i = 0; node->chunk_cache && i < CHUNKS_CACHED; i++)
-        blob_drop(&node->chunk_cache->chunks[i].bytes);
-    free(node->chunk_cache);
-    node->chunk_cache = NULL;
+    for (uint32_t i = 0; node->state.chunks->cache && i < CHUNKS_CACHED; i++)
+        blob_drop(&node->state.chunks->cache->chunks[i].bytes);
+    free(node->state.chunks->cache);
+    node->state.chunks->cache = NULL;
 }
 
 /* --- the chunk store of a round */
@@ -194,7 +199,7 @@ static void chunk_write(void *context, struct slice bytes, uint8_t name[CHUNK_NA
     struct blob *chunk = blob_keep(bytes);
 
     /* An actor has 48 bits. Timestamps can repeat once the HLC has been set back. */
-    bytes_store_u64(name, node->actor ^ (uint64_t)node->rewinds << 48);
+    bytes_store_u64(name, node->actor ^ (uint64_t)node->clocks.rewinds << 48);
     bytes_store_u64(name + 8, node_stamp(node));
     chunks_add(chunks_of(reader->round), name, CHUNK_NEW)->bytes = chunk;
     cache_put(node, name, chunk);
@@ -279,21 +284,21 @@ struct chunk_deletions {
 
 static struct chunk_deletions *deletions_of(struct node *node)
 {
-    if (!node->chunk_deletions) {
-        node->chunk_deletions = calloc(1, sizeof(*node->chunk_deletions));
-        ensure(node->chunk_deletions);
-        buffer_init(&node->chunk_deletions->names, DELETES_SIZE_MAX);
+    if (!node->state.chunks->deletions) {
+        node->state.chunks->deletions = calloc(1, sizeof(*node->state.chunks->deletions));
+        ensure(node->state.chunks->deletions);
+        buffer_init(&node->state.chunks->deletions->names, DELETES_SIZE_MAX);
     }
-    return node->chunk_deletions;
+    return node->state.chunks->deletions;
 }
 
 void node_chunks_close(struct node *node)
 {
     cache_close(node);
-    if (node->chunk_deletions)
-        buffer_close(&node->chunk_deletions->names);
-    free(node->chunk_deletions);
-    node->chunk_deletions = NULL;
+    if (node->state.chunks->deletions)
+        buffer_close(&node->state.chunks->deletions->names);
+    free(node->state.chunks->deletions);
+    node->state.chunks->deletions = NULL;
 }
 
 /* Creates a task for one operation, without starting it. Returns NULL if no task is free. */
@@ -669,3 +674,16 @@ void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_
         node_chunks_free(round);
     deletions_run(node);
 }
+
+static void chunks_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                              const struct crdt_object *object)
+{
+    (void)write;
+    node_orphans_seen(node, row_key, object);
+}
+
+const struct node_subsystem node_chunks_subsystem = {.state_size = sizeof(struct node_chunks),
+                                                     .close = node_chunks_close,
+                                                     .row_queued = chunks_row_queued,
+                                                     .row_scanned = node_orphans_seen,
+                                                     .page_scanned = node_orphans_scan};

@@ -38,7 +38,7 @@ void node_atomic_join(struct node *node, uint32_t first, bool is_isolated)
     }
     fx->items[kept] = joined;
     fx->count = kept + 1;
-    node->atomic_writes++;
+    node->state.io->atomic_writes++;
 }
 
 const struct node_write *node_row_write(const struct node *node, struct slice row_key)
@@ -50,7 +50,18 @@ const struct node_write *node_row_write(const struct node *node, struct slice ro
 
 bool node_atomic_holds(const struct node *node, struct slice row_key)
 {
-    const struct node_write *write = node->atomic_writes > 0 ? node_row_write(node, row_key) : NULL;
+    const struct node_write *write =
+        node->state.io->atomic_writes > 0 ? node_row_write(node, row_key) : NULL;
 
     return write && write->is_isolated;
+}
+
+void node_atomic_end(struct node *node)
+{
+    struct list waiters, *link;
+
+    node->state.io->atomic_writes--;
+    list_take_all(&waiters, &node->state.io->atomic_waiters);
+    while ((link = list_pop_front(&waiters)))
+        node_task_load(node, list_entry(link, struct node_task, in_load));
 }

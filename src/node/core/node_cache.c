@@ -26,15 +26,15 @@ static void cache_keep_metadata(void *context, struct slice row_key, struct slic
     crdt_object_strip(&object);
     write_u32(&out, (uint32_t)bytes.size);
     if (crdt_object_encode(&object, &out) == STATUS_OK)
-        (void)store_cache_put(node->cache.metadata, row_key, writer_done(&out));
+        (void)store_cache_put(node->state.io->cache.metadata, row_key, writer_done(&out));
 }
 
 bool node_cache_open(struct node *node, uint64_t seed)
 {
-    node->cache.metadata = store_cache_new(&(struct store_cache_config){.seed = seed});
-    node->cache.rows = store_cache_new(&(struct store_cache_config){
+    node->state.io->cache.metadata = store_cache_new(&(struct store_cache_config){.seed = seed});
+    node->state.io->cache.rows = store_cache_new(&(struct store_cache_config){
         .seed = seed, .evicted = cache_keep_metadata, .context = node});
-    if (!node->cache.metadata || !node->cache.rows)
+    if (!node->state.io->cache.metadata || !node->state.io->cache.rows)
         return false;
     node_set_cache_limit(node, node->config.cache_limit);
     return true;
@@ -42,46 +42,49 @@ bool node_cache_open(struct node *node, uint64_t seed)
 
 void node_set_cache_limit(struct node *node, uint64_t limit)
 {
-    uint64_t metadata = store_cache_size(node->cache.metadata), share = limit / METADATA_PART;
+    uint64_t metadata = store_cache_size(node->state.io->cache.metadata),
+             share = limit / METADATA_PART;
 
-    node->cache.limit = limit;
-    store_cache_set_limit(node->cache.metadata, share);
-    store_cache_set_limit(node->cache.rows, limit - (metadata < share ? metadata : share));
+    node->state.io->cache.limit = limit;
+    store_cache_set_limit(node->state.io->cache.metadata, share);
+    store_cache_set_limit(node->state.io->cache.rows,
+                          limit - (metadata < share ? metadata : share));
 }
 
 uint64_t node_cache_size(const struct node *node)
 {
-    return store_cache_size(node->cache.rows) + store_cache_size(node->cache.metadata);
+    return store_cache_size(node->state.io->cache.rows) +
+           store_cache_size(node->state.io->cache.metadata);
 }
 
 void node_cache_clear(struct node *node)
 {
-    store_cache_clear(node->cache.rows);
-    store_cache_clear(node->cache.metadata);
+    store_cache_clear(node->state.io->cache.rows);
+    store_cache_clear(node->state.io->cache.metadata);
 }
 
 void node_cache_drop(struct node *node, struct slice row_key)
 {
-    store_cache_drop(node->cache.rows, row_key);
-    store_cache_drop(node->cache.metadata, row_key);
+    store_cache_drop(node->state.io->cache.rows, row_key);
+    store_cache_drop(node->state.io->cache.metadata, row_key);
 }
 
 static void cache_keep(struct node *node, struct slice row_key, struct slice record)
 {
-    if (!store_cache_put(node->cache.rows, row_key, record))
+    if (!store_cache_put(node->state.io->cache.rows, row_key, record))
         cache_keep_metadata(node, row_key, record);
-    node_set_cache_limit(node, node->cache.limit); /* the metadata may have grown */
+    node_set_cache_limit(node, node->state.io->cache.limit); /* the metadata may have grown */
 }
 
 void node_cache_stored(struct node *node, struct slice row_key, struct slice record)
 {
     if (store_key_is_version(row_key))
         return;
-    store_cache_drop(node->cache.metadata, row_key);
-    if (record.size > 0 && node->cache.limit > 0)
+    store_cache_drop(node->state.io->cache.metadata, row_key);
+    if (record.size > 0 && node->state.io->cache.limit > 0)
         cache_keep(node, row_key, record);
     else
-        store_cache_drop(node->cache.rows, row_key);
+        store_cache_drop(node->state.io->cache.rows, row_key);
 }
 
 enum status node_cache_loaded(struct node *node, struct slice row_key, struct slice record,
@@ -90,7 +93,7 @@ enum status node_cache_loaded(struct node *node, struct slice row_key, struct sl
     enum status status = store_record_open(STORE_OBJ, row_key, record, object);
 
     /* The engine may already show a queued write whose outcome is not known yet. */
-    if (status == STATUS_OK && node->cache.limit > 0 && !node->is_read_only &&
+    if (status == STATUS_OK && node->state.io->cache.limit > 0 && !node->is_read_only &&
         !store_key_is_version(row_key) && !store_pending_get(node->pending, row_key))
         cache_keep(node, row_key, record);
     return status;
@@ -133,7 +136,7 @@ enum status node_head_row(struct node *node, struct node_task *task, struct slic
                           struct slice *object)
 {
     struct slice metadata;
-    struct blob *held = store_cache_get(node->cache.metadata, row_key, &metadata);
+    struct blob *held = store_cache_get(node->state.io->cache.metadata, row_key, &metadata);
 
     if (held && !store_pending_get(node->pending, row_key)) {
         struct reader in = reader_over(metadata);

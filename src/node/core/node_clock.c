@@ -486,3 +486,10 @@ void node_clock_show(struct node *node, struct result_cluster *cluster)
     cluster->clock_ahead_ms = most - middle;
     cluster->lacks_time = !clock->is_known;
 }
+
+void node_rewind_note(struct node *node, uint64_t from)
+{
+    node->clocks.rewinds++;
+    node->clocks.rewound = from > node->clocks.rewound ? from : node->clocks.rewound;
+    node_persist_soon(node);
+}

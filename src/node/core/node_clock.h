@@ -28,6 +28,8 @@ struct node_clock {
     int64_t ahead_ms; /* our wall clock is so far ahead of them; 0: it is right */
     struct node_clock_heard heard[NODE_CLOCKS_MAX];
     uint32_t count;
+    uint16_t rewinds;     /* how often the HLC was set back (node_rewind.c) */
+    uint64_t rewound;     /* the highest timestamp from which it was, or 0 */
     instant jumped;       /* when the samples were last discarded; older answers are ignored */
     instant leapt;        /* when the wall clock skipped over a minute, or a downtime did; or 0 */
     instant contested;    /* when a member reported a different time; 0 once a majority agrees */

@@ -8,7 +8,20 @@ void node_trace(struct node *node, enum trace_code code, uint64_t a, uint64_t b,
 
     trace_point(&node->ports.trace, code, a, b, c);
     if (trace_level_of(code) <= LEVEL_INFO)
-        node->above->traced(node, &event);
+        node_call_hooks(traced, node, &event);
+}
+
+uint64_t node_random(struct node *node)
+{
+    uint64_t value;
+
+    node->ports.entropy.fill(node->ports.entropy.context, &value, sizeof(value));
+    return value;
+}
+
+void node_map_init(struct node *node, struct map *map, uint32_t capacity)
+{
+    map_init(map, capacity, node->state.io->map_seed);
 }
 
 uint64_t node_stamp(struct node *node)
@@ -74,15 +87,6 @@ bool node_is_alive_at(const struct node *node, const struct address *address)
             return true;
     }
     return false;
-}
-
-uint32_t node_silent_seeds(const struct node *node)
-{
-    uint32_t absent = 0;
-
-    for (uint32_t i = 0; i < node->seed_count && absent < node->seeds_silent; i++)
-        absent += !node->is_joined || !node_is_alive_at(node, &node->seeds[i]);
-    return absent;
 }
 
 bool node_is_guest(const struct node *node)

@@ -14,6 +14,8 @@
  * at least one. Each of them still finishes in node_stored, with the same status. Unless they are
  * isolated, their rows can be loaded meanwhile, like those of any write. */
 void node_atomic_join(struct node *node, uint32_t first, bool is_isolated);
+/* Resumes the tasks that wait for the rows of an atomic write, all parts of which have finished. */
+void node_atomic_end(struct node *node);
 /* Returns the newest queued write of a row, or NULL. */
 const struct node_write *node_row_write(const struct node *node, struct slice row_key);
 /* Returns whether a row must not be loaded, because an atomic write of it is in flight. */
@@ -40,6 +42,9 @@ bool node_may_ask(struct node *node, enum quorum_why why, bool is_read);
 
 /* A trace point: for the log, and for people who look at what happened lately. */
 void node_trace(struct node *node, enum trace_code code, uint64_t a, uint64_t b, uint64_t c);
+/* Returns a number that cannot be predicted. node_map_init seeds a map with such numbers. */
+uint64_t node_random(struct node *node);
+void node_map_init(struct node *node, struct map *map, uint32_t capacity);
 /* The next stamp of the hybrid clock. */
 uint64_t node_stamp(struct node *node);
 /* A hash that stands for a founding; 0: it cannot be written. */
@@ -52,8 +57,6 @@ bool node_is_expelled(const struct node *node, uint64_t id8);
 bool node_is_guest(const struct node *node);
 /* Returns whether a live member has this address. */
 bool node_is_alive_at(const struct node *node, const struct address *address);
-/* Returns how many seeds failed in the last attempt, without those that have come up since. */
-uint32_t node_silent_seeds(const struct node *node);
 /* Wall clock as most peers have it, ms since 1970. */
 uint64_t node_wall_ms(const struct node *node);
 
@@ -105,6 +108,8 @@ bool node_clock_waits(struct node *node);
 bool node_clock_holds(struct node *node, struct node_task *task);
 /* Returns whether the time is known. If it is not, the task has been paused or failed. */
 bool node_clock_require(struct node *node, struct node_task *task);
+/* Records that the HLC has fallen from the timestamp `from`, so that timestamps can repeat. */
+void node_rewind_note(struct node *node, uint64_t from);
 /* The clock that is farthest from that of most, for people. */
 void node_clock_show(struct node *node, struct result_cluster *cluster);
 
@@ -126,6 +131,11 @@ uint64_t node_cell_contact(struct node *node, unsigned bucket);
 /* Replaces that contact, because it has not answered. */
 void node_cell_contact_failed(struct node *node, unsigned bucket);
 
+/* --- node_cover.c */
+/* Returns whether these peers are a quorum of every partition of a replica class. */
+bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
+                      const uint64_t *peers, unsigned count);
+
 /* --- node_damage.c */
 
 /* The engine refuses a block: nobody knows which rows were in it, and neither scans nor compactions
@@ -138,6 +148,9 @@ bool node_store_damaged(struct node *node);
 /* effects_keep returns bytes that live until reset: those given, when they lie in the arena, in a
  * pin or in a blob that is held, else a copy. */
 struct slice effects_keep(struct effects *effects, struct slice bytes);
+
+/* Copies an array into the arena. */
+void *effects_copy_items(struct effects *effects, const void *items, size_t size);
 
 /* --- node_expire.c */
 
@@ -161,6 +174,32 @@ void node_cache_clear(struct node *node);
 /* Decodes the row that a task has loaded, which may be only its metadata. */
 enum status node_head_decode(const struct node_task *task, struct slice row,
                              struct crdt_object *object);
+
+/* --- node_lacking.c */
+/* Returns whether a peer's full disk has refused writes that anti-entropy has not made up for. */
+bool node_available_misses(struct node *node, uint64_t id8);
+/* Returns a hash of the peers for which node_available_misses is true; 0 if there are none. */
+uint64_t node_available_missing(struct node *node);
+/* Reports at once to a newly linked peer that this one is recovering. */
+void node_available_linked(struct node *node, struct node_link *link);
+/* Called once a second: reports to the other peers which partitions this one is recovering. */
+void node_available_tick(struct node *node);
+/* Sends the first report of a recovery without waiting for the next tick. */
+void node_available_recovers(struct node *node);
+/* A peer has sent the bitmap of the partitions that it is recovering; empty: none. A `count` of 1
+ * means that it misses writes. */
+void node_available_reported(struct node *node, uint64_t peer, const struct message_mesh *report);
+/* Returns a hash of who is recovering which partitions: the same at every peer, 0 if none is. */
+uint64_t node_available_recovery(const struct node *node);
+/* Returns whether a peer is known to be recovering a partition. */
+bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition);
+/* Returns whether a peer is known to be recovering any partition. */
+bool node_available_is_recovering(const struct node *node, uint64_t id8);
+/* Returns how many peers are recovering, among this one and those for which `counts` is true. */
+uint32_t node_recovering_count(struct node *node, bool (*counts)(struct node *node, uint64_t id8));
+/* This peer has recovered one partition, or all. */
+void node_lack_end(struct node *node, uint32_t partition);
+void node_lack_none(struct node *node);
 
 /* --- node_late.c */
 
@@ -188,8 +227,8 @@ unsigned node_cell_view(const struct node *node);
 /* Returns whether an id lacks those bits. */
 bool node_is_other_cell(const struct node *node, uint64_t id8);
 /* Whoever needs the owners of all partitions waits here after a change of the layout: they are
- * found a few at a time. True: `timer` comes again. */
-bool node_move_prepares(struct node *node, struct node_timer *timer);
+ * found a few at a time. True: `subsystem` is woken again. */
+bool node_move_prepares(struct node *node, enum subsystem subsystem);
 /* The layout changed: everybody who carries rows looks at it anew, now. */
 void node_move_wake(struct node *node);
 /* sync asks: do we and a peer both own a partition? */
@@ -199,6 +238,10 @@ bool node_sync_shares(void *context, uint64_t peer, uint16_t partition);
 bool node_handoff_is_enough(struct node *node, const struct place_owners *owners, uint16_t said);
 /* Tells whether rows are to rest where they are for now. */
 bool node_moves_are_paused(const struct node *node);
+void node_moves_pause(struct node *node, bool is_paused);
+/* Returns whether node_move_wake was called after node_layout_seen. */
+bool node_layout_is_new(const struct node *node);
+void node_layout_seen(struct node *node);
 
 /* --- node_link.c */
 
@@ -272,6 +315,8 @@ enum status node_owners_ask(struct node *node, struct node_task *task);
 uint32_t node_gather_last(struct node *node, uint32_t partition);
 /* Returns the cached owners of a partition of another cell, or NULL. */
 struct node_found *node_owners_found(struct node *node, uint32_t partition);
+/* Returns the entry of that cache that expires first, to be replaced. */
+struct node_found *node_owners_slot(struct node *node);
 /* Gets the owners of a partition and their layout. False: they must be located first. */
 bool node_owners_known(struct node *node, uint32_t partition, struct place_owners *owners,
                        uint64_t *layout);
@@ -282,6 +327,9 @@ void node_locate_forget(struct node *node, uint64_t prefix);
 
 /* Finds or adds the record of another peer. NULL: `id8` is this peer, or the pool is full. */
 struct node_peer *node_peer(struct node *node, uint64_t id8);
+/* Returns the record of a peer without adding one, or NULL. */
+struct node_peer *node_peer_find(const struct node *node, uint64_t id8);
+void node_peer_remove(struct node *node, struct node_peer *peer);
 /* Where a peer is reached; false: nobody has told. */
 bool node_peer_address(struct node *node, uint64_t id8, struct address *address);
 /* Tells whether a peer is there for all we know. */
@@ -325,6 +373,7 @@ struct label node_peer_name(struct node *node, uint64_t id8);
 uint64_t node_peer_named(struct node *node, struct slice text);
 /* Blocks the peers of a list of names, and no others any more. MISSING: one is no member's. */
 enum status node_block(struct node *node, struct slice names);
+uint32_t node_blocked_count(const struct node *node);
 /* The rank of a member; -1: a stranger. */
 int node_rank(const struct node *node, uint64_t id8);
 /* The rank of a member as people are told it: who died and has been given up, or never had a place,
@@ -351,6 +400,18 @@ void node_persist_soon(struct node *node);
 /* Writes what changed since the last time: the member and placement lists as a whole, they are
  * small; the clock's limit and the incarnation when they are due. */
 void node_persist(struct node *node);
+/* The next write stores the limit of the HLC anew, even a lower one; or that and all lists. */
+void node_persist_clock(struct node *node);
+void node_persist_again(struct node *node);
+/* Stores this peer's incarnation at once. Others would take a start below it for a replay. */
+void node_persist_incarnation(struct node *node, uint64_t incarnation);
+uint64_t node_persisted_incarnation(const struct node *node);
+/* Notes a change of a list, and returns whether all such changes are durable. */
+void node_persist_changed(struct node *node, enum synced_list list);
+bool node_persist_is_synced(const struct node *node, enum synced_list list);
+/* Return the bounds for promises about absent rows: of earlier starts, and the durable one. */
+uint64_t node_promised_before(const struct node *node);
+uint64_t node_promised_synced(const struct node *node);
 /* Writes the lists now, and reports the outcome to a task with node_task_stored. */
 void node_persist_for(struct node *node, const struct node_task *task);
 
@@ -368,6 +429,14 @@ bool node_history_is_on(const struct node *node, struct slice ns);
 bool node_history_is_set(const struct node *node, struct slice ns);
 /* Returns the setting `history_bytes` of a namespace, or 0 if it has none. */
 uint64_t node_history_limit(const struct node *node, struct slice ns);
+/* Returns whether a value that expired at `gone_ms` has been counted towards that limit. */
+bool node_history_has_counted(const struct node *node, struct slice ns, uint32_t partition,
+                              uint64_t gone_ms);
+/* Sends a history policy to a peer. node_policy_send does so for a namespace, if it has one. */
+void node_policy_tell(struct node *node, uint64_t peer, const struct history_policy *policy,
+                      enum history_step step);
+void node_policy_send(struct node *node, uint64_t peer, struct slice ns);
+struct slice node_policy_encode(struct node *node, const struct history_policy *policy);
 /* Returns the time from which versions can be read, or UINT64_MAX. An empty `ns` stands for the
  * backups. */
 uint64_t node_history_since(const struct node *node, struct slice ns);
@@ -412,15 +481,19 @@ enum history_need node_history_need(const struct node *node, struct slice row_ke
 
 /* --- node_read.c */
 
+/* Passes a page from the disk to its reader. */
+void node_loaded(struct node *node, const struct event *event);
 /* Begins to read a range; NULL: no room for one more. */
-struct node_read *node_read_start(struct node *node, enum node_read_kind kind,
+struct node_read *node_read_start(struct node *node, node_read_loaded *loaded,
                                   const struct store_range *range);
+/* Returns whether less than half of the possible reads are in flight. */
+bool node_reads_are_few(const struct node *node);
 /* The rows of a partition, a page of them; `bounds` is room for where it begins and ends. */
 struct store_range node_partition_rows(const struct node *node, uint32_t partition,
                                        uint8_t bounds[16]);
 /* Asks for a page of a partition that is being counted: from `cursor` on, NULL: from its beginning.
  * NULL: no room for a read. */
-struct node_read *node_read_counted(struct node *node, enum node_read_kind kind, uint32_t partition,
+struct node_read *node_read_counted(struct node *node, node_read_loaded *loaded, uint32_t partition,
                                     const struct blob *cursor);
 /* Returns how long such a count leaves the disk to clients after a read that began at `began`. The
  * size of the page limits the pause, because a small page spends its time in queues. */
@@ -555,7 +628,7 @@ void node_space_received(struct node *node, struct slice bytes);
  * more. Both stay what they are unless they are named, or it is deleted. */
 bool node_space_moves(const struct node *node, struct slice name,
                       const struct space_settings *settings, bool is_deleted);
-/* Sends the settings of a namespace to a peer, if it has any. */
+/* Sends the settings of a namespace to a peer, if it has any. 0 stands for all peers. */
 void node_space_send(struct node *node, uint64_t peer, struct slice name);
 /* Returns a message with new settings, which this peer adopts only when another sends them back. */
 struct message node_space_proposal(struct node *node, struct slice name,
@@ -566,7 +639,7 @@ enum status node_space_write(struct node *node, struct slice name,
 /* Sends the records of ours that the brief list lacks or has older. */
 void node_space_tell(struct node *node, uint64_t peer, struct slice brief);
 /* Requests the settings that this peer has missed. They arrive before any reply on the new link. */
-void node_space_linked(struct node *node, const struct node_link *link);
+void node_space_linked(struct node *node, struct node_link *link);
 
 /* --- node_store.c */
 
@@ -590,6 +663,13 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
  * OVERLOAD, NO_SPACE: nothing is written. */
 enum status node_write_now(struct node *node, const struct node_task *task, struct slice row_key,
                            const struct crdt_object *object, const struct hash16 *before);
+/* A write of a row has finished. Notifies the subsystems, and frees what `done` holds. */
+void node_row_stored(struct node *node, struct node_write *done, struct slice row_key,
+                     enum status status);
+/* Returns the number of the latest write, which is the upper half of its ticket. */
+uint64_t node_last_write(const struct node *node);
+/* The store was opened, for the first time or again. Nothing that was read before is cached. */
+void node_store_opened(struct node *node);
 /* A row is no more what somebody may be reading from the disk. */
 void node_row_changed(struct node *node, struct slice row_key);
 /* Opens the store again once what is on its way is through. Nothing is written before. */
@@ -666,8 +746,6 @@ void node_task_load(struct node *node, struct node_task *task);
 void node_task_fail(struct node *node, struct node_task *task, enum status status);
 /* Finishes an operation with its outcome. A client's task may be retried instead. */
 void node_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome);
-/* The timer of a task is due: its deadline, or the end of an attempt or of a pause. */
-void node_task_expired(struct node *node, struct node_task *task);
 /* Continues a task with a row from the disk, or with a newer one that was queued meanwhile. */
 void node_task_loaded(struct node *node, struct node_task *task, struct slice row_key,
                       enum status status, struct slice object);
@@ -715,8 +793,6 @@ void node_lack(struct node *node, uint32_t partition);
 bool node_lacks(const struct node *node, uint32_t partition);
 /* The same for the partition of a key. */
 bool node_lacks_prefix(const struct node *node, uint64_t hash_prefix);
-/* Tells whether the rows of a partition were not counted since the store was opened. */
-bool node_recount_is_unknown(const struct node *node, uint32_t partition);
 /* Tells whether the sums stand for the rows that are there: what may be concluded from them. */
 bool node_is_counted(const struct node *node);
 /* Tells whether a row is in quarantine (repair/node_quarantine.c). */

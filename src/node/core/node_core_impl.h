@@ -5,6 +5,55 @@
 
 #include "node_core.h"
 
+#define NODE_NEAR 16u       /* slots for the peers that are looked up most often */
+#define NODE_BLOCKED_MAX 64 /* peers on the block list: a test cluster */
+
+/* What the engine itself refused (node_damage.c). */
+struct node_damage {
+    bool is_found;  /* it is opened again once commits are through */
+    unsigned count; /* openings for that reason, in a short time */
+    instant at;     /* the latest */
+};
+
+struct node_io {
+    uint8_t map_seed[HASH_SEED_SIZE]; /* random, so that clients cannot make keys collide */
+    struct pool reads;
+    struct map read_by_key; /* the reads of single rows */
+    uint64_t write_ticket, read_ticket;
+    struct list atomic_waiters; /* tasks that wait for a row of an atomic write */
+    uint32_t atomic_writes;     /* in flight */
+    bool is_reopening;
+    struct node_damage damage;
+    struct {
+        struct store_cache *rows, *metadata; /* owned (node_cache.c) */
+        uint64_t limit;                      /* bytes of both */
+    } cache;
+    void *value_cache; /* owned: value_call.cache */
+};
+
+struct node_net {
+    struct map link_by_id, peer_by_id;
+    struct node_peer *near[NODE_NEAR]; /* the last one looked up, by the end of its id8 */
+    link_id link_next;
+    struct list packed;  /* links with frames that wait for node_flush */
+    struct list relayed; /* links that other peers relay */
+    bool is_trailing;    /* some peer has a `trail_at`: node_trail.c */
+    uint64_t blocked[NODE_BLOCKED_MAX];
+    uint32_t blocked_count;
+    struct label too_old;  /* the last peer that was refused because of its version */
+    instant too_old_until; /* until then, the status warns of it */
+};
+
+struct node_persist {
+    bool is_dirty;             /* the lists have changed since they were written */
+    uint64_t hlc_limit_ms;     /* the stored limit of the HLC, at which a restart begins */
+    uint64_t incarnation_kept; /* a restart goes above it */
+    /* Bounds for all promises about absent rows (node_strong_absent.c): of earlier starts, the
+     * durable one, and the latest that was written. */
+    uint64_t promised_before, promised_synced, promised_limit;
+    uint64_t changes[SYNCED_LISTS], synced[SYNCED_LISTS]; /* applied, and durable */
+};
+
 /* node_acks.c */
 void node_acks_send(struct node *node, struct node_link *link);
 
@@ -27,6 +76,9 @@ void node_place_tell(struct node *node, uint64_t id8, const struct place_record 
 
 /* node_link.c */
 struct node_link *node_link_new(struct node *node, link_id id, enum node_link_state state);
+
+/* node_read.c: keeps the rows that are being read out of the cache. */
+void node_reads_outdate(struct node *node);
 
 /* node_relay.c */
 void node_relay_bytes(struct node *node, const struct node_link *link, struct slice bytes);
@@ -85,5 +137,7 @@ bool node_task_merges(const struct node_task *task);
 /* node_token.c */
 uint32_t node_tokens_persist(struct node *node, struct store_row *rows);
 struct slice node_tokens_brief(struct node *node);
+/* node_peer.c */
+void node_peers_show(struct node *node, struct result_cluster *status);
 
 #endif

@@ -5,15 +5,15 @@
 
 bool node_store_damaged(struct node *node)
 {
-    if (node->damage.is_found)
+    if (node->state.io->damage.is_found)
         return true;
-    if (node->now >= node->damage.at + INSTANT_S(STORE_REPLACE_PERIOD_S))
-        node->damage.count = 0;
-    if (node->damage.count == STORE_REPLACE_MAX)
+    if (node->now >= node->state.io->damage.at + INSTANT_S(STORE_REPLACE_PERIOD_S))
+        node->state.io->damage.count = 0;
+    if (node->state.io->damage.count == STORE_REPLACE_MAX)
         return false;
-    node->damage.count++;
-    node->damage.is_found = true;
-    node->damage.at = node->now;
+    node->state.io->damage.count++;
+    node->state.io->damage.is_found = true;
+    node->state.io->damage.at = node->now;
     metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);
     node_trace(node, TRACE_STORE_DAMAGED, 0, 0, 0);

@@ -172,3 +172,8 @@ void effects_hold_blob(struct effects *effects, struct blob *blob)
                                   sizeof(struct blob *));
     effects->blobs[effects->blob_count++] = blob;
 }
+
+void *effects_copy_items(struct effects *effects, const void *items, size_t size)
+{
+    return (void *)(uintptr_t)effects_copy(effects, slice_of(items, size)).data;
+}

@@ -9,6 +9,19 @@ static bool floor_is_void(const struct node *node, uint64_t floor)
            (node->history.on_count == 0 || node_is_upgraded(node));
 }
 
+static void floor_stored(struct node *node, const struct node_write *write, enum status status)
+{
+    struct node_history *history = &node->history;
+
+    (void)write;
+    history->is_floor_writing = false;
+    history->is_floor_refused = status == STATUS_NO_SPACE;
+    if (status != STATUS_OK)
+        return;
+    history->floor_saved = history->floor_written;
+    node_history_save_floor(node);
+}
+
 void node_history_save_floor(struct node *node)
 {
     struct node_history *history = &node->history;
@@ -19,14 +32,16 @@ void node_history_save_floor(struct node *node)
     /* No read with the right time was further ahead than an HLC can be. */
     if (node->phase == NODE_OPEN && floor_is_void(node, history->floor))
         history->floor = history->on_count ? crdt_stamp_of(node->wall_ms + CRDT_CLOCK_AHEAD_MS) : 0;
-    if (history->floor_saved == history->floor || history->floor_ticket != 0 ||
-        node->is_read_only || node->phase != NODE_OPEN)
+    if (history->floor_saved == history->floor || history->is_floor_writing || node->is_read_only ||
+        node->phase != NODE_OPEN)
         return;
     row = effects_alloc(node->fx, sizeof(*row));
     bytes_store_u64(body, history->floor);
     node_persist_row(node, row, slice_text(NODE_SYS_FLOOR), slice_of(body, sizeof(body)));
     write = node_write_start(node, row, 1);
-    history->floor_ticket = write ? write->ticket : 0;
+    if (write)
+        write->done = floor_stored;
+    history->is_floor_writing = write != NULL;
     history->floor_written = history->floor;
 }
 

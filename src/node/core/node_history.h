@@ -77,9 +77,13 @@ struct node_history {
     instant lost_at;               /* of the latest of these, by the monotonic clock */
     unsigned unrecorded;           /* bits: classes whose loss is not in HISTORY_LOSS_RECORD */
     uint64_t floor, floor_saved;
-    uint64_t floor_written, floor_ticket; /* of the write in flight */
-    bool is_floor_refused;                /* the disk had no space for the latest such write */
-    uint32_t changes[HISTORY_SLOTS];      /* counts the changes of retained rows, by hash */
+    uint64_t floor_written; /* by the write in flight */
+    bool is_floor_writing;
+    bool is_floor_refused; /* the disk had no space for the latest such write */
+    /* Values that have expired until then were counted as history (gc/node_gc_expiry.c): in all
+     * partitions, and in each one. The array is owned by garbage collection. */
+    uint64_t expiries_since_ms, *expiries_until_ms;
+    uint32_t changes[HISTORY_SLOTS]; /* counts the changes of retained rows, by hash */
     /* A retained row is older than its head, or its time is at most `newest_since` or the entry of
      * `newest` for the hash of its head's name. Owned; NULL until a version is retained. */
     uint64_t *newest, newest_since;
@@ -126,5 +130,7 @@ struct past {
     bool has_misdated;    /* see result_scan */
     bool is_truncated;
 };
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
+#define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 
 #endif

@@ -6,6 +6,11 @@
 #define PREPARE_STEPS 64u        /* in so many, owners are found after a change */
 #define PREPARE_US INSTANT_MS(2) /* from one to the next; clients are served in between */
 
+struct node_layout {
+    bool is_new;    /* it has changed, and the rebalancing has not looked at it yet */
+    bool is_paused; /* by an operator */
+};
+
 struct message node_place_message(struct node *node, const struct place_record *record)
 {
     struct writer out = effects_writer(node->fx, PLACE_RECORD_SIZE_MAX);
@@ -138,12 +143,12 @@ unsigned node_cell_view(const struct node *node)
     return node->place ? place_cell(node->place)->view : 0;
 }
 
-bool node_move_prepares(struct node *node, struct node_timer *timer)
+bool node_move_prepares(struct node *node, enum subsystem subsystem)
 {
     ensure(node->place);
     if (!place_prepare(node->place, place_partition_count(node->place) / PREPARE_STEPS + 1))
         return false;
-    heap_set(&node->timers, &timer->in_timers, node->now + PREPARE_US);
+    node_wake(node, subsystem, node->now + PREPARE_US);
     return true;
 }
 
@@ -151,10 +156,10 @@ void node_move_wake(struct node *node)
 {
     if (!node->place || node->phase != NODE_OPEN)
         return;
-    node->is_move_new = true;
-    heap_set(&node->timers, &node->move_timer.in_timers, node->now);
-    heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
-    heap_set(&node->timers, &node->handoff_timer.in_timers, node->now);
+    node->state.layout->is_new = true;
+    node_wake(node, SUBSYSTEM_MOVE, node->now);
+    node_wake(node, SUBSYSTEM_ROUNDS, node->now);
+    node_wake(node, SUBSYSTEM_HANDOFFS, node->now);
 }
 
 bool node_sync_shares(void *context, uint64_t peer, uint16_t partition)
@@ -184,5 +189,23 @@ bool node_handoff_is_enough(struct node *node, const struct place_owners *owners
 
 bool node_moves_are_paused(const struct node *node)
 {
-    return node->config.is_rebalance_paused || node->are_moves_paused;
+    return node->config.is_rebalance_paused || node->state.layout->is_paused;
 }
+
+void node_moves_pause(struct node *node, bool is_paused)
+{
+    node->state.layout->is_paused = is_paused;
+}
+
+bool node_layout_is_new(const struct node *node)
+{
+    return node->state.layout->is_new;
+}
+
+void node_layout_seen(struct node *node)
+{
+    node->state.layout->is_new = false;
+}
+
+const struct node_subsystem node_layout_subsystem = {.state_size = sizeof(struct node_layout),
+                                                     .booted = node_move_wake};

@@ -18,7 +18,12 @@ static struct slice link_key(const link_id *id)
 
 struct node_link *node_link_find(struct node *node, link_id id)
 {
-    return map_get(&node->link_by_id, link_key(&id));
+    return map_get(&node->state.net->link_by_id, link_key(&id));
+}
+
+static void link_timer(struct node *node, struct node_timer *timer)
+{
+    node_link_expired(node, list_entry(timer, struct node_link, timer));
 }
 
 struct node_link *node_link_new(struct node *node, link_id id, enum node_link_state state)
@@ -29,11 +34,11 @@ struct node_link *node_link_new(struct node *node, link_id id, enum node_link_st
     if (!link)
         return NULL;
     link->id = id;
-    if (map_put(&node->link_by_id, link_key(&id), link) != STATUS_OK) {
+    if (map_put(&node->state.net->link_by_id, link_key(&id), link) != STATUS_OK) {
         pool_give(&node->links, link);
         return NULL;
     }
-    link->timer.kind = TIMER_LINK;
+    link->timer.fire = link_timer;
     link->state = state;
     link->used = node->now;
     link->late.drift = node->config.clock_drift ? node->config.clock_drift : CLOCK_DRIFT;
@@ -48,6 +53,14 @@ struct node_link *node_link_new(struct node *node, link_id id, enum node_link_st
     return link;
 }
 
+static void link_release(struct node_link *link)
+{
+    seal_stream_delete(link->stream);
+    buffer_close(&link->part);
+    buffer_close(&link->queue);
+    buffer_close(&link->packed);
+}
+
 /* Forgets a link on our side. The driver has closed it, or is told to by node_link_close. */
 static void link_free(struct node *node, struct node_link *link, enum status reason)
 {
@@ -60,21 +73,18 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
     node_trace(node, TRACE_LINK_CLOSED, link->id, peer, reason);
     if (known && known->link == link)
         known->link = NULL;
-    map_remove(&node->link_by_id, link_key(&link->id));
+    map_remove(&node->state.net->link_by_id, link_key(&link->id));
     heap_remove(&node->timers, &link->timer.in_timers);
     list_remove(&link->in_packed);
     node_relay_ended(node, link);
     if (known)
         node_bulk_link_ended(node, link, known);
-    seal_stream_delete(link->stream);
-    buffer_close(&link->part);
-    buffer_close(&link->queue);
-    buffer_close(&link->packed);
+    link_release(link);
     link->state = LINK_FREE;
     pool_give(&node->links, link);
     metric_add(&node->metrics, METRIC_MESH_LINKS, (uint64_t)-1);
     if (is_join)
-        node->above->seed_failed(node, reason);
+        node_call_hooks(seed_failed, node, reason);
     /* Bytes of a damaged stream may have been answers to what left by the other link. */
     if (known && !is_bulk && (!known->link || reason == STATUS_BAD_SEAL))
         node_peer_lost(node, peer, was_ready, unsent);
@@ -92,7 +102,7 @@ void node_link_close(struct node *node, struct node_link *link, enum status reas
 
 struct node_link *node_link_dial(struct node *node, const struct address *address)
 {
-    struct node_link *link = node_link_new(node, ++node->link_next, LINK_DIALING);
+    struct node_link *link = node_link_new(node, ++node->state.net->link_next, LINK_DIALING);
 
     if (!link)
         return NULL;
@@ -146,7 +156,7 @@ void node_link_down(struct node *node, const struct event *event)
         swim_doubt(node->swim, node->now, link->peer);
     else if (link->state == LINK_DIALING && link->peer && event->link.reason != STATUS_OVERLOAD)
         swim_refused(node->swim, node->now, &link->address);
-    node->above->link_refused(node, link);
+    node_call_hooks(link_refused, node, link);
     link_free(node, link, event->link.reason);
 }
 
@@ -187,7 +197,7 @@ static enum status link_heard(struct node *node, struct node_link *link)
     peer->cut_at = 0;
     if (!link_adopt(link, peer))
         return STATUS_OVERLOAD;
-    node->above->linked(node, link);
+    node_call_hooks(linked, node, link);
     node_send_queued(node, link, link);
     return STATUS_OK;
 }
@@ -219,12 +229,12 @@ static enum status link_ready(struct node *node, struct node_link *link)
         return STATUS_OVERLOAD;
     heap_set(&node->timers, &link->timer.in_timers, node->now + LINK_IDLE_US);
     node_trace(node, TRACE_LINK_OPENED, link->id, id8, 0);
-    node->above->linked(node, link); /* ahead of the queued requests */
+    node_call_hooks(linked, node, link); /* ahead of the queued requests */
     node_send_queued(node, link, link);
     (void)node_send_open(node, link); /* at once, for what it tells of our clock */
     node_clock_reached(node);
     if (link->is_join && !node_is_guest(node))
-        node->above->seed_linked(node, link);
+        node_call_hooks(seed_linked, node, link);
     return STATUS_OK;
 }
 
@@ -290,7 +300,7 @@ static enum status link_record(struct node *node, struct node_link *link, struct
 static void link_refuse(struct node *node, struct node_link *link, enum status status)
 {
     if (status == STATUS_UNKNOWN_KEY)
-        node->above->link_refused(node, link);
+        node_call_hooks(link_refused, node, link);
     else
         metric_add(&node->metrics, METRIC_DROP_HANDSHAKE, 1);
     node_link_close(node, link, status);
@@ -352,3 +362,37 @@ void node_link_expired(struct node *node, struct node_link *link)
     else
         node_link_close(node, link, STATUS_DEADLINE);
 }
+
+static bool net_open(struct node *node)
+{
+    struct node_net *net = node->state.net;
+    uint32_t peers = node->config.members_max * 2;
+
+    list_init(&node->peer_list);
+    list_init(&net->relayed);
+    list_init(&net->packed);
+    node_map_init(node, &net->link_by_id, node->config.links_max);
+    node_map_init(node, &net->peer_by_id, peers);
+    return pool_init(&node->links, sizeof(struct node_link), node->config.links_max) == STATUS_OK &&
+           pool_init(&node->peers, sizeof(struct node_peer), peers) == STATUS_OK;
+}
+
+static void net_close(struct node *node)
+{
+    for (uint32_t i = 0; i < node->links.capacity; i++) {
+        struct node_link *link = pool_at(&node->links, i);
+
+        if (link->state != LINK_FREE)
+            link_release(link);
+    }
+    map_close(&node->state.net->link_by_id);
+    map_close(&node->state.net->peer_by_id);
+    pool_close(&node->links);
+    pool_close(&node->peers);
+}
+
+const struct node_subsystem node_net_subsystem = {.state_size = sizeof(struct node_net),
+                                                  .open = net_open,
+                                                  .close = net_close,
+                                                  .show = node_peers_show,
+                                                  .linked = node_space_linked};

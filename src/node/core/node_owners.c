@@ -2,11 +2,15 @@
  * another that were located (node_locate.c) and are remembered for a minute. */
 #include "node_core_impl.h"
 
+struct node_located {
+    struct node_found ranges[NODE_FOUND_MAX];
+};
+
 /* What is remembered of a partition of another cell; NULL: nothing, or no more. */
 struct node_found *node_owners_found(struct node *node, uint32_t partition)
 {
     for (unsigned i = 0; i < NODE_FOUND_MAX; i++) {
-        struct node_found *found = &node->found[i];
+        struct node_found *found = &node->state.located->ranges[i];
 
         if (found->until > node->now && partition >= found->first && partition <= found->last)
             return found;
@@ -147,3 +151,15 @@ uint32_t node_gather_last(struct node *node, uint32_t partition)
     }
     return partition;
 }
+
+struct node_found *node_owners_slot(struct node *node)
+{
+    struct node_found *room = &node->state.located->ranges[0];
+
+    for (unsigned i = 1; i < NODE_FOUND_MAX; i++)
+        if (node->state.located->ranges[i].until < room->until)
+            room = &node->state.located->ranges[i];
+    return room;
+}
+
+const struct node_subsystem node_located_subsystem = {.state_size = sizeof(struct node_located)};

@@ -8,11 +8,11 @@
 
 static struct node_peer *peer_find(struct node *node, uint64_t id8)
 {
-    struct node_peer **near = &node->near[id8 % NODE_NEAR], *peer = *near;
+    struct node_peer **near = &node->state.net->near[id8 % NODE_NEAR], *peer = *near;
 
     if (peer && peer->id8 == id8)
         return peer;
-    peer = map_get(&node->peer_by_id, slice_of(&id8, sizeof(id8)));
+    peer = map_get(&node->state.net->peer_by_id, slice_of(&id8, sizeof(id8)));
     ensure(!peer || peer->id8 == id8);
     if (peer)
         *near = peer;
@@ -30,7 +30,7 @@ struct node_peer *node_peer(struct node *node, uint64_t id8)
     if (!peer)
         return NULL;
     peer->id8 = id8;
-    if (map_put(&node->peer_by_id, key, peer) != STATUS_OK) {
+    if (map_put(&node->state.net->peer_by_id, key, peer) != STATUS_OK) {
         pool_give(&node->peers, peer);
         return NULL;
     }
@@ -115,10 +115,11 @@ bool node_peer_is_too_old(const struct node *node, uint64_t id8)
 
 void node_peer_refuse(struct node *node, uint64_t id8, struct label name)
 {
-    if (node->now >= node->too_old_until || !label_equal(&name, &node->too_old))
+    if (node->now >= node->state.net->too_old_until ||
+        !label_equal(&name, &node->state.net->too_old))
         node_trace(node, TRACE_TOO_OLD, id8, 0, 0);
-    node->too_old = name;
-    node->too_old_until = node->now + TOO_OLD_US;
+    node->state.net->too_old = name;
+    node->state.net->too_old_until = node->now + TOO_OLD_US;
 }
 
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8))
@@ -171,8 +172,8 @@ bool node_all_said(struct node *node, enum node_said what, uint64_t number,
 
 bool node_is_blocked(const struct node *node, uint64_t id8)
 {
-    for (uint32_t i = 0; i < node->blocked_count; i++)
-        if (node->blocked[i] == id8)
+    for (uint32_t i = 0; i < node->state.net->blocked_count; i++)
+        if (node->state.net->blocked[i] == id8)
             return true;
     return node_is_expelled(node, id8);
 }
@@ -184,7 +185,7 @@ void node_peer_lost(struct node *node, uint64_t id8, bool was_ready, link_id uns
     quorum_peer_lost(node->quorum, node->now, id8);
     if (node->sync)
         sync_peer_lost(node->sync, id8);
-    node->above->peer_lost(node, id8, unsent);
+    node_call_hooks(peer_lost, node, id8, unsent);
 }
 
 struct label node_peer_name(struct node *node, uint64_t id8)
@@ -244,11 +245,11 @@ enum status node_block(struct node *node, struct slice names)
         if (id8 != node->self && count < NODE_BLOCKED_MAX)
             blocked[count++] = id8;
     }
-    node->blocked_count = count;
+    node->state.net->blocked_count = count;
     for (uint32_t i = 0; i < count; i++) {
         struct node_peer *peer = node_peer(node, blocked[i]);
 
-        node->blocked[i] = blocked[i];
+        node->state.net->blocked[i] = blocked[i];
         if (peer && peer->link)
             node_link_close(node, peer->link, STATUS_CLOSED);
     }
@@ -294,4 +295,35 @@ uint32_t node_load(struct node *node)
 {
     /* Who is draining tells that it is busy: others choose somebody else. */
     return balance_load_pack(node->is_draining ? UINT16_MAX : pool_used(&node->tasks), 0);
+}
+
+void node_peer_remove(struct node *node, struct node_peer *peer)
+{
+    if (node->state.net->near[peer->id8 % NODE_NEAR] == peer)
+        node->state.net->near[peer->id8 % NODE_NEAR] = NULL;
+    (void)map_remove(&node->state.net->peer_by_id, slice_of(&peer->id8, sizeof(peer->id8)));
+    list_remove(&peer->in_peers);
+    pool_give(&node->peers, peer);
+}
+
+struct node_peer *node_peer_find(const struct node *node, uint64_t id8)
+{
+    return map_get(&node->state.net->peer_by_id, slice_of(&id8, sizeof(id8)));
+}
+
+uint32_t node_blocked_count(const struct node *node)
+{
+    return node->state.net->blocked_count;
+}
+
+/* The warning about a peer that is too old ends when that peer returns with a newer version. */
+void node_peers_show(struct node *node, struct result_cluster *status)
+{
+    const struct node_net *net = node->state.net;
+    uint64_t id8 = node_peer_named(node, slice_of(net->too_old.text, net->too_old.size));
+
+    status->blocked = net->blocked_count;
+    if (node->now < net->too_old_until &&
+        (node_rank(node, id8) != RANK_ALIVE || node_peer_is_too_old(node, id8)))
+        status->too_old = net->too_old;
 }

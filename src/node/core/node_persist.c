@@ -6,6 +6,10 @@
 #define HLC_COUNTER_MS 100u        /* room for 6 million timestamps */
 #define HLC_AHEAD_MS 10000u        /* the clock begins there after a start */
 
+/* What we heard before the crash is at least so much older than what `sys` says of our clock:
+ * node_persist writes it when five of its ten seconds are left, and looks each second. */
+#define HLC_SLACK_MS 4000u
+
 void node_persist_row(struct node *node, struct store_row *row, struct slice key, struct slice body)
 {
     struct blob *record = store_record_write(STORE_SYS, key, body);
@@ -135,7 +139,7 @@ static uint32_t persist_founding(struct node *node, struct store_row *rows, stru
 
 void node_persist_soon(struct node *node)
 {
-    node->is_dirty = true;
+    node->state.persist->is_dirty = true;
 }
 
 /* Stores the bound for promises that are kept in memory (node_strong_absent.c). It can never be
@@ -143,14 +147,15 @@ void node_persist_soon(struct node *node)
  * clock. */
 static uint64_t persist_promised(struct node *node, struct store_row *row)
 {
-    uint64_t limit = crdt_stamp_of(node->hlc_limit_ms);
+    uint64_t limit = crdt_stamp_of(node->state.persist->hlc_limit_ms);
 
-    if (node->clocks.is_known && !node_history_is_far(node, limit) && limit > node->promised_limit)
-        node->promised_limit = limit;
-    if (node->promised_limit < node->promised_before)
-        node->promised_limit = node->promised_before;
-    persist_number(node, row, NODE_SYS_PROMISED, node->promised_limit);
-    return node->promised_limit;
+    if (node->clocks.is_known && !node_history_is_far(node, limit) &&
+        limit > node->state.persist->promised_limit)
+        node->state.persist->promised_limit = limit;
+    if (node->state.persist->promised_limit < node->state.persist->promised_before)
+        node->state.persist->promised_limit = node->state.persist->promised_before;
+    persist_number(node, row, NODE_SYS_PROMISED, node->state.persist->promised_limit);
+    return node->state.persist->promised_limit;
 }
 
 /* Returns where the HLC begins after a restart. The jumps of several restarts must not add up, or
@@ -165,58 +170,79 @@ static uint64_t persist_hlc_limit(const struct node *node)
     return limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
 }
 
+static uint32_t persist_subsystems(struct node *node, struct store_row *rows)
+{
+    struct node_sys_rows added = {.rows = rows};
+
+    node_call_hooks(persist, node, &added);
+    return added.count;
+}
+
+static void persist_stored(struct node *node, const struct node_write *write, enum status status)
+{
+    struct node_persist *state = node->state.persist;
+
+    if (status != STATUS_OK)
+        return;
+    if (write->persisted.promised > state->promised_synced)
+        state->promised_synced = write->persisted.promised;
+    for (unsigned list = 0; list < SYNCED_LISTS; list++)
+        if (write->persisted.changes[list] > state->synced[list])
+            state->synced[list] = write->persisted.changes[list];
+}
+
 /* Returns the write, or NULL if nothing was due or no write could start. */
 static struct node_write *persist_due(struct node *node)
 {
     uint32_t places = node->place ? place_count(node->place) : 0;
     uint32_t spaces = node->spaces ? place_spaces_count(node->spaces) : 0;
-    uint32_t lists = swim_count(node->swim) + places + spaces + TOKENS_MAX, count = 0;
+    uint32_t lists = swim_count(node->swim) + places + spaces + TOKENS_MAX + SUBSYSTEM_COUNT,
+             count = 0;
     const struct node_clock *clock = &node->clocks;
     struct store_row *rows;
     struct node_write *write;
-    uint64_t promised = 0, places_changed = node->is_dirty ? node->places_changed : 0;
-    uint64_t spaces_changed = node->is_dirty ? node->spaces_changed : 0;
+    struct persist_marks marks = {0};
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
-    bool is_clock_due = crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms ||
-                        (clock->is_known && crdt_stamp_ms(node->promised_limit) < node->wall_ms) ||
-                        node->is_full;
+    bool is_clock_due =
+        crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->state.persist->hlc_limit_ms ||
+        (clock->is_known && crdt_stamp_ms(node->state.persist->promised_limit) < node->wall_ms) ||
+        node->is_full;
 
-    heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
-    if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))
+    node_wake(node, SUBSYSTEM_PERSIST, node->now + PERSIST_US);
+    if (node->phase != NODE_OPEN || (!node->state.persist->is_dirty && !is_clock_due))
         return NULL;
     rows = effects_alloc(node->fx, (lists + 12) * sizeof(*rows));
     if (is_clock_due) {
-        node->hlc_limit_ms = persist_hlc_limit(node);
-        persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));
-        promised = persist_promised(node, &rows[count++]);
+        node->state.persist->hlc_limit_ms = persist_hlc_limit(node);
+        persist_number(node, &rows[count++], "hlc",
+                       crdt_stamp_of(node->state.persist->hlc_limit_ms));
+        marks.promised = persist_promised(node, &rows[count++]);
     }
-    if (node->is_dirty) {
+    if (node->state.persist->is_dirty) {
         if (node->is_founded && wire_founding_encode(&node->founding, &out) == STATUS_OK)
             count += persist_founding(node, rows + count, writer_done(&out));
-        persist_number(node, &rows[count++], "incarnation", node->incarnation_kept);
-        if (node->is_joined && node->seeds_text[0] && !node->are_seeds_kept)
-            node_persist_row(node, &rows[count++], slice_text(NODE_SYS_SEEDS),
-                             slice_text(node->seeds_text));
+        persist_number(node, &rows[count++], "incarnation", node->state.persist->incarnation_kept);
         /* As long as nobody was heard it is what the last start left. */
         persist_number(node, &rows[count++], "clock",
                        (uint64_t)(clock->is_known ? clock->ahead_ms : clock->kept_ms));
-        if (node->rewound != 0) {
-            persist_number(node, &rows[count++], NODE_SYS_REWINDS, node->rewinds);
-            persist_number(node, &rows[count++], NODE_SYS_REWOUND, node->rewound);
+        if (node->clocks.rewound != 0) {
+            persist_number(node, &rows[count++], NODE_SYS_REWINDS, node->clocks.rewinds);
+            persist_number(node, &rows[count++], NODE_SYS_REWOUND, node->clocks.rewound);
         }
         count += persist_lists(node, rows + count);
+        count += persist_subsystems(node, rows + count);
+        memcpy(marks.changes, node->state.persist->changes, sizeof(marks.changes));
     }
     ensure(count <= lists + 11);
-    node->is_dirty = false;
+    node->state.persist->is_dirty = false;
     write = node->is_read_only ? NULL : node_write_start(node, rows, count);
     if (write) {
-        write->promised = promised;
-        write->places = places_changed;
-        write->spaces = spaces_changed;
+        write->persisted = marks;
+        write->done = persist_stored;
     } else {
-        node->is_dirty = !node->is_read_only; /* again at the next tick */
+        node->state.persist->is_dirty = !node->is_read_only; /* again at the next tick */
     }
     if (is_clock_due)
         node_full_try(node, &rows[0]);
@@ -232,10 +258,107 @@ void node_persist_for(struct node *node, const struct node_task *task)
 {
     struct node_write *write;
 
-    node->is_dirty = true;
+    node->state.persist->is_dirty = true;
     write = persist_due(node);
     if (write)
         write->task = task->id;
     else
         node_task_stored(node, task->id, node->is_read_only ? STATUS_READ_ONLY : STATUS_OVERLOAD);
 }
+
+void node_persist_clock(struct node *node)
+{
+    node->state.persist->hlc_limit_ms = 0;
+}
+
+void node_persist_again(struct node *node)
+{
+    node_persist_soon(node);
+    node_persist_clock(node);
+}
+
+void node_persist_incarnation(struct node *node, uint64_t incarnation)
+{
+    node->state.persist->incarnation_kept = incarnation;
+    node_persist_soon(node);
+    node_persist(node);
+}
+
+uint64_t node_persisted_incarnation(const struct node *node)
+{
+    return node->state.persist->incarnation_kept;
+}
+
+void node_persist_changed(struct node *node, enum synced_list list)
+{
+    node->state.persist->changes[list]++;
+}
+
+bool node_persist_is_synced(const struct node *node, enum synced_list list)
+{
+    return node->state.persist->synced[list] == node->state.persist->changes[list];
+}
+
+uint64_t node_promised_before(const struct node *node)
+{
+    return node->state.persist->promised_before;
+}
+
+uint64_t node_promised_synced(const struct node *node)
+{
+    return node->state.persist->promised_synced;
+}
+
+/* What was recorded before this start is older than what `sys` says of our clock, and older than
+ * all we shall say ourselves: others that hear of this life will stamp above it. */
+static void persist_floor(struct node *node, uint64_t limit_ms)
+{
+    uint64_t stamp = crdt_stamp_of(limit_ms > HLC_SLACK_MS ? limit_ms - HLC_SLACK_MS : 0);
+
+    seal_floor(node->seal, 0, stamp < node->clock.last ? stamp : node->clock.last);
+}
+
+static void persist_load(struct node *node, struct slice key, struct slice body)
+{
+    uint64_t number;
+
+    if (body.size != 8)
+        return;
+    number = bytes_load_u64(body.data);
+    if (slice_equal(key, slice_text("hlc"))) {
+        crdt_clock_observe(&node->clock, node->wall_ms, number);
+        persist_floor(node, crdt_stamp_ms(number));
+        if (node->clock.last < number)
+            node_rewind_note(node, number);
+        if (crdt_stamp_ms(number) + CRDT_CLOCK_AHEAD_MS < node->wall_ms)
+            node->clocks.leapt = node->now + 1;
+    } else if (slice_equal(key, slice_text(NODE_SYS_REWINDS))) {
+        node->clocks.rewinds = (uint16_t)(node->clocks.rewinds + number);
+    } else if (slice_equal(key, slice_text(NODE_SYS_REWOUND))) {
+        node->clocks.rewound = number > node->clocks.rewound ? number : node->clocks.rewound;
+    } else if (slice_equal(key, slice_text(NODE_SYS_PROMISED))) {
+        node->state.persist->promised_before = number;
+    } else if (slice_equal(key, slice_text("incarnation"))) {
+        node->state.persist->incarnation_kept = number;
+    } else if (slice_equal(key, slice_text("clock"))) {
+        node->clocks.kept_ms = (int64_t)number;
+    }
+}
+
+static void persist_reopened(struct node *node)
+{
+    node_persist_again(node);
+    node->state.persist->promised_synced = 0;
+}
+
+static void persist_timer(struct node *node)
+{
+    node_call_hooks(save, node);
+    node_persist(node);
+}
+
+const struct node_subsystem node_persist_subsystem = {.state_size = sizeof(struct node_persist),
+                                                      .reopened = persist_reopened,
+                                                      .timer = persist_timer,
+                                                      .sys_prefix = "",
+                                                      .load = persist_load};

@@ -94,7 +94,7 @@ void node_history_note_loss(struct node *node, unsigned classes)
         return;
     node->history.lost_at = node->now;
     node->history.unrecorded |= classes;
-    node->above->history_lost(node);
+    node_call_hooks(rows_lost, node);
 }
 
 uint64_t node_op_time_ms(const struct node *node, const struct op *op)
@@ -142,4 +142,56 @@ enum history_need node_history_need(const struct node *node, struct slice row_ke
     until = crdt_object_closed(object);
     until = until > crdt_stamp_of(gone) ? until : crdt_stamp_of(gone);
     return until > node_history_horizon(node, ns) ? HISTORY_NEEDED : HISTORY_UNRELATED;
+}
+
+bool node_history_has_counted(const struct node *node, struct slice ns, uint32_t partition,
+                              uint64_t gone_ms)
+{
+    const struct node_history *history = &node->history;
+
+    return history->expiries_until_ms && gone_ms > 1 && node_history_limit(node, ns) > 0 &&
+           (gone_ms <= history->expiries_since_ms ||
+            gone_ms <= history->expiries_until_ms[partition]);
+}
+
+struct slice node_policy_encode(struct node *node, const struct history_policy *policy)
+{
+    struct writer out = effects_writer(node->fx, POLICY_SIZE_MAX);
+
+    write_u8(&out, policy->name_size);
+    write_slice(&out, slice_of(policy->name, policy->name_size));
+    write_u64(&out, policy->stamp);
+    write_u64(&out, policy->keep_ms);
+    write_u64(&out, policy->bytes_max);
+    write_u64(&out, policy->stopped);
+    write_u64(&out, policy->confirmed);
+    write_u64(&out, policy->horizon);
+    write_u64(&out, policy->lost);
+    write_u64(&out, policy->held);
+    write_u64(&out, policy->released);
+    for (uint32_t i = 0; i < policy->mark_count; i++) {
+        write_u64(&out, policy->marks[i].time);
+        write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
+    }
+    if (policy->read != 0)
+        write_u64(&out, policy->read); /* older peers ignore what is shorter than a mark */
+    return writer_done(&out);
+}
+
+void node_policy_tell(struct node *node, uint64_t peer, const struct history_policy *policy,
+                      enum history_step step)
+{
+    (void)node_send_plain(
+        node, peer,
+        &(struct message){
+            .kind = MESSAGE_HISTORY,
+            .history = {.step = (uint8_t)step, .policy = node_policy_encode(node, policy)}});
+}
+
+void node_policy_send(struct node *node, uint64_t peer, struct slice name)
+{
+    const struct history_policy *policy = node_policy(node, name);
+
+    if (policy)
+        node_policy_tell(node, peer, policy, HISTORY_TELL);
 }

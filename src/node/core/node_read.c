@@ -4,19 +4,68 @@
 
 #define COUNTED_BYTES_MAX (1u << 20) /* of rows in one page */
 
-struct node_read *node_read_start(struct node *node, enum node_read_kind kind,
+static void row_loaded(struct node *node, struct node_read *read, const struct event *event)
+{
+    struct slice row_key = blob_slice(read->row_key), object = SLICE_NONE;
+    enum status status = event->loaded.status;
+    struct list *link;
+
+    ensure(read->row_key);
+    if (read->is_stale) { /* a write of this row was committed while it was being read */
+        read->is_stale = false;
+        node_read_page(node, read,
+                       &(struct store_range){.family = STORE_OBJ, .from = row_key, .rows_max = 1});
+        return;
+    }
+    if ((status == STATUS_OK || status == STATUS_END) && event->loaded.count > 0) {
+        const struct store_row *row = &event->loaded.rows[0];
+        struct slice record = row->blob ? row->value : effects_copy(node->fx, row->value);
+
+        effects_hold_blob(node->fx, blob_take(row->blob));
+        status = node_cache_loaded(node, row_key, record, &object);
+    } else if (status == STATUS_OK || status == STATUS_END) {
+        status = STATUS_MISSING;
+    }
+    map_remove(&node->state.io->read_by_key, row_key);
+    while ((link = list_pop_front(&read->tasks)))
+        node_task_loaded(node, list_entry(link, struct node_task, in_load), row_key, status,
+                         object);
+    node_read_end(node, read);
+}
+
+void node_loaded(struct node *node, const struct event *event)
+{
+    struct node_read *read = pool_at(&node->state.io->reads, (uint32_t)event->loaded.read);
+
+    if (!read || read->ticket != event->loaded.read)
+        return;
+    if (event->loaded.status == STATUS_CORRUPT)
+        node_store_damaged(node);
+    read->loaded(node, read, event);
+}
+
+void node_reads_outdate(struct node *node)
+{
+    const struct map_entry *at = NULL;
+    void *read;
+
+    while ((at = map_next(&node->state.io->read_by_key, at, NULL, &read)))
+        ((struct node_read *)read)->is_stale = true;
+}
+
+struct node_read *node_read_start(struct node *node, node_read_loaded *loaded,
                                   const struct store_range *range)
 {
-    bool is_boot = kind == READ_SYS || kind == READ_SCAN;
     struct node_read *read;
 
     /* The last place is kept for the scan after a reopening: it cannot be refused. */
-    if (!is_boot && pool_used(&node->reads) + 1 >= node->reads.capacity)
+    if (node->phase >= NODE_OPEN &&
+        pool_used(&node->state.io->reads) + 1 >= node->state.io->reads.capacity)
         return NULL;
-    read = pool_take(&node->reads);
+    read = pool_take(&node->state.io->reads);
     if (!read)
         return NULL;
-    read->kind = kind;
+    read->loaded = loaded;
     list_init(&read->tasks);
     node_read_page(node, read, range);
     return read;
@@ -33,7 +82,7 @@ struct store_range node_partition_rows(const struct node *node, uint32_t partiti
                                 .rows_max = SCAN_ROWS_MAX};
 }
 
-struct node_read *node_read_counted(struct node *node, enum node_read_kind kind, uint32_t partition,
+struct node_read *node_read_counted(struct node *node, node_read_loaded *loaded, uint32_t partition,
                                     const struct blob *cursor)
 {
     uint8_t bounds[16];
@@ -43,7 +92,7 @@ struct node_read *node_read_counted(struct node *node, enum node_read_kind kind,
         range.from = blob_slice(cursor);
     range.bytes_max = COUNTED_BYTES_MAX;
     range.is_passing = true;
-    return node_read_start(node, kind, &range);
+    return node_read_start(node, loaded, &range);
 }
 
 uint64_t node_count_pause(const struct node *node, instant began, const struct event *page)
@@ -68,9 +117,9 @@ void node_read_page(struct node *node, struct node_read *read, const struct stor
 {
     struct effect *effect = effects_push(node->fx, EFFECT_READ);
 
-    read->ticket = (++node->read_ticket << 32) | pool_index(&node->reads, read);
+    read->ticket = (++node->state.io->read_ticket << 32) | pool_index(&node->state.io->reads, read);
     effect->read.read = read->ticket;
-    effect->read.is_point = read->kind == READ_ROW;
+    effect->read.is_point = read->loaded == row_loaded;
     effect->read.range = *range;
     memcpy(effect->read.range.hash_seed, node->founding.hash_seed, HASH_SEED_SIZE);
     effect->read.range.cut = node_cut(node);
@@ -88,37 +137,37 @@ void node_read_end(struct node *node, struct node_read *read)
     buffer_close(&read->rows);
     buffer_close(&read->epochs);
     read->ticket = 0;
-    pool_give(&node->reads, read);
+    pool_give(&node->state.io->reads, read);
 }
 
 bool node_row_wait(struct node *node, struct node_task *task, struct slice row_key)
 {
-    struct node_read *read = map_get(&node->read_by_key, row_key);
+    struct node_read *read = map_get(&node->state.io->read_by_key, row_key);
 
     ensure(task->step == STEP_LOAD);
     task->old.headed = 0; /* it gets all of the row */
     if (node_atomic_holds(node, row_key)) {
-        list_push_back(&node->atomic_waiters, &task->in_load);
+        list_push_back(&node->state.io->atomic_waiters, &task->in_load);
         return true;
     }
     if (!read) {
         struct store_range range = {.family = STORE_OBJ, .from = row_key, .rows_max = 1};
 
-        read = node_read_start(node, READ_ROW, &range);
+        read = node_read_start(node, row_loaded, &range);
         if (!read)
             return false;
         read->row_key = blob_keep(row_key);
-        if (map_put(&node->read_by_key, row_key, read) != STATUS_OK)
+        if (map_put(&node->state.io->read_by_key, row_key, read) != STATUS_OK)
             ensure_unreachable(); /* as many places as reads */
     }
-    ensure(read->kind == READ_ROW);
     list_push_back(&read->tasks, &task->in_load);
     return true;
 }
 
 struct node_read *node_row_read(const struct node *node, struct slice row_key)
 {
-    return node->read_by_key.count > 0 ? map_get(&node->read_by_key, row_key) : NULL;
+    return node->state.io->read_by_key.count > 0 ? map_get(&node->state.io->read_by_key, row_key)
+                                                 : NULL;
 }
 
 struct blob *node_key_behind(struct slice key)
@@ -130,4 +179,9 @@ struct blob *node_key_behind(struct slice key)
         memcpy(behind->data, key.data, key.size);
     behind->data[key.size] = 0;
     return behind;
+}
+
+bool node_reads_are_few(const struct node *node)
+{
+    return pool_used(&node->state.io->reads) < node->state.io->reads.capacity / 2;
 }

@@ -79,7 +79,7 @@ static struct node_link *relay_open(struct node *node, link_id id, uint64_t via,
     link->relay.via = via;
     link->relay.far = far;
     link->relay.number = number;
-    list_push_back(&node->relayed, &link->relay.in_relayed);
+    list_push_back(&node->state.net->relayed, &link->relay.in_relayed);
     (void)node_peer_address(node, far, &link->address);
     up.link.link = id;
     node_link_up(node, &up);
@@ -94,7 +94,8 @@ static uint64_t relay_choose(struct node *node, struct node_peer *peer)
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
         uint64_t id8 = id_prefix(&view->id), key = (uint64_t)view->rtt_us << 32 | id8 >> 32;
-        const struct node_peer *relay = map_get(&node->peer_by_id, slice_of(&id8, sizeof(id8)));
+        const struct node_peer *relay =
+            map_get(&node->state.net->peer_by_id, slice_of(&id8, sizeof(id8)));
 
         if (id8 == node->self || id8 == peer->id8 || view->rank != RANK_ALIVE ||
             node_is_blocked(node, id8) ||
@@ -116,7 +117,7 @@ static uint64_t relay_choose(struct node *node, struct node_peer *peer)
 static struct node_link *relay_dial(struct node *node, struct node_peer *peer)
 {
     uint64_t via = node_rank(node, peer->id8) == RANK_ALIVE ? relay_choose(node, peer) : 0;
-    link_id id = LINK_RELAYED | ++node->link_next;
+    link_id id = LINK_RELAYED | ++node->state.net->link_next;
     struct node_link *link = via ? relay_open(node, id, via, peer->id8, id) : NULL;
 
     if (link) {
@@ -171,7 +172,7 @@ static void relay_down(struct node *node, const struct node_link *link)
 
 static struct node_link *relay_through(struct node *node, uint64_t via)
 {
-    list_for_each (&node->relayed, at) {
+    list_for_each (&node->state.net->relayed, at) {
         struct node_link *link = list_entry(at, struct node_link, relay.in_relayed);
 
         if (link->relay.via == via)
@@ -192,7 +193,7 @@ void node_relay_lost(struct node *node, uint64_t id8)
  */
 static struct node_link *relay_find(struct node *node, const struct message_relay *message)
 {
-    list_for_each (&node->relayed, at) {
+    list_for_each (&node->state.net->relayed, at) {
         struct node_link *link = list_entry(at, struct node_link, relay.in_relayed);
         bool is_inbound = (link->id & LINK_INBOUND) != 0;
 
@@ -215,8 +216,8 @@ static void relay_arrived(struct node *node, uint64_t via, const struct message_
     }
     if (!link && !message->is_end && !message->is_dialled &&
         node_peer_is_reachable(node, message->from))
-        link = relay_open(node, LINK_INBOUND | LINK_RELAYED | ++node->link_next, via, message->from,
-                          message->link);
+        link = relay_open(node, LINK_INBOUND | LINK_RELAYED | ++node->state.net->link_next, via,
+                          message->from, message->link);
     if (!link || message->bytes.size == 0)
         return;
 

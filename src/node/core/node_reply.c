@@ -220,7 +220,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
         if (outcome->status == STATUS_PRECONDITION)
             result->status = STATUS_PRECONDITION;
     }
-    if (asker >= TICKET_OWN && node->rollbacks) {
+    if (asker >= TICKET_OWN) {
         struct node_own_reply *own = effects_alloc(node->fx, sizeof(*own));
 
         *own = (struct node_own_reply){node->own_replies, asker, result};

@@ -256,7 +256,7 @@ enum status node_retain(struct node *node, const struct node_task *task, struct 
     writer.op.ns = task->op.ns;
     writer.op.key = old->name;
     writer.old.size = known->size;
-    if (!node->above->has_counted_expiry(node, task->op.ns, partition, old->version.gone_ms))
+    if (!node_history_has_counted(node, task->op.ns, partition, old->version.gone_ms))
         node_policy_count(node, task->op.ns, partition,
                           old->row_key.size + STORE_RECORD_HEADER + bytes.size, old->version.until);
     return node_write_row(node, &writer, bytes, &row, &known->fingerprint);

@@ -48,16 +48,17 @@ static bool send_append(struct node *node, uint64_t to, const struct address *ad
 
     if (copy.kind == MESSAGE_PING) {
         copy.ping.cookie = seal_cookie(node->seal, to) ^ node_cookie_mask(address);
-        copy.ping.rows = is_proved ? node->above->rows_told(node, to) : 0;
         copy.ping.sent = node->now;
         copy.ping.services = catalog_digest(node->catalog);
     } else if (copy.kind == MESSAGE_ACK && copy.ack.target == node->self) {
-        copy.ack.rows = is_proved ? node->above->rows_told(node, to) : 0;
         copy.ack.sent = is_proved ? copy.ack.sent : 0;
-        copy.ack.split = is_proved ? (uint32_t)node->above->conflict_count(node) : 0;
         if (is_proved)
             node_clock_tell(node, &copy.ack);
+    } else {
+        is_proved = false; /* it is not this peer's own probe */
     }
+    if (is_proved)
+        node_call_hooks(probe, node, to, &copy);
     return wire_datagram_append(plain, &copy) == STATUS_OK;
 }
 
@@ -156,7 +157,7 @@ bool node_send_open(struct node *node, struct node_link *link)
 
     if (!list_is_empty(&link->in_packed))
         return true;
-    list_push_back(&node->packed, &link->in_packed);
+    list_push_back(&node->state.net->packed, &link->in_packed);
     return buffer_append(&link->packed, sent, sizeof(sent));
 }
 
@@ -265,4 +266,13 @@ void node_send_all(struct node *node, const struct message *message)
         send_news(node, view, message);
         told++;
     }
+}
+
+void node_flush(struct node *node, struct effects *effects)
+{
+    node->fx = effects;
+    while (!list_is_empty(&node->state.net->packed))
+        node_send_packed(node,
+                         list_entry(node->state.net->packed.next, struct node_link, in_packed));
+    node->fx = NULL;
 }

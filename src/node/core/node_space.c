@@ -139,16 +139,16 @@ void node_lists_digest(struct node *node)
                                       node->cells.own * 0x9e3779b97f4a7c15u);
 }
 
-static void space_changed(struct node *node, const struct space_record *record)
+static void space_changed(struct node *node, const struct space_record *record, bool is_received)
 {
     ensure(node->spaces && node->place);
-    node->spaces_changed++;
+    node->state.persist->changes[SYNCED_SPACES]++;
     node_lists_digest(node);
     node_persist_soon(node);
     node_trace(node, TRACE_NAMESPACE_CHANGED,
                place_spaces_name_hash(node->spaces, space_name(record)), record->settings.set,
                record->stamp);
-    node->above->spaces_changed(node);
+    node_call_hooks(space_changed, node, record, is_received);
 }
 
 static struct message space_message(struct node *node, const struct space_record *record)
@@ -168,7 +168,10 @@ void node_space_send(struct node *node, uint64_t peer, struct slice name)
     if (record) {
         struct message message = space_message(node, record);
 
-        (void)node_send_plain(node, peer, &message);
+        if (peer == 0)
+            node_send_all(node, &message);
+        else
+            (void)node_send_plain(node, peer, &message);
     }
 }
 
@@ -188,15 +191,7 @@ void node_space_received(struct node *node, struct slice bytes)
     node_observe(node, record.replicas_stamp);
     if (place_spaces_merge(node->spaces, &record) != STATUS_OK)
         return;
-    space_changed(node, &record);
-    if (!node->nslocks || record.replicas_stamp != record.stamp)
-        return;
-    node_persist(node); /* it may be a proposal, which its author adopts only now */
-    if (record.by != node->self)
-        node_space_send(node, record.by, space_name(&record));
-    else
-        node_send_all(node,
-                      &(struct message){.kind = MESSAGE_NAMESPACE, .namespace.record = bytes});
+    space_changed(node, &record, true);
 }
 
 bool node_space_moves(const struct node *node, struct slice name,
@@ -285,7 +280,7 @@ enum status node_space_write(struct node *node, struct slice name,
 
     if (status != STATUS_OK)
         return status;
-    space_changed(node, &record);
+    space_changed(node, &record, false);
     node_persist(node);
     node_send_all(node, &message);
     return STATUS_OK;
@@ -359,7 +354,7 @@ void node_space_tell(struct node *node, uint64_t peer, struct slice brief)
     }
 }
 
-void node_space_linked(struct node *node, const struct node_link *link)
+void node_space_linked(struct node *node, struct node_link *link)
 {
     if (!link->is_bulk && !link->is_join && node->is_joined && node->spaces &&
         place_spaces_count(node->spaces) > 0 && swim_find(node->swim, link->peer))

@@ -14,7 +14,8 @@ enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
     *object = SLICE_NONE;
     if (known && known->size == 0)
         return STATUS_MISSING; /* its deletion or its drop is queued */
-    known = known ? blob_take(known) : store_cache_get(node->cache.rows, row_key, &record);
+    known =
+        known ? blob_take(known) : store_cache_get(node->state.io->cache.rows, row_key, &record);
     if (known) {
         metric_add(&node->metrics, METRIC_STORE_READ_CACHE, 1);
         effects_hold_blob(node->fx, known);
@@ -47,7 +48,7 @@ struct node_write *node_write_start(struct node *node, const struct store_row *r
     ensure(rows);
     if (!write)
         return NULL;
-    write->ticket = (++node->write_ticket << 32) | pool_index(&node->writes, write);
+    write->ticket = (++node->state.io->write_ticket << 32) | pool_index(&node->writes, write);
 
     struct effect *effect = effects_push(node->fx, EFFECT_WRITE);
 
@@ -62,7 +63,7 @@ struct node_write *node_write_start(struct node *node, const struct store_row *r
 void node_write_rows(struct node *node, const struct store_row *rows, uint32_t count)
 {
     if (!node->is_read_only && count > 0 && !node_write_start(node, rows, count))
-        node->is_dirty = true; /* again at the next tick */
+        node_persist_soon(node); /* again at the next tick */
 }
 
 static bool write_is_promise(const struct node_task *task)
@@ -116,7 +117,8 @@ static void write_note(struct node *node, struct node_write *write, const struct
     write->is_split = node_object_has_conflict(object);
     write->bytes = row_key.size + write->record->size;
     write->had_bytes = write->had_before ? row_key.size + STORE_RECORD_HEADER + task->old.size : 0;
-    node->above->row_queued(node, write, row_key, object);
+    write->deletes_root = task->old.is_root && crdt_object_types(object) == 0;
+    node_call_hooks(row_queued, node, write, row_key, object);
 }
 
 /* Returns whether a key's index row can stay when `object` replaces its row. The index row has the
@@ -169,9 +171,7 @@ static void write_count(struct node *node, struct slice row_key, struct slice ob
                        node_space_is_together(node, ns);
     out->count = 0;
     out->own_count = is_indexed ? 1 : 2;
-    out->all = node->sql
-                   ? node->above->index_rows(node, row_key, object, out->own_count, &out->count)
-                   : NULL;
+    out->all = node->above->index_rows(node, row_key, object, out->own_count, &out->count);
     out->all = out->all ? out->all : out->own;
     out->count += out->own_count;
 }
@@ -241,8 +241,6 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
     write_note(node, write, task, row_key, object);
     effects_hold_blob(node->fx, blob_take(write->row_key));
     write_rows(write, task, row_key, object, out);
-    if (task->old.is_root && crdt_object_types(object) == 0)
-        node->above->root_deleted(node, task->op.ns, task->op.key);
     return STATUS_OK;
 }
 
@@ -263,6 +261,18 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
     if (retained == STATUS_OK && status == STATUS_OK)
         node_atomic_join(node, first, false);
     return status;
+}
+
+void node_row_stored(struct node *node, struct node_write *done, struct slice row_key,
+                     enum status status)
+{
+    node_row_changed(node, row_key);
+    if (status == STATUS_OK)
+        node_cache_stored(node, row_key, done->is_copy ? SLICE_NONE : blob_slice(done->record));
+    store_pending_end(node->pending, row_key, done->ticket);
+    node_call_hooks(row_stored, node, done, row_key, status);
+    blob_drop(&done->row_key);
+    blob_drop(&done->record);
 }
 
 enum status node_write_now(struct node *node, const struct node_task *task, struct slice row_key,
@@ -292,7 +302,7 @@ enum status node_write_now(struct node *node, const struct node_task *task, stru
     }
     metric_add(&node->metrics, METRIC_STORE_COMMITS, 1);
     metric_add(&node->metrics, METRIC_STORE_COMMIT_ROWS, rows.count);
-    node->above->row_stored(node, &write, row_key, STATUS_OK);
+    node_row_stored(node, &write, row_key, STATUS_OK);
     return STATUS_OK;
 }
 
@@ -308,8 +318,8 @@ void node_row_changed(struct node *node, struct slice row_key)
 void node_store_reopen(struct node *node)
 {
     node->is_read_only = true;
-    if (!node->is_reopening && pool_used(&node->writes) == 0) {
-        node->is_reopening = true;
+    if (!node->state.io->is_reopening && pool_used(&node->writes) == 0) {
+        node->state.io->is_reopening = true;
         effects_push(node->fx, EFFECT_REOPEN);
     }
 }
@@ -364,3 +374,55 @@ bool node_object_has_conflict(const struct crdt_object *object)
 
     return (types & (types - 1)) != 0 || node_object_is_split(object);
 }
+
+uint64_t node_last_write(const struct node *node)
+{
+    return node->state.io->write_ticket;
+}
+
+void node_store_opened(struct node *node)
+{
+    node->is_read_only = node->state.io->is_reopening = node->state.io->damage.is_found = false;
+    node_cache_clear(node);
+    node_reads_outdate(node);
+}
+
+static bool io_open(struct node *node)
+{
+    struct node_io *io = node->state.io;
+    uint32_t capacity = node->tasks.capacity;
+
+    node->ports.entropy.fill(node->ports.entropy.context, io->map_seed, HASH_SEED_SIZE);
+    list_init(&io->atomic_waiters);
+    node_map_init(node, &io->read_by_key, capacity);
+    node->pending = store_pending_new(capacity + GC_ROUNDS_MAX * GC_CHUNK_ROWS);
+    return node->pending && node_cache_open(node, bytes_load_u64(io->map_seed)) &&
+           pool_init(&node->writes, sizeof(struct node_write), capacity) == STATUS_OK &&
+           pool_init(&io->reads, sizeof(struct node_read), capacity) == STATUS_OK;
+}
+
+static void io_close(struct node *node)
+{
+    struct node_io *io = node->state.io;
+
+    for (uint32_t i = 0; i < io->reads.capacity; i++) {
+        struct node_write *write = pool_at(&node->writes, i);
+        struct node_read *read = pool_at(&io->reads, i);
+
+        blob_drop(&write->row_key);
+        blob_drop(&write->record);
+        list_init(&read->tasks);
+        if (read->ticket != 0)
+            node_read_end(node, read);
+    }
+    node->value_type->free_cache(io->value_cache);
+    store_pending_delete(node->pending);
+    store_cache_delete(io->cache.rows);
+    store_cache_delete(io->cache.metadata);
+    map_close(&io->read_by_key);
+    pool_close(&node->writes);
+    pool_close(&io->reads);
+}
+
+const struct node_subsystem node_io_subsystem = {
+    .state_size = sizeof(struct node_io), .open = io_open, .close = io_close};

@@ -229,6 +229,8 @@ struct task_handlers {
     void (*loaded)(struct node *node, struct node_task *task, enum status status, struct slice row);
     void (*stored)(struct node *node, struct node_task *task, enum status status);
     void (*answered)(struct node *node, struct node_task *task, const struct quorum_output *done);
+    /* The log of a `together` namespace has committed or failed (log/node_log.h). */
+    void (*logged)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
     void (*expired)(struct node *node, struct node_task *task);
     void (*fail)(struct node *node, struct node_task *task, enum status status);
     void (*finish)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
@@ -339,8 +341,9 @@ struct node_task {
                 } list;          /* OP_LIST, and what looks for a namespace's keys */
             };
         };
-        struct {                   /* TASK_MERGE, TASK_GIVE, TASK_ROW: a row on its way */
-            uint16_t batch;        /* its place in node->batches; TASK_ROW: + 1, 0: in none */
+        struct { /* TASK_MERGE, TASK_GIVE, TASK_ROW: a row on its way */
+            uint16_t
+                batch; /* its place in node->state.rounds->batches; TASK_ROW: + 1, 0: in none */
             bool is_carried;       /* TASK_ROW: misplaced */
             bool is_read;          /* TASK_ROW: `object` supersedes what the owners hold */
             bool is_known;         /* TASK_ROW: the restore leaves the row alone */

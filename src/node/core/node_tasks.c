@@ -7,6 +7,8 @@
 #define PAUSE_US INSTANT_MS(20) /* while tables are compared: a few round trips */
 #define GRACE_US INSTANT_MS(50) /* quorum ends an operation itself; this is behind it */
 
+static void task_timer(struct node *node, struct node_timer *timer);
+
 void node_task_number(struct node *node, struct node_task *task)
 {
     task->id = ++node->serial * node->tasks.capacity + pool_index(&node->tasks, task);
@@ -20,7 +22,7 @@ struct node_task *node_task_new(struct node *node, enum node_task_kind kind)
         return NULL;
     node_task_number(node, task);
     task->kind = kind;
-    task->timer.kind = TIMER_TASK;
+    task->timer.fire = task_timer;
     task->started = node->now;
     list_init(&task->in_load);
     list_init(&task->in_named);
@@ -286,6 +288,14 @@ static bool task_wait(struct node *node, struct node_task *task, struct slice ro
     return (task->memory || node_task_keep(task, &task->op)) && node_row_wait(node, task, row_key);
 }
 
+static void task_found_corrupt(struct node *node, const struct node_task *task)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+
+    node_call_hooks(row_corrupt, node, row_key);
+}
+
 static void task_row(struct node *node, struct node_task *task, enum status status,
                      struct slice object)
 {
@@ -302,7 +312,7 @@ static void task_row(struct node *node, struct node_task *task, enum status stat
         task->old.retained = found == STATUS_OK ? task->old.retained : NULL;
     }
     if (status == STATUS_CORRUPT)
-        node->above->row_corrupt(node, task);
+        task_found_corrupt(node, task);
     task->old.size = status != STATUS_OK ? 0
                      : task->old.headed  ? task->old.headed
                                          : (uint32_t)object.size;
@@ -383,8 +393,11 @@ void node_task_stored(struct node *node, uint64_t id, enum status status)
         quorum_stored(node->quorum, node->now, id, status);
 }
 
-void node_task_expired(struct node *node, struct node_task *task)
+/* The timer of a task is due: its deadline, or the end of an attempt or of a pause. */
+static void task_timer(struct node *node, struct node_timer *timer)
 {
+    struct node_task *task = list_entry(timer, struct node_task, timer);
+
     if (task->step != STEP_PAUSE) {
         node->handlers[task->kind].expired(node, task);
         return;

@@ -16,9 +16,9 @@
 
 static void trail_look(struct node *node)
 {
-    node->is_trailing = false;
+    node->state.net->is_trailing = false;
     list_for_each (&node->peer_list, link)
-        node->is_trailing |= list_entry(link, struct node_peer, in_peers)->trail_at != 0;
+        node->state.net->is_trailing |= list_entry(link, struct node_peer, in_peers)->trail_at != 0;
 }
 
 void node_trail_begin(struct node *node, uint64_t id8)
@@ -28,7 +28,7 @@ void node_trail_begin(struct node *node, uint64_t id8)
     if (!peer)
         return;
     peer->trail_at = node->now + 1; /* a round that began before says nothing */
-    node->is_trailing = true;
+    node->state.net->is_trailing = true;
 }
 
 void node_trail_all(struct node *node)
@@ -76,7 +76,8 @@ bool node_trail_is_behind(struct node *node, const struct node_task *task)
 {
     struct place_owners owners;
 
-    if ((!node->is_trailing && !node->is_lacking && !node->is_cut) || task->coord.is_written)
+    if ((!node->state.net->is_trailing && !node->is_lacking && !node->is_cut) ||
+        task->coord.is_written)
         return false;
     if (node_lacks_prefix(node, task->hash_prefix))
         return trail_replaces(&task->op) || trail_trusts_row(node, &task->op);

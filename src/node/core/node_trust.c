@@ -5,12 +5,6 @@
  * yet, and what was read before a drop may be of another time. */
 #include "node_core_impl.h"
 
-void node_lack_all(struct node *node)
-{
-    node->is_recovering = node->is_torn = node->is_lacking = node->is_life_due = true;
-    memset(node->lacks, 0xFF, sizeof(node->lacks));
-}
-
 void node_lack_damaged(struct node *node)
 {
     node->is_damage_new = true;
@@ -27,30 +21,9 @@ void node_outdated(struct node *node, uint64_t boot_seen)
     node_trace(node, TRACE_IDENTITY_BEHIND, boot_seen, node->boot_counter, 0);
 }
 
-/* A peer makes no promise in a partition that it already lacks, so it has none to revoke. Each new
- * life changes the layout, which restarts a recovery and every snapshot. */
-void node_lack(struct node *node, uint32_t partition)
-{
-    ensure(partition / 8 < sizeof(node->lacks));
-    node->is_life_due |= !node_lacks(node, partition);
-    node->is_lacking = true;
-    node->lacks[partition / 8] |= (uint8_t)(1u << partition % 8);
-}
-
-bool node_lacks(const struct node *node, uint32_t partition)
-{
-    return node->is_lacking && node->lacks[partition / 8] >> partition % 8 & 1;
-}
-
 bool node_lacks_prefix(const struct node *node, uint64_t hash_prefix)
 {
     return node->is_lacking && node_lacks(node, place_partition(node->place, hash_prefix));
-}
-
-bool node_recount_is_unknown(const struct node *node, uint32_t partition)
-{
-    ensure(partition / 8 < sizeof(node->unknown));
-    return node->unknown[partition / 8] >> partition % 8 & 1;
 }
 
 bool node_is_counted(const struct node *node)

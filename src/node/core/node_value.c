@@ -1,6 +1,6 @@
 /* node_value.c: helpers for working with values through the node's value type (value_type.h). */
 #include "files.h"
-#include "node_core.h"
+#include "node_core_impl.h"
 
 struct blob *node_object_blob(const struct crdt_object *object)
 {
@@ -73,8 +73,10 @@ static void *value_alloc(void *effects, size_t size)
 
 struct value_call node_value_call(struct node *node, uint64_t wall_ms)
 {
-    return (struct value_call){
-        .wall_ms = wall_ms, .cache = &node->value_cache, .alloc = value_alloc, .context = node->fx};
+    return (struct value_call){.wall_ms = wall_ms,
+                               .cache = &node->state.io->value_cache,
+                               .alloc = value_alloc,
+                               .context = node->fx};
 }
 
 uint64_t node_value_expiry(const struct node *node, struct slice ns, uint64_t wall_ms)

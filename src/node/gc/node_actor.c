@@ -31,7 +31,7 @@ static uint64_t actor_of(const struct node *node, uint32_t ended, bool is_far)
 /* Tells whether our next write to a partition may be one of `actor`. */
 bool node_actor_is_present(const struct node *node, uint32_t partition, uint64_t actor)
 {
-    uint32_t ended = node->gc->ended[partition];
+    uint32_t ended = node->state.gc->ended[partition];
 
     return actor == actor_of(node, ended, false) || actor == actor_of(node, ended, true);
 }
@@ -42,7 +42,7 @@ struct dot node_actor_dot(struct node *node, const struct node_task *task, uint6
         return task->coord.next;
 
     uint64_t stamp = crdt_clock_next(&node->clock, node->wall_ms, above);
-    uint32_t ended = node->gc->ended[place_partition(node->place, task->hash_prefix)];
+    uint32_t ended = node->state.gc->ended[place_partition(node->place, task->hash_prefix)];
 
     ensure(stamp > above);
     return (struct dot){actor_of(node, ended, stamp & 1), stamp};
@@ -50,16 +50,16 @@ struct dot node_actor_dot(struct node *node, const struct node_task *task, uint6
 
 void node_actor_end(struct node *node, uint32_t partition)
 {
-    if (!node->gc)
+    if (!node->state.gc)
         return; /* nothing was written yet */
-    node->gc->ended[partition]++;
-    node_trace(node, TRACE_ACTOR_ENDED, partition, node->gc->ended[partition], 0);
+    node->state.gc->ended[partition]++;
+    node_trace(node, TRACE_ACTOR_ENDED, partition, node->state.gc->ended[partition], 0);
 }
 
 void node_actors_end(struct node *node)
 {
-    for (uint32_t p = 0; node->gc && p < place_partition_max(node->place); p++)
-        node->gc->ended[p]++;
+    for (uint32_t p = 0; node->state.gc && p < place_partition_max(node->place); p++)
+        node->state.gc->ended[p]++;
 }
 
 bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t actor)
@@ -67,7 +67,7 @@ bool node_actor_is_ours(const struct node *node, uint32_t partition, uint64_t ac
     bool is_ours = false;
 
     ensure(actor != 0);
-    for (uint32_t ended = node->gc->ended[partition] + 1; ended > 0 && !is_ours; ended--)
+    for (uint32_t ended = node->state.gc->ended[partition] + 1; ended > 0 && !is_ours; ended--)
         is_ours =
             actor == actor_of(node, ended - 1, false) || actor == actor_of(node, ended - 1, true);
     return is_ours;

@@ -26,38 +26,39 @@ bool node_gc_new(struct node *node)
 {
     struct node_gc *gc = calloc(1, sizeof(*gc));
 
-    ensure(!node->gc && node->place);
+    ensure(!node->state.gc && node->place);
     if (!gc)
         return false;
-    node->gc = gc;
-    gc->timer.kind = TIMER_GC;
+    node->state.gc = gc;
     gc->again = calloc(place_partition_max(node->place), sizeof(*gc->again));
     gc->ended = calloc(place_partition_max(node->place), sizeof(*gc->ended));
     gc->due = calloc(place_partition_max(node->place), sizeof(*gc->due));
     gc->reported = calloc(place_partition_max(node->place), sizeof(*gc->reported));
     gc->history = calloc(place_partition_max(node->place), sizeof(*gc->history));
-    gc->expiry.partitions =
-        calloc(place_partition_max(node->place), sizeof(*gc->expiry.partitions));
-    return gc->expiry.partitions && gc->again && gc->ended && gc->due && gc->reported &&
-           gc->history;
+    gc->expiry.due_ms = calloc(place_partition_max(node->place), sizeof(uint64_t));
+    node->history.expiries_until_ms = calloc(place_partition_max(node->place), sizeof(uint64_t));
+    return gc->expiry.due_ms && node->history.expiries_until_ms && gc->again && gc->ended &&
+           gc->due && gc->reported && gc->history;
 }
 
 void node_gc_delete(struct node *node)
 {
-    if (!node->gc)
+    if (!node->state.gc)
         return;
     node_gc_reset(node);
-    if (node->timers.nodes)
-        heap_remove(&node->timers, &node->gc->timer.in_timers);
-    blob_drop(&node->gc->root);
-    free(node->gc->again);
-    free(node->gc->ended);
-    free(node->gc->due);
-    free(node->gc->reported);
-    free(node->gc->history);
-    free(node->gc->expiry.partitions);
-    free(node->gc);
-    node->gc = NULL;
+    node_wake(node, SUBSYSTEM_GC, INSTANT_NEVER);
+    blob_drop(&node->state.gc->root);
+    free(node->state.gc->again);
+    free(node->state.gc->ended);
+    free(node->state.gc->due);
+    free(node->state.gc->reported);
+    free(node->state.gc->history);
+    free(node->state.gc->expiry.due_ms);
+    free(node->history.expiries_until_ms);
+    node->history.expiries_until_ms = NULL;
+    node->history.expiries_since_ms = 0;
+    free(node->state.gc);
+    node->state.gc = NULL;
 }
 
 void node_gc_message(struct node *node, uint64_t peer, const struct message *message)
@@ -67,7 +68,7 @@ void node_gc_message(struct node *node, uint64_t peer, const struct message *mes
                       &message->gc_level.rows);
         return;
     }
-    if (!node->gc || !node_is_counted(node))
+    if (!node->state.gc || !node_is_counted(node))
         return;
     if (message->kind == MESSAGE_GC_ASK)
         node_gc_asked(node, peer, &message->gc_ask);
@@ -79,7 +80,7 @@ void node_gc_message(struct node *node, uint64_t peer, const struct message *mes
 
 void node_gc_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct gc_round *round = node->gc ? node_gc_round(node, (uint32_t)read->request) : NULL;
+    struct gc_round *round = node->state.gc ? node_gc_round(node, (uint32_t)read->request) : NULL;
 
     node_read_end(node, read);
     if (!round || (round->state != GC_READ && round->state != GC_PURGE_READ))
@@ -101,3 +102,44 @@ void node_gc_stored(struct node *node, const struct node_write *done, enum statu
     else
         node_gc_end(node, round);
 }
+
+static bool gc_founded(struct node *node)
+{
+    node_gc_delete(node);
+    if (node->config.gc_interval_ms)
+        node_wake(node, SUBSYSTEM_GC, node->now + INSTANT_MS(node->config.gc_interval_ms));
+    return node_gc_new(node);
+}
+
+static void gc_timer(struct node *node)
+{
+    node_gc_expiry_tick(node);
+    node_gc_tick(node);
+}
+
+static void gc_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                          const struct crdt_object *object)
+{
+    node_gc_note_history(node, write->partition, row_key, object);
+    node_gc_touch(node, write->partition, row_key);
+    node_gc_written(node, row_key, object);
+    write->gc_due = node_gc_note(node, write->partition, object);
+}
+
+/* A GC round that began meanwhile has cleared the schedule, and has not seen this row. */
+static void gc_row_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                          enum status status)
+{
+    (void)status;
+    node_gc_touch(node, write->partition, row_key);
+    node_gc_due_by(node, write->partition, write->gc_due);
+}
+
+const struct node_subsystem node_gc_subsystem = {.founded = gc_founded,
+                                                 .reopened = node_gc_reset,
+                                                 .close = node_gc_delete,
+                                                 .timer = gc_timer,
+                                                 .sys_prefix = "gc/",
+                                                 .load = node_gc_boot_row,
+                                                 .row_queued = gc_row_queued,
+                                                 .row_stored = gc_row_stored};

@@ -5,9 +5,6 @@
 
 #include "core/node_core.h"
 
-#define GC_ROUNDS_MAX 12u /* rounds at once, of which */
-#define GC_CHUNK_ROWS 64u /* rows in one batch: client writes pass in between */
-
 /* --- node_gc.c */
 
 /* Allocates what rounds need; false: no memory. */
@@ -21,8 +18,6 @@ void node_gc_loaded(struct node *node, struct node_read *read, const struct even
 /* Starts a search for expired keys if one is due, and continues it with a page of rows. */
 void node_gc_expiry_tick(struct node *node);
 /* Returns whether a value that expired at `gone_ms` has been counted for history_bytes. */
-bool node_gc_has_counted_expiry(const struct node *node, struct slice ns, uint32_t partition,
-                                uint64_t gone_ms);
 void node_gc_expiry_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* A write of a round is durable, or not. */
 void node_gc_stored(struct node *node, const struct node_write *done, enum status status);
@@ -57,7 +52,7 @@ void node_gc_anew_lost(struct node *node, uint32_t partition);
 /* Returns whether the effects of these two calls are on disk. If not, the tick writes them. */
 bool node_gc_anew_is_saved(const struct node *node);
 void node_gc_anew_tick(struct node *node);
-void node_gc_anew_stored(struct node *node, enum status status);
+void node_gc_anew_stored(struct node *node, const struct node_write *write, enum status status);
 /* Returns whether a forgotten peer may still return. */
 bool node_gc_is_awaiting(const struct node *node);
 

@@ -97,13 +97,13 @@ static bool anew_is_met(struct node *node, uint32_t partition, unsigned unseen)
 
 void node_gc_unseen(struct node *node)
 {
-    if (node->gc)
-        node->gc->unseen++;
+    if (node->state.gc)
+        node->state.gc->unseen++;
 }
 
 void node_gc_all_unseen(struct node *node)
 {
-    node->gc->unseen += ANEW_UNSEEN;
+    node->state.gc->unseen += ANEW_UNSEEN;
 }
 
 static void anew_write(struct node *node, const struct store_row *rows, uint32_t count)
@@ -111,9 +111,9 @@ static void anew_write(struct node *node, const struct store_row *rows, uint32_t
     struct node_write *write = node->is_read_only ? NULL : node_write_start(node, rows, count);
 
     if (write)
-        write->is_anew = true;
-    node->gc->anew.writes += write != NULL;
-    node->gc->anew.is_due |= !write;
+        write->done = node_gc_anew_stored;
+    node->state.gc->anew.writes += write != NULL;
+    node->state.gc->anew.is_due |= !write;
 }
 
 /* Writes the ballots of the partitions that have begun anew since `anew.unsaved`. */
@@ -122,12 +122,12 @@ static void anew_save(struct node *node)
     struct store_row *rows = NULL;
     uint32_t count = 0;
 
-    node->gc->anew.is_due = false;
+    node->state.gc->anew.is_due = false;
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        if (sync_ballot(node->sync, p)->begun < node->gc->anew.unsaved)
+        if (sync_ballot(node->sync, p)->begun < node->state.gc->anew.unsaved)
             continue;
         if (node_gc_round_of(node, p)) { /* it may be writing a later ballot */
-            node->gc->anew.is_due = true;
+            node->state.gc->anew.is_due = true;
             continue;
         }
         if (count == 0)
@@ -143,24 +143,25 @@ static void anew_save(struct node *node)
         anew_write(node, rows, count);
 }
 
-void node_gc_anew_stored(struct node *node, enum status status)
+void node_gc_anew_stored(struct node *node, const struct node_write *write, enum status status)
 {
-    if (node->gc->anew.writes == 0)
+    (void)write;
+    if (node->state.gc->anew.writes == 0)
         return; /* this peer has joined another cluster meanwhile */
-    node->gc->anew.writes--;
-    node->gc->anew.is_due |= status != STATUS_OK;
+    node->state.gc->anew.writes--;
+    node->state.gc->anew.is_due |= status != STATUS_OK;
     if (node_gc_anew_is_saved(node))
-        node->gc->anew.unsaved = 0;
+        node->state.gc->anew.unsaved = 0;
 }
 
 bool node_gc_anew_is_saved(const struct node *node)
 {
-    return node->gc->anew.writes == 0 && !node->gc->anew.is_due;
+    return node->state.gc->anew.writes == 0 && !node->state.gc->anew.is_due;
 }
 
 void node_gc_anew_tick(struct node *node)
 {
-    if (node->gc->anew.writes == 0 && node->gc->anew.is_due)
+    if (node->state.gc->anew.writes == 0 && node->state.gc->anew.is_due)
         anew_save(node);
 }
 
@@ -173,23 +174,23 @@ static void anew_begin(struct node *node, uint32_t partition, uint32_t time)
     ballot.confirmed = 0;
     sync_ballot_set(node->sync, partition, &ballot);
     node_actor_end(node, partition); /* later writes must be distinguishable from earlier ones */
-    if (node->gc->anew.unsaved == 0 || time < node->gc->anew.unsaved)
-        node->gc->anew.unsaved = time;
+    if (node->state.gc->anew.unsaved == 0 || time < node->state.gc->anew.unsaved)
+        node->state.gc->anew.unsaved = time;
 }
 
 void node_gc_anew(struct node *node)
 {
     /* An older disk has only lost its record of those removals, and its rows are outdated. */
-    unsigned unseen = node->is_outdated && node->is_recovering ? 0 : node->gc->unseen;
+    unsigned unseen = node->is_outdated && node->is_recovering ? 0 : node->state.gc->unseen;
     uint32_t gone_time = anew_time(node);
     uint32_t time = unseen > 0 ? anew_span(node->clock.last) + 1 : gone_time;
 
-    node->gc->unseen = 0;
+    node->state.gc->unseen = 0;
     for (uint32_t p = 0; time > 0 && p < place_partition_count(node->place); p++)
         if (sync_ballot(node->sync, p)->begun < time &&
             (anew_is_met(node, p, unseen) || (gone_time > 0 && anew_is_due(node, p))))
             anew_begin(node, p, time);
-    if (node->gc->anew.unsaved > 0)
+    if (node->state.gc->anew.unsaved > 0)
         anew_save(node);
 }
 
@@ -198,7 +199,7 @@ void node_gc_anew_lost(struct node *node, uint32_t partition)
     if (!anew_is_met(node, partition, 1) || !node_gc_is_awaiting(node))
         return;
     anew_begin(node, partition, anew_span(node->clock.last) + 1);
-    node->gc->anew.is_due = true; /* node_gc_anew_tick writes all such partitions together */
+    node->state.gc->anew.is_due = true; /* node_gc_anew_tick writes all such partitions together */
 }
 
 /* Another owner tells when the partition began anew for it: the latest time holds for all. Who is

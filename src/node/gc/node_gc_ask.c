@@ -107,8 +107,8 @@ void node_gc_release(struct node *node, const struct gc_round *round)
 void node_gc_collected(struct node *node, struct gc_round *round)
 {
     ensure(round->peer == node->self && round->item_count > 0);
-    if (round->newest < node->gc->reported[round->partition])
-        round->newest = node->gc->reported[round->partition];
+    if (round->newest < node->state.gc->reported[round->partition])
+        round->newest = node->state.gc->reported[round->partition];
     round->newest = gc_stamp(node, round);
     memset(round->bits, 0xFF, sizeof(round->bits));
     node_gc_progress(node, round, GC_ASK);
@@ -144,8 +144,8 @@ void node_gc_answered(struct node *node, uint64_t peer, const struct message_gc_
         gc_note_shy(node, peer, false);
         /* The voter has kept its newer rows. The next round proposes a timestamp above them. */
         if (sync_ballot_read(answer->ballot, &theirs) &&
-            theirs.stamp > node->gc->reported[round->partition])
-            node->gc->reported[round->partition] = theirs.stamp;
+            theirs.stamp > node->state.gc->reported[round->partition])
+            node->state.gc->reported[round->partition] = theirs.stamp;
         for (size_t k = 0; k < size; k++)
             is_any |= (round->bits[k] &= answer->bits.data[k]) != 0;
         if (is_any)

@@ -12,7 +12,7 @@
 /* Returns the entry of the replica with this rank; NULL if there is no memory. */
 static struct gc_voter *doubt_voter(struct node *node, uint32_t partition, unsigned rank)
 {
-    struct node_gc *gc = node->gc;
+    struct node_gc *gc = node->state.gc;
 
     if (!gc->voters)
         gc->voters =
@@ -73,7 +73,7 @@ bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
 {
     const struct sync_ballot *ours = sync_ballot(node->sync, partition);
 
-    for (unsigned i = 0; node->gc->voters && i < SET_MAX; i++) {
+    for (unsigned i = 0; node->state.gc->voters && i < SET_MAX; i++) {
         const struct gc_voter *voter = doubt_voter(node, partition, i);
 
         if (voter->id8 != 0 && voter->confirmed <= ours->number &&
@@ -119,7 +119,7 @@ bool node_gc_doubt_is_unprovable(struct node *node, uint32_t partition,
 {
     struct place_owners owners;
 
-    if (!doubt_seems_intact(node) || !node->gc->voters ||
+    if (!doubt_seems_intact(node) || !node->state.gc->voters ||
         sync_ballot_judge(sync_ballot(node->sync, partition), theirs, node->self, true) ==
             SYNC_BEHIND)
         return false;

@@ -120,7 +120,7 @@ static void drop_more(struct node *node, struct gc_round *round)
         return;
     }
     if (node->is_read_only || node->phase != NODE_OPEN ||
-        node->above->is_recounting(node, round->partition) ||
+        node_gc_is_delayed(node, GC_STEP_DROP, round->partition, 0) ||
         (is_own && !drop_number(node, round, &rows[count++]))) {
         node_gc_fail(node, round, STATUS_STALE);
         return;
@@ -136,6 +136,7 @@ static void drop_more(struct node *node, struct gc_round *round)
         return;
     }
     write->gc = round->ref;
+    write->done = node_gc_stored;
     for (round->end = round->at; round->end < round->item_count && dropped < GC_CHUNK_ROWS;
          round->end++) {
         struct gc_item *item = &round->items[round->end];
@@ -187,9 +188,6 @@ static void drop_row_gone(struct node *node, const struct gc_round *round,
     sync_change(node->sync, round->partition, &item->fingerprint, &none);
     if (item->is_dead)
         sync_dead_add(node->sync, round->partition, -1);
-    else
-        node->above->live_collected(node, row_key, round->partition, item->bytes, item->gone);
-    node_quota_collected(node, round->partition, row_key, item->bytes, item->is_dead);
     node->keys -= node->keys > 0;
     node->bytes -= node->bytes > item->bytes ? item->bytes : node->bytes;
     node->siblings -= item->is_split && node->siblings > 0;
@@ -221,12 +219,18 @@ static void drop_stored(struct node *node, struct gc_round *round, uint64_t writ
             continue;
         item->is_going = false;
         node_row_changed(node, row_key);
-        node->above->row_collected(node, row_key, round->partition, status == STATUS_OK);
         store_pending_end(node->pending, row_key, write);
         if (status == STATUS_OK)
             drop_row_gone(node, round, item);
         else
             node_write_undropped(node, write, row_key, item);
+        node_call_hooks(row_collected, node,
+                        &(struct node_collected){.key = row_key,
+                                                 .partition = round->partition,
+                                                 .status = status,
+                                                 .bytes = item->bytes,
+                                                 .gone = item->gone,
+                                                 .is_dead = item->is_dead});
         round->dropped += status == STATUS_OK;
     }
     round->at = round->end;

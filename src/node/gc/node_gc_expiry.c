@@ -14,11 +14,12 @@
 
 static bool expiry_is_due(struct node *node, uint32_t partition, bool gc_suffices)
 {
-    uint64_t due = node->gc->expiry.partitions[partition].due_ms, owners[REPLICAS_MAX], absent;
+    uint64_t due = node->state.gc->expiry.due_ms[partition], owners[REPLICAS_MAX], absent;
 
     return due > 0 && due + EXPIRY_GRACE_MS <= node->wall_ms &&
-           (node_gc_is_awaiting(node) || node->gc->again[partition] > node->now + GC_AGAIN_US ||
-            !gc_suffices || node_gc_owners(node, partition, owners, &absent) == 0);
+           (node_gc_is_awaiting(node) ||
+            node->state.gc->again[partition] > node->now + GC_AGAIN_US || !gc_suffices ||
+            node_gc_owners(node, partition, owners, &absent) == 0);
 }
 
 /* Returns whether a peer's disk is so full that it cannot even take part in a GC round. */
@@ -41,7 +42,7 @@ static bool expiry_has_history_limit(const struct node *node)
 /* Reads a page of the current partition, from its start or after a row. */
 static void expiry_read(struct node *node, struct slice after)
 {
-    struct gc_expiry *expiry = &node->gc->expiry;
+    struct gc_expiry *expiry = &node->state.gc->expiry;
     uint8_t bounds[16];
     struct store_range range = node_partition_rows(node, expiry->at, bounds);
     struct writer next = effects_writer(node->fx, after.size + 1);
@@ -51,7 +52,8 @@ static void expiry_read(struct node *node, struct slice after)
     range.from = after.size > 0 ? writer_done(&next) : range.from;
     range.bytes_max = EXPIRY_PAGE_BYTES;
     range.is_passing = true;
-    expiry->is_reading = node->phase == NODE_OPEN && node_read_start(node, READ_EXPIRY, &range);
+    expiry->is_reading =
+        node->phase == NODE_OPEN && node_read_start(node, node_gc_expiry_loaded, &range);
     if (!expiry->is_reading)
         node_gc_expiry_by(node, expiry->at, 1);
 }
@@ -59,18 +61,18 @@ static void expiry_read(struct node *node, struct slice after)
 /* Continues the pass with the first partition from `first` on that is due. */
 static void expiry_continue(struct node *node, uint32_t first)
 {
-    struct gc_expiry *expiry = &node->gc->expiry;
+    struct gc_expiry *expiry = &node->state.gc->expiry;
     bool gc_suffices =
         node_gc_may_start(node) && !expiry_has_stuck_disk(node) && !expiry_has_history_limit(node);
 
     for (expiry->at = first; expiry->at < place_partition_count(node->place); expiry->at++) {
-        struct gc_expiry_times *times = &expiry->partitions[expiry->at];
+        uint64_t *reported_ms = &node->history.expiries_until_ms[expiry->at];
 
         if (!expiry_is_due(node, expiry->at, gc_suffices))
             continue;
-        if (times->reported_ms > node->wall_ms) /* the clock was set back */
-            times->reported_ms = 0;
-        times->due_ms = 0;
+        if (*reported_ms > node->wall_ms) /* the clock was set back */
+            *reported_ms = 0;
+        expiry->due_ms[expiry->at] = 0;
         expiry->until_ms = node->wall_ms;
         expiry_read(node, SLICE_NONE);
         return;
@@ -82,14 +84,15 @@ static void expiry_continue(struct node *node, uint32_t first)
 
 void node_gc_expiry_tick(struct node *node)
 {
-    struct gc_expiry *expiry = node->gc && node->config.gc_interval_ms ? &node->gc->expiry : NULL;
+    struct gc_expiry *expiry =
+        node->state.gc && node->config.gc_interval_ms ? &node->state.gc->expiry : NULL;
     uint64_t began_ms;
 
     if (!expiry || expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known)
         return;
     /* Older values may have been counted before a restart, or by a former replica. */
     began_ms = expiry->began_ms ? expiry->began_ms : node->wall_ms;
-    expiry->since_ms = began_ms > EXPIRY_GRACE_MS ? began_ms - EXPIRY_GRACE_MS : 0;
+    node->history.expiries_since_ms = began_ms > EXPIRY_GRACE_MS ? began_ms - EXPIRY_GRACE_MS : 0;
     expiry->began_ms = node->wall_ms;
     if (!node_watch_is_asked(node) && !expiry_has_history_limit(node))
         return;
@@ -97,18 +100,10 @@ void node_gc_expiry_tick(struct node *node)
     expiry_continue(node, 0);
 }
 
-bool node_gc_has_counted_expiry(const struct node *node, struct slice ns, uint32_t partition,
-                                uint64_t gone_ms)
-{
-    return node->gc && gone_ms > 1 && node_history_limit(node, ns) > 0 &&
-           (gone_ms <= node->gc->expiry.since_ms ||
-            gone_ms <= node->gc->expiry.partitions[partition].reported_ms);
-}
-
 /* Counts the row in object_a if it has become history by expiring since the last pass. */
 static void expiry_count(struct node *node, const struct store_row *row)
 {
-    const struct gc_expiry *expiry = &node->gc->expiry;
+    const struct gc_expiry *expiry = &node->state.gc->expiry;
     uint64_t gone_ms = node_version_gone(&node->object_a), prefix;
     struct slice ns, name;
 
@@ -118,14 +113,14 @@ static void expiry_count(struct node *node, const struct store_row *row)
         return;
     if (gone_ms > expiry->until_ms)
         node_gc_expiry_by(node, expiry->at, gone_ms);
-    else if (!node_gc_has_counted_expiry(node, ns, expiry->at, gone_ms))
+    else if (!node_history_has_counted(node, ns, expiry->at, gone_ms))
         node_policy_count(node, ns, expiry->at, row->key.size + row->value.size,
                           crdt_stamp_of(gone_ms));
 }
 
 static void expiry_check_row(struct node *node, const struct store_row *row)
 {
-    const struct gc_expiry *expiry = &node->gc->expiry;
+    const struct gc_expiry *expiry = &node->state.gc->expiry;
     const struct crdt_object *object = &node->object_a;
     uint64_t next;
 
@@ -135,14 +130,14 @@ static void expiry_check_row(struct node *node, const struct store_row *row)
     next = crdt_object_next_expiry(object, expiry->until_ms);
     if (next != UINT64_MAX)
         node_gc_expiry_by(node, expiry->at, next);
-    if (crdt_object_next_expiry(object, expiry->partitions[expiry->at].reported_ms) <=
+    if (crdt_object_next_expiry(object, node->history.expiries_until_ms[expiry->at]) <=
         expiry->until_ms)
         node_watch_expired(node, expiry->at, row->key, true);
 }
 
 void node_gc_expiry_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct gc_expiry *expiry = node->gc ? &node->gc->expiry : NULL;
+    struct gc_expiry *expiry = node->state.gc ? &node->state.gc->expiry : NULL;
     bool is_ok = event->loaded.status == STATUS_OK || event->loaded.status == STATUS_END;
     uint32_t count = is_ok ? event->loaded.count : 0;
 
@@ -156,7 +151,7 @@ void node_gc_expiry_loaded(struct node *node, struct node_read *read, const stru
         return;
     }
     if (is_ok)
-        expiry->partitions[expiry->at].reported_ms = expiry->until_ms;
+        node->history.expiries_until_ms[expiry->at] = expiry->until_ms;
     else
         node_gc_expiry_by(node, expiry->at, 1);
     expiry_continue(node, expiry->at + 1);

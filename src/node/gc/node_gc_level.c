@@ -28,7 +28,7 @@ bool node_gc_is_purging(struct node *node, uint64_t hash_prefix)
 
 bool node_gc_awaits_purge(const struct node *node, uint32_t partition)
 {
-    return node->gc && node->now < node->gc->purging_until &&
+    return node->state.gc && node->now < node->state.gc->purging_until &&
            sync_is_outdated(node->sync, partition);
 }
 
@@ -161,11 +161,11 @@ static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
     if (!round)
         return;
     round->ballot = *theirs;
-    node->gc->purging_until = node->now + PURGING_US;
+    node->state.gc->purging_until = node->now + PURGING_US;
     sync_rows_gone(node->sync, partition);
     if (level_is_base(node, partition))
         node_lack(node, partition);
-    node->pulled[partition] = node->given[partition] = (struct node_marks){.target = 0};
+    node_call_hooks(purged, node, partition);
     node_trace(node, TRACE_GC_PURGED, partition, theirs->number, peer);
     memset(round->bits, 0xFF, sizeof(round->bits));
     level_purge_pass(node, round);
@@ -180,8 +180,8 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
     uint32_t rows;
     bool is_owner, is_trusted;
 
-    if (!node->gc || node->phase != NODE_OPEN || partition >= place_partition_count(node->place) ||
-        !sync_ballot_read(bytes, &theirs))
+    if (!node->state.gc || node->phase != NODE_OPEN ||
+        partition >= place_partition_count(node->place) || !sync_ballot_read(bytes, &theirs))
         return;
     is_owner = place_owns(node->place, partition, node->self);
     ours = *sync_ballot(node->sync, partition); /* our rows are of this time, whatever we learn */
@@ -220,7 +220,7 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
             level_learn(node, peer, partition, &theirs);
         else if (is_owner && !is_trusted && node_gc_doubt_is_unprovable(node, partition, &theirs))
             level_learn(node, peer, partition, &theirs);
-        else if (is_owner || node->above->is_left_old(node, peer, partition))
+        else if (is_owner || !node_gc_is_delayed(node, GC_STEP_PURGE, partition, peer))
             level_purge(node, peer, partition, &theirs);
         break;
     }

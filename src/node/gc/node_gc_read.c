@@ -65,7 +65,7 @@ void node_gc_read(struct node *node, struct gc_round *round)
                                 .bytes_max = GC_PAGE_BYTES};
     /* Our own round stops before (gc_page_end); others ask about rows with more between them. */
     struct node_read *read =
-        ++round->pages <= 4 * GC_PAGES_MAX ? node_read_start(node, READ_GC, &range) : NULL;
+        ++round->pages <= 4 * GC_PAGES_MAX ? node_read_start(node, node_gc_loaded, &range) : NULL;
 
     ensure(round->state == GC_READ || round->state == GC_PURGE_READ);
     if (read)
@@ -222,24 +222,14 @@ static bool gc_keeps_retry(struct node *node, const struct gc_round *round, stru
 
 static uint8_t *gc_written(const struct node *node, struct slice row_key)
 {
-    return &node->gc
-                ->written[hash_xxh64(0, row_key.data, row_key.size) % sizeof(node->gc->written)];
+    return &node->state.gc->written[hash_xxh64(0, row_key.data, row_key.size) %
+                                    sizeof(node->state.gc->written)];
 }
 
 void node_gc_written(struct node *node, struct slice row_key, const struct crdt_object *object)
 {
-    if (node->gc && crdt_order_version(object) > 0)
+    if (node->state.gc && crdt_order_version(object) > 0)
         *gc_written(node, row_key) = (uint8_t)(node->now / GC_TICK_US);
-}
-
-/* Returns whether a log could still install the row in object_a, or an older version of it. */
-static bool gc_is_in_log(struct node *node, const struct store_row *row)
-{
-    uint64_t prefix, version = crdt_order_version(&node->object_a);
-    struct slice ns, key;
-
-    return version > 1 && store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
-           node_space_is_together(node, ns) && node->above->log_keeps(node, ns, version);
 }
 
 /* Returns whether the row in object_a is a strong key that may have been written in the last two
@@ -251,7 +241,7 @@ static bool gc_is_recent(struct node *node, const struct store_row *row)
 
     return crdt_order_version(&node->object_a) > 0 &&
            (age <= GC_RECENT_TICKS || node->now < node->started + GC_RECENT_TICKS * GC_TICK_US ||
-            gc_is_in_log(node, row));
+            node_row_is_kept(node, row->key, &node->object_a));
 }
 
 static bool gc_is_young(struct node *node, const struct store_row *row)
@@ -335,9 +325,8 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     if (!is_over && item->marks == 0) {
         node_gc_note(node, round->partition, &node->object_a);
         if (crdt_object_is_dead(&node->object_a, node->wall_ms) &&
-            (crdt_order_is_locked(&node->object_a)
-                 ? !gc_is_young(node, row) && !node->above->is_txn_live(node, &node->object_a)
-                 : gc_needs_round(node, row)))
+            (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node, row)
+                                                   : gc_needs_round(node, row)))
             gc_row_read(node, round, row);
         return true;
     }
@@ -436,13 +425,13 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
     }
     if (!is_own)
         return true;
-    if (is_full) {           /* the next round continues here */
-        if (node->gc->going) /* that partition is not continued, so it must be read anew */
-            node->gc->due[node->gc->going - 1] = 1;
-        node->gc->going = round->partition + 1u;
-        node->gc->after = round->from;
-        blob_drop(&node->gc->root);
-        node->gc->root = blob_take(round->root);
+    if (is_full) {                 /* the next round continues here */
+        if (node->state.gc->going) /* that partition is not continued, so it must be read anew */
+            node->state.gc->due[node->state.gc->going - 1] = 1;
+        node->state.gc->going = round->partition + 1u;
+        node->state.gc->after = round->from;
+        blob_drop(&node->state.gc->root);
+        node->state.gc->root = blob_take(round->root);
     }
     if (round->item_count > 0)
         node_gc_collected(node, round);
@@ -462,7 +451,7 @@ bool node_gc_page(struct node *node, struct gc_round *round, const struct event 
         return false;
     }
     if (round->state == GC_READ && round->peer == node->self)
-        node->above->chunks_scan(node, event->loaded.rows, event->loaded.count, &round->root);
+        node_call_hooks(page_scanned, node, event->loaded.rows, event->loaded.count, &round->root);
     for (uint32_t i = 0; i < event->loaded.count && !is_full; i++) {
         const struct store_row *row = &event->loaded.rows[i];
 

@@ -9,16 +9,16 @@
 
 struct gc_round *node_gc_round(struct node *node, uint32_t ref)
 {
-    struct gc_round *round = &node->gc->rounds[ref % GC_ROUNDS_MAX];
+    struct gc_round *round = &node->state.gc->rounds[ref % GC_ROUNDS_MAX];
 
     return ref != 0 && round->ref == ref ? round : NULL;
 }
 
 struct gc_round *node_gc_round_of(struct node *node, uint32_t partition)
 {
-    for (unsigned i = 0; node->gc && node->gc->open > 0 && i < GC_ROUNDS_MAX; i++)
-        if (node->gc->rounds[i].ref != 0 && node->gc->rounds[i].partition == partition)
-            return &node->gc->rounds[i];
+    for (unsigned i = 0; node->state.gc && node->state.gc->open > 0 && i < GC_ROUNDS_MAX; i++)
+        if (node->state.gc->rounds[i].ref != 0 && node->state.gc->rounds[i].partition == partition)
+            return &node->state.gc->rounds[i];
     return NULL;
 }
 
@@ -49,7 +49,7 @@ struct gc_round *node_gc_begin(struct node *node, uint32_t partition, uint64_t p
 
     ensure(partition < place_partition_max(node->place));
     for (unsigned i = 0; i < GC_ROUNDS_MAX; i++) {
-        struct gc_round *slot = &node->gc->rounds[i];
+        struct gc_round *slot = &node->state.gc->rounds[i];
 
         own += slot->ref != 0 && slot->peer == node->self;
         if (slot->ref == 0 && !round)
@@ -61,32 +61,33 @@ struct gc_round *node_gc_begin(struct node *node, uint32_t partition, uint64_t p
     round->items = calloc(GC_ITEMS_MAX, sizeof(*round->items));
     if (!round->items)
         return NULL;
-    if (++node->gc->serial >= UINT32_MAX / GC_ROUNDS_MAX)
-        node->gc->serial = 1;
-    round->ref = node->gc->serial * GC_ROUNDS_MAX + (uint32_t)(round - node->gc->rounds);
-    node->gc->open++;
+    if (++node->state.gc->serial >= UINT32_MAX / GC_ROUNDS_MAX)
+        node->state.gc->serial = 1;
+    round->ref =
+        node->state.gc->serial * GC_ROUNDS_MAX + (uint32_t)(round - node->state.gc->rounds);
+    node->state.gc->open++;
     buffer_init(&round->keys, GC_KEYS_MAX);
     node_gc_progress(node, round, GC_READ);
-    if (node->gc->timer.in_timers.place == 0)
+    if (!node_is_waking(node, SUBSYSTEM_GC))
         node_gc_wake(node);
     return round;
 }
 
 void node_gc_reset(struct node *node)
 {
-    if (!node->gc)
+    if (!node->state.gc)
         return;
     for (unsigned i = 0; i < GC_ROUNDS_MAX; i++)
-        if (node->gc->rounds[i].ref != 0)
-            node_gc_end(node, &node->gc->rounds[i]);
-    free(node->gc->voters);
-    node->gc->voters = NULL;
+        if (node->state.gc->rounds[i].ref != 0)
+            node_gc_end(node, &node->state.gc->rounds[i]);
+    free(node->state.gc->voters);
+    node->state.gc->voters = NULL;
 }
 
 void node_gc_end(struct node *node, struct gc_round *round)
 {
-    ensure(round->ref != 0 && node->gc->open > 0);
-    node->gc->open--;
+    ensure(round->ref != 0 && node->state.gc->open > 0);
+    node->state.gc->open--;
     buffer_close(&round->keys);
     blob_drop(&round->root);
     free(round->items);
@@ -98,9 +99,10 @@ void node_gc_end(struct node *node, struct gc_round *round)
 void node_gc_fail(struct node *node, struct gc_round *round, enum status status)
 {
     if (round->peer == node->self) {
-        node->gc->due[round->partition] = 1;
-        node->gc->is_rich = false;
-        node->gc->again[round->partition] = node->now + prng_jitter(&node->prng, GC_AGAIN_US, 25);
+        node->state.gc->due[round->partition] = 1;
+        node->state.gc->is_rich = false;
+        node->state.gc->again[round->partition] =
+            node->now + prng_jitter(&node->prng, GC_AGAIN_US, 25);
         node_trace(node, TRACE_GC_REFUSED, round->partition, node->self, status);
         if (round->state == GC_ASK)
             node_gc_release(node, round);
@@ -112,9 +114,9 @@ void node_gc_fail(struct node *node, struct gc_round *round, enum status status)
 void node_gc_idle(struct node *node, struct gc_round *round, bool is_young)
 {
     ensure(round->peer == node->self);
-    node->gc->is_rich = round->dropped > GC_RICH;
-    node->gc->again[round->partition] = node->now + (is_young              ? GC_SOON_US
-                                                     : round->is_kept_back ? GC_LATE_US
-                                                                           : GC_AGAIN_US);
+    node->state.gc->is_rich = round->dropped > GC_RICH;
+    node->state.gc->again[round->partition] = node->now + (is_young              ? GC_SOON_US
+                                                           : round->is_kept_back ? GC_LATE_US
+                                                                                 : GC_AGAIN_US);
     node_gc_end(node, round);
 }

@@ -101,14 +101,10 @@ struct gc_voter {
 
 /* The search for expired keys (node_gc_expiry.c). */
 struct gc_expiry {
-    struct gc_expiry_times {
-        uint64_t due_ms;      /* no unreported row expires earlier; 0: none expires */
-        uint64_t reported_ms; /* all expiries up to this time have been reported */
-    } * partitions;           /* owned */
-    instant starts;           /* the current pass, or the next one at the earliest */
-    uint64_t until_ms;        /* when the read of partition `at` began */
-    uint64_t began_ms;        /* when the current or the latest pass began */
-    uint64_t since_ms;        /* the pass counts no earlier expiry for history_bytes */
+    uint64_t *due_ms;  /* owned, for each partition: no unreported row expires earlier; 0: none */
+    instant starts;    /* the current pass, or the next one at the earliest */
+    uint64_t until_ms; /* when the read of partition `at` began */
+    uint64_t began_ms; /* when the current or the latest pass began */
     uint32_t at;
     bool is_reading;
 };
@@ -140,7 +136,6 @@ struct node_gc {
     instant purging_until;     /* shortly after the start of the latest purge */
     bool is_rich;              /* our last round brought much: the next comes sooner */
     bool has_work;             /* the last search found a partition to collect */
-    struct node_timer timer;   /* the tick */
     uint8_t written[1u << 16]; /* by key hash: when a strong key was last written here */
 };
 

@@ -48,14 +48,14 @@ static void settle_lower(uint64_t *known, uint64_t due)
 
 void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due)
 {
-    settle_lower(&node->gc->expiry.partitions[partition].due_ms, due);
+    settle_lower(&node->state.gc->expiry.due_ms[partition], due);
 }
 
 void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
 {
-    if (!node->gc)
+    if (!node->state.gc)
         return;
-    settle_lower(&node->gc->due[partition], due);
+    settle_lower(&node->state.gc->due[partition], due);
     node_gc_expiry_by(node, partition, due);
 }
 
@@ -74,7 +74,7 @@ uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_o
 
 bool node_gc_is_due(const struct node *node, uint32_t partition)
 {
-    return node->gc->due[partition] > 0 && node->gc->due[partition] <= node->wall_ms;
+    return node->state.gc->due[partition] > 0 && node->state.gc->due[partition] <= node->wall_ms;
 }
 
 /* --- marks */
@@ -195,7 +195,7 @@ void node_gc_settle(struct node *node, struct gc_round *round)
         done += count > 0;
     }
     if (round->peer == node->self && done + round->dropped < round->item_count)
-        node->gc->due[round->partition] = 1; /* somebody was not done with a row yet */
+        node->state.gc->due[round->partition] = 1; /* somebody was not done with a row yet */
 }
 
 /* Tells whether what was agreed still holds: nobody has agreed to anything since. */
@@ -271,14 +271,14 @@ void node_gc_settle_row(struct node *node, struct node_task *task, enum status s
 
 uint64_t node_gc_due(struct node *node, uint32_t partition)
 {
-    return node_gc_round_of(node, partition) || node->gc->going == partition + 1
+    return node_gc_round_of(node, partition) || node->state.gc->going == partition + 1
                ? 1
-               : node->gc->due[partition];
+               : node->state.gc->due[partition];
 }
 
 void node_gc_due_put(struct node *node, uint32_t partition, uint64_t due)
 {
     ensure(partition < place_partition_max(node->place));
-    node->gc->due[partition] = due;
+    node->state.gc->due[partition] = due;
     node_gc_expiry_by(node, partition, due);
 }

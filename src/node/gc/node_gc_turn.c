@@ -41,7 +41,7 @@ unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[R
     }
     return is_ours && *absent == 0 && !node_lacks(node, partition) &&
                    !node_hints_hold(node, partition) &&
-                   node->above->is_owed_nothing(node, partition)
+                   !node_gc_is_delayed(node, GC_STEP_ROUND, partition, 0)
                ? found.count
                : 0;
 }
@@ -52,7 +52,7 @@ uint64_t node_tombstones(struct node *node, uint64_t *absent)
     bool is_owed = false;
 
     *absent = 0;
-    for (uint32_t p = 0; node->gc && p < place_partition_count(node->place); p++) {
+    for (uint32_t p = 0; node->state.gc && p < place_partition_count(node->place); p++) {
         uint64_t owners[REPLICAS_MAX], away;
         uint32_t dead = sync_dead(node->sync, p);
 
@@ -61,7 +61,7 @@ uint64_t node_tombstones(struct node *node, uint64_t *absent)
         (void)node_gc_owners(node, p, owners, &away);
         count += dead;
         *absent = away ? away : *absent;
-        is_owed |= !node->above->is_owed_nothing(node, p);
+        is_owed |= node_gc_is_delayed(node, GC_STEP_ROUND, p, 0);
     }
     if (is_owed && *absent == 0)
         *absent = node_any_down(node);
@@ -70,7 +70,7 @@ uint64_t node_tombstones(struct node *node, uint64_t *absent)
 
 bool node_gc_is_able(const struct node *node)
 {
-    return node->gc && node_is_counted(node) && !node->is_recovering && !node->is_read_only &&
+    return node->state.gc && node_is_counted(node) && !node->is_recovering && !node->is_read_only &&
            !node->is_leaving;
 }
 
@@ -78,7 +78,7 @@ bool node_gc_is_able(const struct node *node)
 bool node_gc_may_start(struct node *node)
 {
     return node_gc_is_able(node) && node_has_majority(node, node_peer_is_reachable) &&
-           node->above->are_classes_settled(node);
+           !node_gc_is_delayed(node, GC_STEP_ANY_ROUND, 0, 0);
 }
 
 /* The first owner asks. Others may, now and then, about rows that are wider than the first one's.
@@ -100,16 +100,16 @@ static bool gc_start(struct node *node, uint32_t partition)
     uint64_t owners[REPLICAS_MAX], absent;
     unsigned count = node_gc_owners(node, partition, owners, &absent);
     struct gc_round *round;
-    bool is_going = node->gc->going == partition + 1, is_turn;
+    bool is_going = node->state.gc->going == partition + 1, is_turn;
 
     ensure(partition < place_partition_count(node->place));
-    node->gc->going = is_going ? 0 : node->gc->going;
+    node->state.gc->going = is_going ? 0 : node->state.gc->going;
     is_turn = count > 0 && (is_going || gc_is_turn(node, partition, owners, count));
     round = is_turn ? node_gc_begin(node, partition, node->self) : NULL;
     if (is_going && !round)
-        node->gc->due[partition] = 1; /* its rest was not read */
+        node->state.gc->due[partition] = 1; /* its rest was not read */
     if (!is_turn) {
-        node->gc->again[partition] = node->now + GC_SOON_US;
+        node->state.gc->again[partition] = node->now + GC_SOON_US;
         return false;
     }
     if (!round)
@@ -120,14 +120,14 @@ static bool gc_start(struct node *node, uint32_t partition)
     round->number =
         sync_ballot_next(sync_ballot(node->sync, partition), owners, count, node_gc_awaited(node));
     if (!is_going) { /* what is left is found again */
-        node->gc->due[partition] = 0;
-        node->gc->history[partition].held = 0;
+        node->state.gc->due[partition] = 0;
+        node->state.gc->history[partition].held = 0;
     }
     if (is_going) {
-        round->root = node->gc->root;
-        node->gc->root = NULL;
+        round->root = node->state.gc->root;
+        node->state.gc->root = NULL;
     }
-    node_gc_range(node, round, is_going ? &node->gc->after : NULL);
+    node_gc_range(node, round, is_going ? &node->state.gc->after : NULL);
     node_gc_read(node, round);
     return true;
 }
@@ -135,7 +135,7 @@ static bool gc_start(struct node *node, uint32_t partition)
 /* Finds the next partition with something to drop. False: there is none among the next ones. */
 static bool gc_next(struct node *node)
 {
-    struct node_gc *gc = node->gc;
+    struct node_gc *gc = node->state.gc;
     uint32_t count = place_partition_count(node->place);
     uint32_t looks = count < GC_LOOKS_MAX ? count : GC_LOOKS_MAX;
 
@@ -168,10 +168,11 @@ static bool gc_is_much_due(struct node *node)
     bool is_overdue = false;
 
     for (uint32_t p = 0; p < count && due < GC_DUE_MANY; p++) {
-        if (!node_gc_is_due(node, p) || node->gc->again[p] > node->now)
+        if (!node_gc_is_due(node, p) || node->state.gc->again[p] > node->now)
             continue;
         due++;
-        is_overdue |= node->gc->due[p] > 1 && node->gc->due[p] + GC_OVERDUE_MS <= node->wall_ms;
+        is_overdue |=
+            node->state.gc->due[p] > 1 && node->state.gc->due[p] + GC_OVERDUE_MS <= node->wall_ms;
     }
     return due == GC_DUE_MANY ||
            (is_overdue && node_watch_is_asked(node) && node_gc_may_start(node));
@@ -182,9 +183,9 @@ static bool gc_is_much_due(struct node *node)
 static bool gc_is_pressed(struct node *node)
 {
     return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
-           (node->gc->is_rich ||
+           (node->state.gc->is_rich ||
             (sync_dead_total(node->sync) > GC_MANY &&
-             (node->history.on_count == 0 || node->gc->has_work)) ||
+             (node->history.on_count == 0 || node->state.gc->has_work)) ||
             gc_is_much_due(node)); /* last, because it reads all partitions */
 }
 
@@ -204,15 +205,15 @@ void node_gc_wake(struct node *node)
 
     if (gc_is_pressed(node))
         tick /= GC_FASTER;
-    heap_set(&node->timers, &node->gc->timer.in_timers, node->now + tick);
+    node_wake(node, SUBSYSTEM_GC, node->now + tick);
 }
 
 void node_gc_tick(struct node *node)
 {
-    if (!node->gc)
+    if (!node->state.gc)
         return;
     for (unsigned i = 0; i < GC_ROUNDS_MAX; i++) {
-        struct gc_round *round = &node->gc->rounds[i];
+        struct gc_round *round = &node->state.gc->rounds[i];
 
         /* A page or a batch under way ends by itself. */
         if (round->ref != 0 && round->deadline <= node->now &&
@@ -221,11 +222,11 @@ void node_gc_tick(struct node *node)
             node_gc_fail(node, round, STATUS_DEADLINE);
         }
     }
-    node->gc->has_work =
+    node->state.gc->has_work =
         node->config.gc_interval_ms && node_gc_may_start(node) && gc_start_some(node);
     if (node->config.gc_interval_ms)
         node_gc_wake(node);
     for (unsigned i = 0; !node->config.gc_interval_ms && i < GC_ROUNDS_MAX; i++)
-        if (node->gc->rounds[i].ref != 0)
+        if (node->state.gc->rounds[i].ref != 0)
             node_gc_wake(node);
 }

@@ -94,7 +94,7 @@ void node_gc_asked(struct node *node, uint64_t peer, const struct message_gc_ask
     struct gc_round *round;
     uint64_t absent;
 
-    if (node->place && node->gc && ask->partition < place_partition_count(node->place))
+    if (node->place && node->state.gc && ask->partition < place_partition_count(node->place))
         status = vote_admits(node, peer, ask);
     if (status == STATUS_OK) {
         round = node_gc_round_of(node, ask->partition);
@@ -158,6 +158,7 @@ void node_gc_promise(struct node *node, struct gc_round *round)
         return;
     }
     write->gc = round->ref;
+    write->done = node_gc_stored;
     node_gc_progress(node, round, GC_PROMISE);
 }
 

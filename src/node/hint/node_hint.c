@@ -16,8 +16,8 @@
 
 static void hint_wake(struct node *node)
 {
-    if (node->hints->timer.in_timers.place == 0)
-        heap_set(&node->timers, &node->hints->timer.in_timers, node->now + HINT_TICK_US);
+    if (!node_is_waking(node, SUBSYSTEM_HINTS))
+        node_wake(node, SUBSYSTEM_HINTS, node->now + HINT_TICK_US);
 }
 
 bool node_hints_new(struct node *node)
@@ -26,42 +26,40 @@ bool node_hints_new(struct node *node)
                                  .count_max = node->config.hints_count_max,
                                  .age_max_ms = node->config.hints_age_max_ms};
 
-    ensure(!node->hints && node->place);
+    ensure(!node->state.hints && node->place);
     if (config.count_max == 0)
         return true;
-    node->hints = calloc(1, sizeof(*node->hints));
-    if (!node->hints)
+    node->state.hints = calloc(1, sizeof(*node->state.hints));
+    if (!node->state.hints)
         return false;
     memcpy(config.seed, node->founding.hash_seed, HASH_SEED_SIZE);
-    node->hints->books = hints_new(&config);
-    node->hints->timer.kind = TIMER_HINT;
-    buffer_init(&node->hints->gone, HINT_GONE_MAX);
+    node->state.hints->books = hints_new(&config);
+    buffer_init(&node->state.hints->gone, HINT_GONE_MAX);
     hint_wake(node);
-    return node->hints->books != NULL;
+    return node->state.hints->books != NULL;
 }
 
 void node_hints_delete(struct node *node)
 {
-    if (!node->hints)
+    if (!node->state.hints)
         return;
-    if (node->timers.nodes)
-        heap_remove(&node->timers, &node->hints->timer.in_timers);
-    hints_delete(node->hints->books);
-    buffer_close(&node->hints->gone);
-    blob_drop(&node->hints->after);
-    free(node->hints);
-    node->hints = NULL;
+    node_wake(node, SUBSYSTEM_HINTS, INSTANT_NEVER);
+    hints_delete(node->state.hints->books);
+    buffer_close(&node->state.hints->gone);
+    blob_drop(&node->state.hints->after);
+    free(node->state.hints);
+    node->state.hints = NULL;
 }
 
 bool node_hints_hold(const struct node *node, uint32_t partition)
 {
-    return node->hints &&
-           (!node->hints->is_loaded || hints_open(node->hints->books, partition) > 0);
+    return node->state.hints &&
+           (!node->state.hints->is_loaded || hints_open(node->state.hints->books, partition) > 0);
 }
 
 bool node_hint_is_kept(const struct node *node, uint64_t owner, struct slice row_key)
 {
-    return node->hints && hint_find(node->hints->books, owner, row_key);
+    return node->state.hints && hint_find(node->state.hints->books, owner, row_key);
 }
 
 /* A row that leaves no room for the id of an owner in front of it has no hint: comparing finds
@@ -71,7 +69,7 @@ void node_hint_add(struct node *node, const struct hint_row *row)
     enum hint_fate fate = HINT_REFUSED;
 
     if (row->key.size + 8 <= STORE_KEY_SIZE_MAX)
-        fate = hint_add(node->hints->books, node->now, row);
+        fate = hint_add(node->state.hints->books, node->now, row);
     if (fate == HINT_REFUSED && row->is_saved)
         node_hint_gone(node, row->owner, row->key);
     if (fate == HINT_REFUSED)
@@ -90,7 +88,7 @@ void node_hint_spread(struct node *node, const struct quorum_output *spread)
 
     if (spread->role_count == 0)
         node_lag_seen(node, (node->now - spread->told) / 1000u);
-    if (!node->hints || spread->role_count == 0)
+    if (!node->state.hints || spread->role_count == 0)
         return;
     prefix = node_key_prefix(node, spread->ns, spread->key);
     row.key = store_key_obj(prefix, spread->ns, spread->key, room);
@@ -109,18 +107,18 @@ void node_hint_lose(struct node *node, struct hint *hint, bool is_lost)
     metric_add(&node->metrics, METRIC_HINTS_DROPPED, is_lost);
     if (node_hint_may_have_row(node, hint))
         node_hint_gone(node, hint->owner->id8, hint_key(hint));
-    hint_drop(node->hints->books, node->now, hint, is_lost);
+    hint_drop(node->state.hints->books, node->now, hint, is_lost);
 }
 
 void node_hint_agreed(struct node *node, uint64_t peer, instant since)
 {
-    if (node->hints && node->hints->layout == place_layout(node->place))
-        hint_agreed(node->hints->books, peer, since);
+    if (node->state.hints && node->state.hints->layout == place_layout(node->place))
+        hint_agreed(node->state.hints->books, peer, since);
 }
 
 void node_hint_tick(struct node *node)
 {
-    struct node_hints *hints = node->hints;
+    struct node_hints *hints = node->state.hints;
     struct hint_owner *owner = NULL;
 
     if (node->phase != NODE_OPEN) {
@@ -144,5 +142,30 @@ void node_hint_tick(struct node *node)
 
 uint32_t node_hints(const struct node *node)
 {
-    return node->hints ? hints_count(node->hints->books) : 0;
+    return node->state.hints ? hints_count(node->state.hints->books) : 0;
 }
+
+bool node_hints_are_kept(const struct node *node)
+{
+    return node->state.hints;
+}
+
+void node_hint_owners(struct node *node, struct slice row_key, struct writer *out)
+{
+    const struct hint_owner *owner = NULL;
+
+    while (node->state.hints && (owner = hint_owner_next(node->state.hints->books, owner)))
+        if (hint_find(node->state.hints->books, owner->id8, row_key))
+            write_u64(out, owner->id8);
+}
+
+static bool hints_founded(struct node *node)
+{
+    node_hints_delete(node);
+    return node_hints_new(node);
+}
+
+const struct node_subsystem node_hints_subsystem = {.founded = hints_founded,
+                                                    .reopened = node_hints_unsave,
+                                                    .close = node_hints_delete,
+                                                    .timer = node_hint_tick};

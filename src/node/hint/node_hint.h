@@ -8,7 +8,6 @@
 
 struct node_hints {
     struct hints *books;
-    struct node_timer timer;
     uint64_t layout;    /* under which owners were found equal */
     struct buffer gone; /* rows to delete: n x (u16 size | key) */
     bool was_refused;   /* a write failed, so hints that count as unsaved may have rows */
@@ -65,5 +64,8 @@ void node_lag_heard(struct node *node, uint64_t from, const struct message_ack *
 void node_lag_show(struct node *node, struct result_cluster *cluster);
 /* The same as metrics. */
 void node_lag_gauges(struct node *node, const struct result_cluster *cluster);
+bool node_hints_are_kept(const struct node *node);
+/* Writes the id8 of each owner for which this peer has a hint of a row. */
+void node_hint_owners(struct node *node, struct slice row_key, struct writer *out);
 
 #endif

@@ -51,7 +51,7 @@ static bool give_next(struct node *node, struct hint_owner *owner, struct hint *
 {
     struct place_owners owners;
 
-    if (hint_is_old(node->hints->books, hint, node->wall_ms)) {
+    if (hint_is_old(node->state.hints->books, hint, node->wall_ms)) {
         node_trace(node, TRACE_HINT_OLD, owner->id8, bytes_load_u64(hint->key), hint->partition);
         node_hint_lose(node, hint, true);
         return true;
@@ -72,7 +72,7 @@ static bool give_next(struct node *node, struct hint_owner *owner, struct hint *
         give_elsewhere(node, hint, &owners);
         return true;
     }
-    if (hint_is_settled(hint) && node->hints->layout == place_layout(node->place) &&
+    if (hint_is_settled(hint) && node->state.hints->layout == place_layout(node->place) &&
         place_owners_find(&owners, node->self) >= 0) {
         node_trace(node, TRACE_HINT_SETTLED, owner->id8, bytes_load_u64(hint->key), 0);
         node_hint_lose(node, hint, false);
@@ -93,13 +93,13 @@ void node_hint_give(struct node *node, struct hint_owner *owner)
     bool is_next = owner->sending_count == 0;
     struct hint *hint;
 
-    if (node->hints->is_giving)
+    if (node->state.hints->is_giving)
         return; /* a row that needs nobody ends at once: whoever gave it goes on */
-    node->hints->is_giving = true;
+    node->state.hints->is_giving = true;
     for (unsigned i = 0; i < GIVE_LOOK && (hint = hint_first(owner)); i++)
         if (!give_next(node, owner, hint, is_next && owner->sending_count < page))
             break;
-    node->hints->is_giving = false;
+    node->state.hints->is_giving = false;
 }
 
 void node_hint_row(struct node *node, struct node_task *task, enum status status,
@@ -143,7 +143,8 @@ void node_hint_ended(struct node *node, struct node_task *task, enum status stat
 {
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-    struct hint *hint = node->hints ? hint_find(node->hints->books, task->origin, row_key) : NULL;
+    struct hint *hint =
+        node->state.hints ? hint_find(node->state.hints->books, task->origin, row_key) : NULL;
     struct hint_owner *owner = hint ? hint->owner : NULL;
 
     ensure(task->kind == TASK_HINT);
@@ -158,7 +159,7 @@ void node_hint_ended(struct node *node, struct node_task *task, enum status stat
         node_lag_seen(node, node_lag_since(node, hint->made_ms));
     if (status == STATUS_OK && !hint->is_again && node_hint_may_have_row(node, hint))
         node_hint_gone(node, owner->id8, row_key);
-    (void)hint_sent(node->hints->books, hint, status == STATUS_OK);
+    (void)hint_sent(node->state.hints->books, hint, status == STATUS_OK);
     if (owner->sending_count == 0)
         node_hint_give(node, owner);
 }

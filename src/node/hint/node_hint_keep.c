@@ -23,9 +23,9 @@ void node_hint_gone(struct node *node, uint64_t owner, struct slice row_key)
     struct slice key = keep_key(owner, row_key, room);
     uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
-    if (buffer_reserve(&node->hints->gone, key.size + sizeof(size))) {
-        (void)buffer_append(&node->hints->gone, size, sizeof(size));
-        (void)buffer_append(&node->hints->gone, key.data, key.size);
+    if (buffer_reserve(&node->state.hints->gone, key.size + sizeof(size))) {
+        (void)buffer_append(&node->state.hints->gone, size, sizeof(size));
+        (void)buffer_append(&node->state.hints->gone, key.data, key.size);
     }
 }
 
@@ -48,7 +48,7 @@ static void keep_row(struct node *node, const struct hint *hint, struct store_ro
  * are deleted first. */
 void node_hint_save(struct node *node)
 {
-    struct node_hints *hints = node->hints;
+    struct node_hints *hints = node->state.hints;
     struct reader in = reader_over(slice_of(hints->gone.data, hints->gone.size));
     struct store_row *rows;
     struct hint *hint = NULL;
@@ -78,15 +78,15 @@ void node_hint_save(struct node *node)
 
 void node_hints_unsave(struct node *node)
 {
-    if (!node->hints)
+    if (!node->state.hints)
         return;
-    node->hints->was_refused = true;
-    hints_unsave(node->hints->books);
+    node->state.hints->was_refused = true;
+    hints_unsave(node->state.hints->books);
 }
 
 bool node_hint_may_have_row(const struct node *node, const struct hint *hint)
 {
-    return hint->is_saved || node->hints->was_refused;
+    return hint->is_saved || node->state.hints->was_refused;
 }
 
 /* --- the start */
@@ -98,14 +98,14 @@ void node_hint_load(struct node *node)
     struct store_range range = {
         .family = STORE_HINT, .rows_max = SCAN_ROWS_MAX, .bytes_max = KEEP_BYTES_MAX};
 
-    if (node->hints->is_loading)
+    if (node->state.hints->is_loading)
         return;
-    if (node->hints->after) {
-        write_slice(&from, blob_slice(node->hints->after));
+    if (node->state.hints->after) {
+        write_slice(&from, blob_slice(node->state.hints->after));
         write_u8(&from, 0);
         range.from = writer_done(&from);
     }
-    node->hints->is_loading = node_read_start(node, READ_HINT, &range) != NULL;
+    node->state.hints->is_loading = node_read_start(node, node_hint_loaded, &range) != NULL;
 }
 
 static void keep_loaded_row(struct node *node, const struct store_row *row)
@@ -129,7 +129,7 @@ static void keep_loaded_row(struct node *node, const struct store_row *row)
 void node_hint_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     enum status status = event->loaded.status;
-    struct node_hints *hints = node->hints;
+    struct node_hints *hints = node->state.hints;
 
     node_read_end(node, read);
     for (uint32_t i = 0; i < event->loaded.count; i++)

@@ -23,7 +23,8 @@ uint64_t node_lag_since(const struct node *node, uint64_t made_ms)
 
 void node_lag_of(struct node *node, uint64_t id8, uint32_t *hints, uint64_t *lag_ms)
 {
-    const struct hint_owner *owner = node->hints ? hint_owner_find(node->hints->books, id8) : NULL;
+    const struct hint_owner *owner =
+        node->state.hints ? hint_owner_find(node->state.hints->books, id8) : NULL;
 
     *hints = owner ? owner->count : 0;
     *lag_ms = owner ? node_lag_since(node, hint_owner_oldest_ms(owner)) : 0;
@@ -33,27 +34,9 @@ void node_lag_of(struct node *node, uint64_t id8, uint32_t *hints, uint64_t *lag
  * comparison with a live peer found a difference. The two overlap, so the larger is shown. */
 static uint32_t lag_diverged(const struct node *node, uint32_t differing)
 {
-    uint32_t open = node->hints ? hints_partitions(node->hints->books) : 0;
+    uint32_t open = node->state.hints ? hints_partitions(node->state.hints->books) : 0;
 
     return open > differing ? open : differing;
-}
-
-/* How many keys of the cell have several values: each lies at all its owners, so the rows that all
- * peers hold are that many times more. */
-static uint64_t lag_split(struct node *node)
-{
-    uint64_t rows = node->above->conflict_count(node);
-    struct place_owners owners;
-
-    place_owners(node->place, 0, &owners);
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-        const struct place_record *record = place_find(node->place, peer->id8);
-
-        if (peer->id8 != node->self && record && place_is_in_base(record->state))
-            rows += peer->split;
-    }
-    return owners.base_count ? (rows + owners.base_count - 1) / owners.base_count : rows;
 }
 
 void node_lag_heard(struct node *node, uint64_t from, const struct message_ack *ack)
@@ -69,15 +52,14 @@ void node_lag_show(struct node *node, struct result_cluster *cluster)
     const struct hint_owner *owner = NULL;
     uint64_t most = 0;
 
-    cluster->siblings = lag_split(node);
     cluster->hints_dropped = node->metrics.values[METRIC_HINTS_DROPPED];
     cluster->partitions_diverged = lag_diverged(node, cluster->partitions_differing);
-    if (!node->hints)
+    if (!node->state.hints)
         return;
-    cluster->hints = hints_count(node->hints->books);
-    cluster->are_hints_lost = hints_are_lost(node->hints->books);
-    cluster->unconfirmed_ms = node_lag_since(node, hints_oldest_ms(node->hints->books));
-    while ((owner = hint_owner_next(node->hints->books, owner)))
+    cluster->hints = hints_count(node->state.hints->books);
+    cluster->are_hints_lost = hints_are_lost(node->state.hints->books);
+    cluster->unconfirmed_ms = node_lag_since(node, hints_oldest_ms(node->state.hints->books));
+    while ((owner = hint_owner_next(node->state.hints->books, owner)))
         if (owner->count > most) {
             most = owner->count;
             cluster->hints_for = node_peer_name(node, owner->id8);
@@ -96,5 +78,4 @@ void node_lag_gauges(struct node *node, const struct result_cluster *cluster)
     metric_set(metrics, METRIC_PARTITIONS_OK,
                bad < cluster->partitions ? cluster->partitions - bad : 0);
     metric_set(metrics, METRIC_UNCONFIRMED_AGE, cluster->unconfirmed_ms / 1000u);
-    metric_set(metrics, METRIC_SIBLINGS, node->above->conflict_count(node));
 }

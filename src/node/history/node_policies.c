@@ -18,7 +18,6 @@
 #include "gc/node_gc.h"
 #include "txn.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
@@ -31,36 +30,11 @@
 #define SNAPSHOT_FULL_US INSTANT_S(5) /* a peer that cannot write waits so long for a snapshot */
 #define HOLD_RENEW_MS 5000u           /* while a rollback runs */
 #define HOLD_AGE_MS 15000u /* for so long after that, no version is dropped because of its age */
-#define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 #define BACKUPS_MAX 16u
 
 static struct slice policy_name(const struct history_policy *policy)
 {
     return slice_of(policy->name, policy->name_size);
-}
-
-static struct slice policy_encode(struct node *node, const struct history_policy *policy)
-{
-    struct writer out = effects_writer(node->fx, POLICY_SIZE_MAX);
-
-    write_u8(&out, policy->name_size);
-    write_slice(&out, policy_name(policy));
-    write_u64(&out, policy->stamp);
-    write_u64(&out, policy->keep_ms);
-    write_u64(&out, policy->bytes_max);
-    write_u64(&out, policy->stopped);
-    write_u64(&out, policy->confirmed);
-    write_u64(&out, policy->horizon);
-    write_u64(&out, policy->lost);
-    write_u64(&out, policy->held);
-    write_u64(&out, policy->released);
-    for (uint32_t i = 0; i < policy->mark_count; i++) {
-        write_u64(&out, policy->marks[i].time);
-        write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
-    }
-    if (policy->read != 0)
-        write_u64(&out, policy->read); /* older peers ignore what is shorter than a mark */
-    return writer_done(&out);
 }
 
 static bool policy_decode(struct slice bytes, struct history_policy *policy)
@@ -103,20 +77,13 @@ static uint64_t policy_write(struct node *node, const struct history_policy *pol
 
     write_slice(&key, slice_text(NODE_SYS_POLICY));
     write_slice(&key, policy_name(policy));
-    node_persist_row(node, row, writer_done(&key), policy_encode(node, policy));
+    node_persist_row(node, row, writer_done(&key), node_policy_encode(node, policy));
     row->is_delete = is_delete;
     row->value = is_delete ? SLICE_NONE : row->value;
     write = node->is_read_only || node->phase != NODE_OPEN ? NULL : node_write_start(node, row, 1);
+    if (write)
+        write->done = node_policies_stored;
     return write ? write->ticket : UINT64_MAX; /* the next tick tries again */
-}
-
-static void policy_send(struct node *node, uint64_t peer, const struct history_policy *policy,
-                        enum history_step step)
-{
-    (void)node_send_plain(node, peer,
-                          &(struct message){.kind = MESSAGE_HISTORY,
-                                            .history = {.step = (uint8_t)step,
-                                                        .policy = policy_encode(node, policy)}});
 }
 
 static void policy_send_all(struct node *node, const struct history_policy *policy,
@@ -126,39 +93,23 @@ static void policy_send_all(struct node *node, const struct history_policy *poli
         uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
 
         if (id8 != node->self && node_peer_is_reachable(node, id8))
-            policy_send(node, id8, policy, step);
+            node_policy_tell(node, id8, policy, step);
     }
-}
-
-void node_policy_send(struct node *node, uint64_t peer, struct slice name)
-{
-    const struct history_policy *policy = node_policy(node, name);
-
-    if (policy)
-        policy_send(node, peer, policy, HISTORY_TELL);
 }
 
 void node_policies_linked(struct node *node, uint64_t peer)
 {
     for (uint32_t i = 0; i < node->history.count; i++)
-        policy_send(node, peer, node->history.policies[i], HISTORY_TELL);
+        node_policy_tell(node, peer, node->history.policies[i], HISTORY_TELL);
 }
 
-void node_policies_stored(struct node *node, uint64_t write, enum status status)
+void node_policies_stored(struct node *node, const struct node_write *write, enum status status)
 {
     struct node_history *history = &node->history;
 
     for (uint32_t i = 0; i < history->count; i++)
-        if (history->policies[i]->saved_by == write)
+        if (history->policies[i]->saved_by == write->ticket)
             history->policies[i]->saved_by = status == STATUS_OK ? 0 : UINT64_MAX;
-    if (history->floor_ticket != write)
-        return;
-    history->floor_ticket = 0;
-    history->is_floor_refused = status == STATUS_NO_SPACE;
-    if (status != STATUS_OK)
-        return;
-    history->floor_saved = history->floor_written;
-    node_history_save_floor(node);
 }
 
 /* --- merging */
@@ -256,7 +207,7 @@ static bool policy_join(struct node *node, struct history_policy *policy,
     policy_trim(policy);
     node->history.on_count += (uint32_t)(policy->keep_ms > 0) - was_on;
     if (policy->keep_ms > 0 && !was_on) {
-        node->hlc_limit_ms = 0;                        /* the next tick stores a lower one */
+        node_persist_clock(node);
         node->history.newest_since = node->clock.last; /* heads have changed unobserved */
     }
     if (was_on && (policy->keep_ms == 0 || policy->horizon > horizon))
@@ -324,7 +275,7 @@ void node_policies_message(struct node *node, uint64_t peer, const struct messag
     if (was_on != (policy->keep_ms > 0) || is_new_loss)
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && policy->saved_by == 0)
-        policy_send(node, peer, policy, HISTORY_STORED);
+        node_policy_tell(node, peer, policy, HISTORY_STORED);
     if (message->step == HISTORY_STORED && theirs.keep_ms > 0 &&
         theirs.stopped == policy->stopped && theirs.confirmed == policy->confirmed)
         policy_note_ack(policy, peer);
@@ -657,3 +608,15 @@ void node_policies_close(struct node *node)
     free(node->history.newest);
     node->history.newest = NULL;
 }
+
+static void policies_linked(struct node *node, struct node_link *link)
+{
+    node_policies_linked(node, link->peer);
+}
+
+const struct node_subsystem node_policies_subsystem = {.close = node_policies_close,
+                                                       .tick = node_policies_tick,
+                                                       .sys_prefix = NODE_SYS_FLOOR,
+                                                       .load = node_policies_load,
+                                                       .rows_lost = node_policies_share_loss,
+                                                       .linked = policies_linked};

@@ -43,7 +43,7 @@ static struct slice invite_seeds(struct node *node)
     struct writer out = writer_over(text, SEAL_INVITE_SEEDS_MAX);
     struct address address;
 
-    for (const char *seed = node->seeds_text; *seed; seed += strspn(seed, ",")) {
+    for (const char *seed = node->state.join->seeds_text; *seed; seed += strspn(seed, ",")) {
         struct slice name = slice_of(seed, strcspn(seed, ","));
 
         if (!address_parse(name, &address))
@@ -197,9 +197,9 @@ void node_invite_counted(struct node *node, struct node_task *task,
 void node_invite_honoured(struct node *node, uint64_t peer, const struct seal_keyring *ring)
 {
     node_trace(node, TRACE_INVITE_TAKEN, peer, 0, 0);
-    node->key_state->saved_stamp = UINT64_MAX; /* no ring has that: ours is not on the disk yet */
+    node->state.keys->saved_stamp = UINT64_MAX; /* no ring has that: ours is not on the disk yet */
     node_keys_adopt(node, ring);
-    node->join_round = 0;
+    node->state.join->round = 0;
     for (uint32_t i = 0; i < node->links.capacity; i++) {
         struct node_link *link = pool_at(&node->links, i);
 

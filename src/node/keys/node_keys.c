@@ -19,10 +19,10 @@ static void keys_save(struct node *node)
 {
     struct seal_keyring *ring = effects_alloc(node->fx, sizeof(*ring));
 
-    if (node->key_state->is_saving)
+    if (node->state.keys->is_saving)
         return;
     *ring = node->keyring;
-    node->key_state->is_saving = true;
+    node->state.keys->is_saving = true;
     effects_push(node->fx, EFFECT_KEYRING)->keyring.ring = ring;
 }
 
@@ -119,7 +119,7 @@ void node_keys_tell(struct node *node, uint64_t peer, uint64_t stamp, uint64_t b
 
 bool node_keys_saved(struct node *node, const struct event *event)
 {
-    struct node_keys *keys = node->key_state;
+    struct node_keys *keys = node->state.keys;
 
     keys->is_saving = false;
     if (event->keyring.status != STATUS_OK) {
@@ -135,8 +135,8 @@ bool node_keys_saved(struct node *node, const struct event *event)
 
 bool node_keys_are_saved(const struct node *node)
 {
-    return node->key_state->saved_stamp == node->keyring.stamp &&
-           node->key_state->saved_by == node->keyring.by;
+    return node->state.keys->saved_stamp == node->keyring.stamp &&
+           node->state.keys->saved_by == node->keyring.by;
 }
 
 void node_keys_tick(struct node *node)
@@ -147,9 +147,9 @@ void node_keys_tick(struct node *node)
 
 void node_keys_foreign(struct node *node, uint16_t key_id, const struct address *from)
 {
-    node->key_state->seen = key_id;
-    node->key_state->seen_until = node->now + INSTANT_S(60);
-    node->key_state->from = *from;
+    node->state.keys->seen = key_id;
+    node->state.keys->seen_until = node->now + INSTANT_S(60);
+    node->state.keys->from = *from;
     metric_add(&node->metrics, METRIC_DROP_UNKNOWN_KEY, 1);
 }
 
@@ -159,7 +159,7 @@ void node_keys_refused(struct node *node, const struct node_link *link)
 
     if (link->state != LINK_SHAKING || id == 0 || seal_keyring_find(&node->keyring, id) >= 0)
         return;
-    if (node_is_guest(node) && node->seeds_open <= 1) /* nobody else is left to ask */
+    if (node_is_guest(node) && node->state.join->seeds_open <= 1) /* nobody else is left to ask */
         node_invite_refused(node, 0, STATUS_INVITE_UNKNOWN);
     node_keys_foreign(node, id, &link->address);
     node_trace(node, TRACE_WRONG_KEY, id, node->keyring.keys[0].id, 0);
@@ -176,3 +176,24 @@ void node_cipher_set(struct node *node, const struct cipher *cipher)
 {
     seal_cipher_set(node->seal, cipher);
 }
+
+static bool keys_open(struct node *node)
+{
+    node->state.keys->saved_stamp = node->keyring.stamp;
+    node->state.keys->saved_by = node->keyring.by;
+    return true;
+}
+
+static void keys_show(struct node *node, struct result_cluster *status)
+{
+    status->key_id_seen = node->now < node->state.keys->seen_until ? node->state.keys->seen : 0;
+    status->key_id_ours = node->keyring.keys[0].id;
+    status->key_from = node->state.keys->from;
+}
+
+const struct node_subsystem node_keys_subsystem = {.state_size = sizeof(struct node_keys),
+                                                   .open = keys_open,
+                                                   .tick = node_expel_watch,
+                                                   .show = keys_show,
+                                                   .save = node_keys_tick,
+                                                   .link_refused = node_keys_refused};

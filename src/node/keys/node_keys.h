@@ -73,4 +73,19 @@ void node_tokens_begin(struct node *node, struct node_task *task);
 /* Sends what the brief list lacks, or has as not revoked. */
 void node_tokens_tell(struct node *node, uint64_t peer, struct slice brief);
 
+#define NODE_SEED_ADDRESSES_MAX 64 /* resolved seeds */
+
+struct node_join {
+    char *seeds_text;    /* owned: comma separated */
+    bool are_seeds_kept; /* none were given, so these are from an earlier start */
+    struct address seeds[NODE_SEED_ADDRESSES_MAX];
+    uint32_t seed_count, seeds_open;              /* addresses; those yet to answer this attempt */
+    uint32_t seeds_silent, seeds_new, seeds_self; /* how the others have answered */
+    bool is_resolving, is_new_smallest;
+    unsigned round;      /* attempts without success */
+    bool is_uncounted;   /* rows were found while no founding was known */
+    bool is_gossiping;   /* swim has started */
+    instant split_until; /* until then, the status warns of a second cluster with the same key */
+};
+
 #endif

@@ -27,8 +27,11 @@ void node_log_resume(struct node *node, struct list *tasks, const struct node_ou
     struct list taken, *link;
 
     list_take_all(&taken, tasks);
-    while ((link = list_pop_front(&taken)))
-        node->above->logged(node, list_entry(link, struct node_task, in_load), outcome);
+    while ((link = list_pop_front(&taken))) {
+        struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        node->handlers[task->kind].logged(node, task, outcome);
+    }
 }
 
 /* --- the sequencer's state */
@@ -403,8 +406,8 @@ static instant log_deadline(const struct node_log *log)
 
 void node_logs_expire(struct node *node)
 {
-    node->logs->due = INSTANT_NEVER;
-    list_for_each (&node->logs->all, link) {
+    node->state.logs->due = INSTANT_NEVER;
+    list_for_each (&node->state.logs->all, link) {
         struct node_log *log = list_entry(link, struct node_log, in_logs);
 
         if (log->compare_at <= node->now)
@@ -425,7 +428,7 @@ static void log_free(struct node *node, struct node_log *log)
     log_clear(node, log, &waiters);
     while ((link = list_pop_front(&waiters)))
         ensure(!node->fx); /* only when the node is deleted */
-    (void)map_remove(&node->logs->by_name, log->ns);
+    (void)map_remove(&node->state.logs->by_name, log->ns);
     list_remove(&log->in_logs);
     blob_drop(&log->found);
     map_close(&log->rows);
@@ -443,12 +446,27 @@ void node_log_drop(struct node *node, struct node_log *log)
 
 void node_logs_close(struct node *node)
 {
-    if (!node->logs)
+    if (!node->state.logs)
         return;
     node_log_installs_close(node);
-    while (!list_is_empty(&node->logs->all))
-        log_free(node, list_entry(node->logs->all.next, struct node_log, in_logs));
-    map_close(&node->logs->by_name);
-    free(node->logs);
-    node->logs = NULL;
+    while (!list_is_empty(&node->state.logs->all))
+        log_free(node, list_entry(node->state.logs->all.next, struct node_log, in_logs));
+    map_close(&node->state.logs->by_name);
+    free(node->state.logs);
+    node->state.logs = NULL;
 }
+
+/* A log could still install a version of a key, or an older one. */
+static bool logs_keep_row(struct node *node, struct slice row_key, const struct crdt_object *object)
+{
+    uint64_t prefix, version = crdt_order_version(object);
+    struct slice ns, key;
+
+    return version > 1 && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
+           node_space_is_together(node, ns) && node_log_keeps(node, ns, version);
+}
+
+const struct node_subsystem node_logs_subsystem = {.close = node_logs_close,
+                                                   .timer = node_logs_expire,
+                                                   .tick = node_logs_tick,
+                                                   .keeps_row = logs_keep_row};

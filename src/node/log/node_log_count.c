@@ -36,7 +36,7 @@ static struct store_range count_range(struct node *node, const struct node_log *
 static void count_check(struct node *node, struct node_log *log)
 {
     struct store_range range = count_range(node, log);
-    struct node_read *read = node_read_start(node, READ_LOCKS, &range);
+    struct node_read *read = node_read_start(node, node_log_locks_loaded, &range);
 
     if (!read)
         return;
@@ -75,8 +75,8 @@ void node_log_recount(struct node *node, struct node_log *log)
 
     if (log->keys != LOG_KEYS_UNKNOWN || !node_log_is_leading(node, log) || log->untrusted > 0 ||
         log->proposed || log->chosen || !list_is_empty(&log->queue) ||
-        !list_is_empty(&log->installed) || node->misplaced->swept != node->classes ||
-        !node_sizes_are_whole(node) || node->sizes->rest.bytes != 0 ||
+        !list_is_empty(&log->installed) || !node_misplaced_is_swept(node) ||
+        !node_sizes_are_whole(node) || node_sizes_rest(node)->bytes != 0 ||
         !node_log_trusts_all(node, log))
         return;
     if (!log->count.is_checked) {
@@ -84,7 +84,7 @@ void node_log_recount(struct node *node, struct node_log *log)
             count_check(node, log);
         return;
     }
-    size = map_get(&node->sizes->by_name, log->ns);
+    size = map_get(node_sizes_by_name(node), log->ns);
     log->keys = size ? (uint64_t)size->keys : 0;
     node_log_count_reset(log);
 }

@@ -157,8 +157,7 @@ struct node_logs {
     struct map by_name;
     struct list all;
     struct list installs; /* struct log_install, the oldest first */
-    struct node_timer timer;
-    instant due; /* of the timer; 0: it was never set */
+    instant due;          /* of the timer; 0: it was never set */
 };
 
 /* --- node_logs.c, node_log.c */

@@ -32,7 +32,7 @@ static struct log_install *install_at(struct list *link)
 
 static struct log_install *install_find(const struct node *node, uint64_t task)
 {
-    list_for_each (&node->logs->installs, link)
+    list_for_each (&node->state.logs->installs, link)
         if (install_at(link)->task == task)
             return install_at(link);
     return NULL;
@@ -40,7 +40,7 @@ static struct log_install *install_find(const struct node *node, uint64_t task)
 
 bool node_log_is_installing(const struct node *node, const struct node_log *log, uint64_t tail)
 {
-    list_for_each (&node->logs->installs, link)
+    list_for_each (&node->state.logs->installs, link)
         if (install_at(link)->log == log && (tail == 0 || install_at(link)->id == tail))
             return true;
     return false;
@@ -60,7 +60,7 @@ static void install_finish(struct node *node, struct log_install *install)
     enum status status = install->tail_status != STATUS_OK ? install->tail_status : install->status;
     struct node_log *log = install->log;
     uint64_t task = install->task, id = install->id;
-    struct list *link = node->logs->installs.next;
+    struct list *link = node->state.logs->installs.next;
 
     if (status == STATUS_OK && install->layout != place_layout(node->place))
         status = STATUS_LAYOUT;
@@ -165,13 +165,13 @@ void node_log_install(struct node *node, const struct node_task *task, struct sl
     if (tail.chosen.size > 0)
         memcpy(install->entry->data + log->ns.size, tail.chosen.data, tail.chosen.size);
     install->rows = reader_over(slice_of(install->entry->data + log->ns.size, tail.chosen.size));
-    list_push_back(&node->logs->installs, &install->in_installs);
+    list_push_back(&node->state.logs->installs, &install->in_installs);
     install_run(node, install);
 }
 
 bool node_log_tail_stored(struct node *node, uint64_t task, enum status status)
 {
-    struct log_install *install = node->logs ? install_find(node, task) : NULL;
+    struct log_install *install = node->state.logs ? install_find(node, task) : NULL;
 
     if (!install)
         return false;
@@ -182,8 +182,8 @@ bool node_log_tail_stored(struct node *node, uint64_t task, enum status status)
 
 void node_log_installs_close(struct node *node)
 {
-    while (!list_is_empty(&node->logs->installs))
-        install_free(install_at(node->logs->installs.next));
+    while (!list_is_empty(&node->state.logs->installs))
+        install_free(install_at(node->state.logs->installs.next));
 }
 
 /* --- one row */
@@ -391,9 +391,9 @@ void node_logs_tick(struct node *node)
         if (node_space_is_together(node, ns))
             tail_load(node, ns);
     }
-    if (!node->logs)
+    if (!node->state.logs)
         return;
-    list_for_each_safe (&node->logs->all, link) {
+    list_for_each_safe (&node->state.logs->all, link) {
         struct node_log *log = list_entry(link, struct node_log, in_logs);
 
         node_log_rows_trim(node, log);

@@ -182,7 +182,7 @@ static bool walk_start(struct node *node, struct node_log *log, struct log_walk 
     if (walk->after.size > 0 && slice_compare(walk->after, walk->prefix) >= 0)
         from = walk_index_key(node, task, walk->after);
     range = walk_range(walk, from);
-    read = node_read_start(node, READ_NAMES, &range);
+    read = node_read_start(node, node_log_names_loaded, &range);
     if (!read)
         return false;
     read->row_key = blob_keep(log->ns);

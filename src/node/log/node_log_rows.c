@@ -158,7 +158,7 @@ void node_log_await_row(struct node *node, struct node_log *log, struct node_tas
     if (log->missed)
         list_push_back(&log->missed->waiters, &task->in_load);
     else
-        node->above->logged(node, task, &outcome);
+        node->handlers[task->kind].logged(node, task, &outcome);
 }
 
 void node_log_row_loaded(struct node *node, struct node_task *task, enum status status,

@@ -7,7 +7,7 @@
 
 struct node_log *node_log_find(const struct node *node, struct slice ns)
 {
-    return node->logs ? map_get(&node->logs->by_name, ns) : NULL;
+    return node->state.logs ? map_get(&node->state.logs->by_name, ns) : NULL;
 }
 
 struct node_log *node_log_of(struct node *node, struct slice ns)
@@ -16,20 +16,19 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
 
     if (log)
         return log;
-    if (!node->logs && (node->logs = calloc(1, sizeof(*node->logs)))) {
-        map_init(&node->logs->by_name, LOGS_MAX, node->founding.hash_seed);
-        list_init(&node->logs->all);
-        list_init(&node->logs->installs);
-        node->logs->timer.kind = TIMER_LOG;
+    if (!node->state.logs && (node->state.logs = calloc(1, sizeof(*node->state.logs)))) {
+        map_init(&node->state.logs->by_name, LOGS_MAX, node->founding.hash_seed);
+        list_init(&node->state.logs->all);
+        list_init(&node->state.logs->installs);
     }
-    log = node->logs ? calloc(1, sizeof(*log) + ns.size) : NULL;
-    if (!log || map_put(&node->logs->by_name, ns, log) != STATUS_OK) {
+    log = node->state.logs ? calloc(1, sizeof(*log) + ns.size) : NULL;
+    if (!log || map_put(&node->state.logs->by_name, ns, log) != STATUS_OK) {
         free(log);
         return NULL;
     }
     log->ns = slice_of(memcpy(log->name, ns.data, ns.size), ns.size);
     log->flush_at = log->compare_at = log->send_at = INSTANT_NEVER;
-    list_push_back(&node->logs->all, &log->in_logs);
+    list_push_back(&node->state.logs->all, &log->in_logs);
     list_init(&log->queue);
     list_init(&log->installed);
     list_init(&log->waiters);
@@ -43,9 +42,9 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
 
 void node_logs_wake(struct node *node, instant when)
 {
-    if (when < node->logs->due || node->logs->due == 0) {
-        node->logs->due = when;
-        heap_set(&node->timers, &node->logs->timer.in_timers, when);
+    if (when < node->state.logs->due || node->state.logs->due == 0) {
+        node->state.logs->due = when;
+        node_wake(node, SUBSYSTEM_LOGS, when);
     }
 }
 

@@ -33,7 +33,7 @@ bool node_cell_heard(struct node *node, uint64_t peer, const struct message_tabl
 {
     if (!node->place)
         return true;
-    if (node->handoffs->drop_open == 0 && place_hear(node->place, table->cell, peer))
+    if (node->state.handoffs->drop_open == 0 && place_hear(node->place, table->cell, peer))
         node_cell_follow(node);
     if (!place_is_listed(node->place, peer) && place_is_beside(node->place, peer))
         cell_beside(node, peer, table);

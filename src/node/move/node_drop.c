@@ -54,7 +54,7 @@ static enum status drop_row(struct node *node, struct slice row_key, size_t size
     write->after = (struct hash16){{0}};
     write->bytes = write->had_bytes = row_key.size + size;
     node_actor_end(node, write->partition);
-    node->handoffs->drop_open++;
+    node->state.handoffs->drop_open++;
     return STATUS_OK;
 }
 
@@ -73,10 +73,10 @@ enum status node_drop_row(struct node *node, struct slice row_key, struct slice 
 
 static void drop_replay(struct node *node)
 {
-    struct blob *later = node->handoffs->later;
+    struct blob *later = node->state.handoffs->later;
     struct reader in = reader_over(later ? blob_slice(later) : SLICE_NONE);
 
-    node->handoffs->later = NULL;
+    node->state.handoffs->later = NULL;
     while (reader_left(&in) > 0)
         node_place_received(node, read_slice(&in, read_u16(&in)));
     blob_drop(&later);
@@ -102,15 +102,15 @@ static void drop_page_done(struct node *node, struct node_handoff *handoff)
 
 static void drop_committed(struct node *node)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
 
     ensure(handoffs->drop_open == 0);
     for (unsigned i = 0; i < HANDOFF_OFFERS_MAX; i++)
         if (handoffs->items[i].drop == DROP_DELETING)
             drop_page_done(node, &handoffs->items[i]);
     drop_replay(node);
-    heap_set(&node->timers, &node->handoff_timer.in_timers,
-             node->now + (node_place_state(node) == PLACE_OUT ? 0 : DROP_PAUSE_US));
+    node_wake(node, SUBSYSTEM_HANDOFFS,
+              node->now + (node_place_state(node) == PLACE_OUT ? 0 : DROP_PAUSE_US));
 }
 
 /* Deletes what was read, unless the partition is not what was offered any more. Returns the number
@@ -141,7 +141,7 @@ static uint32_t drop_rows(struct node *node, struct node_handoff *handoff,
 
 static void drop_page(struct node *node, struct node_handoff *handoff, const struct event *event)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     uint32_t count = drop_rows(node, handoff, event);
 
     handoff->dropped += count;
@@ -159,14 +159,14 @@ static void drop_page(struct node *node, struct node_handoff *handoff, const str
 
 void node_drop_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     struct node_handoff *handoff = node_handoff_find(handoffs, read->partition);
     bool is_last = event->loaded.status == STATUS_END;
     bool is_awaited = handoff && handoff->token == read->request;
 
     handoffs->drop_reads--;
     node_read_end(node, read);
-    heap_set(&node->timers, &node->handoff_timer.in_timers, node->now + DROP_TICK_US);
+    node_wake(node, SUBSYSTEM_HANDOFFS, node->now + DROP_TICK_US);
     if (!is_awaited)
         return;
     handoff->drop = DROP_WAITING;
@@ -182,7 +182,7 @@ void node_drop_loaded(struct node *node, struct node_read *read, const struct ev
 
 static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t rows)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     uint8_t bounds[16], room[STORE_KEY_SIZE_MAX + 1];
     struct writer after = writer_over(room, sizeof(room));
     struct store_range range = node_partition_rows(node, handoff->partition, bounds);
@@ -197,7 +197,7 @@ static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t 
         write_u8(&after, 0);
         range.from = writer_done(&after);
     }
-    read = node_read_start(node, READ_DROP, &range);
+    read = node_read_start(node, node_drop_loaded, &range);
     if (!read)
         return;
     read->request = handoff->token;
@@ -209,7 +209,7 @@ static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t 
 /* Reads the next pages that are to be deleted, if that may be done now. */
 void node_drop_step(struct node *node)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     uint32_t left = node->writes.capacity / 4 + 1;
 
     if (handoffs->drop_open > 0 || handoffs->drop_reads > 0 || node->is_read_only ||
@@ -234,13 +234,15 @@ void node_drop_step(struct node *node)
 
 /* --- what a commit of an object row means */
 
-void node_drop_stored(struct node *node, const struct node_write *done)
+void node_drop_stored(struct node *node, const struct node_write *done, struct slice row_key,
+                      enum status status)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     struct node_handoff *handoff = done->is_delete || handoffs->drop_open == 0
                                        ? NULL
                                        : node_handoff_find(handoffs, done->partition);
 
+    (void)row_key, (void)status;
     /* In the other states, the partition's digest shows the change. */
     if (handoff && handoff->drop == DROP_DELETING)
         handoff->is_changed = true;

@@ -52,13 +52,14 @@ static bool farewell_is_known(struct node *node)
 void node_farewell(struct node *node)
 {
     ensure(node->is_leaving);
-    if (!node->is_leave_done && farewell_is_known(node) &&
-        node->now >= node->placed_at + LEAVE_TELL_US) {
+    if (!node->state.move->is_leave_done && farewell_is_known(node) &&
+        node->now >= node->state.move->placed_at + LEAVE_TELL_US) {
         swim_leave(node->swim, node->now);
-        node->is_leave_done = true;
-        node->placed_at = node->now;
+        node->state.move->is_leave_done = true;
+        node->state.move->placed_at = node->now;
     }
-    if (node->is_leave_done && node->now >= node->placed_at + LEAVE_LINGER_US) {
+    if (node->state.move->is_leave_done &&
+        node->now >= node->state.move->placed_at + LEAVE_LINGER_US) {
         node->phase = NODE_STOPPED;
         effects_push(node->fx, EFFECT_STOP)->stop.reason = STATUS_OK;
     }

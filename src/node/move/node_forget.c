@@ -32,7 +32,7 @@ static bool forget_is_alive(struct node *node, uint64_t id8)
 
 void node_forget_watch(struct node *node)
 {
-    struct node_forget *forget = node->forget;
+    struct node_forget *forget = node->state.forget;
     bool is_majority = node->place && node_has_majority(node, forget_is_alive);
 
     if (is_majority && !forget->has_majority) {
@@ -50,7 +50,7 @@ static uint64_t forget_dead_us(struct node *node, uint64_t id8)
     const struct swim_view *view = swim_find(node->swim, id8);
     instant since = node->majority_since;
 
-    if (!view || view->rank < RANK_DEAD || !node->forget->has_majority)
+    if (!view || view->rank < RANK_DEAD || !node->state.forget->has_majority)
         return 0;
     if (view->changed > since)
         since = view->changed;
@@ -86,7 +86,7 @@ static uint32_t forget_hosts(struct node *node, uint64_t subject)
 /* What this peer has against forgetting another: FORGET_ACKS stands for nothing. */
 static enum forget_wait forget_check(struct node *node, uint64_t subject)
 {
-    const struct node_forget *forget = node->forget;
+    const struct node_forget *forget = node->state.forget;
     const struct place_record *record = place_find(node->place, subject);
     uint64_t after = INSTANT_MS(node->config.forget_after_ms);
     bool is_same = forget->acked == subject && forget->acked_layout == place_layout(node->place);
@@ -114,7 +114,7 @@ bool node_forget_agrees(struct node *node, uint64_t id8, unsigned kind)
 
     ensure(kind <= FORGET_DONE);
     return id8 == node->self ||
-           (peer && peer->forget_round[kind] == node->forget->asks[kind].round);
+           (peer && peer->forget_round[kind] == node->state.forget->asks[kind].round);
 }
 
 static bool forget_may(struct node *node, uint64_t id8)
@@ -153,7 +153,7 @@ static bool forget_is_covered(struct node *node, uint64_t subject)
 /* Asks everybody on the list who has not said yes; `kind` is FORGET_MAY or FORGET_DONE. */
 void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
 {
-    struct node_forget_ask *asked = &node->forget->asks[kind];
+    struct node_forget_ask *asked = &node->state.forget->asks[kind];
     uint64_t layout = place_layout(node->place);
     bool is_ownerless = node_is_ownerless(node);
     struct message ask = {
@@ -185,11 +185,12 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
  * even if the layout has returned to that of the last one. */
 static void forget_promise(struct node *node, uint64_t subject)
 {
-    if (node->forget->acked != subject || node->forget->acked_layout != place_layout(node->place) ||
-        forget_dead_us(node, subject) < node->now - node->forget->acked_at)
-        node->forget->acked_at = node->now;
-    node->forget->acked = subject;
-    node->forget->acked_layout = place_layout(node->place);
+    if (node->state.forget->acked != subject ||
+        node->state.forget->acked_layout != place_layout(node->place) ||
+        forget_dead_us(node, subject) < node->now - node->state.forget->acked_at)
+        node->state.forget->acked_at = node->now;
+    node->state.forget->acked = subject;
+    node->state.forget->acked_layout = place_layout(node->place);
 }
 
 void node_forget_asked(struct node *node, uint64_t peer, const struct message_forget_ask *ask)
@@ -218,7 +219,7 @@ void node_forget_asked(struct node *node, uint64_t peer, const struct message_fo
 
 void node_forget_acked(struct node *node, uint64_t peer, const struct message_forget_ack *ack)
 {
-    const struct node_forget_ask *asked = &node->forget->asks[ack->kind];
+    const struct node_forget_ask *asked = &node->state.forget->asks[ack->kind];
     struct node_peer *known = node_peer(node, peer);
 
     if (!node->place || !known || ack->subject != asked->subject || ack->layout != asked->layout ||
@@ -226,8 +227,8 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
         (ack->round != 0 && ack->round != asked->round))
         return;
     known->forget_round[ack->kind] = asked->round;
-    heap_set(&node->timers, &node->forget_timer.in_timers, node->now);
-    heap_set(&node->timers, &node->move_timer.in_timers, node->now);
+    node_wake(node, SUBSYSTEM_LOOP, node->now);
+    node_wake(node, SUBSYSTEM_MOVE, node->now);
 }
 
 /* --- forgetting */
@@ -274,7 +275,8 @@ static uint64_t forget_choose(struct node *node)
         if (record->state == PLACE_OUT || record->state == PLACE_GONE || !view ||
             view->rank < RANK_DEAD)
             continue;
-        if (node->forget->has_majority && forget_dead_us(node, id_prefix(&record->id)) < after)
+        if (node->state.forget->has_majority &&
+            forget_dead_us(node, id_prefix(&record->id)) < after)
             continue;
         if (!first || view->since < first->since)
             first = view;
@@ -284,7 +286,7 @@ static uint64_t forget_choose(struct node *node)
 
 void node_forget_dead(struct node *node)
 {
-    struct node_forget *forget = node->forget;
+    struct node_forget *forget = node->state.forget;
     uint64_t subject = node->config.forget_after_ms ? forget_choose(node) : 0;
 
     forget->waiting = subject;
@@ -298,3 +300,20 @@ void node_forget_dead(struct node *node)
     else if (node_has_majority(node, forget_may))
         node_forget_put(node, subject, false);
 }
+
+static void forget_tick(struct node *node)
+{
+    node_forget_watch(node);
+    node_gone_watch(node);
+    node_forget_dead(node);
+}
+
+static void forget_show(struct node *node, struct result_cluster *status)
+{
+    status->forget_wait = node->state.forget->wait;
+    if (status->forget_wait != FORGET_NOBODY)
+        status->forget_name = node_peer_name(node, node->state.forget->waiting);
+}
+
+const struct node_subsystem node_forget_subsystem = {
+    .state_size = sizeof(struct node_forget), .tick = forget_tick, .show = forget_show};

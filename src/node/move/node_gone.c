@@ -74,7 +74,7 @@ void node_gone_member(struct node *node, uint64_t id8, struct slice id)
 
 void node_gone_watch(struct node *node)
 {
-    struct node_forget *forget = node->forget;
+    struct node_forget *forget = node->state.forget;
     uint64_t lag_us = KNOWN_TIMES * profile_numbers(node->config.profile)->differ_us;
     uint64_t before_ms = node_wall_ago(node, lag_us / 1000);
 
@@ -86,8 +86,8 @@ void node_gone_watch(struct node *node)
 void node_gone_boot(struct node *node)
 {
     for (uint32_t i = 0; node->place && i < place_count(node->place); i++)
-        if (place_at(node->place, i)->stamp > node->forget->known)
-            node->forget->known = place_at(node->place, i)->stamp;
+        if (place_at(node->place, i)->stamp > node->state.forget->known)
+            node->state.forget->known = place_at(node->place, i)->stamp;
 }
 
 /* Takes a record into the list as place_merge does, in place of the oldest that is OUT if need be.
@@ -99,7 +99,7 @@ enum status node_gone_merge(struct node *node, const struct place_record *record
     if (!spare)
         return place_merge(node->place, record);
     if (record->state != PLACE_OUT && record->stamp < spare->stamp &&
-        record->stamp <= node->forget->known) {
+        record->stamp <= node->state.forget->known) {
         gone_tell(node, record);
         return STATUS_STALE;
     }
@@ -111,8 +111,7 @@ enum status node_gone_merge(struct node *node, const struct place_record *record
 /* Forgets all about a peer that is gone for good, and may come back as any stranger comes. */
 void node_peer_drop(struct node *node, uint64_t id8)
 {
-    struct slice key = slice_of(&id8, sizeof(id8));
-    struct node_peer *peer = map_get(&node->peer_by_id, key);
+    struct node_peer *peer = node_peer_find(node, id8);
 
     ensure(id8 != node->self);
     balance_forget(node->balance, id8);
@@ -122,9 +121,5 @@ void node_peer_drop(struct node *node, uint64_t id8)
     if (!peer)
         return;
     node_watch_asked(node, id8, &(struct message_watch){.wanted = SLICE_NONE}); /* wants no more */
-    if (node->near[id8 % NODE_NEAR] == peer)
-        node->near[id8 % NODE_NEAR] = NULL;
-    (void)map_remove(&node->peer_by_id, key);
-    list_remove(&peer->in_peers);
-    pool_give(&node->peers, peer);
+    node_peer_remove(node, peer);
 }

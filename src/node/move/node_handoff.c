@@ -40,7 +40,7 @@ bool node_handoff_is_left(struct node *node, uint32_t partition)
     uint32_t rows;
 
     if (place_owns(node->place, partition, node->self) ||
-        handoff_is_stuck(node->handoffs, partition))
+        handoff_is_stuck(node->state.handoffs, partition))
         return false;
     (void)sync_fingerprint(node->sync, partition, &rows);
     if (rows == 0)
@@ -60,7 +60,7 @@ struct node_handoff *node_handoff_find(struct node_handoffs *handoffs, uint32_t 
 /* Offers what is there now: nobody has confirmed that. */
 static void handoff_renew(struct node *node, struct node_handoff *handoff)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
 
     if (++handoffs->token == 0)
         handoffs->token = 1;
@@ -93,7 +93,8 @@ void node_handoff_changed(struct node *node, struct node_handoff *handoff)
  * dropped, until a start does not count it any more. */
 void node_handoff_stick(struct node *node, struct node_handoff *handoff)
 {
-    node->handoffs->stuck[handoff->partition / 8] |= (uint8_t)(1u << (handoff->partition % 8));
+    node->state.handoffs->stuck[handoff->partition / 8] |=
+        (uint8_t)(1u << (handoff->partition % 8));
     handoff->drop = DROP_NONE;
     handoff->is_active = false;
 }
@@ -101,7 +102,7 @@ void node_handoff_stick(struct node *node, struct node_handoff *handoff)
 /* The layout changed, or the store was opened: everything is offered anew, a moment later. */
 static void handoff_begin(struct node *node)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     uint32_t rest = node->config.handoff_rest_ms;
 
     memset(handoffs->items, 0, sizeof(handoffs->items));
@@ -113,14 +114,14 @@ static void handoff_begin(struct node *node)
 
 void node_handoff_reset(struct node *node)
 {
-    memset(node->handoffs->stuck, 0, sizeof(node->handoffs->stuck));
+    memset(node->state.handoffs->stuck, 0, sizeof(node->state.handoffs->stuck));
     handoff_begin(node);
 }
 
 /* Looks for more, once there is room for many. A joiner keeps what it has pulled and waits. */
 static void handoff_fill(struct node *node)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     uint32_t partitions = place_partition_count(node->place), used = 0, at = 0;
 
     for (unsigned i = 0; i < HANDOFF_OFFERS_MAX; i++)
@@ -151,10 +152,10 @@ static void handoff_offer_to(struct node *node, uint64_t peer)
     uint8_t room[HANDOFF_OFFERS_MAX * HANDOFF_OFFER_SIZE];
     struct writer out = writer_over(room, sizeof(room));
     struct message offer = {.kind = MESSAGE_HAND_OFFER,
-                            .hand_offer = {.layout = node->handoffs->layout}};
+                            .hand_offer = {.layout = node->state.handoffs->layout}};
 
     for (unsigned i = 0; i < HANDOFF_OFFERS_MAX; i++) {
-        const struct node_handoff *handoff = &node->handoffs->items[i];
+        const struct node_handoff *handoff = &node->state.handoffs->items[i];
         struct place_owners owners;
         int owner;
 
@@ -176,7 +177,7 @@ static void handoff_offer_to(struct node *node, uint64_t peer)
 
 static void handoff_offer(struct node *node)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
 
     if (!handoffs->is_new && node->now < handoffs->offer_at)
         return;
@@ -193,11 +194,11 @@ static void handoff_offer(struct node *node)
 bool node_handoff_offers(void *context, uint64_t peer, uint16_t partition)
 {
     struct node *node = context;
-    const struct node_handoff *handoff = node_handoff_find(node->handoffs, partition);
+    const struct node_handoff *handoff = node_handoff_find(node->state.handoffs, partition);
     struct place_owners owners;
 
     if (!handoff || handoff->drop != DROP_NONE ||
-        node->handoffs->layout != place_layout(node->place))
+        node->state.handoffs->layout != place_layout(node->place))
         return false;
     place_owners(node->place, partition, &owners);
     return place_owners_find(&owners, peer) >= 0;
@@ -219,10 +220,10 @@ void node_handoff_taken(struct node *node, uint64_t peer, const struct message_h
     struct reader in = reader_over(taken->taken);
 
     if (!node->sync || !node_is_counted(node) || taken->layout != place_layout(node->place) ||
-        taken->layout != node->handoffs->layout || taken->taken.size % 6 != 0)
+        taken->layout != node->state.handoffs->layout || taken->taken.size % 6 != 0)
         return;
     while (reader_left(&in) > 0) {
-        struct node_handoff *handoff = node_handoff_find(node->handoffs, read_u16(&in));
+        struct node_handoff *handoff = node_handoff_find(node->state.handoffs, read_u16(&in));
         uint32_t token = read_u32(&in);
         struct place_owners owners;
         int owner;
@@ -234,7 +235,7 @@ void node_handoff_taken(struct node *node, uint64_t peer, const struct message_h
         if (owner >= 0 && node_handoff_is_same(node, handoff))
             handoff->confirmed |= (uint16_t)(1u << owner);
     }
-    heap_set(&node->timers, &node->handoff_timer.in_timers, node->now);
+    node_wake(node, SUBSYSTEM_HANDOFFS, node->now);
 }
 
 /* --- the whole of it */
@@ -244,7 +245,7 @@ static bool handoff_has_rows(struct node *node)
     uint32_t rows = 0;
 
     for (uint32_t p = 0; p < place_partition_count(node->place) && rows == 0; p++)
-        if (!handoff_is_stuck(node->handoffs, p))
+        if (!handoff_is_stuck(node->state.handoffs, p))
             (void)sync_fingerprint(node->sync, p, &rows);
     return rows > 0;
 }
@@ -256,28 +257,29 @@ bool node_handoff_holds_back(struct node *node)
     struct place_owners owners;
 
     place_owners(node->place, place_partition(node->place, node->self), &owners);
-    node->handoffs->is_join_due =
+    node->state.handoffs->is_join_due =
         !node_is_counted(node) ||
         (node_place_state(node) == PLACE_OUT && node_is_ownerless(node)) ||
         (owners.base_count > 0 && handoff_has_rows(node));
-    if (node->handoffs->is_join_due && node->handoff_timer.in_timers.place == 0)
-        heap_set(&node->timers, &node->handoff_timer.in_timers, node->now + HANDOFF_TICK_US);
-    return node->handoffs->is_join_due;
+    if (node->state.handoffs->is_join_due && !node_is_waking(node, SUBSYSTEM_HANDOFFS))
+        node_wake(node, SUBSYSTEM_HANDOFFS, node->now + HANDOFF_TICK_US);
+    return node->state.handoffs->is_join_due;
 }
 
 /* Tells whether nothing is left under the present layout. */
 bool node_handoff_is_clean(struct node *node)
 {
-    return node->handoffs->is_clean && node->handoffs->layout == place_layout(node->place);
+    return node->state.handoffs->is_clean &&
+           node->state.handoffs->layout == place_layout(node->place);
 }
 
 void node_handoff_tick(struct node *node)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     unsigned state = node_place_state(node);
 
     if (!node->sync || !node_is_counted(node) || node->is_leaving ||
-        node_move_prepares(node, &node->handoff_timer))
+        node_move_prepares(node, SUBSYSTEM_HANDOFFS))
         return;
     if (handoffs->layout != place_layout(node->place))
         handoff_begin(node);
@@ -297,8 +299,33 @@ void node_handoff_tick(struct node *node)
         handoffs->is_join_due = false;
         node_place_start(node);
     }
-    if (node->handoff_timer.in_timers.place == 0)
-        heap_set(&node->timers, &node->handoff_timer.in_timers,
-                 node->now + (handoffs->is_clean && !handoffs->is_join_due ? HANDOFF_LOOK_US
-                                                                           : HANDOFF_TICK_US));
+    if (!node_is_waking(node, SUBSYSTEM_HANDOFFS))
+        node_wake(node, SUBSYSTEM_HANDOFFS,
+                  node->now + (handoffs->is_clean && !handoffs->is_join_due ? HANDOFF_LOOK_US
+                                                                            : HANDOFF_TICK_US));
 }
+
+void node_handoff_wake(struct node *node)
+{
+    if (node->state.handoffs->is_clean)
+        node_wake(node, SUBSYSTEM_HANDOFFS, node->now);
+    node->state.handoffs->is_clean = false;
+}
+
+static void handoffs_close(struct node *node)
+{
+    blob_drop(&node->state.handoffs->drop_after);
+    blob_drop(&node->state.handoffs->later);
+}
+
+static bool handoffs_delay_gc(struct node *node, enum gc_step step, uint32_t partition,
+                              uint64_t peer)
+{
+    return step == GC_STEP_PURGE && !node_gc_left_is_old(node, peer, partition);
+}
+
+const struct node_subsystem node_handoffs_subsystem = {.state_size = sizeof(struct node_handoffs),
+                                                       .close = handoffs_close,
+                                                       .timer = node_handoff_tick,
+                                                       .row_stored = node_drop_stored,
+                                                       .delays_gc = handoffs_delay_gc};

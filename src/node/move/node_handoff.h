@@ -44,8 +44,7 @@ struct node_handoffs {
     uint32_t drop_open;        /* deletes not yet committed */
     uint64_t dropped;          /* rows since the start */
     struct blob *later;        /* placement records that wait for deletes: (u16 size, bytes)... */
-    uint8_t
-        stuck[(1u << PARTITION_BITS_MAX) / 8]; /* a row does not read: left alone until a start */
+    uint8_t stuck[PARTITION_MAP_SIZE]; /* a row does not read: left alone until a start */
 };
 
 /* One round that takes over what a former owner offers. */
@@ -60,7 +59,7 @@ struct node_take {
 
 /* The partitions whose garbage collection waits for the rows of other peers (node_owed.c). */
 struct node_owed {
-    uint8_t partitions[(1u << PARTITION_BITS_MAX) / 8];
+    uint8_t partitions[PARTITION_MAP_SIZE];
     uint32_t *owners; /* a hash of each partition's owners; 0: this peer is not one of them */
     uint32_t known;   /* partitions for which that hash has been computed */
     bool is_changed;  /* the placement list has changed since then, or since the start */

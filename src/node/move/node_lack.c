@@ -30,7 +30,7 @@ void node_lack_follow(struct node *node)
         return;
     node->is_life_due = false;
     node_place_relive(node);
-    node->life_write = node->write_ticket;
+    node->state.move->life_write = node_last_write(node);
     node_owed_write(node);
 }
 
@@ -44,7 +44,7 @@ static bool lack_is_untold(struct node *node)
     for (uint32_t i = 0; i < node->writes.capacity; i++) {
         const struct node_write *write = pool_at(&node->writes, i);
 
-        is_untold |= write->ticket != 0 && write->ticket >> 32 <= node->life_write;
+        is_untold |= write->ticket != 0 && write->ticket >> 32 <= node->state.move->life_write;
     }
     return is_untold;
 }
@@ -66,9 +66,9 @@ static void lack_report_loss(struct node *node)
     unsigned used = 1; /* the default class */
 
     /* A crash can also start a recovery, but loses no acknowledged version. */
-    if (node->sequence->is_rolled_back) {
-        node_history_note_loss(node, node->lost_classes & ~node->noted_classes);
-        node->noted_classes = node->lost_classes;
+    if (node->state.sequence->is_rolled_back) {
+        node_history_note_loss(node, node->lost_classes & ~node->state.move->noted_classes);
+        node->state.move->noted_classes = node->lost_classes;
     }
     if (node->has_lost_rows || node->lost_classes == 0 || node->ports.store.is_immediate)
         return;
@@ -87,8 +87,7 @@ static void lack_report_loss(struct node *node)
 static void lack_end(struct node *node)
 {
     ensure(node->is_lacking);
-    memset(node->lacks, 0, sizeof(node->lacks));
-    node->is_lacking = false;
+    node_lack_none(node);
     if (!node->is_recovering) {
         node_owed_write(node);
         return;
@@ -96,7 +95,7 @@ static void lack_end(struct node *node)
     node_owed_begin(node);
     node_sequence_recovered(node);
     node->is_recovering = node->is_torn = false;
-    node->lost_classes = node->noted_classes = 0;
+    node->lost_classes = node->state.move->noted_classes = 0;
     node_trace(node, TRACE_RECOVERED, 0, 0, 0);
 }
 
@@ -110,7 +109,7 @@ void node_lack_tick(struct node *node)
         node_sequence_lost(node); /* a restart must remember the loss too */
     }
     node_lack_follow(node);
-    if (!node->is_lacking || node->marks_layout != place_layout(node->place))
+    if (!node->is_lacking || node->state.move->marks_layout != place_layout(node->place))
         return; /* the evidence is of another layout */
     if (node->is_recovering)
         node->lost_classes |= (uint8_t)node_loss_in_recovery(node);
@@ -124,12 +123,12 @@ void node_lack_tick(struct node *node)
             is_any = true;
             continue;
         }
-        node->lacks[p / 8] &= (uint8_t) ~(1u << p % 8);
+        node_lack_end(node, p);
         if (!node->is_recovering) { /* the disk names it (node_gc_ballot_row) */
             node_gc_level_write(node, p);
         } else if (lack_is_only_replica(node, p)) {
             node->lost_classes |= (uint8_t)(1u << place_partition_class(node->place, p));
-            if (node->sequence->is_rolled_back)
+            if (node->state.sequence->is_rolled_back)
                 node_gc_anew_lost(node, p);
         }
     }

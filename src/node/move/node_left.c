@@ -10,7 +10,7 @@
 
 bool node_gc_left_is_old(struct node *node, uint64_t peer, uint32_t partition)
 {
-    struct node_handoff *handoff = node_handoff_find(node->handoffs, partition);
+    struct node_handoff *handoff = node_handoff_find(node->state.handoffs, partition);
     struct place_owners owners;
     int owner;
 

@@ -13,7 +13,7 @@ static bool loss_has_majority(struct node *node, uint32_t partition,
     unsigned ranks = owners->base_count + owners->gone_count + earlier, intact = 0;
 
     for (uint8_t i = 0; i < owners->base_count; i++)
-        intact += !node->above->lacks(node, owners->peers[i].id8, partition);
+        intact += !node_available_lacks(node, owners->peers[i].id8, partition);
     return 2 * intact < (ranks < replicas ? ranks : replicas);
 }
 
@@ -78,7 +78,7 @@ void node_ownerless_note(struct node *node, uint64_t id8)
 
 void node_ownerless_restored(struct node *node)
 {
-    node->handoffs->is_join_due = false;
+    node->state.handoffs->is_join_due = false;
     node_gc_all_unseen(node);
 }
 
@@ -86,7 +86,7 @@ void node_ownerless_restored(struct node *node)
 static bool loss_has_pulled(struct node *node)
 {
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
-        if (node_marks_count(&node->pulled[p]) > 0)
+        if (node_marks_count(&node->state.move->pulled[p]) > 0)
             return true;
     return false;
 }

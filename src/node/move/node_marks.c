@@ -8,12 +8,12 @@
 
 void node_marks_reset(struct node *node)
 {
-    size_t size = place_partition_max(node->place) * sizeof(*node->pulled);
+    size_t size = place_partition_max(node->place) * sizeof(*node->state.move->pulled);
 
-    memset(node->pulled, 0, size);
-    memset(node->given, 0, size);
-    node->marks_layout = place_layout(node->place);
-    node->marks_factors = place_factors(node->place);
+    memset(node->state.move->pulled, 0, size);
+    memset(node->state.move->given, 0, size);
+    node->state.move->marks_layout = place_layout(node->place);
+    node->state.move->marks_factors = place_factors(node->place);
 }
 
 /* Tells whether a peer is an owner of the kind that counts. */
@@ -60,19 +60,20 @@ static void marks_keep(const struct node *node, struct node_marks *marks,
  * longer count. */
 void node_marks_trim(struct node *node)
 {
-    if (node->marks_layout == place_layout(node->place))
+    if (node->state.move->marks_layout == place_layout(node->place))
         return;
-    node->marks_layout = place_layout(node->place);
+    node->state.move->marks_layout = place_layout(node->place);
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         struct place_owners owners;
 
-        if (!node->pulled[p].peers[0] && !node->given[p].peers[0])
+        if (!node->state.move->pulled[p].peers[0] && !node->state.move->given[p].peers[0])
             continue;
         place_owners(node->place, p, &owners);
         if (place_owners_find(&owners, node->self) < 0)
-            node->pulled[p] = node->given[p] = (struct node_marks){.target = 0};
-        marks_keep(node, &node->pulled[p], &owners, true);
-        marks_keep(node, &node->given[p], &owners, false);
+            node->state.move->pulled[p] = node->state.move->given[p] =
+                (struct node_marks){.target = 0};
+        marks_keep(node, &node->state.move->pulled[p], &owners, true);
+        marks_keep(node, &node->state.move->given[p], &owners, false);
     }
 }
 
@@ -80,7 +81,8 @@ void node_marks_trim(struct node *node)
  * There is room for as many as are ever needed. */
 void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is_given)
 {
-    struct node_marks *marks = is_given ? &node->given[partition] : &node->pulled[partition];
+    struct node_marks *marks =
+        is_given ? &node->state.move->given[partition] : &node->state.move->pulled[partition];
     struct node_peer *peer = node_peer(node, id8);
     struct place_owners owners;
     uint16_t number;

@@ -40,8 +40,8 @@ static bool misplaced_is_old(const struct node *node)
 
 bool node_misplaced_is_clean(const struct node *node)
 {
-    return node->misplaced->swept == node->classes && !node->misplaced->is_due &&
-           !node->misplaced->is_sweeping;
+    return node->state.misplaced->swept == node->classes && !node->state.misplaced->is_due &&
+           !node->state.misplaced->is_sweeping;
 }
 
 /* Tells whether we own, or did when its class was in use, the partition a row lies in. Who does not
@@ -58,16 +58,16 @@ void node_misplaced_wake(struct node *node)
 {
     if (node->classes == 0)
         return;
-    node->misplaced->is_due = true;
+    node->state.misplaced->is_due = true;
     if (node->phase == NODE_OPEN)
-        heap_set(&node->timers, &node->misplaced->timer.in_timers, node->now + PAUSE_US);
+        node_wake(node, SUBSYSTEM_MISPLACED, node->now + PAUSE_US);
 }
 
 /* The clients of a moving namespace are waiting, so its sweep does not pause. */
 static void misplaced_continue(struct node *node)
 {
-    heap_set(&node->timers, &node->misplaced->timer.in_timers,
-             node->now + (node_space_is_moving(node, SLICE_NONE) ? 0 : PAUSE_US));
+    node_wake(node, SUBSYSTEM_MISPLACED,
+              node->now + (node_space_is_moving(node, SLICE_NONE) ? 0 : PAUSE_US));
 }
 
 /* --- one row */
@@ -91,19 +91,19 @@ bool node_misplaced_carry(struct node *node, struct slice row_key, struct slice 
     child->row.is_carried = true;
     child->row.carried_from = prefix;
     child->row.batch = batch;
-    child->request = node->misplaced->serial;
+    child->request = node->state.misplaced->serial;
     child->deadline = node->now + CARRY_US;
-    node->misplaced->open++;
+    node->state.misplaced->open++;
     node_task_begin(node, child);
     return true;
 }
 
 static void misplaced_close(struct node *node, struct node_task *child, bool is_failed)
 {
-    node->misplaced->is_failed |= is_failed;
+    node->state.misplaced->is_failed |= is_failed;
     node_task_end(node, child);
-    ensure(node->misplaced->open > 0);
-    if (--node->misplaced->open == 0)
+    ensure(node->state.misplaced->open > 0);
+    if (--node->state.misplaced->open == 0)
         misplaced_continue(node);
 }
 
@@ -114,7 +114,7 @@ void node_misplaced_reloaded(struct node *node, struct node_task *child, enum st
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct slice key = store_key_obj(child->row.carried_from, child->op.ns, child->op.key, buffer);
     bool is_gone = status == STATUS_MISSING ||
-                   (status == STATUS_OK && child->request == node->misplaced->serial &&
+                   (status == STATUS_OK && child->request == node->state.misplaced->serial &&
                     !store_pending_get(node->pending, key) && node_row_is_misplaced(node, key) &&
                     slice_equal(object, blob_slice(child->object)) &&
                     node_drop_row(node, key, object) == STATUS_OK);
@@ -181,10 +181,10 @@ static bool misplaced_is_moving(const struct node *node, struct slice row_key)
 /* A recovering peer first learns which of its rows the others have deleted and collected. */
 static bool misplaced_move(struct node *node, struct slice row_key, struct slice object)
 {
-    uint32_t open = node->misplaced->open;
+    uint32_t open = node->state.misplaced->open;
 
     if (misplaced_is_old(node)) {
-        node->misplaced->is_failed = true;
+        node->state.misplaced->is_failed = true;
         return true;
     }
     return (open < CARRIES_MAX || open < node->tasks.capacity / MOVING_SHARE) &&
@@ -204,7 +204,7 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
         crdt_object_decode(body, &node->object_a) != STATUS_OK)
         return true; /* of a damaged row the others have copies */
     if (store_pending_get(node->pending, row->key) || misplaced_lacks_settings(node, row->key)) {
-        node->misplaced->is_failed = true; /* a later sweep decides */
+        node->state.misplaced->is_failed = true; /* a later sweep decides */
         return true;
     }
     if (misplaced_is_moving(node, row->key))
@@ -213,19 +213,20 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
     place_owners(node->place, partition, &owners);
     is_mine = misplaced_is_mine(node, partition);
     if (!is_mine && owners.base_count > 0 && !misplaced_is_old(node)) {
-        node->misplaced->is_failed = true; /* handed to the owners by its number, as ever */
+        node->state.misplaced->is_failed = true; /* handed to the owners by its number, as ever */
         return true;
     }
     if (!is_mine || misplaced_is_old(node)) {
         node_trace(node, TRACE_STRAY_OLD, 0, 0, 0);
         return node_drop_row(node, row->key, body) == STATUS_OK;
     }
-    return node->misplaced->open < CARRIES_MAX && node_misplaced_carry(node, row->key, body, 0);
+    return node->state.misplaced->open < CARRIES_MAX &&
+           node_misplaced_carry(node, row->key, body, 0);
 }
 
 void node_misplaced_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct node_misplaced *misplaced = node->misplaced;
+    struct node_misplaced *misplaced = node->state.misplaced;
     enum status status = event->loaded.status;
     uint32_t at = 0;
 
@@ -246,7 +247,7 @@ void node_misplaced_loaded(struct node *node, struct node_read *read, const stru
 
 static void misplaced_read(struct node *node)
 {
-    struct node_misplaced *misplaced = node->misplaced;
+    struct node_misplaced *misplaced = node->state.misplaced;
     uint8_t room[STORE_KEY_SIZE_MAX + 1];
     struct writer after = writer_over(room, sizeof(room));
     struct store_range range = {.family = STORE_OBJ,
@@ -261,7 +262,7 @@ static void misplaced_read(struct node *node)
         write_u8(&after, 0); /* the smallest row key behind it */
         range.from = writer_done(&after);
     }
-    read = node_read_start(node, READ_MISPLACED, &range);
+    read = node_read_start(node, node_misplaced_loaded, &range);
     if (!read)
         return;
     read->request = misplaced->serial;
@@ -283,7 +284,7 @@ static bool misplaced_is_coming(struct node *node)
 
 static void misplaced_begin(struct node *node)
 {
-    struct node_misplaced *misplaced = node->misplaced;
+    struct node_misplaced *misplaced = node->state.misplaced;
 
     misplaced->is_due = misplaced->is_failed = misplaced->is_at_end = false;
     misplaced->is_sweeping = true;
@@ -293,7 +294,7 @@ static void misplaced_begin(struct node *node)
 
 static void misplaced_finish(struct node *node)
 {
-    struct node_misplaced *misplaced = node->misplaced;
+    struct node_misplaced *misplaced = node->state.misplaced;
 
     ensure(misplaced->open == 0 && misplaced->is_at_end);
     misplaced->is_sweeping = false;
@@ -314,14 +315,14 @@ static void misplaced_end_moves(struct node *node)
 {
     if (!node_space_is_moving(node, SLICE_NONE))
         return;
-    heap_set(&node->timers, &node->misplaced->timer.in_timers, node->now + TICK_US);
-    if (!misplaced_is_old(node) && !node->is_place_due && node->above->are_classes_settled(node))
+    node_wake(node, SUBSYSTEM_MISPLACED, node->now + TICK_US);
+    if (!misplaced_is_old(node) && !node->is_place_due && node_classes_are_settled(node))
         node_space_moved(node);
 }
 
 void node_misplaced_tick(struct node *node)
 {
-    struct node_misplaced *misplaced = node->misplaced;
+    struct node_misplaced *misplaced = node->state.misplaced;
     instant next = node->now + TICK_US;
 
     if (node->phase != NODE_OPEN || !node->place)
@@ -331,7 +332,7 @@ void node_misplaced_tick(struct node *node)
         return;
     }
     if (misplaced_is_old(node)) /* what nobody wants is not offered to anybody either */
-        node->handoffs->rest_until = node->now + 4 * TICK_US;
+        node->state.handoffs->rest_until = node->now + 4 * TICK_US;
     if (!misplaced->is_reading && misplaced->open == 0 && !node->is_read_only &&
         node_space_move_awaits(node) == 0 && pool_used(&node->tasks) <= node->tasks.capacity / 4) {
         if (misplaced->is_due)
@@ -344,5 +345,45 @@ void node_misplaced_tick(struct node *node)
             node->now +
             (misplaced->is_sweeping || node_space_is_moving(node, SLICE_NONE) ? TICK_US : AGAIN_US);
     }
-    heap_set(&node->timers, &misplaced->timer.in_timers, next);
+    node_wake(node, SUBSYSTEM_MISPLACED, next);
 }
+
+bool node_misplaced_is_swept(const struct node *node)
+{
+    return node->state.misplaced->swept == node->classes;
+}
+
+static void misplaced_free(struct node *node)
+{
+    blob_drop(&node->state.misplaced->after);
+}
+
+static void misplaced_row_stored(struct node *node, const struct node_write *write,
+                                 struct slice row_key, enum status status)
+{
+    (void)status;
+    if (write->ticket && !write->is_delete && node_row_is_misplaced(node, row_key))
+        node_misplaced_wake(node); /* it was in flight when its namespace changed */
+}
+
+static bool misplaced_delays_gc(struct node *node, enum gc_step step, uint32_t partition,
+                                uint64_t peer)
+{
+    (void)partition, (void)peer;
+    return step == GC_STEP_ANY_ROUND && !node_classes_are_settled(node);
+}
+
+static void misplaced_space_changed(struct node *node, const struct space_record *record,
+                                    bool is_received)
+{
+    (void)record, (void)is_received;
+    node_classes_changed(node);
+}
+
+const struct node_subsystem node_misplaced_subsystem = {.state_size = sizeof(struct node_misplaced),
+                                                        .booted = node_misplaced_wake,
+                                                        .close = misplaced_free,
+                                                        .timer = node_misplaced_tick,
+                                                        .row_stored = misplaced_row_stored,
+                                                        .delays_gc = misplaced_delays_gc,
+                                                        .space_changed = misplaced_space_changed};

@@ -14,7 +14,6 @@ struct node_misplaced {
     uint32_t open;      /* rows being carried, those of anti-entropy too */
     struct blob *after; /* last row key seen to; NULL: from the start */
     instant ask_at;     /* not before, whether the others have swept */
-    struct node_timer timer;
 };
 
 #endif

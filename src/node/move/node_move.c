@@ -8,6 +8,8 @@
  *   WEIGHING -whoever gains by it pulled that (node_new_owner.c)-----> ACTIVE
  *   lacking   --pulled the partition from N-W+1 others---------------> whole (node_lack.c)
  */
+#include <stdlib.h>
+
 #include "node_move_impl.h"
 #include "gc/node_gc.h"
 
@@ -19,13 +21,13 @@ bool node_move_is_needed(struct node *node)
     unsigned state = node_place_state(node);
 
     return state == PLACE_JOINING || state == PLACE_LEAVING || state == PLACE_WEIGHING ||
-           node->is_lacking || node->is_leaving || node->new_owner_of != 0;
+           node->is_lacking || node->is_leaving || node->state.move->new_owner_of != 0;
 }
 
 /* What follows from a change of the layout. */
 static void move_begin(struct node *node)
 {
-    node->is_move_new = false;
+    node_layout_seen(node);
     node_gc_anew(node);
     node_owed_moved(node);
     node_new_owner_begin(node);
@@ -47,7 +49,7 @@ bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state 
     others = owners.base_count - (unsigned)is_base;
     full = owners.base_count + owners.gone_count;
     enough = full - full / 2u; /* N - W + 1, of the whole set: what was acknowledged is there */
-    pulled = node_marks_count(&node->pulled[partition]);
+    pulled = node_marks_count(&node->state.move->pulled[partition]);
     if (state == PLACE_GONE && node_resize_covers(node, partition))
         return node_resize_has_copied(node, partition);
     if (state == PLACE_GONE && is_base)
@@ -57,8 +59,9 @@ bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state 
     if (enough > others && state == PLACE_LEAVING)
         enough = others + 1u;
     if (state == PLACE_LEAVING) /* we count as one of the base owners compared */
-        return !is_base || (pulled + 1u >= enough && node_marks_count(&node->given[partition]) >=
-                                                         owners.target_count / 2u + 1u);
+        return !is_base ||
+               (pulled + 1u >= enough && node_marks_count(&node->state.move->given[partition]) >=
+                                             owners.target_count / 2u + 1u);
     if (rank < 0)
         return true;
     if (state == PLACE_JOINING && others == 0 && owners.gone_count == 0)
@@ -70,7 +73,7 @@ bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state 
  * forgotten peer whose share we take may be OUT. */
 bool node_move_is_complete(struct node *node, enum place_state state)
 {
-    if (node->marks_layout != place_layout(node->place))
+    if (node->state.move->marks_layout != place_layout(node->place))
         return false; /* the evidence is of another layout */
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
         if (!node_move_is_whole(node, p, state))
@@ -158,9 +161,9 @@ void node_move_tick(struct node *node)
 
     if (!node->place || node->is_place_due || !node_is_counted(node))
         return; /* node_recount.c and node_place.c wake us */
-    if (node_move_prepares(node, &node->move_timer))
+    if (node_move_prepares(node, SUBSYSTEM_MOVE))
         return;
-    if (node->is_move_new)
+    if (node_layout_is_new(node))
         move_begin(node);
     state = node_place_state(node);
     if (node_move_is_needed(node))
@@ -169,7 +172,8 @@ void node_move_tick(struct node *node)
     node_gc_anew_tick(node);
     node_turn_tick(node);
     if (state == PLACE_JOINING && move_is_mine(node) && !node->is_recovering &&
-        node->now >= node->placed_at + profile_numbers(node->config.profile)->stable_us &&
+        node->now >=
+            node->state.move->placed_at + profile_numbers(node->config.profile)->stable_us &&
         node_move_is_complete(node, PLACE_JOINING) && node_new_owner_all_done(node))
         node_place_set(node, PLACE_ACTIVE);
     if (state == PLACE_LEAVING && (!node_move_has_new_owners(node) || move_is_stranded(node)))
@@ -181,8 +185,8 @@ void node_move_tick(struct node *node)
     if (node->is_leaving)
         node_farewell(node);
     if ((node_move_is_needed(node) || !node_gc_anew_is_saved(node)) &&
-        node->move_timer.in_timers.place == 0)
-        heap_set(&node->timers, &node->move_timer.in_timers, node->now + MOVE_TICK_US);
+        !node_is_waking(node, SUBSYSTEM_MOVE))
+        node_wake(node, SUBSYSTEM_MOVE, node->now + MOVE_TICK_US);
 }
 
 enum status node_leave(struct node *node)
@@ -200,3 +204,60 @@ enum status node_leave(struct node *node)
     }
     return STATUS_OK;
 }
+
+static void move_close(struct node *node)
+{
+    free(node->state.move->pulled);
+    free(node->state.move->given);
+}
+
+static bool move_founded(struct node *node)
+{
+    struct node_move *move = node->state.move;
+
+    move_close(node);
+    move->pulled = calloc(place_partition_max(node->place), sizeof(*move->pulled));
+    move->given = calloc(place_partition_max(node->place), sizeof(*move->given));
+    move->marks_layout = 0;
+    return move->pulled && move->given;
+}
+
+static void move_booted(struct node *node)
+{
+    if (!node->place)
+        return;
+    node_marks_reset(node);
+    node_handoff_reset(node);
+}
+
+static void move_second(struct node *node)
+{
+    node_new_owner_tick(node);
+    node_ownerless_tick(node);
+    node_cell_tick(node);
+    node_place_label(node);
+}
+
+static void move_load_cell(struct node *node, struct slice key, struct slice body)
+{
+    (void)key;
+    if (body.size == 8 && node->place &&
+        place_hear(node->place, bytes_load_u64(body.data), node->self))
+        node_cell_follow(node);
+}
+
+static void move_purged(struct node *node, uint32_t partition)
+{
+    node->state.move->pulled[partition] = node->state.move->given[partition] =
+        (struct node_marks){.target = 0};
+}
+
+const struct node_subsystem node_move_subsystem = {.state_size = sizeof(struct node_move),
+                                                   .founded = move_founded,
+                                                   .booted = move_booted,
+                                                   .close = move_close,
+                                                   .timer = node_move_tick,
+                                                   .tick = move_second,
+                                                   .sys_prefix = NODE_SYS_CELL,
+                                                   .load = move_load_cell,
+                                                   .purged = move_purged};

@@ -32,7 +32,8 @@ void node_cell_tick(struct node *node);
 /* A page of rows to delete was read. */
 void node_drop_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* A write of a row has ended. */
-void node_drop_stored(struct node *node, const struct node_write *done);
+void node_drop_stored(struct node *node, const struct node_write *done, struct slice row_key,
+                      enum status status);
 
 /* --- node_farewell.c */
 
@@ -104,13 +105,11 @@ void node_lack_follow(struct node *node);
 
 /* Forgets everything: this peer's own part in the layout begins anew. */
 void node_marks_reset(struct node *node);
-/* How many owners are marked. */
-unsigned node_marks_count(const struct node_marks *marks);
 
 /* --- node_owed.c */
 
 /* The row of `sys`, read at a start. */
-void node_owed_row(struct node *node, struct slice body);
+void node_owed_row(struct node *node, struct slice key, struct slice body);
 /* Returns whether garbage collection of a partition need not wait for any peer's handoff. */
 bool node_owed_is_settled(struct node *node, uint32_t partition);
 /* Called each second: queries the peers that have not confirmed their handoff. */
@@ -121,15 +120,11 @@ void node_owed_message(struct node *node, uint64_t peer, const struct message *m
 /* --- node_sequence.c */
 
 /* Reads the stored commit sequences at a start. */
-void node_sequence_row(struct node *node, struct slice body);
+void node_sequence_row(struct node *node, struct slice key, struct slice body);
 /* All of `sys` is read: catches up on the links that were established meanwhile. */
 void node_sequence_booted(struct node *node);
-/* A row was queued for the store. */
-void node_sequence_commit(struct node *node);
 /* Advances the sequence if that is due, and stores what has changed. */
 void node_sequence_tick(struct node *node);
-/* A write has finished. If it held the sequence, announces that to the linked peers. */
-void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status status);
 /* A link is established: sends the peer the last sequence that it announced. */
 void node_sequence_linked(struct node *node, struct node_link *link);
 /* A peer announces its sequence, or returns ours. */
@@ -238,5 +233,22 @@ void node_give_keys(struct node *node, const struct sync_output *asked);
 
 /* A former owner offers what it has left. */
 void node_take_offered(struct node *node, uint64_t peer, const struct message_hand_offer *offer);
+/* This peer may have received a row that it does not own. */
+void node_handoff_wake(struct node *node);
+/* Returns whether a sweep has found no misplaced row since the replica classes last changed. */
+bool node_misplaced_is_swept(const struct node *node);
+/* Handles the outputs of anti-entropy. */
+void node_sync_emit(void *context, const struct sync_output *output);
+
+/* --- node_move_jobs.c */
+bool node_move_job_runs(struct node *node, enum job_kind kind);
+/* Fills in the job of the kind `job->kind`. False: there is none. */
+bool node_move_job(struct node *node, struct result_job *job);
+/* Returns the peer whose move is the cause of a job. */
+uint64_t node_move_job_peer(const struct node *node, enum job_kind kind);
+/* Notes which jobs have begun or ended. */
+void node_jobs_watch(struct node *node);
+/* Returns whether this peer is taking rows from others. */
+bool node_jobs_can_pause(struct node *node);
 
 #endif

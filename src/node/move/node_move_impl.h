@@ -5,6 +5,32 @@
 
 #include "node_move.h"
 
+/* Up to N - W + 1 or W peers of one partition, as their place in the pool of peers + 1. */
+#define NODE_MARKS_MAX (REPLICAS_MAX / 2 + 1)
+struct node_marks {
+    uint16_t peers[NODE_MARKS_MAX];
+    uint32_t target; /* the target set they were gathered under, as a sum; 0 with no peers */
+};
+
+struct node_move {
+    struct node_marks *pulled, *given; /* evidence for a move: one of each per partition, owned */
+    uint64_t marks_layout;             /* the layout they were last trimmed to */
+    uint64_t marks_factors;            /* place_factors when the marks were last reset */
+    instant placed_at;                 /* when this peer became JOINING or LEAVING */
+    uint64_t new_owner_of;             /* the peer by whose move it may own more; 0: none */
+    bool is_leave_done;
+    uint64_t life_write;   /* the last write when it lost promises */
+    uint8_t noted_classes; /* those of node->lost_classes that history knows of */
+};
+
+struct node_rounds {
+    struct node_take takes[SYNC_ROUNDS_MAX];
+    struct node_batch batches[NODE_BATCHES_MAX];
+    const struct node_listed *listed; /* NULL: none */
+    uint32_t asked_seen;              /* node->asked at the last check */
+    uint64_t taken;                   /* bytes of rows merged from other owners since the start */
+};
+
 /* node_move.c */
 bool node_move_is_needed(struct node *node);
 bool node_move_is_complete(struct node *node, enum place_state state);
@@ -43,6 +69,7 @@ bool node_new_owner_all_done(struct node *node);
 void node_lack_tick(struct node *node);
 
 /* node_marks.c */
+unsigned node_marks_count(const struct node_marks *marks);
 void node_marks_trim(struct node *node);
 void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is_given);
 

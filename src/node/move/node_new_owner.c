@@ -12,8 +12,6 @@
 #include "node_move_impl.h"
 #include "gc/node_gc.h"
 
-#define NEW_OWNER_TICK_US INSTANT_S(1)
-
 static unsigned new_owner_state(const struct node *node, uint64_t id8)
 {
     const struct place_record *record = place_find(node->place, id8);
@@ -73,19 +71,17 @@ void node_new_owner_begin(struct node *node)
         (state == PLACE_GONE || state == PLACE_WEIGHING ||
          (state == PLACE_JOINING && node_new_owner_gains(node))))
         new_owner_of = current;
-    if (new_owner_of && new_owner_of != node->new_owner_of)
+    if (new_owner_of && new_owner_of != node->state.move->new_owner_of)
         node_marks_reset(node); /* evidence of another time */
-    node->new_owner_of = new_owner_of;
-    if (node->forget_timer.in_timers.place == 0)
-        heap_set(&node->timers, &node->forget_timer.in_timers, node->now + NEW_OWNER_TICK_US);
+    node->state.move->new_owner_of = new_owner_of;
 }
 
 /* Tells whether we have pulled all we take over by the move of `subject`. Where the list is cut in
  * two nobody takes over anything, but what the other half owns is to be with it. */
 bool node_new_owner_is_done(struct node *node, uint64_t subject)
 {
-    return node->new_owner_of == subject && !node->is_lacking && node_gc_anew_is_saved(node) &&
-           node_move_is_complete(node, PLACE_GONE) &&
+    return node->state.move->new_owner_of == subject && !node->is_lacking &&
+           node_gc_anew_is_saved(node) && node_move_is_complete(node, PLACE_GONE) &&
            (!node_step_parts(node) ||
             (node_handoff_is_clean(node) && node_misplaced_is_clean(node)));
 }
@@ -140,14 +136,14 @@ bool node_new_owner_all_done(struct node *node)
 
 void node_new_owner_tick(struct node *node)
 {
-    uint64_t subject = node->new_owner_of;
+    uint64_t subject = node->state.move->new_owner_of;
 
     node_resize_tick(node);
     if (!subject)
         return;
-    if (new_owner_state(node, subject) == PLACE_GONE && node->forget->wait == FORGET_NOBODY) {
-        node->forget->wait = FORGET_NEW_OWNERS;
-        node->forget->waiting = subject;
+    if (new_owner_state(node, subject) == PLACE_GONE && node->state.forget->wait == FORGET_NOBODY) {
+        node->state.forget->wait = FORGET_NEW_OWNERS;
+        node->state.forget->waiting = subject;
     }
     if (subject != place_current(node->place) || !new_owner_asks(node, subject) ||
         !node_new_owner_all_done(node) || !node_new_owner_is_done(node, subject))

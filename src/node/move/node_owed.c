@@ -13,6 +13,8 @@
  * A row of `sys` records that some partition waits, so all of them wait after a restart. It is
  * committed together with the changed placement record. The row also records lost Paxos promises
  * that were not announced yet (node_lack.c). */
+#include <stdlib.h>
+
 #include "node_move_impl.h"
 
 void node_owed_write(struct node *node)
@@ -25,9 +27,9 @@ void node_owed_write(struct node *node)
 
 static void owed_mark_all(struct node *node)
 {
-    memset(node->owed->partitions, 0xFF, sizeof(node->owed->partitions));
-    node->awaits_handoff = node->owed->is_asking = true;
-    node->owed->round++;
+    memset(node->state.owed->partitions, 0xFF, sizeof(node->state.owed->partitions));
+    node->awaits_handoff = node->state.owed->is_asking = true;
+    node->state.owed->round++;
 }
 
 static uint32_t owed_hash_owners(struct node *node, uint32_t partition)
@@ -47,7 +49,7 @@ static uint32_t owed_hash_owners(struct node *node, uint32_t partition)
  * Checking for a move in progress is not enough, because one that copies nothing ends at once. */
 static bool owed_mark_changed(struct node *node)
 {
-    struct node_owed *owed = node->owed;
+    struct node_owed *owed = node->state.owed;
     bool is_any = false;
 
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
@@ -76,9 +78,9 @@ void node_owed_changed(struct node *node)
 {
     if (node->phase == NODE_READING)
         return;
-    node->places_changed++;
+    node_persist_changed(node, SYNCED_PLACES);
     if (node->config.gc_interval_ms)
-        node->awaits_handoff = node->owed->is_changed = true;
+        node->awaits_handoff = node->state.owed->is_changed = true;
 }
 
 void node_owed_moved(struct node *node)
@@ -87,14 +89,15 @@ void node_owed_moved(struct node *node)
         node->awaits_handoff = !node->awaits_handoff;
         node_owed_write(node);
     }
-    node->owed->is_asking = node->awaits_handoff;
-    node->owed->round++; /* replies for the previous layout do not count */
+    node->state.owed->is_asking = node->awaits_handoff;
+    node->state.owed->round++; /* replies for the previous layout do not count */
 }
 
-void node_owed_row(struct node *node, struct slice body)
+void node_owed_row(struct node *node, struct slice key, struct slice body)
 {
     uint8_t bits = body.size == 1 ? body.data[0] : 0;
 
+    (void)key;
     if (bits & NODE_OWED_ROWS)
         owed_mark_all(node);
     node->is_life_due |= (bits & NODE_OWED_LIFE) != 0;
@@ -102,16 +105,17 @@ void node_owed_row(struct node *node, struct slice body)
 
 bool node_owed_is_settled(struct node *node, uint32_t partition)
 {
-    return !node->owed->is_changed && !(node->owed->partitions[partition / 8] >> partition % 8 & 1);
+    return !node->state.owed->is_changed &&
+           !(node->state.owed->partitions[partition / 8] >> partition % 8 & 1);
 }
 
 void node_owed_tick(struct node *node)
 {
-    struct node_owed *owed = node->owed;
+    struct node_owed *owed = node->state.owed;
     struct message ask = {.kind = MESSAGE_HAND_ASK,
                           .hand_ask = {.layout = place_layout(node->place), .round = owed->round}};
 
-    if (!owed->is_asking || node->is_move_new || owed->is_changed ||
+    if (!owed->is_asking || node_layout_is_new(node) || owed->is_changed ||
         !node_all_said(node, SAID_OWED, owed->round, &ask, &owed->ask_at))
         return;
     memset(owed->partitions, 0, sizeof(owed->partitions));
@@ -153,6 +157,32 @@ void node_owed_message(struct node *node, uint64_t peer, const struct message *m
     }
     none.hand_none.round = message->hand_ask.round;
     /* With the old layout on its disk, this peer could accept writes again after a power loss. */
-    if (node->places_synced == node->places_changed && !owed_is_left(node, peer))
+    if (node_persist_is_synced(node, SYNCED_PLACES) && !owed_is_left(node, peer))
         (void)node_send_plain(node, peer, &none);
 }
+
+static void owed_close(struct node *node)
+{
+    free(node->state.owed->owners);
+}
+
+static bool owed_founded(struct node *node)
+{
+    owed_close(node);
+    node->state.owed->owners = calloc(place_partition_max(node->place), sizeof(uint32_t));
+    return node->state.owed->owners;
+}
+
+static bool owed_delays_gc(struct node *node, enum gc_step step, uint32_t partition, uint64_t peer)
+{
+    (void)peer;
+    return step == GC_STEP_ROUND && !node_owed_is_settled(node, partition);
+}
+
+const struct node_subsystem node_owed_subsystem = {.state_size = sizeof(struct node_owed),
+                                                   .founded = owed_founded,
+                                                   .close = owed_close,
+                                                   .tick = node_owed_tick,
+                                                   .sys_prefix = NODE_SYS_OWED,
+                                                   .load = node_owed_row,
+                                                   .delays_gc = owed_delays_gc};

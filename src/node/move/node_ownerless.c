@@ -108,9 +108,9 @@ void node_ownerless_tick(struct node *node)
     struct candidate *list;
     uint32_t count;
 
-    if (node->is_place_due || !node_is_counted(node) || node->handoffs->drop_open > 0 ||
-        !node_is_ownerless(node) || node->handoffs->layout != place_layout(node->place) ||
-        node->now < node->handoffs->rest_until + SETTLE_US)
+    if (node->is_place_due || !node_is_counted(node) || node->state.handoffs->drop_open > 0 ||
+        !node_is_ownerless(node) || node->state.handoffs->layout != place_layout(node->place) ||
+        node->now < node->state.handoffs->rest_until + SETTLE_US)
         return;
     list = effects_alloc(node->fx, place_count(node->place) * sizeof(*list));
     count = ownerless_list(node, list);

@@ -12,7 +12,7 @@ static void place_changed(struct node *node, const struct place_record *record, 
     struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
 
     /* Our own part in the layout begins anew, or a change of a replication factor does. */
-    if (!peer || place_factors(node->place) != node->marks_factors)
+    if (!peer || place_factors(node->place) != node->state.move->marks_factors)
         node_marks_reset(node);
     node_lists_digest(node);
     node_owed_changed(node);
@@ -21,15 +21,15 @@ static void place_changed(struct node *node, const struct place_record *record, 
     node_trace(node, TRACE_LAYOUT_CHANGED, id8, layout, 0);
     if (record->state != before)
         node_trace(node, TRACE_PLACE_CHANGED, id8, record->state, layout);
-    if (id8 == node->forget->acked && record->state != before &&
+    if (id8 == node->state.forget->acked && record->state != before &&
         (record->state == PLACE_GONE || (record->state == PLACE_OUT && before == PLACE_JOINING)))
-        node->forget->acked_at = node->now; /* the vote may have taken long */
+        node->state.forget->acked_at = node->now; /* the vote may have taken long */
     if (id8 == node->self && record->state == PLACE_OUT && record->by != id8)
         node_gc_was_forgotten(node);
     if (record->state == PLACE_LEAVING && peer)
         peer->sync_at = 0; /* it waits for us to pull what we take over */
     node_move_wake(node);
-    node->above->member_changed(node, id8);
+    node_call_hooks(place_changed, node, id8);
 }
 
 void node_place_received(struct node *node, struct slice bytes)
@@ -167,7 +167,7 @@ void node_place_set(struct node *node, enum place_state state)
 {
     struct place_record record = place_own(node, state);
 
-    node->placed_at = node->now;
+    node->state.move->placed_at = node->now;
     place_put(node, &record);
 }
 
@@ -241,7 +241,7 @@ static void place_change(struct node *node, uint16_t weight, uint64_t cell)
     }
     record.is_begun = record.is_begun && !is_over;
     record.cell = cell;
-    node->placed_at = node->now;
+    node->state.move->placed_at = node->now;
     place_put(node, &record);
 }
 
@@ -315,7 +315,7 @@ void node_place_start(struct node *node)
 
 bool node_drop_defers(struct node *node, struct slice record)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoffs *handoffs = node->state.handoffs;
     size_t had = handoffs->later ? handoffs->later->size : 0;
     struct blob *grown;
 

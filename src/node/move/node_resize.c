@@ -39,7 +39,7 @@ static bool resize_has_quorums(struct node *node, unsigned replicas)
             continue;
         peers++;
         down += !resize_can_copy(node, id_prefix(&record->id)) ||
-                node->above->recovers(node, id_prefix(&record->id));
+                node_available_is_recovering(node, id_prefix(&record->id));
     }
     return 2 * down < (replicas < peers ? replicas : peers);
 }
@@ -106,7 +106,7 @@ void node_resize_tick(struct node *node)
 
     /* After a restart or a partition, we must first learn whether we were forgotten ourselves: a
      * new record would override that. */
-    if (!own || place_factors(node->place) == 0 || !node->forget->has_majority ||
+    if (!own || place_factors(node->place) == 0 || !node->state.forget->has_majority ||
         node->now < node->majority_since + 2 * profile_numbers(node->config.profile)->differ_us)
         return;
     if (own->resize.replicas == 0) {
@@ -118,7 +118,7 @@ void node_resize_tick(struct node *node)
         has_gone |= place_at(node->place, i)->state == PLACE_GONE;
     if (place_cell(node->place)->epoch > 0) /* the cluster has split while the change waited */
         node_resize_cancel(node);
-    else if (own->is_begun && has_gone && node->handoffs->drop_open == 0)
+    else if (own->is_begun && has_gone && node->state.handoffs->drop_open == 0)
         node_place_resize(node, own->resize); /* that peer may be the only future replica */
 }
 
@@ -156,7 +156,7 @@ void node_resize_verify(struct node *node)
 bool node_resize_has_copied(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
-    unsigned sources = node_marks_count(&node->pulled[partition]), up = 0, full, needed;
+    unsigned sources = node_marks_count(&node->state.move->pulled[partition]), up = 0, full, needed;
     int rank;
 
     place_owners(node->place, partition, &owners);

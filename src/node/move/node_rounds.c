@@ -28,10 +28,10 @@ static void rounds_pace(struct node *node)
 {
     const struct node_config *config = &node->config;
     bool is_moving = place_is_moving(node->place) || node->is_lacking;
-    bool has_clients = node->asked != node->asked_seen;
+    bool has_clients = node->asked != node->state.rounds->asked_seen;
     uint64_t rate = is_moving ? config->rebalance_rate : config->sync_rate;
 
-    node->asked_seen = node->asked;
+    node->state.rounds->asked_seen = node->asked;
     rate = is_moving && node_moves_are_paused(node) ? 0 : rate ? rate : UINT64_MAX;
     sync_rate(node->sync, rate,
               !has_clients ? 0
@@ -89,7 +89,7 @@ void node_rounds_restart(struct node *node)
         peer->zone_tries =
             peer->id8 == node->self || node_peer_is_remote(node, peer->id8) ? 0 : SYNC_ZONE_TRIES;
     }
-    heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
+    node_wake(node, SUBSYSTEM_ROUNDS, node->now);
 }
 
 /* Returns whether rounds with other zones have to wait. A new replica copies from its own zone
@@ -102,7 +102,7 @@ static bool rounds_stay_in_zone(struct node *node)
         if (peer->zone_tries > 0 && rounds_pulls_from(node, peer))
             return true;
     }
-    return node->is_move_new; /* node_rounds_restart may be about to be called */
+    return node_layout_is_new(node); /* node_rounds_restart may be about to be called */
 }
 
 /* Begins the next round that is due. Rounds run one at a time, so that no row is fetched twice, and
@@ -137,12 +137,12 @@ static void rounds_begin(struct node *node)
 
 void node_sync_tick(struct node *node)
 {
-    if (!node->sync || !node_is_counted(node) || node_move_prepares(node, &node->sync_timer))
+    if (!node->sync || !node_is_counted(node) || node_move_prepares(node, SUBSYSTEM_ROUNDS))
         return;
     rounds_pace(node);
     if (rounds_owns(node, node->self))
         rounds_begin(node);
-    heap_set(&node->timers, &node->sync_timer.in_timers, rounds_next(node));
+    node_wake(node, SUBSYSTEM_ROUNDS, rounds_next(node));
 }
 
 /* The sum is a pass over all partitions, and there are four a ping: it is kept while it holds. */
@@ -220,8 +220,8 @@ void node_sync_done(struct node *node, const struct sync_output *done)
         peer->sync_at = node->now + prng_jitter(&node->prng, SYNC_MOVING_US, 25);
     else if (peer && done->differed > 0 && peer->sync_at <= node->now)
         peer->sync_at = node->now + 2 * SYNC_TICK_US; /* the peer's round needs a gap in ours */
-    heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
-    heap_set(&node->timers, &node->move_timer.in_timers, node->now);
+    node_wake(node, SUBSYSTEM_ROUNDS, node->now);
+    node_wake(node, SUBSYSTEM_MOVE, node->now);
 }
 
 void node_sync_fact(struct node *node, const struct sync_output *fact)
@@ -237,3 +237,33 @@ void node_sync_fact(struct node *node, const struct sync_output *fact)
     node_marks_trim(node);
     node_marks_add(node, fact->partition, fact->peer, is_given);
 }
+
+static void rounds_close(struct node *node)
+{
+    for (unsigned i = 0; i < NODE_BATCHES_MAX; i++)
+        buffer_close(&node->state.rounds->batches[i].items);
+}
+
+static void rounds_probe(struct node *node, uint64_t to, struct message *message)
+{
+    *(message->kind == MESSAGE_PING ? &message->ping.rows : &message->ack.rows) =
+        node_rows_told(node, to);
+}
+
+static void rounds_rank_changed(struct node *node, const struct swim_output *change)
+{
+    struct node_peer *peer = node_peer(node, change->id8);
+
+    if (change->rank != RANK_ALIVE || !peer || change->old_rank == RANK_SUSPECT)
+        return;
+    peer->sync_at = 0; /* it may have missed writes, and so may we */
+    if (change->old_rank == RANK_DEAD)
+        node_trail_begin(node, change->id8);
+    node_wake(node, SUBSYSTEM_ROUNDS, node->now);
+}
+
+const struct node_subsystem node_rounds_subsystem = {.state_size = sizeof(struct node_rounds),
+                                                     .close = rounds_close,
+                                                     .timer = node_sync_tick,
+                                                     .probe = rounds_probe,
+                                                     .rank_changed = rounds_rank_changed};

@@ -18,7 +18,7 @@ enum { RECOVERY_NONE, RECOVERY_ROLLED_BACK, RECOVERY_UNPURGED };
 
 static void sequence_encode(struct node *node, struct writer *out)
 {
-    const struct node_sequence *own = node->sequence;
+    const struct node_sequence *own = node->state.sequence;
     bool is_older = own->is_rolled_back || (node->has_unpurged && node->is_outdated);
 
     write_u8(out, is_older             ? RECOVERY_ROLLED_BACK
@@ -40,12 +40,13 @@ static void sequence_encode(struct node *node, struct writer *out)
     }
 }
 
-void node_sequence_row(struct node *node, struct slice body)
+void node_sequence_row(struct node *node, struct slice key, struct slice body)
 {
-    struct node_sequence *own = node->sequence;
+    struct node_sequence *own = node->state.sequence;
     struct reader in = reader_over(body);
     uint8_t recovery = read_u8(&in), count;
 
+    (void)key;
     own->is_rolled_back = recovery == RECOVERY_ROLLED_BACK;
     node->is_outdated |= own->is_rolled_back;
     node->has_unpurged = recovery == RECOVERY_UNPURGED;
@@ -69,7 +70,7 @@ void node_sequence_row(struct node *node, struct slice body)
 
 static void sequence_advance(struct node *node)
 {
-    struct node_sequence *own = node->sequence;
+    struct node_sequence *own = node->state.sequence;
     uint64_t from = own->last, stamp = node_stamp(node);
 
     own->last = stamp > from ? stamp : from + 1;
@@ -85,9 +86,28 @@ static void sequence_advance(struct node *node)
     own->gaps[own->gap_count++].to = own->last;
 }
 
+static void sequence_stored(struct node *node, const struct node_write *write, enum status status)
+{
+    struct node_sequence *own = node->state.sequence;
+    struct message message = {.kind = MESSAGE_SEQUENCE, .sequence = {.own = own->saved}};
+
+    ensure(write->ticket == own->ticket);
+    own->ticket = 0;
+    own->is_dirty |= status != STATUS_OK;
+    if (status != STATUS_OK || own->announced == own->saved)
+        return;
+    own->announced = own->saved;
+    list_for_each (&node->peer_list, at) {
+        const struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
+
+        if (peer->link && peer->link->state == LINK_READY)
+            (void)node_send_plain(node, peer->id8, &message);
+    }
+}
+
 static void sequence_save(struct node *node)
 {
-    struct node_sequence *own = node->sequence;
+    struct node_sequence *own = node->state.sequence;
     struct store_row *row;
     struct node_write *write;
     struct writer out;
@@ -106,39 +126,22 @@ static void sequence_save(struct node *node)
     if (!write)
         return; /* the next commit or tick tries again */
     own->ticket = write->ticket;
+    write->done = sequence_stored;
     own->saved = own->last;
     own->is_dirty = false;
 }
 
-void node_sequence_commit(struct node *node)
+static void sequence_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                                const struct crdt_object *object)
 {
-    node->sequence->has_commits = true;
+    (void)write, (void)row_key, (void)object;
+    node->state.sequence->has_commits = true;
     sequence_save(node);
-}
-
-void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status status)
-{
-    struct node_sequence *own = node->sequence;
-    struct message message = {.kind = MESSAGE_SEQUENCE, .sequence = {.own = own->saved}};
-
-    if (write_ticket != own->ticket)
-        return;
-    own->ticket = 0;
-    own->is_dirty |= status != STATUS_OK;
-    if (status != STATUS_OK || own->announced == own->saved)
-        return;
-    own->announced = own->saved;
-    list_for_each (&node->peer_list, at) {
-        const struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
-
-        if (peer->link && peer->link->state == LINK_READY)
-            (void)node_send_plain(node, peer->id8, &message);
-    }
 }
 
 void node_sequence_lost(struct node *node)
 {
-    node->sequence->is_rolled_back = node->sequence->is_dirty = true;
+    node->state.sequence->is_rolled_back = node->state.sequence->is_dirty = true;
     node_outdated(node, 0);
     node_move_wake(node);
     sequence_save(node);
@@ -147,7 +150,7 @@ void node_sequence_lost(struct node *node)
 /* Starts a recovery if another peer remembers a sequence that this disk has not written. */
 static void sequence_check(struct node *node, uint64_t seen)
 {
-    struct node_sequence *own = node->sequence;
+    struct node_sequence *own = node->state.sequence;
     bool is_lost = seen > own->last;
 
     for (unsigned i = 0; i < own->gap_count; i++)
@@ -173,14 +176,14 @@ void node_sequence_tick(struct node *node)
 {
     if (node->has_unpurged && !node->is_recovering && !sequence_owns_outdated(node)) {
         node->has_unpurged = false;
-        node->sequence->is_dirty = true;
+        node->state.sequence->is_dirty = true;
     }
     sequence_save(node);
 }
 
 void node_sequence_recovered(struct node *node)
 {
-    struct node_sequence *own = node->sequence;
+    struct node_sequence *own = node->state.sequence;
 
     node->has_unpurged = sequence_owns_outdated(node);
     if (own->last == 0 && !own->is_rolled_back && !node->has_unpurged)
@@ -228,6 +231,13 @@ void node_sequence_message(struct node *node, uint64_t id8, const struct message
     sequence_check(node, message->seen);
     if (message->own > peer->sequence) {
         peer->sequence = message->own;
-        node->sequence->is_dirty = true;
+        node->state.sequence->is_dirty = true;
     }
 }
+
+const struct node_subsystem node_sequence_subsystem = {.state_size = sizeof(struct node_sequence),
+                                                       .sys_prefix = NODE_SYS_SEQUENCE,
+                                                       .load = node_sequence_row,
+                                                       .save = node_sequence_tick,
+                                                       .row_queued = sequence_row_queued,
+                                                       .linked = node_sequence_linked};

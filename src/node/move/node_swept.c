@@ -38,7 +38,7 @@ bool node_classes_are_settled(struct node *node)
 
     if (version == 0)
         return true;
-    return node_all_said(node, SAID_SWEPT, version, &ask, &node->misplaced->ask_at) &&
+    return node_all_said(node, SAID_SWEPT, version, &ask, &node->state.misplaced->ask_at) &&
            node_misplaced_is_clean(node);
 }
 

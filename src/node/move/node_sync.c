@@ -30,7 +30,7 @@ void node_leaf_list(struct node *node, const struct sync_output *ask)
         write_u8(&after, 0);
         range.from = writer_done(&after);
     }
-    read = node_read_start(node, READ_LEAF, &range);
+    read = node_read_start(node, node_leaf_loaded, &range);
     if (!read) {
         struct sync_page none = {.status = STATUS_OVERLOAD, .is_last = true};
 
@@ -63,7 +63,7 @@ void node_leaf_loaded(struct node *node, struct node_read *read, const struct ev
     if (node_partition_is_quarantined(node, read->partition))
         status = STATUS_CORRUPT; /* what is listed is not all that was acknowledged */
     *listed = (struct node_listed){.rows = event->loaded.rows, .count = count, .gc = read->gc};
-    node->listed = count == event->loaded.count ? listed : NULL;
+    node->state.rounds->listed = count == event->loaded.count ? listed : NULL;
 
     struct sync_page page = {.status = status == STATUS_END ? STATUS_OK : status,
                              .rows = rows,
@@ -72,6 +72,8 @@ void node_leaf_loaded(struct node *node, struct node_read *read, const struct ev
 
     sync_listed(node->sync, node->now, (uint32_t)read->request, &page);
     node_read_end(node, read);
+    node_run_deferred(node); /* while the rows of the event can still be given */
+    node->state.rounds->listed = NULL;
 }
 
 /* --- batches */
@@ -79,11 +81,11 @@ void node_leaf_loaded(struct node *node, struct node_read *read, const struct ev
 static struct node_batch *batch_new(struct node *node)
 {
     for (unsigned i = 0; i < NODE_BATCHES_MAX; i++) {
-        if (node->batches[i].is_active)
+        if (node->state.rounds->batches[i].is_active)
             continue;
-        node->batches[i] = (struct node_batch){.is_active = true};
-        buffer_init(&node->batches[i].items, GIVE_BYTES_MAX + GIVE_NAMES_MAX);
-        return &node->batches[i];
+        node->state.rounds->batches[i] = (struct node_batch){.is_active = true};
+        buffer_init(&node->state.rounds->batches[i].items, GIVE_BYTES_MAX + GIVE_NAMES_MAX);
+        return &node->state.rounds->batches[i];
     }
     return NULL;
 }
@@ -150,7 +152,7 @@ static void batch_give(struct node_batch *batch, struct slice row_key, struct sl
 void node_batch_row(struct node *node, struct node_task *task, enum status status,
                     struct slice object)
 {
-    struct node_batch *batch = &node->batches[task->row.batch];
+    struct node_batch *batch = &node->state.rounds->batches[task->row.batch];
 
     ensure(batch->is_active && batch->open > 0);
     if (batch->is_give) {
@@ -170,7 +172,8 @@ static bool batch_carry(struct node *node, struct node_batch *batch, struct slic
                         struct slice object)
 {
     batch->open++;
-    if (node_misplaced_carry(node, row_key, object, (uint16_t)(batch - node->batches + 1)))
+    if (node_misplaced_carry(node, row_key, object,
+                             (uint16_t)(batch - node->state.rounds->batches + 1)))
         return true;
     batch->open--;
     return false;
@@ -199,7 +202,7 @@ static bool batch_start(struct node *node, struct node_batch *batch, struct slic
     if (!task)
         return false;
     task->hash_prefix = prefix;
-    task->row.batch = (uint16_t)(batch - node->batches);
+    task->row.batch = (uint16_t)(batch - node->state.rounds->batches);
     task->origin = batch->peer;
     task->gc = batch->gc;
     batch->open++;
@@ -246,7 +249,7 @@ void node_merge_items(struct node *node, const struct sync_output *pulled)
     }
     metric_add(&node->metrics, METRIC_SYNC_REPAIRED, rows);
     if (place_is_moving(node->place) || node->is_lacking) {
-        node->taken += pulled->items.size;
+        node->state.rounds->taken += pulled->items.size;
         metric_add(&node->metrics, METRIC_REBALANCE_IN, pulled->items.size);
         if (peer)
             peer->flows.now.moved += (uint32_t)pulled->items.size;
@@ -276,7 +279,7 @@ static uint32_t give_partition(struct node *node, struct slice keys)
 static bool give_listed(struct node *node, struct node_batch *batch, struct slice row_key,
                         uint32_t *at)
 {
-    const struct node_listed *listed = node->listed;
+    const struct node_listed *listed = node->state.rounds->listed;
 
     if (!listed || listed->gc != batch->gc)
         return false; /* a row that was collected since must not be given under the new epoch */
@@ -317,4 +320,58 @@ void node_give_keys(struct node *node, const struct sync_output *asked)
     }
     batch->is_filled = true;
     batch_settle(node, batch);
+}
+
+static void sync_output(struct node *node, const void *deferred)
+{
+    const struct sync_output *fact = deferred;
+
+    switch (fact->kind) {
+    case SYNC_LIST:
+        node_leaf_list(node, fact);
+        break;
+    case SYNC_GIVE:
+        node_give_keys(node, fact);
+        break;
+    case SYNC_MERGE:
+        node_merge_items(node, fact);
+        break;
+    case SYNC_BALLOT:
+        node_gc_heard(node, fact->peer, fact->partition, fact->items, NULL);
+        break;
+    case SYNC_LAYOUT:
+        node_table_soon(node, fact->peer);
+        break;
+    case SYNC_ROUND_DONE:
+        node_sync_done(node, fact);
+        break;
+    case SYNC_SEND:
+    case SYNC_PULLED:
+    case SYNC_GIVEN:
+        break;
+    }
+}
+
+void node_sync_emit(void *context, const struct sync_output *output)
+{
+    struct node *node = context;
+    struct sync_output *fact;
+
+    if (output->kind == SYNC_SEND) {
+        struct message message = *output->message;
+
+        if (message.kind == MESSAGE_AE_DIFF)
+            message.ae_diff.floor = node->history.floor;
+        (void)node_send_plain(node, output->peer, &message);
+        return;
+    }
+    if (output->kind == SYNC_PULLED || output->kind == SYNC_GIVEN) {
+        node_sync_fact(node, output);
+        return;
+    }
+    fact = node_defer(node, sync_output, sizeof(*fact));
+    *fact = *output;
+    fact->after = effects_copy(node->fx, output->after);
+    fact->keys = effects_copy(node->fx, output->keys);
+    fact->items = effects_copy(node->fx, output->items);
 }

@@ -7,8 +7,8 @@
 static struct node_take *take_find(struct node *node, uint64_t peer)
 {
     for (unsigned i = 0; i < SYNC_ROUNDS_MAX; i++)
-        if (node->takes[i].peer == peer)
-            return &node->takes[i];
+        if (node->state.rounds->takes[i].peer == peer)
+            return &node->state.rounds->takes[i];
     return NULL;
 }
 

@@ -38,7 +38,7 @@ static bool turn_is_agreed(struct node *node)
 /* Begins our move when it is our turn. */
 void node_turn_tick(struct node *node)
 {
-    if (place_next(node->place, node->self) != node->self || node->handoffs->drop_open > 0)
+    if (place_next(node->place, node->self) != node->self || node->state.handoffs->drop_open > 0)
         return;
     if ((place_is_step(node->place, node->self) && place_factors(node->place) != 0) ||
         (node_resize_own(node).replicas > 0 && place_cell(node->place)->epoch > 0))

@@ -47,7 +47,8 @@ void node_evict_delete(struct evictor *evictor)
 
 void node_evict_wake(struct node *node, const struct evictor *evictor)
 {
-    node_quota_wake(node, evictor->retry_at > node->now ? evictor->retry_at : node->now);
+    node_wake_by(node, SUBSYSTEM_QUOTAS,
+                 evictor->retry_at > node->now ? evictor->retry_at : node->now);
 }
 
 void node_evict_summed(struct node *node, struct node_quota *quota, const struct message_used *sum)
@@ -85,8 +86,8 @@ static void evict_release(const struct node *node, struct evictor *evictor,
 /* Finds the namespace of an eviction. NULL: its settings have changed, or it has timed out. */
 static struct evictor *evict_owner(const struct node *node, uint64_t read_id, uint32_t at)
 {
-    for (uint32_t i = 0; node->quotas && i < node->quotas->count; i++) {
-        struct evictor *evictor = node->quotas->items[i].evictor;
+    for (uint32_t i = 0; node->state.quotas && i < node->state.quotas->count; i++) {
+        struct evictor *evictor = node->state.quotas->items[i].evictor;
 
         if (evictor && at < EVICT_VICTIMS_MAX && evictor->victims[at].ticket == read_id)
             return evictor;
@@ -157,9 +158,7 @@ static bool evict_read(struct node *node, struct evictor *evictor, uint32_t at, 
     until[range.until.size - 1]++;
     if (passed.size > 0)
         from[range.from.size++] = 1; /* its elements continue with 0 */
-    read = pool_used(&node->reads) < node->reads.capacity / 2
-               ? node_read_start(node, READ_QUOTA, &range)
-               : NULL;
+    read = node_reads_are_few(node) ? node_read_start(node, node_quota_loaded, &range) : NULL;
     if (!read)
         return false;
     read->request = at;
@@ -228,7 +227,7 @@ static struct evict_entry *evict_sample(const struct node *node, struct evictor 
         struct evict_entry *entry = &index->slots[evictor->cursor++ & (index->capacity - 1)];
 
         if (entry->state != EVICT_ALLOWED || (entry->is_victim && !with_victims) ||
-            !node_quota_is_ours(node->quotas, node_evict_partition(node, entry->id)))
+            !node_quota_is_ours(node->state.quotas, node_evict_partition(node, entry->id)))
             continue;
         keys++;
         if (!oldest || now - entry->used > now - oldest->used)
@@ -315,10 +314,10 @@ void node_evict_tick(struct node *node, struct node_quota *quota)
     if (evictor->use_count > 0 && node->now >= evictor->uses_due)
         node_evict_uses_send(node, quota);
     else if (evictor->use_count > 0)
-        node_quota_wake(node, evictor->uses_due);
+        node_wake_by(node, SUBSYSTEM_QUOTAS, evictor->uses_due);
     excess = node_evict_excess(node, quota);
     if (node->now >= evictor->retry_at)
         evict_some(node, quota, excess);
     if (excess > 0)
-        node_quota_wake(node, node->now + RETRY_US);
+        node_wake_by(node, SUBSYSTEM_QUOTAS, node->now + RETRY_US);
 }

@@ -116,14 +116,14 @@ uint64_t node_evict_pinned(const struct node *node, const struct evictor *evicto
     uint64_t bytes = 0;
 
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
-        if (node_quota_is_ours(node->quotas, p))
+        if (node_quota_is_ours(node->state.quotas, p))
             bytes += evictor->pinned[p];
     return bytes;
 }
 
 void node_evict_refill(struct node *node, struct evictor *evictor)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     struct evict_index *index = &evictor->index;
     uint32_t candidates = 0;
 

@@ -31,11 +31,11 @@ void node_evict_note_use(struct node *node, const struct op *op)
     id = node_evict_id(node_key_prefix(node, op->ns, store_name_key(op->key)), op->key);
     use_touch(node, evictor, id);
     if (!node_key_is_in_cell(node, id & EVICT_PREFIX_MASK) ||
-        node_quota_is_ours(node->quotas, node_evict_partition(node, id)))
+        node_quota_is_ours(node->state.quotas, node_evict_partition(node, id)))
         return;
     if (evictor->use_count == 0) {
         evictor->uses_due = node->now + USES_DELAY_US;
-        node_quota_wake(node, evictor->uses_due);
+        node_wake_by(node, SUBSYSTEM_QUOTAS, evictor->uses_due);
     }
     evictor->uses[evictor->use_count++] = id;
     if (evictor->use_count == EVICT_USES_MAX)

@@ -16,15 +16,16 @@
 
 struct node_quota *node_quota_named(const struct node *node, uint64_t name)
 {
-    for (uint32_t i = 0; node->quotas && i < node->quotas->count; i++)
-        if (node->quotas->items[i].name == name)
-            return &node->quotas->items[i];
+    for (uint32_t i = 0; node->state.quotas && i < node->state.quotas->count; i++)
+        if (node->state.quotas->items[i].name == name)
+            return &node->state.quotas->items[i];
     return NULL;
 }
 
 struct node_quota *node_quota_of(const struct node *node, struct slice ns)
 {
-    return node->quotas ? node_quota_named(node, place_spaces_name_hash(node->spaces, ns)) : NULL;
+    return node->state.quotas ? node_quota_named(node, place_spaces_name_hash(node->spaces, ns))
+                              : NULL;
 }
 
 struct node_quota *node_quota_of_row(const struct node *node, struct slice row_key)
@@ -32,7 +33,7 @@ struct node_quota *node_quota_of_row(const struct node *node, struct slice row_k
     struct row row = {0};
     uint64_t prefix;
 
-    if (!node->quotas || store_key_split(row_key, &prefix, &row.ns, &row.name) != STATUS_OK)
+    if (!node->state.quotas || store_key_split(row_key, &prefix, &row.ns, &row.name) != STATUS_OK)
         return NULL;
     return row_is_retry(&row) ? NULL : node_quota_of(node, row.ns);
 }
@@ -46,7 +47,7 @@ static void quota_free(struct node_quota *quota)
 
 static void quota_add(struct node *node, struct slice ns, const struct space_settings *settings)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     struct node_quota *quota = node_quota_of(node, ns);
 
     /* The policy determines which rows count, so a new one starts a new count. */
@@ -80,57 +81,57 @@ void node_quota_follow(struct node *node)
 {
     uint32_t count = node->spaces ? place_spaces_count(node->spaces) : 0;
 
-    for (uint32_t i = 0; node->quotas && i < node->quotas->count; i++)
-        node->quotas->items[i].limit = 0;
+    for (uint32_t i = 0; node->state.quotas && i < node->state.quotas->count; i++)
+        node->state.quotas->items[i].limit = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
 
-        if (record->settings.quota == 0 || (node->quotas && node->quotas->count == NAMESPACES_MAX &&
-                                            !node_quota_of(node, quota_name(record))))
+        if (record->settings.quota == 0 ||
+            (node->state.quotas && node->state.quotas->count == NAMESPACES_MAX &&
+             !node_quota_of(node, quota_name(record))))
             continue;
-        if (!node->quotas)
-            node->quotas = calloc(1, sizeof(*node->quotas));
-        if (node->quotas)
+        if (!node->state.quotas)
+            node->state.quotas = calloc(1, sizeof(*node->state.quotas));
+        if (node->state.quotas)
             quota_add(node, quota_name(record), &record->settings);
     }
-    if (!node->quotas)
+    if (!node->state.quotas)
         return;
-    for (uint32_t i = node->quotas->count; i-- > 0;) {
-        struct node_quota *quota = &node->quotas->items[i];
+    for (uint32_t i = node->state.quotas->count; i-- > 0;) {
+        struct node_quota *quota = &node->state.quotas->items[i];
 
         if (quota->limit > 0)
             continue;
         quota_free(quota);
-        *quota = node->quotas->items[--node->quotas->count];
+        *quota = node->state.quotas->items[--node->state.quotas->count];
     }
-    if (node->quotas->count == 0) {
+    if (node->state.quotas->count == 0) {
         node_quota_reset(node);
         return;
     }
-    node->quotas->timer.kind = TIMER_QUOTA;
-    heap_set(&node->timers, &node->quotas->timer.in_timers, node->now);
+    node_wake(node, SUBSYSTEM_QUOTAS, node->now);
 }
 
 void node_quota_reset(struct node *node)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
 
     if (!quotas)
         return;
     for (uint32_t i = 0; i < quotas->count; i++)
         quota_free(&quotas->items[i]);
-    heap_remove(&node->timers, &quotas->timer.in_timers);
+    node_wake(node, SUBSYSTEM_QUOTAS, INSTANT_NEVER);
     blob_drop(&quotas->cursor);
     free(quotas);
-    node->quotas = NULL;
+    node->state.quotas = NULL;
 }
 
 void node_quota_tick(struct node *node)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
 
     ensure(quotas && quotas->count > 0);
-    heap_set(&node->timers, &quotas->timer.in_timers, node->now + INSTANT_S(1));
+    node_wake(node, SUBSYSTEM_QUOTAS, node->now + INSTANT_S(1));
     for (uint32_t i = 0; i < quotas->count; i++) {
         struct evictor *evictor = quotas->items[i].evictor;
 
@@ -141,25 +142,17 @@ void node_quota_tick(struct node *node)
         evictor->is_active = !node_history_is_set(node, node_evict_ns(evictor)) &&
                              !node_space_is_moving(node, node_evict_ns(evictor));
     }
-    if (!node_is_counted(node) || node_move_prepares(node, &quotas->timer))
+    if (!node_is_counted(node) || node_move_prepares(node, SUBSYSTEM_QUOTAS))
         return;
     node_quota_count(node);
     node_quota_sum(node);
-    heap_set(&node->timers, &quotas->timer.in_timers,
-             quotas->is_running && !quotas->is_reading
-                 ? instant_min(quotas->page_at, quotas->sum_at)
-                 : quotas->sum_at);
+    node_wake(node, SUBSYSTEM_QUOTAS,
+              quotas->is_running && !quotas->is_reading
+                  ? instant_min(quotas->page_at, quotas->sum_at)
+                  : quotas->sum_at);
     for (uint32_t i = 0; i < quotas->count; i++)
         if (quotas->items[i].evictor)
             node_evict_tick(node, &quotas->items[i]);
-}
-
-void node_quota_wake(struct node *node, instant at)
-{
-    struct heap_node *timer = &node->quotas->timer.in_timers;
-
-    if (timer->place == 0 || at < timer->when)
-        heap_set(&node->timers, timer, at);
 }
 
 /* --- a write */
@@ -271,3 +264,29 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
     quota->used = quota->used + after > before ? quota->used + after - before : 0;
     return STATUS_OK;
 }
+
+bool node_has_quotas(const struct node *node)
+{
+    return node->state.quotas;
+}
+
+static void quotas_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                              const struct crdt_object *object)
+{
+    write->is_evictable = node_evict_permits_row(node, row_key, object);
+}
+
+static void quotas_space_changed(struct node *node, const struct space_record *record,
+                                 bool is_received)
+{
+    (void)record, (void)is_received;
+    node_quota_follow(node);
+}
+
+const struct node_subsystem node_quotas_subsystem = {.booted = node_quota_follow,
+                                                     .close = node_quota_reset,
+                                                     .timer = node_quota_tick,
+                                                     .row_queued = quotas_row_queued,
+                                                     .row_stored = node_quota_stored,
+                                                     .row_collected = node_quota_collected,
+                                                     .space_changed = quotas_space_changed};

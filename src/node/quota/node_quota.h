@@ -6,7 +6,7 @@
  *   a write             node_quota.c        is it more than there is room for?
  *   eviction            node_evict.h        deletes the least recently used keys instead
  *
- * Where no namespace has a quota there is nothing of all this: node->quotas is NULL. */
+ * Where no namespace has a quota there is nothing of all this. */
 #ifndef GOSSAMER_NODE_QUOTA_H
 #define GOSSAMER_NODE_QUOTA_H
 
@@ -45,7 +45,6 @@ struct node_quota {
 struct node_quotas {
     struct node_quota items[NAMESPACES_MAX];
     uint32_t count;
-    struct node_timer timer;
     /* node_quota_sum.c */
     instant sum_at;                /* next word to the others */
     uint64_t basis;                /* what `ours` follows from; 0: it is to be made */
@@ -69,6 +68,7 @@ struct node_quotas {
 void node_quota_follow(struct node *node);
 /* node_quota_reset forgets them, with all that was counted. */
 void node_quota_reset(struct node *node);
+bool node_has_quotas(const struct node *node);
 /* Counts what has to be counted, and tells the others. */
 void node_quota_tick(struct node *node);
 /* node_quota_used tells how much a namespace holds in the whole cluster, as far as we know. */
@@ -90,10 +90,10 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
 /* --- node_quota_count.c */
 
 /* Counts a write of a row that has been committed. */
-void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key);
+void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                       enum status status);
 /* Counts a row that garbage collection has removed. `is_dead`: it was a tombstone. */
-void node_quota_collected(struct node *node, uint32_t partition, struct slice row_key, size_t bytes,
-                          bool is_dead);
+void node_quota_collected(struct node *node, const struct node_collected *collected);
 /* node_quota_recount has a partition counted again: a row in it is damaged. */
 void node_quota_recount(struct node *node, uint32_t partition);
 /* A page of rows to count was read. */
@@ -127,7 +127,7 @@ void node_spent_tell(struct node *node, const struct event *event);
 void node_spent_message(struct node *node, uint64_t peer, const struct message_spent *spent);
 /* Empties the proxy's cache if a member has died, left or restarted, because its undelivered
  * invalidations are lost. `old_rank` is -1 for a new member. */
-void node_spent_member(struct node *node, uint64_t id8, int old_rank);
+void node_spent_member(struct node *node, const struct swim_output *change);
 /* Called once a second. With cells, it resends invalidations, because a peer without a proxy passes
  * them on too. */
 void node_spent_tick(struct node *node);

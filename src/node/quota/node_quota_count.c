@@ -27,7 +27,7 @@ static size_t count_bytes(const struct node_quota *quota, struct slice row_key, 
 
 static void count_change(struct node *node, struct node_quota *quota, const struct quota_row *row)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
 
     node_quota_change(quotas, quota, row->partition, (uint64_t)row->after - row->before);
     if (quota->evictor)
@@ -40,35 +40,35 @@ static void count_change(struct node *node, struct node_quota *quota, const stru
         quotas->is_changed = true;
 }
 
-void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key)
+void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                       enum status status)
 {
     struct node_quota *quota = node_quota_of_row(node, row_key);
     struct quota_row row = {
         .key = row_key, .partition = write->partition, .is_evictable = write->is_evictable};
 
-    if (!quota)
+    if (!quota || status != STATUS_OK)
         return;
     row.before = count_bytes(quota, row_key, write->had_bytes, write->was_dead);
     row.after = write->is_delete ? 0 : count_bytes(quota, row_key, write->bytes, write->is_dead);
     count_change(node, quota, &row);
 }
 
-void node_quota_collected(struct node *node, uint32_t partition, struct slice row_key, size_t bytes,
-                          bool is_dead)
+void node_quota_collected(struct node *node, const struct node_collected *collected)
 {
-    struct node_quota *quota = node_quota_of_row(node, row_key);
-    struct quota_row row = {.key = row_key, .partition = partition};
+    struct node_quota *quota = node_quota_of_row(node, collected->key);
+    struct quota_row row = {.key = collected->key, .partition = collected->partition};
 
-    if (!quota)
+    if (!quota || collected->status != STATUS_OK)
         return;
-    row.before = count_bytes(quota, row_key, bytes, is_dead);
+    row.before = count_bytes(quota, row.key, collected->bytes, collected->is_dead);
     count_change(node, quota, &row);
 }
 
 void node_quota_recount(struct node *node, uint32_t partition)
 {
-    if (node->quotas)
-        node->quotas->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
+    if (node->state.quotas)
+        node->state.quotas->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
 }
 
 /* --- a partition */
@@ -99,7 +99,7 @@ static void count_end(struct node_quotas *quotas)
 /* Counts everything that is there: the partitions that hold a row. */
 static void count_all(struct node *node)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     uint32_t partitions = place_partition_max(node->place);
 
     quotas->is_due = quotas->is_running = quotas->is_reading = false;
@@ -121,8 +121,8 @@ static void count_all(struct node *node)
 /* Nothing is left to count. */
 static void count_is_over(struct node *node)
 {
-    for (uint32_t i = 0; i < node->quotas->count; i++) {
-        struct node_quota *quota = &node->quotas->items[i];
+    for (uint32_t i = 0; i < node->state.quotas->count; i++) {
+        struct node_quota *quota = &node->state.quotas->items[i];
 
         if (!quota->is_counted)
             node_trace(node, TRACE_QUOTA_COUNTED, quota->name, quota->part, 0);
@@ -134,8 +134,9 @@ static void count_is_over(struct node *node)
 
 static void count_page(struct node *node)
 {
-    struct node_quotas *quotas = node->quotas;
-    struct node_read *read = node_read_counted(node, READ_QUOTA, quotas->partition, quotas->cursor);
+    struct node_quotas *quotas = node->state.quotas;
+    struct node_read *read =
+        node_read_counted(node, node_quota_loaded, quotas->partition, quotas->cursor);
 
     ensure(quotas->is_running && !quotas->is_reading);
     quotas->page_at = node->now + COUNT_AGAIN_US;
@@ -150,7 +151,7 @@ static void count_page(struct node *node)
 /* Goes on with the count, if there is something to count. */
 void node_quota_count(struct node *node)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     uint32_t partitions = place_partition_max(node->place);
 
     if (quotas->is_due)
@@ -172,13 +173,13 @@ void node_quota_count(struct node *node)
 /* Tells whether a page may show a row before or after its commit. */
 static bool count_is_unsure(const struct node *node)
 {
-    bool is_unsure = node->quotas->is_changed;
+    bool is_unsure = node->state.quotas->is_changed;
 
     for (uint32_t i = 0; pool_used(&node->writes) > 0 && i < node->writes.capacity; i++) {
         const struct node_write *write = pool_at(&node->writes, i);
 
         is_unsure |=
-            write->ticket && write->is_object && write->partition == node->quotas->partition;
+            write->ticket && write->is_object && write->partition == node->state.quotas->partition;
     }
     return is_unsure;
 }
@@ -188,7 +189,7 @@ static size_t count_for_eviction(struct node *node, struct node_quota *quota,
                                  const struct store_row *stored)
 {
     struct crdt_object *object = &node->object_a;
-    struct quota_row row = {.key = stored->key, .partition = node->quotas->partition};
+    struct quota_row row = {.key = stored->key, .partition = node->state.quotas->partition};
     bool is_valid = node_row_decode(stored, object);
 
     row.after = count_bytes(quota, row.key, row.key.size + stored->value.size,
@@ -200,7 +201,7 @@ static size_t count_for_eviction(struct node *node, struct node_quota *quota,
 
 static void count_rows(struct node *node, const struct event *event)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     uint32_t count = event->loaded.count;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -222,7 +223,7 @@ static void count_rows(struct node *node, const struct event *event)
 
 void node_quota_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     bool is_ours = quotas && quotas->is_reading && read->ticket == quotas->page;
     enum status status = event->loaded.status;
     uint64_t read_id = read->ticket;
@@ -243,5 +244,5 @@ void node_quota_loaded(struct node *node, struct node_read *read, const struct e
         quotas->tries = 0;
         count_rows(node, event);
     }
-    node_quota_wake(node, quotas->page_at);
+    node_wake_by(node, SUBSYSTEM_QUOTAS, quotas->page_at);
 }

@@ -15,8 +15,6 @@ struct node_quota *node_quota_of(const struct node *node, struct slice ns);
 struct node_quota *node_quota_of_row(const struct node *node, struct slice row_key);
 /* Returns the part of a quota that applies to this peer's cell. */
 uint64_t node_quota_share(const struct node *node, const struct node_quota *quota);
-/* Makes the next tick happen at `at` or earlier. */
-void node_quota_wake(struct node *node, instant at);
 
 /* node_quota_count.c */
 void node_quota_count(struct node *node);

@@ -50,7 +50,7 @@ uint64_t node_quota_reporter(struct node *node, uint32_t partition)
 
         if (id8 != node->self && !node_peer_is_reachable(node, id8))
             continue;
-        if (!node->above->recovers(node, id8))
+        if (!node_available_is_recovering(node, id8))
             return id8;
         fallback = fallback ? fallback : id8;
     }
@@ -66,7 +66,7 @@ static uint64_t sum_view(struct node *node)
         uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
 
         if ((id8 == node->self || node_peer_is_reachable(node, id8)) &&
-            node->above->recovers(node, id8))
+            node_available_is_recovering(node, id8))
             basis += 2 * id8;
     }
     return basis;
@@ -98,7 +98,7 @@ static void sum_shift(struct node_quota *quota, uint64_t bytes)
 /* The owners changed, or who of them is there. */
 static void sum_divide(struct node *node, uint64_t basis)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
 
     quotas->basis = basis;
     memset(quotas->ours, 0, sizeof(quotas->ours));
@@ -147,7 +147,7 @@ static uint64_t sum_basis(const struct node *node, const struct node_quota *quot
 {
     bool evicts = quota->evictor && quota->evictor->is_active;
 
-    return node->quotas->basis + (evicts ? 4 * quota->limit + quota->evictor->policy : 0);
+    return node->state.quotas->basis + (evicts ? 4 * quota->limit + quota->evictor->policy : 0);
 }
 
 /* Stops eviction until the next sum, at a peer that may have missed a change of the settings. */
@@ -206,7 +206,7 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
 /* Each second: tells our part of every quota, and adds up what others have told. */
 void node_quota_sum(struct node *node)
 {
-    struct node_quotas *quotas = node->quotas;
+    struct node_quotas *quotas = node->state.quotas;
     uint64_t basis = sum_view(node);
 
     if (basis != quotas->basis)
@@ -261,8 +261,8 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
         told->basis = used->basis;
         told->next = used->kind == USED_PART ? used->next : 0;
         told->idle = used->idle;
-        if (node->quotas->sum_at > node->now) /* the reports are compared at the next sum */
-            told->idle += (uint32_t)((node->quotas->sum_at - node->now) / EVICT_TICK_US);
+        if (node->state.quotas->sum_at > node->now) /* the reports are compared at the next sum */
+            told->idle += (uint32_t)((node->state.quotas->sum_at - node->now) / EVICT_TICK_US);
         if (used->kind == USED_PART) {
             told->has_part = true;
             told->bytes = used->bytes;

@@ -44,16 +44,15 @@ struct node_spent {
 /* Allocates the state on first use. False: no memory. */
 static bool spent_open(struct node *node)
 {
-    if (!node->spent)
-        node->spent = calloc(1, sizeof(*node->spent));
-    return node->spent != NULL;
+    if (!node->state.spent)
+        node->state.spent = calloc(1, sizeof(*node->state.spent));
+    return node->state.spent != NULL;
 }
 
 void node_spent_close(struct node *node)
 {
-    for (unsigned bucket = 0; node->spent && bucket < CELL_DEPTH_MAX; bucket++)
-        free(node->spent->subtrees[bucket]);
-    free(node->spent);
+    for (unsigned bucket = 0; node->state.spent && bucket < CELL_DEPTH_MAX; bucket++)
+        free(node->state.spent->subtrees[bucket]);
 }
 
 static void spent_write(const struct spent *row, struct writer *out)
@@ -80,7 +79,7 @@ static void spent_pour(struct node *node, struct spent *row)
 
     if (!spent_open(node))
         return;
-    bucket = bucket_of(node->spent->buckets, row->name, row->rate, node->now);
+    bucket = bucket_of(node->state.spent->buckets, row->name, row->rate, node->now);
     row->level = bucket_level(bucket, node->now) + (uint64_t)row->requests * BUCKET_REQUEST;
     bucket_set(bucket, row->level, node->now);
 }
@@ -98,12 +97,12 @@ static void spent_change(struct node *node, uint64_t slot, unsigned from)
     if (!spent_open(node))
         return;
     slot = slot == ROUTE_CACHE_ALL ? ROUTE_CACHE_SLOTS : slot % ROUTE_CACHE_SLOTS;
-    node->spent->changed[slot] = ++node->spent->version;
+    node->state.spent->changed[slot] = ++node->state.spent->version;
     for (unsigned bucket = from; bucket < node_cell_view(node); bucket++) {
-        struct spent_subtree **subtree = &node->spent->subtrees[bucket];
+        struct spent_subtree **subtree = &node->state.spent->subtrees[bucket];
 
         if (*subtree || (*subtree = calloc(1, sizeof(**subtree))))
-            (*subtree)->changed[slot] = (*subtree)->version = node->spent->version;
+            (*subtree)->changed[slot] = (*subtree)->version = node->state.spent->version;
     }
 }
 
@@ -128,7 +127,7 @@ static void spent_send_backlog(struct node *node, uint64_t to, const uint64_t ch
             return;
         out = writer_over(buffer, sizeof(buffer));
     }
-    spent_write(&(struct spent){.name = node->spent->version, .rate = MARKER_RATE}, &out);
+    spent_write(&(struct spent){.name = node->state.spent->version, .rate = MARKER_RATE}, &out);
     message.spent.is_reply = 0;
     message.spent.rows = writer_done(&out);
     (void)node_send_plain(node, to, &message);
@@ -136,8 +135,8 @@ static void spent_send_backlog(struct node *node, uint64_t to, const uint64_t ch
 
 static void spent_send_cells(struct node *node)
 {
-    for (unsigned bucket = 0; node->spent && bucket < node_cell_view(node); bucket++) {
-        struct spent_subtree *subtree = node->spent->subtrees[bucket];
+    for (unsigned bucket = 0; node->state.spent && bucket < node_cell_view(node); bucket++) {
+        struct spent_subtree *subtree = node->state.spent->subtrees[bucket];
         uint64_t contact;
 
         if (!subtree || subtree->acked >= subtree->version ||
@@ -147,7 +146,7 @@ static void spent_send_cells(struct node *node)
             node_cell_contact_failed(node, bucket);
         if (subtree->acked >= subtree->sent || node->now >= subtree->resend_at)
             subtree->resend_at = node->now + RESEND_US;
-        subtree->sent = node->spent->version;
+        subtree->sent = node->state.spent->version;
         if ((contact = node_cell_contact(node, bucket)))
             spent_send_backlog(node, contact, subtree->changed, subtree->acked);
     }
@@ -155,7 +154,7 @@ static void spent_send_cells(struct node *node)
 
 static void spent_send_changes(struct node *node)
 {
-    uint64_t version = node->spent ? node->spent->version : 0;
+    uint64_t version = node->state.spent ? node->state.spent->version : 0;
 
     for (uint32_t i = 0; version > 0 && i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
@@ -167,7 +166,7 @@ static void spent_send_changes(struct node *node)
             continue;
         peer->cache_sent = version;
         peer->cache_resend_at = node->now + RESEND_US;
-        spent_send_backlog(node, peer->id8, node->spent->changed, peer->cache_acked);
+        spent_send_backlog(node, peer->id8, node->state.spent->changed, peer->cache_acked);
     }
     spent_send_cells(node);
 }
@@ -184,7 +183,7 @@ static void spent_subtree_acked(struct node *node, uint64_t from, uint64_t versi
                                 bool is_passed_on)
 {
     unsigned bucket = id8_prefix(from, node->self);
-    struct spent_subtree *subtree = node->spent ? node->spent->subtrees[bucket] : NULL;
+    struct spent_subtree *subtree = node->state.spent ? node->state.spent->subtrees[bucket] : NULL;
 
     if (subtree && version > subtree->acked && version <= subtree->sent) {
         subtree->acked = version;
@@ -254,8 +253,8 @@ static void spent_forward(struct node *node, uint64_t peer, const struct message
 static void spent_remember(struct node *node, const struct spent *row)
 {
     if (row->rate != 0 && node_cell_view(node) > 0 && spent_open(node))
-        bucket_set(bucket_of(node->spent->buckets, row->name, row->rate, node->now), row->level,
-                   node->now);
+        bucket_set(bucket_of(node->state.spent->buckets, row->name, row->rate, node->now),
+                   row->level, node->now);
 }
 
 /* --- events and messages */
@@ -275,8 +274,10 @@ static bool spent_reports_stop(struct node *node, uint64_t stopped)
     return false;
 }
 
-void node_spent_member(struct node *node, uint64_t id8, int old_rank)
+void node_spent_member(struct node *node, const struct swim_output *change)
 {
+    uint64_t id8 = change->id8;
+    int old_rank = change->old_rank;
     const struct swim_view *view = swim_find(node->swim, id8);
     struct node_peer *peer = node_peer(node, id8);
     bool has_stopped;
@@ -352,3 +353,6 @@ void node_spent_message(struct node *node, uint64_t peer, const struct message_s
     if (!spent->is_reply)
         (void)node_send_plain(node, peer, &answer);
 }
+
+const struct node_subsystem node_spent_subsystem = {
+    .close = node_spent_close, .tick = node_spent_tick, .rank_changed = node_spent_member};

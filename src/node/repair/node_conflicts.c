@@ -25,7 +25,7 @@ static uint64_t conflicts_until_ms(struct slice row_key, struct slice record)
 
 void node_conflicts_note(struct node *node, struct slice row_key, struct slice record)
 {
-    struct node_conflicts *conflicts = node->conflicts;
+    struct node_conflicts *conflicts = node->state.conflicts;
     uint32_t at = 0;
 
     ensure(conflicts->count <= CONFLICTS_MAX);
@@ -61,14 +61,14 @@ uint64_t node_conflicts_count(const struct node *node)
     uint64_t count = node->siblings, prefix;
     struct result_key key;
 
-    for (uint32_t i = 0; i < node->conflicts->count && count > 0; i++)
-        count -= !conflicts_is_visible(node, &node->conflicts->items[i], &key, &prefix);
+    for (uint32_t i = 0; i < node->state.conflicts->count && count > 0; i++)
+        count -= !conflicts_is_visible(node, &node->state.conflicts->items[i], &key, &prefix);
     return count;
 }
 
 void node_conflicts_show(struct node *node, struct result *result)
 {
-    struct node_conflicts *conflicts = node->conflicts;
+    struct node_conflicts *conflicts = node->state.conflicts;
     struct result_key *found = effects_alloc(node->fx, (conflicts->count + 1) * sizeof(*found));
     struct place_owners owners;
     uint64_t prefix;
@@ -86,8 +86,64 @@ void node_conflicts_show(struct node *node, struct result *result)
     }
 }
 
-void node_conflicts_reset(struct node_conflicts *conflicts)
+void node_conflicts_reset(struct node *node)
 {
+    struct node_conflicts *conflicts = node->state.conflicts;
+
     while (conflicts->count > 0)
         blob_drop(&conflicts->items[--conflicts->count].row);
 }
+
+/* How many keys of the cell have several values: each lies at all its owners, so the rows that all
+ * peers hold are that many times more. */
+static uint64_t conflicts_in_cell(struct node *node)
+{
+    uint64_t rows = node_conflicts_count(node);
+    struct place_owners owners;
+
+    place_owners(node->place, 0, &owners);
+    list_for_each (&node->peer_list, link) {
+        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+        const struct place_record *record = place_find(node->place, peer->id8);
+
+        if (peer->id8 != node->self && record && place_is_in_base(record->state))
+            rows += peer->split;
+    }
+    return owners.base_count ? (rows + owners.base_count - 1) / owners.base_count : rows;
+}
+
+static void conflicts_show(struct node *node, struct result_cluster *status)
+{
+    if (!node->place)
+        return;
+    status->siblings = conflicts_in_cell(node);
+    metric_set(&node->metrics, METRIC_SIBLINGS, node_conflicts_count(node));
+}
+
+static void conflicts_row_stored(struct node *node, const struct node_write *write,
+                                 struct slice row_key, enum status status)
+{
+    if (status == STATUS_OK && (write->is_split || write->was_split))
+        node_conflicts_note(node, row_key,
+                            write->is_split ? blob_slice(write->record) : SLICE_NONE);
+}
+
+static void conflicts_row_collected(struct node *node, const struct node_collected *row)
+{
+    if (row->status == STATUS_OK && !row->is_dead)
+        node_conflicts_note(node, row->key, SLICE_NONE);
+}
+
+static void conflicts_probe(struct node *node, uint64_t to, struct message *message)
+{
+    (void)to;
+    if (message->kind == MESSAGE_ACK)
+        message->ack.split = (uint32_t)node_conflicts_count(node);
+}
+
+const struct node_subsystem node_conflicts_subsystem = {.state_size = sizeof(struct node_conflicts),
+                                                        .close = node_conflicts_reset,
+                                                        .show = conflicts_show,
+                                                        .row_stored = conflicts_row_stored,
+                                                        .row_collected = conflicts_row_collected,
+                                                        .probe = conflicts_probe};

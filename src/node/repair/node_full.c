@@ -11,14 +11,9 @@
 #include "node_repair_impl.h"
 #include "hint/node_hint.h"
 
-bool node_full_is(const struct node *node)
-{
-    return node->is_full;
-}
-
 void node_full_learn(struct node *node, const struct node_write *done, enum status status)
 {
-    bool was_full = node_full_is(node), is_full = status == STATUS_NO_SPACE;
+    bool was_full = node->is_full, is_full = status == STATUS_NO_SPACE;
 
     if (done->partition == NODE_TRIAL_RESERVE && was_full && is_full != node->is_out_of_reserve) {
         node->is_out_of_reserve = is_full;
@@ -40,8 +35,7 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
     ensure(!next || next->is_object);
     if (!done->is_object && done->partition != NODE_TRIAL &&
         done->partition != NODE_TRIAL_RESERVE) {
-        node->is_dirty = true;
-        node->hlc_limit_ms = 0;
+        node_persist_again(node);
         node_hints_unsave(node);
     }
     if (done->is_object) /* the other replicas may have the write that this row lacks */

@@ -26,17 +26,10 @@ static struct node_quarantined *quarantine_find(const struct node *node, struct 
     return node->quarantined.count > 0 ? map_get(&node->quarantined, row_key) : NULL;
 }
 
-void node_task_found_corrupt(struct node *node, const struct node_task *task)
-{
-    uint8_t room[STORE_KEY_SIZE_MAX];
-
-    node_row_quarantine(node, quarantine_key(task, room));
-}
-
 bool node_partition_is_quarantined(const struct node *node, uint32_t partition)
 {
     if (node->quarantined.count > 0)
-        list_for_each (&node->quarantine->rows, link) {
+        list_for_each (&node->state.quarantine->rows, link) {
             const struct node_quarantined *row = list_entry(link, struct node_quarantined, in_rows);
 
             if (!row->is_stuck &&
@@ -74,7 +67,7 @@ void node_row_quarantine(struct node *node, struct slice row_key)
         row->is_counted = false; /* it was written again, and is damaged again */
         return;
     }
-    row = pool_take(&node->quarantine->pool);
+    row = pool_take(&node->state.quarantine->pool);
     if (!row) {
         quarantine_overflow(node);
         return;
@@ -83,15 +76,17 @@ void node_row_quarantine(struct node *node, struct slice row_key)
     row->again = node->now;
     if (map_put(&node->quarantined, row_key, row) != STATUS_OK)
         ensure_unreachable(); /* as many places as rows */
-    list_push_back(&node->quarantine->rows, &row->in_rows);
-    heap_set(&node->timers, &node->quarantine->timer.in_timers, node->now);
+    list_push_back(&node->state.quarantine->rows, &row->in_rows);
+    node_wake(node, SUBSYSTEM_QUARANTINE, node->now);
 }
 
-void node_quarantine_written(struct node *node, struct slice row_key)
+static void quarantine_row_stored(struct node *node, const struct node_write *write,
+                                  struct slice row_key, enum status status)
 {
     struct node_quarantined *row = quarantine_find(node, row_key);
 
-    if (row)
+    (void)write;
+    if (row && status == STATUS_OK)
         row->is_counted = true;
 }
 
@@ -100,7 +95,7 @@ static void quarantine_release(struct node *node, struct node_quarantined *row)
     (void)map_remove(&node->quarantined, blob_slice(row->row_key));
     list_remove(&row->in_rows);
     blob_drop(&row->row_key);
-    pool_give(&node->quarantine->pool, row);
+    pool_give(&node->state.quarantine->pool, row);
 }
 
 void node_quarantine_ended(struct node *node, struct node_task *task, enum status status)
@@ -108,8 +103,8 @@ void node_quarantine_ended(struct node *node, struct node_task *task, enum statu
     uint8_t room[STORE_KEY_SIZE_MAX];
     struct node_quarantined *row = quarantine_find(node, quarantine_key(task, room));
 
-    if (node->quarantine->tasks > 0)
-        node->quarantine->tasks--;
+    if (node->state.quarantine->tasks > 0)
+        node->state.quarantine->tasks--;
     if (row && status == STATUS_OK) {
         metric_add(&node->metrics, METRIC_STORE_MENDED, 1);
         node_trace(node, TRACE_ROW_MENDED, task->hash_prefix, task->object->size, 0);
@@ -186,7 +181,7 @@ static void quarantine_start(struct node *node, struct node_quarantined *row)
     if (!task)
         return; /* at the next tick */
     row->is_asked = true;
-    node->quarantine->tasks++;
+    node->state.quarantine->tasks++;
     task->deadline = node->now + QUARANTINE_TIMEOUT_US;
     node_task_go(task, STEP_READ);
     task->gc = node_gc_number(node, task->hash_prefix);
@@ -199,15 +194,15 @@ static void quarantine_start(struct node *node, struct node_quarantined *row)
 
 void node_quarantine_tick(struct node *node)
 {
-    if (!node->place || list_is_empty(&node->quarantine->rows))
+    if (!node->place || list_is_empty(&node->state.quarantine->rows))
         return;
-    heap_set(&node->timers, &node->quarantine->timer.in_timers, node->now + QUARANTINE_TICK_US);
+    node_wake(node, SUBSYSTEM_QUARANTINE, node->now + QUARANTINE_TICK_US);
     if (node->phase != NODE_OPEN || node->is_read_only)
         return;
-    list_for_each_safe (&node->quarantine->rows, link) {
+    list_for_each_safe (&node->state.quarantine->rows, link) {
         struct node_quarantined *row = list_entry(link, struct node_quarantined, in_rows);
 
-        if (node->quarantine->tasks >= QUARANTINE_TASKS_MAX)
+        if (node->state.quarantine->tasks >= QUARANTINE_TASKS_MAX)
             return;
         if (!row->is_asked && row->again <= node->now)
             quarantine_start(node, row);
@@ -267,6 +262,42 @@ void node_quarantine_reset(struct node *node)
 {
     struct list *link;
 
-    while ((link = list_pop_front(&node->quarantine->rows)))
+    while ((link = list_pop_front(&node->state.quarantine->rows)))
         quarantine_release(node, list_entry(link, struct node_quarantined, in_rows));
 }
+
+static bool quarantine_open(struct node *node)
+{
+    list_init(&node->state.quarantine->rows);
+    node_map_init(node, &node->quarantined, NODE_QUARANTINED_MAX);
+    return pool_init(&node->state.quarantine->pool, sizeof(struct node_quarantined),
+                     NODE_QUARANTINED_MAX) == STATUS_OK;
+}
+
+static bool quarantine_founded(struct node *node)
+{
+    node_quarantine_reset(node);
+    return true;
+}
+
+static void quarantine_booted(struct node *node)
+{
+    node_wake(node, SUBSYSTEM_QUARANTINE, node->now);
+}
+
+static void quarantine_close(struct node *node)
+{
+    node_quarantine_reset(node);
+    map_close(&node->quarantined);
+    pool_close(&node->state.quarantine->pool);
+}
+
+const struct node_subsystem node_quarantine_subsystem = {.state_size =
+                                                             sizeof(struct node_quarantine),
+                                                         .open = quarantine_open,
+                                                         .founded = quarantine_founded,
+                                                         .booted = quarantine_booted,
+                                                         .close = quarantine_close,
+                                                         .timer = node_quarantine_tick,
+                                                         .row_stored = quarantine_row_stored,
+                                                         .row_corrupt = node_row_quarantine};

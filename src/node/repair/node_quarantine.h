@@ -31,7 +31,6 @@ struct node_quarantined {
     uint64_t corrupt[REPLICAS_MAX]; /* other owners whose copy is damaged as well */
 };
 struct node_quarantine {
-    struct node_timer timer;
     struct pool pool; /* of node_quarantined */
     struct list rows;
     uint32_t tasks; /* under way */
@@ -49,7 +48,6 @@ struct node_counted {
 
 /* The one partition whose sum is being counted, and those that wait (node_recount.c). */
 struct node_recount {
-    struct node_timer timer;
     bool is_running, is_reading;
     bool is_stale; /* more was committed during the page than is noted */
     uint32_t partition, generation;
@@ -60,7 +58,8 @@ struct node_recount {
     uint64_t bytes;
     struct node_counted noted[NODE_NOTED_MAX];
     uint32_t noted_count;
-    uint8_t wanted[(1u << PARTITION_BITS_MAX) / 8];
+    uint8_t unknown[PARTITION_MAP_SIZE]; /* not counted since the store was opened */
+    uint8_t wanted[PARTITION_MAP_SIZE];
     uint32_t next;  /* no partition below it is wanted */
     bool is_saved;  /* the checkpoint is being written */
     uint32_t pages; /* of the checkpoint that were found good (node_sums.c) */
@@ -68,7 +67,6 @@ struct node_recount {
 
 /* Where the scrubber is (node_scrub.c). */
 struct node_scrub {
-    struct node_timer timer;
     bool is_reading;
     unsigned family; /* of those it walks through */
     uint32_t pages;  /* of this cycle */

@@ -19,27 +19,27 @@
 
 static void recount_wait(struct node *node, uint64_t delay)
 {
-    heap_set(&node->timers, &node->recount->timer.in_timers, node->now + delay);
+    node_wake(node, SUBSYSTEM_RECOUNT, node->now + delay);
 }
 
 void node_recount_want(struct node *node, uint32_t partition)
 {
     ensure(partition < place_partition_max(node->place));
-    node->recount->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
-    if (partition < node->recount->next)
-        node->recount->next = partition;
-    if (!node->recount->is_running)
+    node->state.recount->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
+    if (partition < node->state.recount->next)
+        node->state.recount->next = partition;
+    if (!node->state.recount->is_running)
         recount_wait(node, 0);
 }
 
 bool node_recount_is_running(const struct node *node, uint32_t partition)
 {
-    return node->recount->is_running && node->recount->partition == partition;
+    return node->state.recount->is_running && node->state.recount->partition == partition;
 }
 
 bool node_recount_is_due(const struct node *node, uint32_t partition)
 {
-    return node->recount->wanted[partition / 8] >> partition % 8 & 1 ||
+    return node->state.recount->wanted[partition / 8] >> partition % 8 & 1 ||
            node_recount_is_running(node, partition);
 }
 
@@ -53,19 +53,19 @@ void node_recount(struct node *node, uint32_t partition)
 
 void node_recount_reset(struct node *node)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
 
     node_recount_unnote(recount);
     node_quota_reset(node);
-    node_conflicts_reset(node->conflicts);
+    node_conflicts_reset(node);
     recount->is_reading = false;
     memset(recount->wanted, 0, sizeof(recount->wanted));
-    memset(node->unknown, 0, sizeof(node->unknown));
+    memset(node->state.recount->unknown, 0, sizeof(node->state.recount->unknown));
     node->unknown_count = recount->pages = 0;
     recount->is_running = false;
     recount->generation++;
     blob_drop(&recount->cursor);
-    heap_remove(&node->timers, &recount->timer.in_timers);
+    node_wake(node, SUBSYSTEM_RECOUNT, INSTANT_NEVER);
 }
 
 void node_recount_all(struct node *node)
@@ -75,7 +75,7 @@ void node_recount_all(struct node *node)
     node->keys = node->bytes = node->siblings = 0;
     node_sizes_reset(node, true);
     for (uint32_t p = 0; p < place_partition_max(node->place); p++) {
-        node->unknown[p / 8] |= (uint8_t)(1u << p % 8);
+        node->state.recount->unknown[p / 8] |= (uint8_t)(1u << p % 8);
         node->unknown_count++;
         node_recount_want(node, p);
     }
@@ -85,11 +85,11 @@ void node_recount_all(struct node *node)
 
 static void recount_page(struct node *node)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
     struct node_read *read =
-        node_read_counted(node, READ_COUNT, recount->partition, recount->cursor);
+        node_read_counted(node, node_recount_loaded, recount->partition, recount->cursor);
 
-    ensure(node->recount->is_running && !node->recount->is_reading);
+    ensure(node->state.recount->is_running && !node->state.recount->is_reading);
     if (!read) {
         recount_wait(node, RECOUNT_AGAIN_US);
         return;
@@ -102,7 +102,7 @@ static void recount_page(struct node *node)
 
 void node_recount_tick(struct node *node)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
 
     if (node->phase != NODE_OPEN || !node->place || recount->is_reading)
         return;
@@ -130,14 +130,14 @@ void node_recount_tick(struct node *node)
 /* The last one: from now on this peer takes part in everything. */
 static void recount_complete(struct node *node)
 {
-    node->scrub->verified_at = node->now; /* every row was read */
+    node->state.scrub->verified_at = node->now; /* every row was read */
     node_trace(node, TRACE_RECOUNTED_ALL, node->keys, 0, 0);
     node_move_wake(node);
 }
 
 static void recount_end(struct node *node)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
     uint32_t p = recount->partition, before, after;
     bool was_unknown = node_recount_is_unknown(node, p);
 
@@ -150,7 +150,7 @@ static void recount_end(struct node *node)
     node->keys = node->keys + after > before ? node->keys + after - before : 0;
     node->bytes += was_unknown ? recount->bytes : 0;
     node->siblings += was_unknown ? recount->split : 0;
-    node->unknown[p / 8] &= (uint8_t) ~(1u << p % 8);
+    node->state.recount->unknown[p / 8] &= (uint8_t) ~(1u << p % 8);
     node->unknown_count -= was_unknown;
     recount->is_running = false;
     blob_drop(&recount->cursor);
@@ -176,7 +176,7 @@ static bool recount_refused(struct node *node, enum status status)
 
 void node_recount_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
     enum status status = event->loaded.status;
     bool is_ours = recount->is_running && read->request == recount->generation;
 
@@ -197,3 +197,64 @@ void node_recount_loaded(struct node *node, struct node_read *read, const struct
         recount_end(node);
     recount_wait(node, node_count_pause(node, recount->asked, event));
 }
+
+bool node_recount_is_unknown(const struct node *node, uint32_t partition)
+{
+    ensure(partition / 8 < sizeof(node->state.recount->unknown));
+    return node->state.recount->unknown[partition / 8] >> partition % 8 & 1;
+}
+
+static void recount_totals(struct node *node, const struct node_write *done)
+{
+    ensure(done->partition < place_partition_max(node->place));
+    sync_change(node->sync, done->partition, &done->before, &done->after);
+    sync_dead_add(node->sync, done->partition, (int)done->is_dead - (int)done->was_dead);
+    node->siblings += done->is_split;
+    node->siblings -= done->was_split && node->siblings > 0;
+    if (done->is_delete) {
+        node->keys -= node->keys > 0;
+        node->bytes -= done->bytes < node->bytes ? done->bytes : node->bytes;
+    } else {
+        node->keys += !done->had_before;
+        node->bytes += done->bytes;
+        node->bytes -= done->had_bytes < node->bytes ? done->had_bytes : node->bytes;
+    }
+}
+
+static void recount_row_stored(struct node *node, const struct node_write *write,
+                               struct slice row_key, enum status status)
+{
+    if (status != STATUS_OK || !node->sync)
+        return;
+    node_recount_stored(node, write, row_key);
+    if (!node_recount_is_unknown(node, write->partition))
+        recount_totals(node, write);
+}
+
+static bool recount_delays_gc(struct node *node, enum gc_step step, uint32_t partition,
+                              uint64_t peer)
+{
+    (void)peer;
+    return step == GC_STEP_DROP && node_recount_is_running(node, partition);
+}
+
+static void recount_booted(struct node *node)
+{
+    node_wake(node, SUBSYSTEM_RECOUNT, node->now);
+}
+
+static bool recount_founded(struct node *node)
+{
+    node_recount_reset(node);
+    return true;
+}
+
+const struct node_subsystem node_recount_subsystem = {.state_size = sizeof(struct node_recount),
+                                                      .founded = recount_founded,
+                                                      .booted = recount_booted,
+                                                      .close = node_recount_reset,
+                                                      .timer = node_recount_tick,
+                                                      .sys_prefix = NODE_SYS_SUMS,
+                                                      .load = node_sums_row,
+                                                      .row_stored = recount_row_stored,
+                                                      .delays_gc = recount_delays_gc};

@@ -51,9 +51,9 @@ static void recount_add(struct node *node, struct slice row_key, const struct no
     if (memcmp(&row->fingerprint, &none, sizeof(none)) == 0)
         return;
     sync_count_change(node->sync, &none, &row->fingerprint);
-    node->recount->dead += row->is_dead;
-    node->recount->split += row->is_split;
-    if (node_sizes_lack(node, node->recount->partition))
+    node->state.recount->dead += row->is_dead;
+    node->state.recount->split += row->is_split;
+    if (node_sizes_lack(node, node->state.recount->partition))
         node_sizes_row(node, row_key, (struct node_row_size){0},
                        (struct node_row_size){row->bytes, row->gone});
 }
@@ -74,7 +74,7 @@ static struct node_row_size recount_after(const struct node_write *write)
  * several writes of a row wait, before the first of them. */
 void node_recount_note_writes(struct node *node)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
     uint32_t known = recount->noted_count, left = pool_used(&node->writes);
 
     for (uint32_t i = 0; left > 0 && !recount->is_stale; i++) {
@@ -103,8 +103,8 @@ static void recount_row(struct node *node, const struct store_row *row)
     size_t bytes = row->key.size + row->value.size;
     bool is_dead;
 
-    node->recount->bytes += bytes;
-    if (recount_noted(node->recount, row->key))
+    node->state.recount->bytes += bytes;
+    if (recount_noted(node->state.recount, row->key))
         return;
     if (!node_row_decode(row, object)) {
         node_row_quarantine(node, row->key);
@@ -121,15 +121,15 @@ static void recount_row(struct node *node, const struct store_row *row)
                                        .is_split = node_object_has_conflict(object),
                                        .bytes = is_dead ? 0 : bytes,
                                        .gone = crdt_object_gone(object)});
-    node_gc_note(node, node->recount->partition, object);
-    node->above->chunk_seen(node, row->key, object);
-    node->above->row_counted(node, row->key, object);
+    node_gc_note(node, node->state.recount->partition, object);
+    node_call_hooks(row_scanned, node, row->key, object);
+    node_call_hooks(row_counted, node, row->key, object);
 }
 
 /* Counts a page: its rows, and those that were noted between `cursor` and its end. */
 void node_recount_rows(struct node *node, const struct event *event)
 {
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
     uint32_t count = event->loaded.count;
     bool is_last = event->loaded.status != STATUS_OK;
 
@@ -157,7 +157,7 @@ void node_recount_rows(struct node *node, const struct event *event)
 void node_recount_stored(struct node *node, const struct node_write *write, struct slice row_key)
 {
     bool is_lacking = node_sizes_lack(node, write->partition);
-    struct node_recount *recount = node->recount;
+    struct node_recount *recount = node->state.recount;
 
     node_sizes_expired(node, row_key, recount_before(write), recount_after(write));
     if (!is_lacking)

@@ -20,8 +20,6 @@ void node_conflicts_show(struct node *node, struct result *result);
 
 /* --- node_full.c */
 
-/* node_full_is tells whether a value was refused for want of room, and none was taken since. */
-bool node_full_is(const struct node *node);
 /* node_full_learn hears how each write ended. */
 void node_full_learn(struct node *node, const struct node_write *done, enum status status);
 /* The disk was full. Lists are written again; an object may still come with the write behind it:
@@ -30,15 +28,11 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
 
 /* --- node_quarantine.c */
 
-/* A task found its row damaged. */
-void node_task_found_corrupt(struct node *node, const struct node_task *task);
 /* Tells whether rows of a partition are in quarantine: it must not be counted as pulled from us.
  * Unless those who could repair them wait to be compared with us: one of two must begin. */
 bool node_partition_is_quarantined(const struct node *node, uint32_t partition);
 /* A row failed its checksum: counts it, and puts it in quarantine. */
 void node_row_quarantine(struct node *node, struct slice row_key);
-/* A row in quarantine was written over. */
-void node_quarantine_written(struct node *node, struct slice row_key);
 /* Ends a task of this file: the row is sound again (OK), or will be tried again. */
 void node_quarantine_ended(struct node *node, struct node_task *task, enum status status);
 /* Asks the other owners for rows in quarantine. */
@@ -93,9 +87,6 @@ void node_scrub_loaded(struct node *node, struct node_read *read, const struct e
 void node_sizes_reset(struct node *node, bool is_missing);
 /* node_sizes_are_whole tells whether all is counted; if nobody began, that begins now. */
 bool node_sizes_are_whole(struct node *node);
-/* node_sizes_collected subtracts a live row that garbage collection has removed. */
-void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition, size_t bytes,
-                          uint64_t gone);
 /* node_audit_keys returns how many rows of the audit log this peer holds. Counts of keys that are
  * shown to users leave them out. */
 uint64_t node_audit_keys(const struct node *node);
@@ -117,5 +108,10 @@ bool node_sums_are_whole(struct node *node);
 void node_sums_step(struct node *node, enum status status);
 /* The driver is about to end this process. */
 void node_sums_stop(struct node *node);
+/* Returns whether the rows of a partition were not counted since the store was opened. */
+bool node_recount_is_unknown(const struct node *node, uint32_t partition);
+/* Return the struct node_size of each namespace, and the sum of those for which the map is full. */
+const struct map *node_sizes_by_name(const struct node *node);
+const struct node_size *node_sizes_rest(const struct node *node);
 
 #endif

@@ -6,7 +6,7 @@
 #include "node_repair.h"
 
 /* node_conflicts.c */
-void node_conflicts_reset(struct node_conflicts *conflicts);
+void node_conflicts_reset(struct node *node);
 
 /* node_recount.c */
 void node_recount(struct node *node, uint32_t partition);

@@ -20,7 +20,7 @@ static const enum store_family scrub_families[] = {STORE_OBJ, STORE_IDX, STORE_S
 /* When the next page is due: what is left of the cycle over the pages that are left. */
 static uint64_t scrub_delay(struct node *node)
 {
-    const struct node_scrub *scrub = node->scrub;
+    const struct node_scrub *scrub = node->state.scrub;
     uint64_t pages = 2 * node->keys / SCRUB_ROWS + SCRUB_FAMILIES + 1;
     uint64_t left = pages > scrub->pages ? pages - scrub->pages : 1;
     uint64_t time = scrub->until > node->now ? scrub->until - node->now : 0;
@@ -35,24 +35,26 @@ static uint64_t scrub_delay(struct node *node)
 
 static void scrub_wait(struct node *node)
 {
-    heap_set(&node->timers, &node->scrub->timer.in_timers, node->now + scrub_delay(node));
+    node_wake(node, SUBSYSTEM_SCRUB, node->now + scrub_delay(node));
 }
 
 static void scrub_from(struct node *node, unsigned family)
 {
     ensure(family < SCRUB_FAMILIES);
-    node->scrub->family = family;
-    blob_drop(&node->scrub->next);
+    node->state.scrub->family = family;
+    blob_drop(&node->state.scrub->next);
 }
 
 uint64_t node_scrub_age_s(const struct node *node)
 {
-    return node->scrub->verified_at > 0 ? (node->now - node->scrub->verified_at) / 1000000u : 0;
+    return node->state.scrub->verified_at > 0
+               ? (node->now - node->state.scrub->verified_at) / 1000000u
+               : 0;
 }
 
 void node_scrub_start(struct node *node)
 {
-    struct node_scrub *scrub = node->scrub;
+    struct node_scrub *scrub = node->state.scrub;
 
     scrub->generation++;
     scrub->is_reading = false;
@@ -67,7 +69,7 @@ void node_scrub_start(struct node *node)
 
 void node_scrub_tick(struct node *node)
 {
-    struct node_scrub *scrub = node->scrub;
+    struct node_scrub *scrub = node->state.scrub;
     enum store_family family = scrub_families[scrub->family];
     struct store_range range = {.family = family,
                                 .is_joined = family == STORE_IDX,
@@ -81,7 +83,7 @@ void node_scrub_tick(struct node *node)
 
     if (node->phase != NODE_OPEN || scrub->is_reading)
         return; /* goes on when the store is open, or the page has come */
-    read = node->sync ? node_read_start(node, READ_SCRUB, &range) : NULL;
+    read = node->sync ? node_read_start(node, node_scrub_loaded, &range) : NULL;
     if (!read) {
         scrub_wait(node);
         return;
@@ -99,7 +101,7 @@ static void scrub_object(struct node *node, const struct store_row *row)
     else if (node_object_has_conflict(&node->object_a))
         node_conflicts_note(node, row->key, row->value);
     else
-        node->above->chunk_seen(node, row->key, &node->object_a);
+        node_call_hooks(row_scanned, node, row->key, &node->object_a);
 }
 
 void node_index_corrupt(struct node *node, const struct store_row *corrupt)
@@ -128,8 +130,7 @@ static void scrub_sys(struct node *node, const struct store_row *row)
     metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);
     node_trace(node, TRACE_ROW_CORRUPT, 0, 2, 0);
-    node->is_dirty = true;
-    node->hlc_limit_ms = 0;
+    node_persist_again(node);
     if (slice_has_prefix(row->key, slice_text(NODE_SYS_SUMS))) {
         struct store_row gone = {
             .family = STORE_SYS, .is_delete = true, .key = effects_copy(node->fx, row->key)};
@@ -155,7 +156,7 @@ static void scrub_row(struct node *node, const struct store_row *row)
 
 static void scrub_cycle(struct node *node)
 {
-    struct node_scrub *scrub = node->scrub;
+    struct node_scrub *scrub = node->state.scrub;
 
     scrub->verified_at = node->now;
     node_trace(node, TRACE_SCRUBBED, scrub->pages, 0, 0);
@@ -167,7 +168,7 @@ static void scrub_cycle(struct node *node)
 /* The next page begins behind the last row of this one. */
 static void scrub_go_on(struct node *node, const struct store_row *last)
 {
-    struct node_scrub *scrub = node->scrub;
+    struct node_scrub *scrub = node->state.scrub;
     enum store_family family = scrub_families[scrub->family];
     struct slice key = last->key;
 
@@ -181,7 +182,7 @@ static void scrub_go_on(struct node *node, const struct store_row *last)
 
 void node_scrub_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct node_scrub *scrub = node->scrub;
+    struct node_scrub *scrub = node->state.scrub;
     enum status status = event->loaded.status;
     bool is_ours = read->request == scrub->generation;
 
@@ -203,3 +204,13 @@ void node_scrub_loaded(struct node *node, struct node_read *read, const struct e
     }
     scrub_wait(node);
 }
+
+static void scrub_close(struct node *node)
+{
+    blob_drop(&node->state.scrub->next);
+}
+
+const struct node_subsystem node_scrub_subsystem = {.state_size = sizeof(struct node_scrub),
+                                                    .booted = node_scrub_start,
+                                                    .close = scrub_close,
+                                                    .timer = node_scrub_tick};

@@ -26,7 +26,7 @@ static void sizes_clear(struct node_sizes *sizes)
 
 void node_sizes_reset(struct node *node, bool is_missing)
 {
-    struct node_sizes *sizes = node->sizes;
+    struct node_sizes *sizes = node->state.sizes;
 
     sizes_clear(sizes);
     map_init(&sizes->by_name, SIZES_MAX, node->founding.hash_seed);
@@ -36,16 +36,16 @@ void node_sizes_reset(struct node *node, bool is_missing)
 
 bool node_sizes_lack(const struct node *node, uint32_t partition)
 {
-    return node->sizes->missing_count > 0 &&
-           node->sizes->missing[partition / 8] >> partition % 8 & 1;
+    return node->state.sizes->missing_count > 0 &&
+           node->state.sizes->missing[partition / 8] >> partition % 8 & 1;
 }
 
 void node_sizes_counted(struct node *node, uint32_t partition)
 {
     if (!node_sizes_lack(node, partition))
         return;
-    node->sizes->missing[partition / 8] &= (uint8_t) ~(1u << partition % 8);
-    node->sizes->missing_count--;
+    node->state.sizes->missing[partition / 8] &= (uint8_t) ~(1u << partition % 8);
+    node->state.sizes->missing_count--;
 }
 
 /* --- what a row changes */
@@ -107,34 +107,34 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
     if ((before.bytes == after.bytes && from_ms == to_ms) ||
         store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
         return;
-    size = sizes_of(node->sizes, ns);
+    size = sizes_of(node->state.sizes, ns);
     size->bytes += (int64_t)after.bytes - (int64_t)before.bytes;
     if (!store_name_is_element(name)) {
         size->keys += (after.bytes > 0) - (before.bytes > 0);
         size->expiring += (to_ms > 0) - (from_ms > 0);
         size->expiries_s += to_ms / 1000 - from_ms / 1000;
     }
-    if (size->keys != 0 || size->bytes != 0 || size == &node->sizes->rest)
+    if (size->keys != 0 || size->bytes != 0 || size == &node->state.sizes->rest)
         return;
-    (void)map_remove(&node->sizes->by_name, ns);
+    (void)map_remove(&node->state.sizes->by_name, ns);
     free(size);
-    node->sizes->last = NULL;
+    node->state.sizes->last = NULL;
 }
 
-void node_sizes_collected(struct node *node, struct slice row_key, uint32_t partition, size_t bytes,
-                          uint64_t gone)
+static void sizes_row_collected(struct node *node, const struct node_collected *row)
 {
-    const struct node_row_size before = {bytes, gone}, none = {0};
+    const struct node_row_size before = {row->bytes, row->gone}, none = {0};
 
-    node_sizes_expired(node, row_key, before, none);
-    node_conflicts_note(node, row_key, SLICE_NONE);
-    if (!node_sizes_lack(node, partition))
-        node_sizes_row(node, row_key, before, none);
+    if (row->status != STATUS_OK || row->is_dead)
+        return;
+    node_sizes_expired(node, row->key, before, none);
+    if (!node_sizes_lack(node, row->partition))
+        node_sizes_row(node, row->key, before, none);
 }
 
 uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *total_s)
 {
-    const struct node_size *size = map_get(&node->sizes->by_name, ns);
+    const struct node_size *size = map_get(&node->state.sizes->by_name, ns);
     uint64_t count = size && size->expiring > 0 ? (uint64_t)size->expiring : 0;
     uint64_t passed_s = count * (node->wall_ms / 1000);
 
@@ -147,30 +147,32 @@ bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring)
     const struct map_entry *at = NULL;
     void *value;
 
-    *keys = node->sizes->rest.keys;
-    *expiring = node->sizes->rest.expiring;
-    while ((at = map_next(&node->sizes->by_name, at, NULL, &value))) {
+    *keys = node->state.sizes->rest.keys;
+    *expiring = node->state.sizes->rest.expiring;
+    while ((at = map_next(&node->state.sizes->by_name, at, NULL, &value))) {
         *keys += ((const struct node_size *)value)->keys;
         *expiring += ((const struct node_size *)value)->expiring;
     }
-    return node->sizes->missing_count == 0;
+    return node->state.sizes->missing_count == 0;
 }
 
 bool node_may_store(const struct node *node, struct slice ns)
 {
-    const struct node_sizes *sizes = node->sizes;
+    const struct node_sizes *sizes = node->state.sizes;
 
     return sizes->missing_count > 0 || sizes->rest.keys > 0 || map_get(&sizes->by_name, ns);
 }
 
 uint64_t node_audit_keys(const struct node *node)
 {
-    const struct node_size *size = map_get(&node->sizes->by_name, slice_text(AUDIT_NAMESPACE));
+    const struct node_size *size =
+        map_get(&node->state.sizes->by_name, slice_text(AUDIT_NAMESPACE));
     uint64_t keys = size && size->keys > 0 ? (uint64_t)size->keys : 0;
 
-    size = map_get(&node->sizes->by_name, slice_text(RESP_NAMESPACE)); /* hidden in the same way */
+    size = map_get(&node->state.sizes->by_name,
+                   slice_text(RESP_NAMESPACE)); /* hidden in the same way */
     keys += size && size->keys > 0 ? (uint64_t)size->keys : 0;
-    size = map_get(&node->sizes->by_name, slice_text(LOG_NAMESPACE));
+    size = map_get(&node->state.sizes->by_name, slice_text(LOG_NAMESPACE));
     keys += size && size->keys > 0 ? (uint64_t)size->keys : 0;
     return keys < node->keys ? keys : node->keys;
 }
@@ -182,7 +184,7 @@ static void sizes_write(const struct node *node, struct writer *out, bool with_e
     const struct map_entry *at = NULL;
     void *value;
 
-    while ((at = map_next(&node->sizes->by_name, at, NULL, &value))) {
+    while ((at = map_next(&node->state.sizes->by_name, at, NULL, &value))) {
         const struct node_size *size = value;
 
         write_u8(out, size->name_size);
@@ -229,7 +231,7 @@ void node_sizes_kept(struct node *node, struct slice body)
         return;
     node_sizes_reset(node, false);
     while (reader_left(&in) > 0 && node_sizes_read(&in, &ns, &keys, &bytes)) {
-        struct node_size *size = sizes_of(node->sizes, ns);
+        struct node_size *size = sizes_of(node->state.sizes, ns);
 
         size->keys = (int64_t)keys;
         size->bytes = (int64_t)bytes;
@@ -241,7 +243,7 @@ void node_sizes_kept(struct node *node, struct slice body)
 /* Somebody asks: what is not in the numbers is read, behind the work of clients. */
 bool node_sizes_are_whole(struct node *node)
 {
-    struct node_sizes *sizes = node->sizes;
+    struct node_sizes *sizes = node->state.sizes;
     uint32_t partitions = place_partition_max(node->place), rows;
     bool is_first = sizes->missing_count == partitions && node_is_counted(node);
 
@@ -254,3 +256,29 @@ bool node_sizes_are_whole(struct node *node)
     }
     return sizes->missing_count == 0;
 }
+
+const struct map *node_sizes_by_name(const struct node *node)
+{
+    return &node->state.sizes->by_name;
+}
+
+const struct node_size *node_sizes_rest(const struct node *node)
+{
+    return &node->state.sizes->rest;
+}
+
+static bool sizes_open(struct node *node)
+{
+    node_sizes_reset(node, false);
+    return true;
+}
+
+static void sizes_close(struct node *node)
+{
+    sizes_clear(node->state.sizes);
+}
+
+const struct node_subsystem node_sizes_subsystem = {.state_size = sizeof(struct node_sizes),
+                                                    .open = sizes_open,
+                                                    .close = sizes_close,
+                                                    .row_collected = sizes_row_collected};

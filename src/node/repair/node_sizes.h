@@ -20,10 +20,10 @@ struct node_size {
 };
 
 struct node_sizes {
-    struct map by_name;     /* to node_size, owned */
-    struct node_size *last; /* that was asked for; NULL: none */
-    struct node_size rest;  /* of namespaces that came when all places were taken */
-    uint8_t missing[(1u << PARTITION_BITS_MAX) / 8]; /* partitions that are not in here */
+    struct map by_name;                  /* to node_size, owned */
+    struct node_size *last;              /* that was asked for; NULL: none */
+    struct node_size rest;               /* of namespaces that came when all places were taken */
+    uint8_t missing[PARTITION_MAP_SIZE]; /* partitions that are not in here */
     uint32_t missing_count;
 };
 

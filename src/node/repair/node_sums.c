@@ -39,7 +39,7 @@ static uint32_t sums_of_page(const struct node *node, uint32_t page)
 void node_sums_row(struct node *node, struct slice key, struct slice body)
 {
     struct reader in = reader_over(body);
-    uint32_t page = node->recount->pages, count = node->sync ? sums_of_page(node, page) : 0;
+    uint32_t page = node->state.recount->pages, count = node->sync ? sums_of_page(node, page) : 0;
     unsigned format = read_u8(&in);
     uint64_t opening = read_u64(&in), bytes = read_u64(&in), split = read_u64(&in);
 
@@ -52,7 +52,7 @@ void node_sums_row(struct node *node, struct slice key, struct slice body)
         return;
     if (page == 0)
         node_sizes_reset(node, true); /* what namespaces hold comes behind the pages */
-    node->recount->pages++;
+    node->state.recount->pages++;
     node->bytes = bytes;
     node->siblings = split;
     for (uint32_t p = page * SUMS_PER_PAGE; p < page * SUMS_PER_PAGE + count; p++) {
@@ -73,7 +73,7 @@ void node_sums_row(struct node *node, struct slice key, struct slice body)
 
 bool node_sums_are_whole(struct node *node)
 {
-    bool are_whole = sums_of_page(node, node->recount->pages) == 0 && !node->is_recovering;
+    bool are_whole = sums_of_page(node, node->state.recount->pages) == 0 && !node->is_recovering;
 
     if (are_whole)
         node_trace(node, TRACE_SUMS_KEPT, node->keys, node->boot_counter - 1, 0);
@@ -84,7 +84,7 @@ bool node_sums_are_whole(struct node *node)
 
 static bool sums_are_sound(const struct node *node)
 {
-    const struct node_recount *recount = node->recount;
+    const struct node_recount *recount = node->state.recount;
     bool is_any = recount->is_running;
 
     for (uint32_t i = 0; i < sizeof(recount->wanted); i++)
@@ -144,19 +144,19 @@ void node_sums_step(struct node *node, enum status status)
     }
     if (pool_used(&node->writes) > 0)
         return;
-    if (node->recount->is_saved) {
+    if (node->state.recount->is_saved) {
         sums_end(node);
         return;
     }
-    node->recount->is_saved = true;
+    node->state.recount->is_saved = true;
     leased = effects_alloc(node->fx, pages * SUMS_PER_PAGE / 8);
     memset(leased, 0, pages * SUMS_PER_PAGE / 8);
-    node->above->leases_mark(node, leased);
+    node_call_hooks(needs_count, node, leased);
     rows = effects_alloc(node->fx, (pages + 1) * sizeof(*rows));
     for (uint32_t page = 0; page < pages; page++)
         sums_page(node, page, leased, &rows[page]);
     /* `rest` is not stored, so the next start would not know that namespaces are missing. */
-    is_sized = node->sizes->missing_count == 0 && node->sizes->rest.keys == 0;
+    is_sized = node->state.sizes->missing_count == 0 && node->state.sizes->rest.keys == 0;
     if (is_sized)
         node_sizes_persist(node, &rows[pages]);
     if (!node_write_start(node, rows, pages + is_sized))

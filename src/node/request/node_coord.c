@@ -4,6 +4,7 @@
 #include "node_request_impl.h"
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
+#include "hint/node_hint.h"
 
 #define RIVAL_PAUSES_MAX 5u /* 15 ms in all */
 
@@ -141,7 +142,7 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
 static enum status coord_change(struct node *node, struct node_task *task,
                                 struct crdt_object *object)
 {
-    uint64_t data = node->quotas ? node_quota_data(object) : 0;
+    uint64_t data = node_has_quotas(node) ? node_quota_data(object) : 0;
     uint64_t before = node->history.on_count > 0 ? crdt_object_time(object) : 0;
     enum status status = node_coord_apply(node, task, object);
 
@@ -366,7 +367,8 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
     if (task->step == STEP_WRITE && done->status == STATUS_OK && coord_writes_again(node, task))
         return;
     node_quorum_outcome(node, done, &outcome);
-    if (task->step == STEP_WRITE && done->status == STATUS_OK && done->lacking > 0 && node->hints)
+    if (task->step == STEP_WRITE && done->status == STATUS_OK && done->lacking > 0 &&
+        node_hints_are_kept(node))
         outcome.route[0].roles |= ROLE_HINT;
     if (task->step == STEP_READ && done->status == STATUS_OK && task->op.kind != OP_GET) {
         task->gc = done->gc;

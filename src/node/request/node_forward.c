@@ -141,7 +141,7 @@ static bool forward_is_last(struct node *node, const struct node_task *task, uin
 {
     return (forward_is_ordered(node, &task->op) && node_peer_is_silent(node, id8)) ||
            forward_is_unfit(node, task, id8) ||
-           (node_op_needs_log(node, &task->op) && node->above->recovers(node, id8));
+           (node_op_needs_log(node, &task->op) && node_available_is_recovering(node, id8));
 }
 
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,

@@ -41,8 +41,10 @@ static void hot_free(struct hot_key *key)
     blob_drop(&key->object);
 }
 
-void node_hot_close(struct node_hot *hot)
+void node_hot_close(struct node *node)
 {
+    struct node_hot *hot = node->state.hot;
+
     for (unsigned i = 0; i < HOT_KEYS; i++) {
         hot_free(&hot->keys[i]);
         hot_free(&hot->asked[i]);
@@ -78,7 +80,7 @@ static struct hot_key *hot_count(const struct node *node, struct hot_key *table,
 bool node_hot_get(struct node *node, const struct op *op, ticket asker, struct slice row_key)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
-    struct hot_key *key = hot_count(node, node->hot->keys, row_key, 1);
+    struct hot_key *key = hot_count(node, node->state.hot->keys, row_key, 1);
 
     if (!key || key->reads < HOT_READS)
         return false;
@@ -109,7 +111,7 @@ void node_hot_answered(struct node *node, const struct node_task *task,
     if (task->kind != TASK_CLIENT || task->op.key.size == 0)
         return;
     row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-    key = hot_place(node->hot->keys, row_key);
+    key = hot_place(node->state.hot->keys, row_key);
     if (!hot_is(key, row_key))
         return;
     if (node_op_is_write(&task->op)) {
@@ -134,9 +136,9 @@ void node_hot_seen(struct node *node, const struct op *op)
 {
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
 
-    if (++node->hot->seen % HOT_SHARE == 0 && op->key.size > 0 &&
+    if (++node->state.hot->seen % HOT_SHARE == 0 && op->key.size > 0 &&
         (op->kind == OP_GET || op->kind == OP_COLLECTION || node_op_is_write(op)))
-        (void)hot_count(node, node->hot->asked,
+        (void)hot_count(node, node->state.hot->asked,
                         node_row_key(node, op->ns, store_name_key(op->key), room), HOT_SHARE);
 }
 
@@ -156,7 +158,7 @@ void node_hot_show(struct node *node, struct result *result)
 
     result->found.items = found;
     for (unsigned i = 0; i < HOT_KEYS; i++) {
-        struct hot_key *key = &node->hot->asked[i];
+        struct hot_key *key = &node->state.hot->asked[i];
         struct result_key *shown = &found[result->found.count];
 
         hot_fade(node, key);
@@ -171,3 +173,6 @@ void node_hot_show(struct node *node, struct result *result)
     }
     qsort(found, result->found.count, sizeof(*found), hot_order);
 }
+
+const struct node_subsystem node_hot_subsystem = {.state_size = sizeof(struct node_hot),
+                                                  .close = node_hot_close};

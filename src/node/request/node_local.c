@@ -74,7 +74,7 @@ bool node_local_get(struct node *node, const struct op *op, ticket asker)
 
 bool node_local_may_write(struct node *node, struct slice ns)
 {
-    return !node->is_read_only && !node->is_place_due && !node->quotas &&
+    return !node->is_read_only && !node->is_place_due && !node_has_quotas(node) &&
            node_clock_is_known(node) && !node_notify_classes(node, ns);
 }
 

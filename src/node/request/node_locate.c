@@ -192,17 +192,6 @@ static void locate_asked(struct node *node, uint64_t peer, uint64_t request, uin
     node_send_reply(node, peer, request, &located);
 }
 
-/* Where the next that is found goes: in place of what ends first. */
-static struct node_found *locate_room(struct node *node)
-{
-    struct node_found *room = &node->found[0];
-
-    for (unsigned i = 1; i < NODE_FOUND_MAX; i++)
-        if (node->found[i].until < room->until)
-            room = &node->found[i];
-    return room;
-}
-
 /* Reads what a member of the cell says. False: it is none, or makes no sense. */
 static bool locate_read(struct node *node, const struct message_located *located,
                         struct node_found *found)
@@ -244,7 +233,7 @@ static void locate_answered(struct node *node, uint64_t request,
         locate_missed(node, task);
         return;
     }
-    *locate_room(node) = found;
+    *node_owners_slot(node) = found;
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
     if (locate_is_direct(task))
         node_task_begin(node, task);

@@ -4,6 +4,21 @@
 #include "node_request_impl.h"
 #include "txn.h"
 
+struct node_ids {
+    uint64_t named;           /* timestamp of the latest id that this peer gave a strong write */
+    struct list open_names;   /* tasks that have such an id, the oldest first */
+    struct list open_directs; /* the same for requests whose ids are kept in a log */
+    instant names_kept;       /* until then, others may request a change under one of these ids */
+};
+
+uint64_t node_order_next(struct node *node, uint64_t above)
+{
+    struct node_ids *ids = node->state.ids;
+
+    return ids->named = crdt_clock_next(&node->clock, node->wall_ms,
+                                        above > ids->named ? above : ids->named);
+}
+
 /* Tells whether a change is one that owners can agree on: of one value, by a majority. */
 static bool order_admits(const struct op *op)
 {
@@ -18,12 +33,15 @@ static bool order_admits(const struct op *op)
 static uint64_t order_over(struct node *node, const struct node_task *task)
 {
     if (node_op_is_direct(&task->op))
-        return list_entry(node->open_directs.next, struct node_task, in_named)->op.kv.once.stamp;
+        return list_entry(node->state.ids->open_directs.next, struct node_task, in_named)
+            ->op.kv.once.stamp;
     if (task->op.idempotency.size > 0)
-        node->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
-    if (node->now < node->names_kept || txn_is_record(task->op.ns)) /* that keeps other names */
+        node->state.ids->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
+    if (node->now < node->state.ids->names_kept ||
+        txn_is_record(task->op.ns)) /* that keeps other names */
         return 0;
-    return list_entry(node->open_names.next, struct node_task, in_named)->op.kv.once.stamp;
+    return list_entry(node->state.ids->open_names.next, struct node_task, in_named)
+        ->op.kv.once.stamp;
 }
 
 void node_order_name(struct node *node, struct node_task *task, uint64_t above)
@@ -31,12 +49,11 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
     uint64_t collected =
         sync_ballot(node->sync, place_partition(node->place, task->hash_prefix))->stamp;
 
-    above = above > collected ? above : collected;     /* a clock may have been far ahead of ours */
-    above = above > node->named ? above : node->named; /* and then we know by how much */
-    node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
-    task->op.kv.once = (struct dot){node->actor, node->named};
+    above = above > collected ? above : collected; /* a clock may have been far ahead of ours */
+    task->op.kv.once = (struct dot){node->actor, node_order_next(node, above)};
     list_remove(&task->in_named);
-    list_push_back(node_op_is_direct(&task->op) ? &node->open_directs : &node->open_names,
+    list_push_back(node_op_is_direct(&task->op) ? &node->state.ids->open_directs
+                                                : &node->state.ids->open_names,
                    &task->in_named);
     task->op.kv.over = order_over(node, task);
 }
@@ -119,3 +136,13 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
              node_value_has_chunks(node, object) ||
              (!crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node)))));
 }
+
+static bool ids_open(struct node *node)
+{
+    list_init(&node->state.ids->open_names);
+    list_init(&node->state.ids->open_directs);
+    return true;
+}
+
+const struct node_subsystem node_ids_subsystem = {
+    .state_size = sizeof(struct node_ids), .open = ids_open, .peer_lost = node_forward_lost};

@@ -48,7 +48,7 @@ static uint32_t pace_us(unsigned place)
 
 void node_pace_done(struct node *node, const struct op *op, instant started, enum status status)
 {
-    struct pace *now = &node->pace->now;
+    struct pace *now = &node->state.pace->now;
 
     if (node_op_is_write(op))
         now->writes++;
@@ -86,11 +86,12 @@ void node_pace_came(struct node *node, uint64_t id8, const struct frame *frame,
 
 static void pace_note(struct node *node, const struct pace_note *note)
 {
-    node->pace->notes[node->pace->note_count++ % PACE_NOTES] = *note;
+    node->state.pace->notes[node->state.pace->note_count++ % PACE_NOTES] = *note;
 }
 
-void node_pace_view(struct node *node, uint64_t id8, enum member_rank rank, uint64_t accuser)
+void node_pace_view(struct node *node, const struct swim_output *change)
 {
+    uint64_t id8 = change->id8, accuser = change->from;
     struct node_peer *peer = node_peer(node, id8);
 
     if (peer)
@@ -99,7 +100,7 @@ void node_pace_view(struct node *node, uint64_t id8, enum member_rank rank, uint
                                         .peer = id8,
                                         .accuser = accuser,
                                         .is_view = true,
-                                        .rank = (uint8_t)rank});
+                                        .rank = (uint8_t)change->rank});
 }
 
 /* So many of 100 took no longer. */
@@ -130,7 +131,7 @@ static struct mesh_sample pace_since(const struct pace *now, const struct pace *
 static void pace_note_flows(struct node *node)
 {
     for (unsigned i = 0; i < PACE_NOTED_FLOWS; i++) {
-        struct pace_note note = {.sample = node->pace->sample};
+        struct pace_note note = {.sample = node->state.pace->sample};
         struct node_peer *from = NULL;
 
         list_for_each (&node->peer_list, link) {
@@ -159,7 +160,7 @@ static void pace_note_flows(struct node *node)
 
 void node_pace_tick(struct node *node)
 {
-    struct node_pace *pace = node->pace;
+    struct node_pace *pace = node->state.pace;
     uint64_t number = node->wall_ms / MESH_SAMPLE_MS;
 
     if (number == pace->sample)
@@ -180,7 +181,7 @@ void node_pace_tick(struct node *node)
 /* The time that rates go by; marks move on. */
 uint64_t node_pace_mark(struct node *node)
 {
-    struct node_pace *pace = node->pace;
+    struct node_pace *pace = node->state.pace;
     bool is_old = node->now - pace->marks[1].at > MARK_OLD_US;
 
     if (is_old || node->now - pace->marks[1].at >= MARK_US) {
@@ -206,10 +207,23 @@ uint32_t node_pace_rate(uint64_t count, uint64_t time_us)
 
 struct mesh_sample node_pace_now(struct node *node, uint64_t time_us)
 {
-    struct mesh_sample now = pace_since(&node->pace->now, &node->pace->marks[0].was);
+    struct mesh_sample now = pace_since(&node->state.pace->now, &node->state.pace->marks[0].was);
 
     now.reads = node_pace_rate(now.reads, time_us);
     now.writes = node_pace_rate(now.writes, time_us);
     now.errors = node_pace_rate(now.errors, time_us);
     return now;
 }
+
+void node_set_usage(struct node *node, const struct mesh_usage *usage)
+{
+    node->state.pace->usage = *usage;
+}
+
+const struct node_pace *node_pace(const struct node *node)
+{
+    return node->state.pace;
+}
+
+const struct node_subsystem node_pace_subsystem = {
+    .state_size = sizeof(struct node_pace), .tick = node_pace_tick, .rank_changed = node_pace_view};

@@ -28,12 +28,6 @@ static inline uint64_t node_transfer_us(size_t bytes)
 
 /* --- node_available.c */
 
-/* Called once a second: reports to the other peers which partitions this one is recovering. */
-void node_available_tick(struct node *node);
-/* Sends the first report of a recovery without waiting for the next tick. */
-void node_available_recovers(struct node *node);
-/* Reports at once to a newly linked peer that this one is recovering. */
-void node_available_linked(struct node *node, const struct node_link *link);
 /* Returns in how many partitions of a namespace reads or writes with its default consistency fail.
  * An empty name stands for the namespaces without settings. */
 uint32_t node_available_failing(struct node *node, struct slice ns);
@@ -41,23 +35,10 @@ uint32_t node_available_failing(struct node *node, struct slice ns);
  * down, has yet to be replaced, is recovering, or misses writes because its disk is full. */
 void node_view_count(struct node *node, uint32_t partition, const struct place_owners *owners,
                      struct node_counts *counts);
-/* Returns a hash of the peers for which node_available_misses is true; 0 if there are none. */
-uint64_t node_available_missing(struct node *node);
-/* Returns whether a peer's full disk has refused writes that anti-entropy has not made up for. */
-bool node_available_misses(struct node *node, uint64_t id8);
-/* Returns whether a peer is known to be recovering a partition. */
-bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition);
-/* Returns whether a peer is known to be recovering any partition. */
-bool node_available_is_recovering(const struct node *node, uint64_t id8);
-/* Returns a hash of who is recovering which partitions: the same at every peer, 0 if none is. */
-uint64_t node_available_recovery(const struct node *node);
 /* Returns whether a peer counts in reads of a partition: it is up, and not recovering it. */
 bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition);
 /* Adds the counts of unavailable, under-replicated and moving partitions. */
 void node_available_show(struct node *node, struct result_cluster *cluster);
-/* A peer has sent the bitmap of the partitions that it is recovering; empty: none. A `count` of 1
- * means that it misses writes. */
-void node_available_reported(struct node *node, uint64_t peer, const struct message_mesh *report);
 
 /* --- node_condition.c */
 
@@ -110,7 +91,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
 /* --- node_hot.c */
 
 /* Frees what is remembered of keys that are read much. */
-void node_hot_close(struct node_hot *hot);
+void node_hot_close(struct node *node);
 /* Counts a client's request towards the keys that node_hot_show lists. */
 void node_hot_seen(struct node *node, const struct op *op);
 /* Lists the keys that this peer's clients request most. */
@@ -153,7 +134,7 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above);
 /* Ends a sample when its time is up; called each second. */
 void node_pace_tick(struct node *node);
 /* A member has another rank now. */
-void node_pace_view(struct node *node, uint64_t id8, enum member_rank rank, uint64_t accuser);
+void node_pace_view(struct node *node, const struct swim_output *change);
 /* A message came from a peer: perhaps it asks for a client. */
 void node_pace_came(struct node *node, uint64_t id8, const struct frame *frame,
                     const struct message *message);
@@ -297,5 +278,8 @@ void node_verify_finish(struct node *node, struct node_task *task);
 struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_MAX]);
 /* Returns whether such a row holds the result of its write. */
 bool node_record_is_done(struct node *node, struct slice row);
+/* Returns the timestamp of a new id for a strong write, above `above` and all earlier ones. */
+uint64_t node_order_next(struct node *node, uint64_t above);
+const struct node_pace *node_pace(const struct node *node);
 
 #endif

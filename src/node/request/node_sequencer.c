@@ -33,9 +33,10 @@ struct node_sequencers {
 /* Returns the state of a task's partition. NULL: there is no memory. */
 static struct node_sequencer *sequencer_of(struct node *node, const struct node_task *task)
 {
-    if (!node->sequencers && !(node->sequencers = calloc(1, sizeof(*node->sequencers))))
+    if (!node->state.sequencers &&
+        !(node->state.sequencers = calloc(1, sizeof(*node->state.sequencers))))
         return NULL;
-    return &node->sequencers->partitions[place_partition(node->place, task->hash_prefix)];
+    return &node->state.sequencers->partitions[place_partition(node->place, task->hash_prefix)];
 }
 
 bool node_is_sequenced(const struct node *node, const struct op *op)
@@ -120,7 +121,7 @@ uint32_t node_sequencer_root_deletes(const struct node *node, const struct node_
 {
     uint32_t partition = place_partition(node->place, task->hash_prefix);
 
-    return node->sequencers ? node->sequencers->partitions[partition].root_deletes : 0;
+    return node->state.sequencers ? node->state.sequencers->partitions[partition].root_deletes : 0;
 }
 
 static bool sequencer_take_uncounted(struct node_sequencers *sequencers, uint64_t hash)
@@ -139,7 +140,7 @@ enum status node_sequencer_delete_root(struct node *node, struct node_task *task
 {
     const unsigned types = crdt_object_types(row);
     struct node_sequencer *sequencer = sequencer_of(node, task);
-    struct node_sequencers *all = node->sequencers;
+    struct node_sequencers *all = node->state.sequencers;
     bool has_root = types & CRDT_ROOT_TYPES, has_value = types & ~CRDT_ROOT_TYPES, is_uncounted;
     uint16_t at;
 
@@ -156,3 +157,5 @@ enum status node_sequencer_delete_root(struct node *node, struct node_task *task
         return STATUS_UNKNOWN_OUTCOME;
     return STATUS_OK;
 }
+
+const struct node_subsystem node_sequencers_subsystem = {0};

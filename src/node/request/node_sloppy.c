@@ -71,8 +71,5 @@ enum status node_sloppy_admits(struct node *node, uint64_t peer, const struct me
 void node_sloppy_took(struct node *node, const struct node_task *task)
 {
     node_trace(node, TRACE_SLOPPY_TAKEN, task->origin, task->hash_prefix, 0);
-    if (!node->handoffs->is_clean)
-        return;
-    node->handoffs->is_clean = false;
-    heap_set(&node->timers, &node->handoff_timer.in_timers, node->now);
+    node_handoff_wake(node);
 }

@@ -213,11 +213,8 @@ void node_lag_asked(struct node *node, uint64_t peer, const struct frame *frame,
     uint8_t room[HINT_OWNERS_MAX * 8];
     struct writer out = writer_over(room, sizeof(room));
     struct message kept = {.kind = MESSAGE_HINT_KEPT};
-    const struct hint_owner *owner = NULL;
 
-    while (node->hints && (owner = hint_owner_next(node->hints->books, owner)))
-        if (hint_find(node->hints->books, owner->id8, ask->row_key))
-            write_u64(&out, owner->id8);
+    node_hint_owners(node, ask->row_key, &out);
     kept.hint_kept.owners = writer_done(&out);
     if (peer == node->self)
         node_lag_answered(node, frame->request, &kept.hint_kept);

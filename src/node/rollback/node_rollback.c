@@ -201,7 +201,7 @@ static void run_send(struct node *node, const struct op *op, ticket id, node_rol
 
 static void run_end(struct node *node, unsigned slot)
 {
-    struct rollback_run *run = node->rollbacks->runs[slot];
+    struct rollback_run *run = node->state.rollbacks->runs[slot];
 
     run->ended = node->now;
     run->state = run->is_cancelled                ? JOB_CANCELLED
@@ -214,7 +214,7 @@ static void run_end(struct node *node, unsigned slot)
     if (slot == 0)
         return;
     run_free(run);
-    node->rollbacks->runs[slot] = NULL;
+    node->state.rollbacks->runs[slot] = NULL;
 }
 
 /* Returns whether a run reads the past after it has written. A single key does so for elements. */
@@ -230,7 +230,7 @@ static bool run_needs_hold(const struct rollback_run *run)
  * id needs only the indexes of the run and of the key. */
 static void run_advance(struct node *node, unsigned slot, node_rollback_start *start)
 {
-    struct rollback_run *run = node->rollbacks->runs[slot];
+    struct rollback_run *run = node->state.rollbacks->runs[slot];
     ticket id = TICKET_OWN | slot << 8;
     bool has_more;
 
@@ -262,12 +262,12 @@ static void run_advance(struct node *node, unsigned slot, node_rollback_start *s
 
 bool node_rollback_drive(struct node *node, node_rollback_start *start)
 {
-    struct node_rollbacks *all = node->rollbacks;
+    struct node_rollbacks *all = node->state.rollbacks;
     const struct node_own_reply *reply = node->own_replies;
 
-    if (!reply && !all->has_work)
-        return false;
     node->own_replies = NULL;
+    if (!all || (!reply && !all->has_work))
+        return false;
     all->has_work = false;
     for (; reply; reply = reply->next) {
         struct rollback_run *run = all->runs[reply->id >> 8 & 0xFF];
@@ -286,12 +286,12 @@ bool node_rollback_drive(struct node *node, node_rollback_start *start)
 
 void node_rollback_tick(struct node *node)
 {
-    for (unsigned slot = 0; node->rollbacks && slot < ROLLBACK_RUNS_MAX; slot++) {
-        struct rollback_run *run = node->rollbacks->runs[slot];
+    for (unsigned slot = 0; node->state.rollbacks && slot < ROLLBACK_RUNS_MAX; slot++) {
+        struct rollback_run *run = node->state.rollbacks->runs[slot];
 
         if (!run || run->state != JOB_RUNNING || run_is_ending(run))
             continue;
-        node->rollbacks->has_work = true;
+        node->state.rollbacks->has_work = true;
         if (run->listing.state == WAIT_TICK)
             run->listing.state = WAIT_READY;
         for (unsigned i = 0; i < ROLLBACK_KEYS_MAX; i++)
@@ -321,9 +321,10 @@ static enum status rollback_find_slot(struct node *node, const struct op *op, un
 {
     struct rollback_run **runs;
 
-    if (!node->rollbacks && !(node->rollbacks = calloc(1, sizeof(*node->rollbacks))))
+    if (!node->state.rollbacks &&
+        !(node->state.rollbacks = calloc(1, sizeof(*node->state.rollbacks))))
         return STATUS_MEMORY;
-    runs = node->rollbacks->runs;
+    runs = node->state.rollbacks->runs;
     *slot = 0;
     if (rollback_is_job(op))
         return runs[0] && runs[0]->state == JOB_RUNNING ? STATUS_CONFLICT : STATUS_OK;
@@ -367,8 +368,8 @@ void node_rollback_ask(struct node *node, const struct op *op, ticket asker)
 
     if (refusal.status == STATUS_OK)
         refusal.status = rollback_find_slot(node, op, &slot);
-    if (refusal.status == STATUS_CONFLICT && run_is_same(node->rollbacks->runs[0], op)) {
-        rollback_reply(node, node->rollbacks->runs[0], asker);
+    if (refusal.status == STATUS_CONFLICT && run_is_same(node->state.rollbacks->runs[0], op)) {
+        rollback_reply(node, node->state.rollbacks->runs[0], asker);
         return;
     }
     if (refusal.status == STATUS_OK && !(run = run_new(node, op)))
@@ -377,9 +378,9 @@ void node_rollback_ask(struct node *node, const struct op *op, ticket asker)
         (void)node_reply_client(node, op, asker, &refusal);
         return;
     }
-    run_free(node->rollbacks->runs[slot]);
-    node->rollbacks->runs[slot] = run;
-    node->rollbacks->has_work = true;
+    run_free(node->state.rollbacks->runs[slot]);
+    node->state.rollbacks->runs[slot] = run;
+    node->state.rollbacks->has_work = true;
     if (op->awaits_job || slot != 0)
         run->asker = asker;
     else
@@ -388,30 +389,35 @@ void node_rollback_ask(struct node *node, const struct op *op, ticket asker)
 
 void node_rollback_abandon(struct node *node, ticket asker)
 {
-    for (unsigned slot = 0; node->rollbacks && slot < ROLLBACK_RUNS_MAX; slot++) {
-        struct rollback_run *run = node->rollbacks->runs[slot];
+    for (unsigned slot = 0; node->state.rollbacks && slot < ROLLBACK_RUNS_MAX; slot++) {
+        struct rollback_run *run = node->state.rollbacks->runs[slot];
 
         if (!run || run->asker != asker)
             continue;
         run->asker = 0;
         run->is_cancelled |= run->op.rollback.is_dry_run;
-        node->rollbacks->has_work = true;
+        node->state.rollbacks->has_work = true;
     }
 }
 
 void node_rollback_cancel(struct node *node)
 {
-    struct rollback_run *job = node->rollbacks ? node->rollbacks->runs[0] : NULL;
+    struct rollback_run *job = node->state.rollbacks ? node->state.rollbacks->runs[0] : NULL;
 
     if (!job || job->state != JOB_RUNNING)
         return;
-    job->is_cancelled = node->rollbacks->has_work = true;
+    job->is_cancelled = node->state.rollbacks->has_work = true;
 }
 
 void node_rollbacks_close(struct node *node)
 {
-    for (unsigned slot = 0; node->rollbacks && slot < ROLLBACK_RUNS_MAX; slot++)
-        run_free(node->rollbacks->runs[slot]);
-    free(node->rollbacks);
-    node->rollbacks = NULL;
+    for (unsigned slot = 0; node->state.rollbacks && slot < ROLLBACK_RUNS_MAX; slot++)
+        run_free(node->state.rollbacks->runs[slot]);
+    free(node->state.rollbacks);
+    node->state.rollbacks = NULL;
 }
+
+const struct node_subsystem node_rollbacks_subsystem = {.close = node_rollbacks_close,
+                                                        .tick = node_rollback_tick,
+                                                        .ticks_always = true,
+                                                        .cancel = node_rollback_abandon};

@@ -11,7 +11,7 @@
 /* Handles an OP_ROLLBACK. */
 void node_rollback_ask(struct node *node, const struct op *op, ticket asker);
 /* Passes results to the flows, and their next ops to `start`. Returns false if there was nothing to
- * do. It requires node->rollbacks. */
+ * do. */
 typedef void node_rollback_start(struct node *node, const struct op *op, ticket asker);
 bool node_rollback_drive(struct node *node, node_rollback_start *start);
 /* Called each second: repeats what has failed for a temporary reason. */

@@ -84,7 +84,7 @@ void rollback_reply(struct node *node, const struct rollback_run *run, ticket as
 
 struct slice node_rollback_job_encode(struct node *node)
 {
-    const struct rollback_run *run = node->rollbacks ? node->rollbacks->runs[0] : NULL;
+    const struct rollback_run *run = node->state.rollbacks ? node->state.rollbacks->runs[0] : NULL;
     const struct result_job *job = run ? job_of_run(node, run) : NULL;
     struct writer out;
 

@@ -51,19 +51,21 @@ static struct node_check *check_find(struct node *node, const struct catalog_ins
 {
     uint8_t room[KEY_SIZE_MAX_OF_CHECK];
 
-    return map_get(&node->services->checks, check_key(instance->home, instance->id, check, room));
+    return map_get(&node->state.services->checks,
+                   check_key(instance->home, instance->id, check, room));
 }
 
 /* Ignores the result of the probe that is running, if there is one. */
 static void check_abandon(struct node *node, struct node_check *check)
 {
     if (check->asked)
-        (void)map_remove(&node->services->asked, slice_of(&check->asked, sizeof(check->asked)));
+        (void)map_remove(&node->state.services->asked,
+                         slice_of(&check->asked, sizeof(check->asked)));
 }
 
 static void check_delete(struct node *node, struct node_check *check)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     uint8_t room[KEY_SIZE_MAX_OF_CHECK];
 
     heap_remove(&services->due, &check->in_due);
@@ -80,11 +82,11 @@ void node_checks_close(struct node *node)
 {
     void *value;
 
-    while (map_next(&node->services->checks, NULL, NULL, &value))
+    while (map_next(&node->state.services->checks, NULL, NULL, &value))
         check_delete(node, value);
-    map_close(&node->services->checks);
-    map_close(&node->services->asked);
-    heap_close(&node->services->due);
+    map_close(&node->state.services->checks);
+    map_close(&node->state.services->asked);
+    heap_close(&node->state.services->due);
 }
 
 /* What a check is by its registration; false: it is in none any more. */
@@ -116,7 +118,7 @@ static bool check_add(struct node *node, const struct catalog_instance *instance
     struct slice output;
 
     if (check) {
-        check->turn = node->services->turn;
+        check->turn = node->state.services->turn;
         return false;
     }
     check = calloc(1, sizeof(*check));
@@ -125,21 +127,21 @@ static bool check_add(struct node *node, const struct catalog_instance *instance
     check->home = instance->home;
     check->id = blob_copy(instance->id);
     check->check = blob_copy(said->id);
-    check->turn = node->services->turn;
+    check->turn = node->state.services->turn;
     check->health = catalog_check_health(node->catalog, instance, said, &output);
     if (check->health == HEALTH_CRITICAL && instance->home == node->self)
         check->new_since = node->now;
     check->output = blob_keep(output);
     if (!check->id || !check->check ||
-        map_put(&node->services->checks, check_key(instance->home, instance->id, said->id, room),
-                check) != STATUS_OK) {
+        map_put(&node->state.services->checks,
+                check_key(instance->home, instance->id, said->id, room), check) != STATUS_OK) {
         blob_drop(&check->id);
         blob_drop(&check->check);
         blob_drop(&check->output);
         free(check);
         return false;
     }
-    heap_set(&node->services->due, &check->in_due, node->now + wait);
+    heap_set(&node->state.services->due, &check->in_due, node->now + wait);
     return said->kind == CHECK_TTL && check->health != HEALTH_CRITICAL;
 }
 
@@ -157,7 +159,7 @@ static void check_end(struct node *node, struct node_check *check)
 
 static void checks_find(struct node *node)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     uint32_t instances = catalog_count(node->catalog);
     const struct map_entry *at = NULL;
     void *value;
@@ -242,7 +244,7 @@ static void checks_tell(struct node *node, const struct catalog_instance *instan
  * critical. That must be reported, because other peers end a Consul session only on a report. */
 static void checks_report_lost(struct node *node)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     const struct map_entry *at = NULL;
     void *value;
 
@@ -350,14 +352,14 @@ static void check_next(struct node *node, struct node_check *check,
 
     if (check->new_since && said->kind != CHECK_TTL && age < wait)
         wait = age > SOON_US ? age : wait < SOON_US ? wait : SOON_US;
-    heap_set(&node->services->due, &check->in_due, node->now + wait);
+    heap_set(&node->state.services->due, &check->in_due, node->now + wait);
 }
 
 void node_check_done(struct node *node, const struct event *event)
 {
     uint64_t number = event->checked.number;
     struct node_check *check =
-        map_remove(&node->services->asked, slice_of(&number, sizeof(number)));
+        map_remove(&node->state.services->asked, slice_of(&number, sizeof(number)));
     const struct catalog_instance *instance;
     struct service_check said;
 
@@ -411,7 +413,7 @@ enum status node_check_beat(struct node *node, const struct catalog_instance *in
 
     if (instance->home != node->self)
         return check_pass(node, instance, beat);
-    if (node->services->is_stale) /* the instance may have registered since the last tick */
+    if (node->state.services->is_stale) /* the instance may have registered since the last tick */
         checks_find(node);
     while (service_check_next(&in, &said)) {
         struct node_check *check = check_find(node, instance, said.id);
@@ -455,16 +457,16 @@ static void check_look(struct node *node, const struct catalog_instance *instanc
     struct effect *effect = effects_push(node->fx, EFFECT_CHECK);
 
     check_abandon(node, check);
-    check->asked = ++node->services->number;
-    if (map_put(&node->services->asked, slice_of(&check->asked, sizeof(check->asked)), check) !=
-        STATUS_OK)
+    check->asked = ++node->state.services->number;
+    if (map_put(&node->state.services->asked, slice_of(&check->asked, sizeof(check->asked)),
+                check) != STATUS_OK)
         check->asked = 0; /* its answer is nobody's, and it is made again */
-    effect->check.number = node->services->number;
+    effect->check.number = node->state.services->number;
     effect->check.target = check_target(node, instance, said);
     effect->check.method = effects_copy(node->fx, said->method);
     effect->check.headers = effects_copy(node->fx, said->headers);
     effect->check.timeout_ms = said->timeout_ms;
-    heap_set(&node->services->due, &check->in_due,
+    heap_set(&node->state.services->due, &check->in_due,
              node->now + INSTANT_MS(said->timeout_ms) + SLACK_US);
 }
 
@@ -474,7 +476,7 @@ static void check_due(struct node *node, struct node_check *check)
         catalog_find(node->catalog, check->home, blob_slice(check->id));
     struct service_check said;
 
-    heap_remove(&node->services->due, &check->in_due);
+    heap_remove(&node->state.services->due, &check->in_due);
     if (!check_read(instance, blob_slice(check->check), &said))
         return; /* is_stale: it ends at once */
     if (said.kind != CHECK_TTL) {
@@ -491,7 +493,7 @@ static void check_due(struct node *node, struct node_check *check)
 
 instant node_checks_run(struct node *node)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     struct heap_node *first;
 
     if (services->is_stale)

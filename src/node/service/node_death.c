@@ -26,7 +26,7 @@ static bool death_has_vote(struct node *node, uint64_t id8)
 {
     const struct node_peer *peer = node_peer(node, id8);
 
-    return peer && peer->vote.inquiry == node->services->inquiry.started &&
+    return peer && peer->vote.inquiry == node->state.services->inquiry.started &&
            peer->vote.last_ms - peer->vote.first_ms >= SILENCE_MS;
 }
 
@@ -49,7 +49,7 @@ static void death_ask(struct node *node, struct death_inquiry *inquiry)
 /* Continues the inquiry, or starts one. Returns true if the op's death is confirmed. */
 static bool death_inquire(struct node *node, const struct op *op, struct node_peer *subject)
 {
-    struct death_inquiry *inquiry = &node->services->inquiry;
+    struct death_inquiry *inquiry = &node->state.services->inquiry;
     const struct swim_view *view = swim_find(node->swim, subject->id8);
 
     if (inquiry->started == 0 || node->now >= inquiry->started + INQUIRY_US) {
@@ -99,7 +99,8 @@ void node_death_message(struct node *node, uint64_t peer, const struct message_m
         answer.mesh.is_reply = 1;
         answer.mesh.count = (uint32_t)(node->now / INSTANT_MS(1));
         (void)node_send_plain(node, peer, &answer);
-    } else if (message->is_reply && voter && message->since == node->services->inquiry.started) {
+    } else if (message->is_reply && voter &&
+               message->since == node->state.services->inquiry.started) {
         if (voter->vote.inquiry != message->since)
             voter->vote = (struct death_vote){message->since, message->count, 0};
         voter->vote.last_ms = message->count;

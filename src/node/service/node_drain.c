@@ -30,7 +30,7 @@ struct service_drain {
 
 static struct service_drain *drain_add(struct node *node, uint64_t name, uint64_t marked)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     struct service_drain *drain =
         services->drain_count < DRAINS_MAX ? calloc(1, sizeof(*drain)) : NULL;
 
@@ -63,7 +63,7 @@ static void drain_forward(struct node *node, uint64_t peer, const struct message
 {
     struct service_drain *drain = NULL;
 
-    list_for_each (&node->services->drains, at) {
+    list_for_each (&node->state.services->drains, at) {
         struct service_drain *other = list_entry(at, struct service_drain, in_list);
 
         if (other->origin == peer && other->name == request->name &&
@@ -82,7 +82,7 @@ static void drain_forward(struct node *node, uint64_t peer, const struct message
 static void drain_end(struct node *node, struct service_drain *drain)
 {
     list_remove(&drain->in_list);
-    node->services->drain_count--;
+    node->state.services->drain_count--;
     free(drain);
 }
 
@@ -118,7 +118,7 @@ static void drain_count(struct node *node, uint64_t asker, const struct message_
 
 static void drain_heard(struct node *node, uint64_t peer, const struct message_drain *reply)
 {
-    struct list *drains = &node->services->drains;
+    struct list *drains = &node->state.services->drains;
 
     for (struct list *at = drains->next; at != drains; at = at->next) {
         struct service_drain *drain = list_entry(at, struct service_drain, in_list);
@@ -231,7 +231,7 @@ static void drain_reply(struct node *node, const struct service_drain *drain, bo
 
 instant node_drains_run(struct node *node)
 {
-    struct list *drains = &node->services->drains;
+    struct list *drains = &node->state.services->drains;
     instant next = INSTANT_NEVER;
 
     for (struct list *at = drains->next; at != drains;) {
@@ -252,7 +252,7 @@ instant node_drains_run(struct node *node)
 
 void node_drain_cancel(struct node *node, ticket asker)
 {
-    struct list *drains = &node->services->drains;
+    struct list *drains = &node->state.services->drains;
 
     for (struct list *at = drains->next; at != drains;) {
         struct service_drain *drain = list_entry(at, struct service_drain, in_list);
@@ -265,7 +265,7 @@ void node_drain_cancel(struct node *node, ticket asker)
 
 void node_drains_close(struct node *node)
 {
-    struct list *drains = &node->services->drains, *link;
+    struct list *drains = &node->state.services->drains, *link;
 
     while (drains->next && (link = list_pop_front(drains)))
         drain_end(node, list_entry(link, struct service_drain, in_list));

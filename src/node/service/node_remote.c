@@ -56,7 +56,7 @@ static struct catalog_span remote_subtree(const struct node *node, unsigned buck
 
 unsigned node_remote_follow(struct node *node)
 {
-    struct node_remote *remote = &node->services->remote;
+    struct node_remote *remote = &node->state.services->remote;
     unsigned bits = node_cell_view(node), before = remote_bits(node);
 
     if (bits == before || node->phase != NODE_OPEN)
@@ -77,7 +77,7 @@ unsigned node_remote_follow(struct node *node)
 /* Has the copies of the subtrees from bit `from` on made as recent as `need`. */
 static void remote_want(struct node *node, unsigned from, instant need)
 {
-    struct node_remote *remote = &node->services->remote;
+    struct node_remote *remote = &node->state.services->remote;
 
     for (unsigned bucket = from; bucket < remote_bits(node); bucket++) {
         struct remote_source *source = &remote->sources[bucket];
@@ -94,7 +94,7 @@ static void remote_want(struct node *node, unsigned from, instant need)
 
 static void remote_ask(struct node *node, unsigned bucket)
 {
-    struct remote_source *source = &node->services->remote.sources[bucket];
+    struct remote_source *source = &node->state.services->remote.sources[bucket];
     struct message message = {.kind = MESSAGE_CATALOG,
                               .catalog = {.bits = (uint8_t)(bucket + 1),
                                           .sent = node->now,
@@ -154,7 +154,7 @@ static void remote_replied(struct node *node, uint64_t peer, const struct messag
     if (bucket >= remote_bits(node) || span.bits <= bucket || reply->sent > node->now ||
         reply->age_us > reply->sent)
         return;
-    source = &node->services->remote.sources[bucket];
+    source = &node->state.services->remote.sources[bucket];
     if (source->behind_since == 0 || as_of <= source->current)
         return; /* another contact was faster */
     node_services_news(node);
@@ -179,7 +179,7 @@ static unsigned remote_covered(const struct node *node, unsigned from, instant n
 {
     unsigned bits = remote_bits(node);
 
-    while (bits > from && node->services->remote.sources[bits - 1].current >= need)
+    while (bits > from && node->state.services->remote.sources[bits - 1].current >= need)
         bits--;
     return bits > from ? bits : from;
 }
@@ -216,7 +216,7 @@ static void remote_compare(struct node *node, const struct remote_wait *wait,
         catalog_sums(node->catalog, (struct catalog_span){node->self, reply->bits}, sums);
 
     for (unsigned bucket = reply->bits; bucket < remote_bits(node); bucket++) {
-        instant current = node->services->remote.sources[bucket].current;
+        instant current = node->state.services->remote.sources[bucket].current;
 
         if (current + reply->age_us < wait->since)
             reply->age_us = wait->since - current;
@@ -277,7 +277,7 @@ static void remote_answer_client(struct node *node, struct slice name, ticket as
 static bool wait_is_open(const struct node *node, const struct remote_wait *wait)
 {
     for (unsigned bucket = wait->from; bucket < remote_bits(node); bucket++) {
-        const struct remote_source *source = &node->services->remote.sources[bucket];
+        const struct remote_source *source = &node->state.services->remote.sources[bucket];
 
         if (source->current < wait->need && source->behind_since + LOOKUP_US > wait->since)
             return node->now < wait->until;
@@ -295,7 +295,7 @@ static bool wait_keep(struct node *node, const struct remote_wait *wait, struct 
     *kept = *wait;
     kept->bytes = blob_keep(bytes);
     list_init(&kept->in_list);
-    list_push_back(&node->services->remote.waits, &kept->in_list);
+    list_push_back(&node->state.services->remote.waits, &kept->in_list);
     node->wait_count++;
     node_services_news(node);
     return true;
@@ -343,7 +343,7 @@ void node_remote_message(struct node *node, uint64_t peer, const struct message_
 
 void node_remote_cancel(struct node *node, ticket asker)
 {
-    list_for_each_safe (&node->services->remote.waits, link) {
+    list_for_each_safe (&node->state.services->remote.waits, link) {
         struct remote_wait *wait = list_entry(link, struct remote_wait, in_list);
 
         if (wait->peer == 0 && wait->asker == asker)
@@ -353,7 +353,7 @@ void node_remote_cancel(struct node *node, ticket asker)
 
 instant node_remote_run(struct node *node)
 {
-    struct node_remote *remote = &node->services->remote;
+    struct node_remote *remote = &node->state.services->remote;
     instant next = INSTANT_NEVER;
 
     list_for_each_safe (&remote->waits, link) {
@@ -391,7 +391,7 @@ void node_remote_refresh(struct node *node)
 
 void node_remote_poll(struct node *node)
 {
-    struct node_remote *remote = &node->services->remote;
+    struct node_remote *remote = &node->state.services->remote;
     unsigned bits = node_remote_follow(node);
 
     if (node->config.reads_catalog || remote->follower_count > 0)
@@ -412,7 +412,7 @@ void node_remote_poll(struct node *node)
 
 void node_remote_close(struct node *node)
 {
-    struct list *waits = &node->services->remote.waits;
+    struct list *waits = &node->state.services->remote.waits;
 
     while (waits->next && !list_is_empty(waits))
         wait_free(node, list_entry(waits->next, struct remote_wait, in_list));

@@ -63,8 +63,8 @@ void node_services_save(struct node *node)
     uint32_t count = catalog_all(node->catalog);
     struct store_row *rows;
 
-    node->services->is_unsaved |= node->is_full;
-    if (!node->services->is_unsaved || node->is_full || node->phase != NODE_OPEN ||
+    node->state.services->is_unsaved |= node->is_full;
+    if (!node->state.services->is_unsaved || node->is_full || node->phase != NODE_OPEN ||
         node->is_read_only)
         return;
     rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
@@ -73,7 +73,7 @@ void node_services_save(struct node *node)
 
         service_row(node, &change, &rows[i]);
     }
-    node->services->is_unsaved = count > 0 && !node_write_start(node, rows, count);
+    node->state.services->is_unsaved = count > 0 && !node_write_start(node, rows, count);
 }
 
 /* Writes a change. False: it cannot be written now. */
@@ -103,10 +103,11 @@ void node_service_dropped(void *context, const struct catalog_instance *instance
     node_write_rows(node, row, 1);
 }
 
-void node_services_row(struct node *node, struct slice body)
+void node_services_row(struct node *node, struct slice key, struct slice body)
 {
     struct message message;
 
+    (void)key;
     if (wire_stream_decode(MESSAGE_SERVICE, body, &message) == STATUS_OK &&
         catalog_restore(node->catalog, &message.service) == STATUS_OK)
         node_services_wake(node);
@@ -158,7 +159,7 @@ enum status node_services_change(struct node *node, struct message_service *told
  * it must first have agreed with another peer's catalog. */
 static bool service_is_ghost(const struct node *node, const struct message_service *told)
 {
-    return told->home == node->self && node->services->has_agreed &&
+    return told->home == node->self && node->state.services->has_agreed &&
            !(told->flags & SERVICE_GONE) && told->stamp <= catalog_marked(node->catalog) &&
            !catalog_find(node->catalog, told->home, told->id);
 }
@@ -244,9 +245,9 @@ static int pair_compare(const void *a, const void *b)
 
 static void services_set_compared(struct node *node)
 {
-    if (!node->services->has_compared && catalog_all(node->catalog) > 0)
+    if (!node->state.services->has_compared && catalog_all(node->catalog) > 0)
         node_services_news(node); /* for checks_report_lost */
-    node->services->has_compared = true;
+    node->state.services->has_compared = true;
 }
 
 /* Sends what the other knows otherwise: whether that is older the receiver finds out. */
@@ -318,7 +319,7 @@ bool node_knows_services(const struct node *node)
 {
     return (catalog_all(node->catalog) > 0 || node_is_ready(node)) &&
            (node->now >= node->started + LEARN_US ||
-            (node->services->has_compared && services_have_members(node)));
+            (node->state.services->has_compared && services_have_members(node)));
 }
 
 static void health_received(struct node *node, const struct message_health *told)
@@ -336,11 +337,11 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
     struct node_peer *peer = node_peer(node, id8);
     bool is_equal = digest == catalog_digest(node->catalog);
 
-    node->services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
-    if (node->services->has_agreed) /* a bare ping has the digest 0 */
+    node->state.services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
+    if (node->state.services->has_agreed) /* a bare ping has the digest 0 */
         services_set_compared(node);
-    if ((is_equal && node->services->has_compared) || !peer || peer->services_at > node->now ||
-        !view)
+    if ((is_equal && node->state.services->has_compared) || !peer ||
+        peer->services_at > node->now || !view)
         return;
     peer->services_at = node->now + AGAIN_US;
     services_brief(node, id8, false);
@@ -349,10 +350,10 @@ void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
 /* Requests the catalog of the first members that a starting peer meets, before their first ping. */
 static void services_learn(struct node *node, uint64_t id8)
 {
-    if (node->services->has_compared || node->services->learn_count == LEARN_PEERS ||
+    if (node->state.services->has_compared || node->state.services->learn_count == LEARN_PEERS ||
         node_is_guest(node))
         return;
-    node->services->learn_count++;
+    node->state.services->learn_count++;
     services_brief(node, id8, false);
 }
 
@@ -388,7 +389,7 @@ void node_services_member(struct node *node, uint64_t id8)
     }
     peer.is_removed = !peer.is_alive && services_is_removed(node, id8);
     if (catalog_meet(node->catalog, &peer) &&
-        (catalog_all(node->catalog) > 0 || node->services->waiters.count > 0))
+        (catalog_all(node->catalog) > 0 || node->state.services->waiters.count > 0))
         node_services_wake(node);
 }
 
@@ -617,18 +618,18 @@ enum status node_services_remove(struct node *node, const struct catalog_instanc
 
 void node_services_news(struct node *node)
 {
-    heap_set(&node->timers, &node->services->timer.in_timers, node->now);
+    node_wake(node, SUBSYSTEM_SERVICES, node->now);
 }
 
 void node_services_wake(struct node *node)
 {
-    node->services->is_stale = true;
+    node->state.services->is_stale = true;
     node_services_news(node);
 }
 
 void node_services_tick(struct node *node)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     uint64_t old = 0;
     instant next;
 
@@ -645,16 +646,15 @@ void node_services_tick(struct node *node)
     services_forget(node, catalog_crowd(node->catalog, old));
     if (catalog_all(node->catalog) > 0)
         next = instant_min(next, services->forget_at);
-    heap_set(&node->timers, &services->timer.in_timers, next);
+    node_wake(node, SUBSYSTEM_SERVICES, next);
 }
 
 bool node_services_new(struct node *node)
 {
     static const uint8_t seed[HASH_SEED_SIZE] = "checks";
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
 
     node->catalog = catalog_new();
-    services->timer.kind = TIMER_SERVICE;
     list_init(&services->remote.waits);
     map_init(&services->checks, CATALOG_INSTANCES_MAX * SERVICE_CHECKS_MAX, seed);
     map_init(&services->asked, CATALOG_INSTANCES_MAX * SERVICE_CHECKS_MAX, seed);
@@ -676,3 +676,36 @@ void node_services_opened(struct node *node)
     catalog_number(node->catalog, node->wall_ms << 12);
     node_services_member(node, node->self);
 }
+
+static void services_gauges(struct node *node)
+{
+    static const enum metric states[] = {[HEALTH_CRITICAL] = METRIC_SERVICES_CRITICAL,
+                                         [HEALTH_WARNING] = METRIC_SERVICES_WARNING,
+                                         [HEALTH_PASSING] = METRIC_SERVICES_PASSING};
+
+    for (unsigned i = 0; i <= HEALTH_PASSING; i++)
+        metric_set(&node->metrics, states[i], 0);
+    for (uint32_t i = 0; i < catalog_count(node->catalog); i++)
+        if (!catalog_at(node->catalog, i)->is_remote)
+            metric_add(&node->metrics,
+                       states[catalog_health(node->catalog, catalog_at(node->catalog, i))], 1);
+}
+
+static void services_rank_changed(struct node *node, const struct swim_output *change)
+{
+    node_services_member(node, change->id8);
+}
+
+const struct node_subsystem node_services_subsystem = {.state_size = sizeof(struct node_services),
+                                                       .open = node_services_new,
+                                                       .close = node_services_delete,
+                                                       .timer = node_services_tick,
+                                                       .tick = node_remote_poll,
+                                                       .cancel = node_service_cancel,
+                                                       .gauges = services_gauges,
+                                                       .sys_prefix = NODE_SYS_SERVICE,
+                                                       .load = node_services_row,
+                                                       .save = node_services_save,
+                                                       .rank_changed = services_rank_changed,
+                                                       .place_changed =
+                                                           node_services_place_changed};

@@ -34,7 +34,6 @@ struct node_remote {
 struct node_services {
     struct node_remote remote;
     struct death_inquiry inquiry;
-    struct node_timer timer;  /* the next check, or what changed is looked at */
     struct heap due;          /* of checks */
     struct map checks, asked; /* by instance and check; by the number of the try under way */
     struct heap waits;        /* until when clients wait for a change */
@@ -67,7 +66,7 @@ void node_services_placed(struct node *node);
 /* Called periodically. Writes the whole catalog once a disk that was full has space again. */
 void node_services_save(struct node *node);
 /* A registration was read at a start. */
-void node_services_row(struct node *node, struct slice body);
+void node_services_row(struct node *node, struct slice key, struct slice body);
 /* SERVICE, HEALTH, SERVICES, DRAIN, BEAT, LOAD, CATALOG. */
 void node_services_message(struct node *node, uint64_t peer, const struct message *message);
 /* A PING told the digest of another peer. */

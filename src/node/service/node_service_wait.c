@@ -19,7 +19,7 @@ struct service_wait {
 
 static void wait_end(struct node *node, struct service_wait *wait, bool is_told)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     const struct node_outcome outcome = {.status = STATUS_OK};
     const struct op op = {.kind = OP_SERVICE};
     struct list *waits = map_get(&services->awaited, blob_slice(wait->name));
@@ -67,15 +67,15 @@ static bool wait_add(struct node *node, const struct op *op, ticket asker)
     node->wait_count++;
     wait->asker = asker;
     wait->is_global = op->service.is_global;
-    node->services->remote.follower_count += wait->is_global;
+    node->state.services->remote.follower_count += wait->is_global;
     wait->known = op->service.known_change;
     wait->name = blob_keep(op->service.name);
     list_init(&wait->in_list);
-    if (!wait_index(node->services, wait)) {
+    if (!wait_index(node->state.services, wait)) {
         wait_end(node, wait, false);
         return false;
     }
-    heap_set(&node->services->waits, &wait->in_waits, node->now + INSTANT_MS(op->wait_ms));
+    heap_set(&node->state.services->waits, &wait->in_waits, node->now + INSTANT_MS(op->wait_ms));
     node_services_news(node); /* the timer may have to come earlier */
     return true;
 }
@@ -100,7 +100,8 @@ void node_service_wait(struct node *node, const struct op *op, ticket asker)
 
 void node_service_cancel(struct node *node, ticket asker)
 {
-    struct service_wait *wait = map_get(&node->services->waiters, slice_of(&asker, sizeof(asker)));
+    struct service_wait *wait =
+        map_get(&node->state.services->waiters, slice_of(&asker, sizeof(asker)));
 
     node_drain_cancel(node, asker);
     node_remote_cancel(node, asker);
@@ -123,7 +124,7 @@ static void waits_answer(struct node *node, struct list *waits, uint64_t changed
 
 static void waits_compare(struct node *node)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     struct slice name;
     void *value;
     const struct map_entry *at = map_next(&services->awaited, NULL, &name, &value);
@@ -141,7 +142,7 @@ static void waits_compare(struct node *node)
 
 instant node_service_waits_run(struct node *node)
 {
-    struct node_services *services = node->services;
+    struct node_services *services = node->state.services;
     struct heap_node *first;
 
     while ((first = heap_first(&services->waits)) && first->when <= node->now)
@@ -159,17 +160,17 @@ bool node_service_waits_new(struct node *node)
     uint8_t seed[HASH_SEED_SIZE] = "waits";
 
     bytes_store_u64(seed + 8, node->epoch);
-    map_init(&node->services->waiters, NODE_WAITS_MAX, seed);
-    map_init(&node->services->awaited, NODE_WAITS_MAX, seed);
-    list_init(&node->services->drains);
-    return heap_init(&node->services->waits, NODE_WAITS_MAX) == STATUS_OK;
+    map_init(&node->state.services->waiters, NODE_WAITS_MAX, seed);
+    map_init(&node->state.services->awaited, NODE_WAITS_MAX, seed);
+    list_init(&node->state.services->drains);
+    return heap_init(&node->state.services->waits, NODE_WAITS_MAX) == STATUS_OK;
 }
 
 void node_service_waits_close(struct node *node)
 {
     struct heap_node *first;
 
-    while ((first = heap_first(&node->services->waits)))
+    while ((first = heap_first(&node->state.services->waits)))
         wait_end(node, list_entry(first, struct service_wait, in_waits), false);
-    heap_close(&node->services->waits);
+    heap_close(&node->state.services->waits);
 }

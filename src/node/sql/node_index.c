@@ -51,7 +51,7 @@ static struct node_index *index_place(struct node_indexes *indexes)
 static struct node_index *index_merge(struct node *node, struct slice ns, struct slice field,
                                       uint64_t stamp, bool is_dropped)
 {
-    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_indexes *indexes = &node->state.sql->indexes;
     struct node_index *index = node_index_find(indexes, ns, field);
     bool was_maintained = index && index->is_maintained;
 
@@ -71,7 +71,7 @@ static struct node_index *index_merge(struct node *node, struct slice ns, struct
     memcpy(index->ns, ns.data, ns.size);
     memcpy(index->field, field.data, field.size);
     indexes->version++;
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
     return index;
 }
 
@@ -110,7 +110,7 @@ void node_index_names(const struct node_indexes *indexes, struct buffer *out)
 
 struct slice node_index_list(struct node *node)
 {
-    const struct node_indexes *indexes = &node->sql->indexes;
+    const struct node_indexes *indexes = &node->state.sql->indexes;
     struct writer out = effects_writer(node->fx, indexes->count * ENTRY_SIZE_MAX + 1);
 
     for (const struct node_index *index = indexes->items; index < indexes->items + indexes->count;
@@ -139,12 +139,13 @@ static struct node_index *index_take(struct node *node, struct reader *in, uint1
 }
 
 /* A version that knows no indexes may have run in between, and added no entries for its writes. */
-void node_index_load(struct node *node, struct slice body)
+void node_index_load(struct node *node, struct slice key, struct slice body)
 {
     struct reader in = reader_over(body);
     bool is_current = read_u64(&in) + 1 == node->boot_counter && !node->is_recovering;
     uint16_t progress;
 
+    (void)key;
     (void)node_sql(node);
     while (reader_left(&in) > 0) {
         struct node_index *index = index_take(node, &in, &progress);
@@ -172,7 +173,7 @@ void node_index_send(struct node *node, uint64_t peer)
 void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
                         const struct message_indexes *message)
 {
-    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_indexes *indexes = &node->state.sql->indexes;
     struct index_poll *poll = NULL;
     uint16_t progress;
 
@@ -206,7 +207,7 @@ void node_index_message(struct node *node, uint64_t peer, const struct frame *fr
 static enum status index_change(struct node *node, const struct op *op)
 {
     const struct node_index *index =
-        node_index_find(&node->sql->indexes, op->ns, op->indexes.field);
+        node_index_find(&node->state.sql->indexes, op->ns, op->indexes.field);
     bool is_dropped = op->indexes.is_drop;
     uint64_t stamp = node_stamp(node);
 
@@ -242,12 +243,12 @@ void node_index_ask(struct node *node, const struct op *op, ticket asker)
             poll->open +=
                 index_send(node, peer, &(struct frame){.priority = 1, .request = poll->request});
     }
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
 static void poll_reply(struct node *node, const struct index_poll *poll)
 {
-    const struct node_indexes *indexes = &node->sql->indexes;
+    const struct node_indexes *indexes = &node->state.sql->indexes;
     struct result_index *items = effects_alloc(node->fx, (indexes->count + 1) * sizeof(*items));
     bool is_unsaved = poll->is_change && indexes->saved < indexes->version && node->is_full;
     struct result *result = node_reply_client(
@@ -272,13 +273,13 @@ static void poll_reply(struct node *node, const struct index_poll *poll)
 
 void node_index_polls_tick(struct node *node)
 {
-    const struct node_indexes *indexes = &node->sql->indexes;
+    const struct node_indexes *indexes = &node->state.sql->indexes;
 
     list_for_each_safe (&indexes->polls, link) {
         struct index_poll *poll = list_entry(link, struct index_poll, in_polls);
 
         if (node->now < poll->due && (poll->open > 0 || indexes->saved < indexes->version)) {
-            node_sql_wake(node, poll->due);
+            node_wake_by(node, SUBSYSTEM_SQL, poll->due);
             continue;
         }
         poll_reply(node, poll);

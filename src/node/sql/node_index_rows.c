@@ -77,10 +77,10 @@ static bool entries_have(const struct entries *entries, struct slice entry)
 
 /* --- writes of rows */
 
-struct store_row *node_index_rows(struct node *node, struct slice row_key, struct slice object,
-                                  uint32_t reserved, uint32_t *count)
+static struct store_row *index_rows(struct node *node, struct slice row_key, struct slice object,
+                                    uint32_t reserved, uint32_t *count)
 {
-    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_indexes *indexes = &node->state.sql->indexes;
     struct entries old = {0}, new = {0};
     struct slice ns, before = SLICE_NONE;
     enum status status = STATUS_END;
@@ -102,7 +102,7 @@ struct store_row *node_index_rows(struct node *node, struct slice row_key, struc
         if (status == STATUS_OK)
             sql_index_hashes(before, index_field(index), entries_add, &old);
         else if (status != STATUS_MISSING && ++index->stale % STALE_MIN == 0)
-            node_sql_wake(node, node->now);
+            node_wake_by(node, SUBSYSTEM_SQL, node->now);
         sql_index_hashes(object, index_field(index), entries_add, &new);
     }
     if (old.count + new.count == 0)
@@ -125,6 +125,12 @@ struct store_row *node_index_rows(struct node *node, struct slice row_key, struc
     return rows;
 }
 
+struct store_row *node_index_rows(struct node *node, struct slice row_key, struct slice object,
+                                  uint32_t reserved, uint32_t *count)
+{
+    return node->state.sql ? index_rows(node, row_key, object, reserved, count) : NULL;
+}
+
 static uint32_t changed_bit(const struct node_indexes *indexes, struct slice name)
 {
     return (uint32_t)(hash_xxh64(0, name.data, name.size) % (8 * sizeof(indexes->changed)));
@@ -132,7 +138,7 @@ static uint32_t changed_bit(const struct node_indexes *indexes, struct slice nam
 
 void node_index_changed(struct node *node, struct slice ns, struct slice name, bool is_dropped)
 {
-    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_indexes *indexes = &node->state.sql->indexes;
 
     for (struct node_index *index = indexes->items; index < indexes->items + indexes->count;
          index++) {
@@ -142,7 +148,7 @@ void node_index_changed(struct node *node, struct slice ns, struct slice name, b
             (uint8_t)(1u << changed_bit(indexes, name) % 8);
         /* Garbage collection and handoff drop rows without looking at their fields. */
         if (is_dropped && ++index->stale % STALE_MIN == 0)
-            node_sql_wake(node, node->now);
+            node_wake_by(node, SUBSYSTEM_SQL, node->now);
     }
 }
 
@@ -302,7 +308,7 @@ static struct index_page *page_new(struct node *node, const struct node_index *i
     page->space = node_sql_space(node, slice_of(page->index.ns, index->ns_size));
     page->entries.id = index_id(index);
     page->status = STATUS_IO;
-    page->tick = ++node->sql->ticks;
+    page->tick = ++node->state.sql->ticks;
     buffer_init(&page->last, SIZE_MAX / 2);
     return page;
 }
@@ -323,7 +329,7 @@ static void lookup_finish(struct node *node, struct sql_job *base)
 {
     struct index_page *page = (struct index_page *)base;
     const struct node_index *index =
-        node ? node_index_find(&node->sql->indexes, page->space.ns, index_field(&page->index))
+        node ? node_index_find(&node->state.sql->indexes, page->space.ns, index_field(&page->index))
              : NULL;
 
     if (node) {
@@ -346,7 +352,7 @@ void node_index_serve(struct node *node, uint64_t peer, uint64_t request,
 {
     struct reader in = reader_over(ask->term);
     const struct node_index *index =
-        node_index_find(&node->sql->indexes, ask->ns, read_slice(&in, read_u8(&in)));
+        node_index_find(&node->state.sql->indexes, ask->ns, read_slice(&in, read_u8(&in)));
     struct slice hashes = read_slice(&in, 8u * read_u16(&in));
     struct index_page *page;
 
@@ -369,6 +375,12 @@ void node_index_serve(struct node *node, uint64_t peer, uint64_t request,
 
 /* --- passes. One page or save is in flight at a time. */
 
+static void pass_stored(struct node *node, const struct node_write *write, enum status status)
+{
+    (void)write;
+    node_index_stored(node, status);
+}
+
 static void pass_write(struct node *node, const struct store_row *rows, uint32_t count)
 {
     struct node_write *write = count > 0 && !node->is_read_only && node->phase == NODE_OPEN
@@ -376,7 +388,7 @@ static void pass_write(struct node *node, const struct store_row *rows, uint32_t
                                    : NULL;
 
     if (write)
-        write->is_index = true;
+        write->done = pass_stored;
     else
         node_index_stored(node, count > 0 ? STATUS_OVERLOAD : STATUS_OK);
 }
@@ -385,7 +397,7 @@ static void pass_write(struct node *node, const struct store_row *rows, uint32_t
  */
 static bool pass_is_raced(struct node *node, const struct index_page *page, struct slice entry)
 {
-    const struct node_indexes *indexes = &node->sql->indexes;
+    const struct node_indexes *indexes = &node->state.sql->indexes;
     uint8_t into[STORE_KEY_SIZE_MAX];
     struct slice name;
     uint32_t bit;
@@ -410,9 +422,9 @@ static void pass_finish(struct node *node, struct sql_job *base)
         node_index_page_delete(page);
         return;
     }
-    node->sql->indexes.page = page;
+    node->state.sql->indexes.page = page;
     if ((page->status != STATUS_OK && page->status != STATUS_END) ||
-        node->sql->indexes.writing != node->sql->indexes.version ||
+        node->state.sql->indexes.writing != node->state.sql->indexes.version ||
         node_class(node, page->space.ns) != page->space.class) {
         node_index_stored(node, STATUS_IO);
         return;
@@ -448,7 +460,7 @@ static void pass_advance(struct node_indexes *indexes, const struct index_page *
 
 void node_index_stored(struct node *node, enum status status)
 {
-    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_indexes *indexes = &node->state.sql->indexes;
     bool is_current = indexes->writing == indexes->version;
 
     if (is_current && status != STATUS_OK) {
@@ -463,7 +475,7 @@ void node_index_stored(struct node *node, enum status status)
     node_index_page_delete(indexes->page);
     indexes->page = NULL;
     indexes->writing = 0;
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
 /* Commits are ordered, so after this one the disk has all rows that were written without entries.
@@ -477,18 +489,18 @@ static void pass_save(struct node *node)
     write_u64(&out, node->boot_counter);
     write_slice(&out, list);
     node_persist_row(node, row, slice_text(NODE_SYS_INDEXES), writer_done(&out));
-    node->sql->indexes.writing = node->sql->indexes.version;
+    node->state.sql->indexes.writing = node->state.sql->indexes.version;
     pass_write(node, row, 1);
 }
 
 void node_index_tick(struct node *node)
 {
-    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_indexes *indexes = &node->state.sql->indexes;
 
     if (indexes->count == 0 || indexes->writing)
         return;
     if (node->phase != NODE_OPEN || !node->is_founded || node->now < indexes->resume_at) {
-        node_sql_wake(node, node->now + RETRY_US / 20);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now + RETRY_US / 20);
         return;
     }
     if (indexes->saved < indexes->version) {

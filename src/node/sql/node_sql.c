@@ -5,13 +5,12 @@
 
 struct node_sql *node_sql(struct node *node)
 {
-    struct node_sql *sql = node->sql;
+    struct node_sql *sql = node->state.sql;
 
     if (sql)
         return sql;
-    sql = node->sql = calloc(1, sizeof(*sql));
+    sql = node->state.sql = calloc(1, sizeof(*sql));
     ensure(sql);
-    sql->timer.kind = TIMER_SQL;
     list_init(&sql->queued);
     list_init(&sql->running);
     list_init(&sql->jobs);
@@ -21,23 +20,15 @@ struct node_sql *node_sql(struct node *node)
     return sql;
 }
 
-void node_sql_wake(struct node *node, instant when)
-{
-    struct heap_node *timer = &node->sql->timer.in_timers;
-
-    if (when != INSTANT_NEVER && (timer->place == 0 || when < timer->when))
-        heap_set(&node->timers, timer, when);
-}
-
 void node_sql_tick(struct node *node)
 {
-    list_for_each (&node->sql->jobs, link) {
+    list_for_each (&node->state.sql->jobs, link) {
         struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
 
         if (node->now >= job->deadline)
             job->work->is_cancelled = true;
         else
-            node_sql_wake(node, job->deadline);
+            node_wake_by(node, SUBSYSTEM_SQL, job->deadline);
     }
     node_runs_tick(node);
     node_memos_tick(node);
@@ -49,23 +40,23 @@ void node_sql_tick(struct node *node)
 
 void node_sql_work(struct node *node, struct sql_job *job)
 {
-    list_push_back(&node->sql->jobs, &job->in_jobs);
-    node->sql->job_count++;
-    node_sql_wake(node, job->deadline);
+    list_push_back(&node->state.sql->jobs, &job->in_jobs);
+    node->state.sql->job_count++;
+    node_wake_by(node, SUBSYSTEM_SQL, job->deadline);
     effects_push(node->fx, EFFECT_WORK)->work = job->work;
 }
 
 void node_sql_worked(struct node *node, const struct work *work)
 {
-    list_for_each (&node->sql->jobs, link) {
+    list_for_each (&node->state.sql->jobs, link) {
         struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
 
         if (job->work != work)
             continue;
         list_remove(link);
-        node->sql->job_count--;
+        node->state.sql->job_count--;
         job->finish(node, job);
-        node_sql_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now);
         return;
     }
     ensure_unreachable();
@@ -73,7 +64,7 @@ void node_sql_worked(struct node *node, const struct work *work)
 
 struct sql_space node_sql_space(struct node *node, struct slice ns)
 {
-    const struct node_size *size = map_get(&node->sizes->by_name, ns);
+    const struct node_size *size = map_get(node_sizes_by_name(node), ns);
     struct sql_space space = {.ns = ns,
                               .cut = node_cut(node),
                               .class = (uint8_t)node_class(node, ns),
@@ -120,19 +111,20 @@ void node_sql_message(struct node *node, uint64_t peer, const struct frame *fram
         if (message->kind == MESSAGE_SQL_MAPPED && run->gathering.request == frame->request)
             node_gathering_answered(node, run, peer, &message->sql_mapped);
     }
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
-void node_sql_lost(struct node *node, uint64_t id8)
+void node_sql_lost(struct node *node, uint64_t id8, link_id unsent)
 {
-    if (!node->sql)
+    (void)unsent;
+    if (!node->state.sql)
         return;
-    list_for_each (&node->sql->running, link) {
+    list_for_each (&node->state.sql->running, link) {
         node_gathering_answered(node, list_entry(link, struct sql_run, in_runs), id8,
                                 &(struct message_sql_mapped){.status = STATUS_CLOSED});
-        node_sql_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now);
     }
-    list_for_each (&node->sql->jobs, link) {
+    list_for_each (&node->state.sql->jobs, link) {
         struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
 
         if (job->peer == id8)
@@ -142,7 +134,7 @@ void node_sql_lost(struct node *node, uint64_t id8)
 
 void node_sql_linked(struct node *node, uint64_t id8)
 {
-    if (node->sql && node->sql->indexes.count > 0)
+    if (node->state.sql && node->state.sql->indexes.count > 0)
         node_index_send(node, id8);
 }
 
@@ -153,16 +145,16 @@ void node_sql_stored(struct node *node, struct slice row_key, uint32_t partition
     struct slice ns, name;
     uint64_t prefix;
 
-    if (!node->sql || store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+    if (!node->state.sql || store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
         return;
-    node_memos_changed(node->sql, ns, partition);
-    if (node->sql->indexes.count > 0 && !store_name_is_element(name))
+    node_memos_changed(node->state.sql, ns, partition);
+    if (node->state.sql->indexes.count > 0 && !store_name_is_element(name))
         node_index_changed(node, ns, name, is_dropped);
 }
 
 void node_sql_reopened(struct node *node)
 {
-    struct node_sql *sql = node->sql;
+    struct node_sql *sql = node->state.sql;
 
     if (!sql)
         return;
@@ -174,12 +166,12 @@ void node_sql_reopened(struct node *node)
         blob_drop(&sql->indexes.items[i].cursor);
     }
     sql->indexes.version += sql->indexes.count > 0;
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
 void node_sql_close(struct node *node)
 {
-    struct node_sql *sql = node->sql;
+    struct node_sql *sql = node->state.sql;
     struct list *link;
 
     if (!sql)
@@ -189,9 +181,38 @@ void node_sql_close(struct node *node)
 
         job->finish(NULL, job);
     }
-    heap_remove(&node->timers, &sql->timer.in_timers);
+    node_wake(node, SUBSYSTEM_SQL, INSTANT_NEVER);
     node_runs_close(sql);
     node_memos_drop(sql, INSTANT_NEVER);
     node_indexes_close(&sql->indexes);
     free(sql);
+    node->state.sql = NULL;
 }
+
+static void sql_row_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                           enum status status)
+{
+    (void)status;
+    node_sql_stored(node, row_key, write->partition, write->is_delete);
+}
+
+static void sql_row_collected(struct node *node, const struct node_collected *row)
+{
+    node_sql_stored(node, row->key, row->partition, row->status == STATUS_OK);
+}
+
+static void sql_linked(struct node *node, struct node_link *link)
+{
+    node_sql_linked(node, link->peer);
+}
+
+const struct node_subsystem node_sql_subsystem = {.reopened = node_sql_reopened,
+                                                  .close = node_sql_close,
+                                                  .timer = node_sql_tick,
+                                                  .cancel = node_sql_cancel,
+                                                  .sys_prefix = NODE_SYS_INDEXES,
+                                                  .load = node_index_load,
+                                                  .row_stored = sql_row_stored,
+                                                  .row_collected = sql_row_collected,
+                                                  .linked = sql_linked,
+                                                  .peer_lost = node_sql_lost};

@@ -15,7 +15,7 @@ void node_sql_worked(struct node *node, const struct work *work);
 void node_sql_message(struct node *node, uint64_t peer, const struct frame *frame,
                       const struct message *message);
 /* The link to a peer was lost, or established. */
-void node_sql_lost(struct node *node, uint64_t id8);
+void node_sql_lost(struct node *node, uint64_t id8, link_id unsent);
 void node_sql_linked(struct node *node, uint64_t id8);
 /* A write or removal of a row has finished, with any status. */
 void node_sql_stored(struct node *node, struct slice row_key, uint32_t partition, bool is_dropped);
@@ -39,7 +39,7 @@ void node_sql_taken(struct node *node, ticket asker);
 /* Handles OP_INDEXES. */
 void node_index_ask(struct node *node, const struct op *op, ticket asker);
 /* Reads the row NODE_SYS_INDEXES. */
-void node_index_load(struct node *node, struct slice body);
+void node_index_load(struct node *node, struct slice key, struct slice body);
 
 /* --- node_index_rows.c */
 
@@ -47,7 +47,7 @@ void node_index_load(struct node *node, struct slice body);
  * for `reserved` other rows before them. NULL: there are none. */
 struct store_row *node_index_rows(struct node *node, struct slice row_key, struct slice object,
                                   uint32_t reserved, uint32_t *count);
-/* A write with `is_index` has finished. */
+/* A write of the background passes has finished. */
 void node_index_stored(struct node *node, enum status status);
 
 #endif

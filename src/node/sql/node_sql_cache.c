@@ -28,7 +28,7 @@ static struct sql_memo *memo_oldest(const struct list *memos)
  * partitions that it has, or each scan would replace them all. */
 static bool memo_fits(struct node *node, const struct sql_memo *memo, size_t size)
 {
-    struct node_sql *sql = node->sql;
+    struct node_sql *sql = node->state.sql;
     size_t capacity = node->config.sql_memory / 4;
     struct sql_memo *oldest;
 
@@ -51,21 +51,21 @@ static struct sql_memo *memo_new(struct node *node, const struct sql_space *spac
     if (has_columns && memo_fits(node, NULL, memo->count * sizeof(*memo->columns))) {
         memo->columns = calloc(memo->count, sizeof(*memo->columns));
         memo->size = memo->count * sizeof(*memo->columns);
-        node->sql->cached += memo->size;
+        node->state.sql->cached += memo->size;
     } else if (!has_columns) {
         memo->digests = malloc(memo->count * sizeof(*memo->digests));
     }
     for (uint32_t i = 0; memo->digests && i < memo->count; i++)
-        memo->digests[i] = (struct sql_digest){.changed = node->sql->ticks};
+        memo->digests[i] = (struct sql_digest){.changed = node->state.sql->ticks};
     if (memo->columns || memo->digests)
         return memo;
-    memo_delete(node->sql, memo);
+    memo_delete(node->state.sql, memo);
     return NULL;
 }
 
 struct sql_memo *node_memo(struct node *node, const struct sql_space *space, struct slice source)
 {
-    struct list *memos = source.size > 0 ? &node->sql->columns : &node->sql->digests;
+    struct list *memos = source.size > 0 ? &node->state.sql->columns : &node->state.sql->digests;
     struct slice shape = sql_source_shape(source);
     uint64_t parts[] = {hash_sip64(space->seed, space->ns.data, space->ns.size), space->class,
                         source.size ? hash_sip64(space->seed, shape.data, shape.size) : 0,
@@ -78,14 +78,14 @@ struct sql_memo *node_memo(struct node *node, const struct sql_space *space, str
         if (list_entry(link, struct sql_memo, in_memos)->name == name)
             memo = list_entry(link, struct sql_memo, in_memos);
     if (!memo && count == (source.size > 0 ? COLUMN_MEMOS_MAX : DIGEST_MEMOS_MAX))
-        memo_delete(node->sql, memo_oldest(memos));
+        memo_delete(node->state.sql, memo_oldest(memos));
     if (!memo && !(memo = memo_new(node, space, source.size > 0)))
         return NULL;
     memo->name = name;
     memo->used = node->now;
     list_remove(&memo->in_memos);
     list_push_back(memos, &memo->in_memos);
-    node_sql_wake(node, node->now + IDLE_US);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now + IDLE_US);
     return memo;
 }
 
@@ -97,14 +97,14 @@ void node_memo_keep(struct node *node, struct sql_memo *memo, uint32_t partition
 
     if (*kept) {
         memo->size -= (*kept)->size + ALLOCATION_OVERHEAD;
-        node->sql->cached -= (*kept)->size + ALLOCATION_OVERHEAD;
+        node->state.sql->cached -= (*kept)->size + ALLOCATION_OVERHEAD;
         blob_drop(kept);
     }
     if (!memo_fits(node, memo, size))
         return;
     *kept = blob_take(columns);
     memo->size += size;
-    node->sql->cached += size;
+    node->state.sql->cached += size;
 }
 
 void node_memos_changed(struct node_sql *sql, struct slice ns, uint32_t partition)
@@ -131,7 +131,7 @@ void node_memos_drop(struct node_sql *sql, instant before)
 void node_memos_tick(struct node *node)
 {
     if (node->now > IDLE_US)
-        node_memos_drop(node->sql, node->now - IDLE_US);
-    if (!list_is_empty(&node->sql->digests) || !list_is_empty(&node->sql->columns))
-        node_sql_wake(node, node->now + IDLE_US / 4);
+        node_memos_drop(node->state.sql, node->now - IDLE_US);
+    if (!list_is_empty(&node->state.sql->digests) || !list_is_empty(&node->state.sql->columns))
+        node_wake_by(node, SUBSYSTEM_SQL, node->now + IDLE_US / 4);
 }

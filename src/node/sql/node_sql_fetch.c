@@ -142,7 +142,7 @@ static void lane_heard(struct node *node, struct node_task *child,
         lane_finish(run, lane, outcome);
     }
     node_task_end(node, child);
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
 static void lane_read(struct node *node, struct sql_run *run, struct sql_lane *lane)
@@ -296,7 +296,7 @@ bool node_fetch_step(struct node *node, struct sql_run *run)
         is_reading |= lane->state != LANE_FREE;
     }
     if (node->now < gathering->resume_at)
-        node_sql_wake(node, gathering->resume_at);
+        node_wake_by(node, SUBSYSTEM_SQL, gathering->resume_at);
     is_reading |= gathering->to_fetch > 0 || gathering->keys.size > 0;
     fullest = rows[ROWS_READ].size > rows[ROWS_SCANNED].size;
     if (!is_paused && !is_reading && gathering->pending == 0 && rows[ROWS_SCANNED].size == 0 &&

@@ -454,7 +454,7 @@ static void gathering_barrier_done(struct node *node, struct node_task *child,
     if (node_barrier_heard(node, run ? &run->gathering.barrier : NULL, child, outcome) &&
         run->gathering.barrier.status != STATUS_OK)
         run->failure.status = run->gathering.barrier.status;
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
 /* Returns whether the gather waits for a namespace lock, or for a barrier, which must also follow
@@ -470,7 +470,7 @@ static bool gathering_waits(struct node *node, struct sql_run *run)
 
     if (node_nslock_blocks_scan(node, request.ns)) {
         barrier->reach = 0;
-        node_sql_wake(node, node->now + PAUSE_US);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now + PAUSE_US);
         return true;
     }
     if (run->op.at != 0 || run->query->gather.has_keys)
@@ -520,12 +520,12 @@ bool node_gathering_step(struct node *node, struct sql_run *run)
         gathering_begin_maps(node, run);
     is_fetching = node_fetch_step(node, run);
     if (gathering->stage != STAGE_IDLE) {
-        node_sql_wake(node, node->now + (gathering->open > 0 ? CHECK_US : 0));
+        node_wake_by(node, SUBSYSTEM_SQL, node->now + (gathering->open > 0 ? CHECK_US : 0));
         return false;
     }
     run->query->is_gathered = gathering->pending == 0 && !is_fetching;
     if (gathering->pending > 0 && gathering->due > node->now)
-        node_sql_wake(node, gathering->due);
+        node_wake_by(node, SUBSYSTEM_SQL, gathering->due);
     return run->query->is_gathered || (sql_query_has_enough(run->query) && !gathering->is_mapping);
 }
 
@@ -567,8 +567,8 @@ void node_gathering_end(struct node *node, struct sql_gathering *gathering)
 {
     if (gathering->id == 0)
         return;
-    for (struct list *link = node ? node->sql->jobs.next : NULL; link && link != &node->sql->jobs;
-         link = link->next) {
+    for (struct list *link = node ? node->state.sql->jobs.next : NULL;
+         link && link != &node->state.sql->jobs; link = link->next) {
         struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
 
         if (job->gather == gathering->id)

@@ -157,7 +157,6 @@ struct node_indexes {
 };
 
 struct node_sql {
-    struct node_timer timer;
     struct list queued, running, jobs;
     struct list digests, columns; /* memos, the least recently used first */
     uint32_t asker_count, job_count;
@@ -171,7 +170,6 @@ struct node_sql {
 /* Returns the state, which is allocated on first use. */
 struct node_sql *node_sql(struct node *node);
 /* Has node_sql_tick called no later than `when`. */
-void node_sql_wake(struct node *node, instant when);
 void node_sql_work(struct node *node, struct sql_job *job);
 /* Sends a request, or with FRAME_REPLY a reply, to a peer that may be this one. */
 bool node_sql_send(struct node *node, uint64_t peer, const struct frame *frame,

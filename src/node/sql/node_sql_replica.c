@@ -25,7 +25,7 @@ void node_sql_answer(struct node *node, uint64_t peer, uint64_t request,
 
 enum status node_sql_admits(struct node *node, uint64_t peer, uint64_t layout, uint64_t tick)
 {
-    if (tick < node->sql->reopened)
+    if (tick < node->state.sql->reopened)
         return STATUS_NOT_READY;
     if (peer == node->self && node->place && layout != place_layout(node->place))
         return STATUS_LAYOUT;
@@ -213,7 +213,7 @@ void node_sql_serve(struct node *node, uint64_t peer, uint64_t request,
     struct replica_job *job = NULL;
     bool has_work;
 
-    if (status == STATUS_OK && node->sql->job_count >= JOBS_MAX)
+    if (status == STATUS_OK && node->state.sql->job_count >= JOBS_MAX)
         status = STATUS_OVERLOAD;
     if (status == STATUS_OK && ask->term.size > 0) {
         node_index_serve(node, peer, request, ask);
@@ -234,7 +234,7 @@ void node_sql_serve(struct node *node, uint64_t peer, uint64_t request,
     job->layout = ask->layout;
     (void)replica_distrust(node, &job->map);
     has_work = replica_recall(node, &job->map);
-    job->tick = ++node->sql->ticks;
+    job->tick = ++node->state.sql->ticks;
     if (has_work)
         node_sql_work(node, &job->base);
     else

@@ -33,7 +33,7 @@ static ticket *run_askers(const struct sql_run *run)
 
 struct sql_run *node_run_find(struct node *node, uint64_t gather)
 {
-    list_for_each (&node->sql->running, link) {
+    list_for_each (&node->state.sql->running, link) {
         if (list_entry(link, struct sql_run, in_runs)->gathering.id == gather)
             return list_entry(link, struct sql_run, in_runs);
     }
@@ -118,7 +118,7 @@ static void run_queue(struct node *node, const struct op *op, ticket asker, bool
         sql->asker_count++;
     else
         (void)node_reply_client(node, op, asker, &(struct node_outcome){.status = STATUS_OVERLOAD});
-    node_sql_wake(node, node->now);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
 void node_sql_ask(struct node *node, const struct op *op, ticket asker)
@@ -136,24 +136,24 @@ static void runs_cancel(struct node *node, struct list *runs, ticket asker)
                 continue;
             run_askers(run)[i] = run_askers(run)[run_asker_count(run) - 1];
             run->askers.size -= sizeof(asker);
-            node->sql->asker_count--;
-            node_sql_wake(node, node->now);
+            node->state.sql->asker_count--;
+            node_wake_by(node, SUBSYSTEM_SQL, node->now);
         }
     }
 }
 
 void node_sql_cancel(struct node *node, ticket asker)
 {
-    if (!node->sql)
+    if (!node->state.sql)
         return;
-    runs_cancel(node, &node->sql->queued, asker);
-    runs_cancel(node, &node->sql->running, asker);
+    runs_cancel(node, &node->state.sql->queued, asker);
+    runs_cancel(node, &node->state.sql->running, asker);
 }
 
 void node_sql_taken(struct node *node, ticket asker)
 {
-    for (struct list *link = node->sql ? node->sql->running.next : NULL;
-         link && link != &node->sql->running; link = link->next) {
+    for (struct list *link = node->state.sql ? node->state.sql->running.next : NULL;
+         link && link != &node->state.sql->running; link = link->next) {
         struct sql_run *run = list_entry(link, struct sql_run, in_runs);
 
         if (!run->awaits_client || run_asker_count(run) == 0 || run_askers(run)[0] != asker)
@@ -161,7 +161,7 @@ void node_sql_taken(struct node *node, ticket asker)
         run->awaits_client = false;
         run->deadline =
             node->now + INSTANT_MS(run->op.timeout_ms ? run->op.timeout_ms : SQL_TIMEOUT_MS);
-        node_sql_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now);
     }
 }
 
@@ -182,7 +182,7 @@ static struct result_sql *run_reply(struct node *node, struct sql_run *run,
     }
     if (!is_more) {
         metric_add(&node->metrics, METRIC_SQL_QUERIES, run_asker_count(run));
-        node->sql->asker_count -= (uint32_t)run_asker_count(run);
+        node->state.sql->asker_count -= (uint32_t)run_asker_count(run);
         run->askers.size = 0;
     }
     return sql;
@@ -222,7 +222,7 @@ static void run_report_progress(struct node *node, struct sql_run *run)
             gathering->count ? gathering->done * SQL_SHARE_ALL / gathering->count : 0;
         run->progress_at = node->now + PROGRESS_US;
     }
-    node_sql_wake(node, run->progress_at);
+    node_wake_by(node, SUBSYSTEM_SQL, run->progress_at);
 }
 
 /* Sends the next page of rows. A result of several pages goes to one client, at its own pace. */
@@ -244,7 +244,7 @@ static void run_send(struct node *node, struct sql_run *run)
     is_more = run->sent + size < query->rows.size || query->next == SQL_CONTINUE;
     run->is_alone |= is_more;
     for (; is_more && run_asker_count(run) > 1; run->askers.size -= sizeof(ticket)) {
-        node->sql->asker_count--;
+        node->state.sql->asker_count--;
         run_queue(node, &run->op, run_askers(run)[run_asker_count(run) - 1], true);
     }
     sql = run_reply(node, run, &(struct node_outcome){.status = STATUS_OK}, is_more);
@@ -272,7 +272,7 @@ static size_t run_bytes_max(struct node *node, const struct sql_run *run)
 {
     size_t others = 0, all = node->config.sql_memory / 4;
 
-    list_for_each (&node->sql->running, link) {
+    list_for_each (&node->state.sql->running, link) {
         others += list_entry(link, struct sql_run, in_runs)->size;
     }
     others -= run->size;
@@ -346,7 +346,7 @@ static void run_start(struct node *node, struct sql_run *run)
     void *value;
 
     list_remove(&run->in_runs);
-    list_push_back(&node->sql->running, &run->in_runs);
+    list_push_back(&node->state.sql->running, &run->in_runs);
     run->query = sql_query_new(&(struct sql_request){.body = run->op.sql.body,
                                                      .scope = run->op.sql.scope,
                                                      .wall_ms = node_op_time_ms(node, &run->op),
@@ -354,13 +354,13 @@ static void run_start(struct node *node, struct sql_run *run)
                                                      .is_split = run->op.sql.splits > 0});
     if (!run->query) {
         run->failure.status = STATUS_OVERLOAD;
-        node_sql_wake(node, node->now);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now);
         return;
     }
     metric_add(&node->metrics, METRIC_SQL_EXECUTIONS, 1);
-    node_index_names(&node->sql->indexes, &run->names);
+    node_index_names(&node->state.sql->indexes, &run->names);
     index_size = run->names.size;
-    while ((at = map_next(&node->sizes->by_name, at, &name, &value)))
+    while ((at = map_next(node_sizes_by_name(node), at, &name, &value)))
         names_add(&run->names, name);
     if (run->names.size > 0) {
         run->query->indexes = slice_of(run->names.data, index_size);
@@ -411,13 +411,13 @@ static void run_step(struct node *node, struct sql_run *run)
         run_delete(node, run);
     } else if (!run->awaits_client) {
         run_report_progress(node, run);
-        node_sql_wake(node, run->deadline);
+        node_wake_by(node, SUBSYSTEM_SQL, run->deadline);
     }
 }
 
 void node_runs_tick(struct node *node)
 {
-    struct node_sql *sql = node->sql;
+    struct node_sql *sql = node->state.sql;
     uint32_t running = 0, busy = 0;
 
     list_for_each_safe (&sql->running, link)
@@ -427,7 +427,7 @@ void node_runs_tick(struct node *node)
         busy += !list_entry(link, struct sql_run, in_runs)->awaits_client;
     }
     if (!list_is_empty(&sql->queued) && (node->is_place_due || node_clock_waits(node))) {
-        node_sql_wake(node, node->now + CLOCK_WAIT_US);
+        node_wake_by(node, SUBSYSTEM_SQL, node->now + CLOCK_WAIT_US);
         running = RUNNING_MAX;
     } else if (!list_is_empty(&sql->queued) && !node_clock_is_known(node)) {
         list_for_each (&sql->queued, link)
@@ -445,7 +445,7 @@ void node_runs_tick(struct node *node)
             running++;
             busy++;
         } else if (node->now < run->started + SHARE_WAIT_US) {
-            node_sql_wake(node, run->started + SHARE_WAIT_US);
+            node_wake_by(node, SUBSYSTEM_SQL, run->started + SHARE_WAIT_US);
         }
         run_step(node, run);
     }

@@ -83,5 +83,8 @@ void node_leases_mark(struct node *node, uint8_t *partitions);
 /* Revokes expired leases, and recovers transactions whose records are old. */
 void node_leases_tick(struct node *node);
 void node_leases_close(struct node *node);
+/* Continues a request with node_op_is_direct after it has waited for the log. */
+void node_direct_logged(struct node *node, struct node_task *task,
+                        const struct node_outcome *outcome);
 
 #endif

@@ -16,19 +16,24 @@
 
 #include "node_strong_impl.h"
 
+struct node_absent {
+    uint64_t row, ballot; /* the id of a row, and the ballot promised for it */
+    uint64_t others;      /* at least the ballot promised for any other row with this slot */
+};
+
 /* Returns the slot of a row, or NULL if nothing has been promised yet. */
-static struct strong_absent *absent_at(const struct node *node, struct slice row_key, uint64_t *row)
+static struct node_absent *absent_at(const struct node *node, struct slice row_key, uint64_t *row)
 {
     *row = node_gc_row_id(node, row_key);
-    return node->absent ? &node->absent[*row % ABSENT_SLOTS] : NULL;
+    return node->state.absent ? &node->state.absent[*row % ABSENT_SLOTS] : NULL;
 }
 
 uint64_t node_strong_absent_promised(const struct node *node, const struct node_task *task)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
-    uint64_t row, promised = node->promised_before;
-    const struct strong_absent *slot = absent_at(node, row_key, &row);
+    uint64_t row, promised = node_promised_before(node);
+    const struct node_absent *slot = absent_at(node, row_key, &row);
 
     if (slot && slot->others > promised)
         promised = slot->others;
@@ -39,11 +44,12 @@ bool node_strong_absent_promise(struct node *node, const struct node_task *task,
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
-    struct strong_absent *slot, next = {.ballot = ballot};
+    struct node_absent *slot, next = {.ballot = ballot};
 
-    if (ballot >= node->promised_synced || node_history_is_on(node, task->op.ns) ||
+    if (ballot >= node_promised_synced(node) || node_history_is_on(node, task->op.ns) ||
         store_pending_get(node->pending, row_key) ||
-        (!node->absent && !(node->absent = calloc(ABSENT_SLOTS, sizeof(*node->absent)))))
+        (!node->state.absent &&
+         !(node->state.absent = calloc(ABSENT_SLOTS, sizeof(*node->state.absent)))))
         return false;
     slot = absent_at(node, row_key, &next.row);
     next.others = slot->others;
@@ -58,3 +64,5 @@ bool node_strong_absent_promise(struct node *node, const struct node_task *task,
         slot->others = next.others;
     return true;
 }
+
+const struct node_subsystem node_absent_subsystem = {0};

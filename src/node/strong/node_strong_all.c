@@ -32,7 +32,7 @@ bool node_strong_awaits_all(struct node *node, struct node_task *task,
     if (!node_strong_succeeds_at_all(task) || done->acks == done->total)
         return false;
     task->coord.accept_id = done->id;
-    list_push_back(&node->strong->awaiting_all, &task->in_load);
+    list_push_back(&node->state.strong->awaiting_all, &task->in_load);
     return true;
 }
 
@@ -46,7 +46,7 @@ void node_strong_spread(struct node *node, const struct quorum_output *spread)
     struct list *link, accepted;
 
     list_init(&accepted);
-    list_for_each_safe (&node->strong->awaiting_all, next) {
+    list_for_each_safe (&node->state.strong->awaiting_all, next) {
         if (list_entry(next, struct node_task, in_load)->coord.accept_id == spread->id) {
             list_remove(next);
             list_push_back(&accepted, next);

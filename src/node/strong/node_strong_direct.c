@@ -116,7 +116,8 @@ static void direct_wake(struct direct *direct)
     const struct map_entry *at = NULL;
     void *value;
 
-    while (node->strong->rounds.count > 0 && (at = map_next(&direct->keys, at, NULL, &value))) {
+    while (node->state.strong->rounds.count > 0 &&
+           (at = map_next(&direct->keys, at, NULL, &value))) {
         struct direct_key *key = value;
         struct node_task *round;
 

@@ -43,14 +43,14 @@ void node_strong_note_promise(struct node *node, const struct node_task *task, u
     const struct strong_proposer *slot = transfer > 0 ? handover_slot(node, task) : NULL;
 
     if (slot) /* the row is sent once in each phase */
-        node->strong->proposers.yields[slot->row % YIELD_SLOTS] =
+        node->state.strong->proposers.yields[slot->row % YIELD_SLOTS] =
             (struct strong_yield){slot->row, peer, node->now + 2 * transfer};
 }
 
 bool node_strong_yields(struct node *node, const struct node_task *round)
 {
     uint64_t row = node_strong_row_id(node, round);
-    const struct strong_yield *yield = &node->strong->proposers.yields[row % YIELD_SLOTS];
+    const struct strong_yield *yield = &node->state.strong->proposers.yields[row % YIELD_SLOTS];
 
     return yield->row == row && node->now < yield->until && yield->peer != node->self &&
            node_peer_is_reachable(node, yield->peer);
@@ -63,7 +63,7 @@ void node_strong_note_proposer(struct node *node, const struct node_task *task, 
 
     if (!slot)
         return;
-    yield = &node->strong->proposers.yields[slot->row % YIELD_SLOTS];
+    yield = &node->state.strong->proposers.yields[slot->row % YIELD_SLOTS];
     if (yield->row == slot->row)
         yield->until = 0;
     if (slot->peer && slot->peer != peer && slot->moves < MOVES_MAX)

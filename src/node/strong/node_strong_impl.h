@@ -47,10 +47,8 @@ void node_proposer_finish(struct node *node, struct node_task *round,
 
 /* Runs one attempt of a round in a `together` namespace. */
 void node_together_attempt(struct node *node, struct node_task *round);
-/* Runs a request with node_op_is_direct, and continues it after it has waited for the log. */
+/* Runs a request with node_op_is_direct. */
 void node_direct_begin(struct node *node, struct node_task *task);
-void node_direct_logged(struct node *node, struct node_task *task,
-                        const struct node_outcome *outcome);
 
 /* --- node_strong_acceptor.c */
 
@@ -65,10 +63,6 @@ void node_strong_copy_failed(struct node *node, struct node_task *task, enum sta
 /* --- node_strong_absent.c */
 
 #define ABSENT_SLOTS 65536u
-struct strong_absent {
-    uint64_t row, ballot; /* the id of a row, and the ballot promised for it */
-    uint64_t others;      /* at least the ballot promised for any other row with this slot */
-};
 /* Returns a ballot that is at least as high as any promised for a row that is not stored. */
 uint64_t node_strong_absent_promised(const struct node *node, const struct node_task *task);
 /* Promises a higher ballot for such a row. False: the promise must be written into the row. */

@@ -40,14 +40,14 @@ struct lease_table {
 };
 
 struct node_leases {
-    struct node_timer timer; /* for the earliest entry of `due` */
     struct heap due;
     struct map tables; /* row key -> lease_table */
+    instant ended;     /* when this peer last expired a lease; 0: never */
 };
 
 static struct node_leases *lease_state(struct node *node)
 {
-    struct node_leases *leases = node->leases;
+    struct node_leases *leases = node->state.leases;
 
     if (leases)
         return leases;
@@ -56,23 +56,22 @@ static struct node_leases *lease_state(struct node *node)
         free(leases);
         return NULL;
     }
-    leases->timer.kind = TIMER_LEASE;
     map_init(&leases->tables, LEASE_TABLES_MAX, node->founding.hash_seed);
-    return node->leases = leases;
+    return node->state.leases = leases;
 }
 
 static void lease_wake(struct node *node)
 {
-    heap_set(&node->timers, &node->leases->timer.in_timers, heap_deadline(&node->leases->due));
-    metric_set(&node->metrics, METRIC_LEASE_TABLES, node->leases->tables.count);
+    node_wake(node, SUBSYSTEM_LEASES, heap_deadline(&node->state.leases->due));
+    metric_set(&node->metrics, METRIC_LEASE_TABLES, node->state.leases->tables.count);
 }
 
 static void lease_forget(struct node *node, struct lease_table *table)
 {
     if (!table)
         return;
-    heap_remove(&node->leases->due, &table->in_due);
-    (void)map_remove(&node->leases->tables, blob_slice(table->row_key));
+    heap_remove(&node->state.leases->due, &table->in_due);
+    (void)map_remove(&node->state.leases->tables, blob_slice(table->row_key));
     blob_drop(&table->row_key);
     free(table);
 }
@@ -82,15 +81,15 @@ void node_leases_close(struct node *node)
     const struct map_entry *at;
     void *table;
 
-    if (!node->leases)
+    if (!node->state.leases)
         return;
-    while ((at = map_next(&node->leases->tables, NULL, NULL, &table)))
+    while ((at = map_next(&node->state.leases->tables, NULL, NULL, &table)))
         lease_forget(node, table);
-    heap_remove(&node->timers, &node->leases->timer.in_timers);
-    heap_close(&node->leases->due);
-    map_close(&node->leases->tables);
-    free(node->leases);
-    node->leases = NULL;
+    node_wake(node, SUBSYSTEM_LEASES, INSTANT_NEVER);
+    heap_close(&node->state.leases->due);
+    map_close(&node->state.leases->tables);
+    free(node->state.leases);
+    node->state.leases = NULL;
 }
 
 static instant lease_expiry(const struct node *node, const struct lease_seen *lease)
@@ -156,7 +155,7 @@ static void lease_count_expired(struct node *node, const struct lease_table *bef
             has_expired = after->leases[k].id != before->leases[i].id;
         if (has_expired && !lease_is_delay(before, &before->leases[i])) {
             metric_add(&node->metrics, METRIC_LEASES_ENDED, 1);
-            node->lease_ended = node->now;
+            node->state.leases->ended = node->now;
         }
     }
 }
@@ -181,9 +180,9 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
     struct lease_table *before, *seen = NULL;
     instant due = INSTANT_NEVER;
 
-    if ((!is_table && !is_record && !node->leases) || !lease_state(node))
+    if ((!is_table && !is_record && !node->state.leases) || !lease_state(node))
         return;
-    before = map_get(&node->leases->tables, row_key);
+    before = map_get(&node->state.leases->tables, row_key);
     if (!before && !is_table && !is_record)
         return;
     if (is_table)
@@ -199,7 +198,8 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
     lease_forget(node, before);
     if (seen)
         seen->row_key = blob_copy(row_key);
-    if (seen && (!seen->row_key || map_put(&node->leases->tables, row_key, seen) != STATUS_OK)) {
+    if (seen &&
+        (!seen->row_key || map_put(&node->state.leases->tables, row_key, seen) != STATUS_OK)) {
         blob_drop(&seen->row_key);
         free(seen);
         seen = NULL;
@@ -208,7 +208,7 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
         due =
             lease_expiry(node, &seen->leases[i]) < due ? lease_expiry(node, &seen->leases[i]) : due;
     if (seen)
-        heap_set(&node->leases->due, &seen->in_due, due);
+        heap_set(&node->state.leases->due, &seen->in_due, due);
     lease_wake(node);
 }
 
@@ -216,7 +216,8 @@ void node_leases_elapsed(struct node *node, const struct node_task *task, struct
 {
     SCRATCH uint8_t key[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
-    const struct lease_table *seen = node->leases ? map_get(&node->leases->tables, row_key) : NULL;
+    const struct lease_table *seen =
+        node->state.leases ? map_get(&node->state.leases->tables, row_key) : NULL;
 
     for (uint32_t i = 0; seen && i < seen->count; i++) {
         const struct lease_seen *known = &seen->leases[i];
@@ -236,7 +237,7 @@ void node_leases_mark(struct node *node, uint8_t *partitions)
     struct slice row_key, ns, key;
     uint64_t prefix;
 
-    while (node->leases && (at = map_next(&node->leases->tables, at, &row_key, NULL)))
+    while (node->state.leases && (at = map_next(&node->state.leases->tables, at, &row_key, NULL)))
         if (store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK) {
             uint32_t partition = place_partition(node->place, prefix);
 
@@ -287,7 +288,7 @@ static void lease_record(struct node *node, struct lease_table *record, int rank
     if (rank < 0) {
         lease_forget(node, record);
     } else {
-        heap_set(&node->leases->due, &record->in_due, node->now + LEASE_RECORD_US);
+        heap_set(&node->state.leases->due, &record->in_due, node->now + LEASE_RECORD_US);
         if (store_key_split(blob_slice(row_key), &prefix, &ns, &key) == STATUS_OK)
             node_txn_recover_record(node, ns, key);
     }
@@ -316,7 +317,7 @@ static void lease_due(struct node *node, struct lease_table *table)
         else if (ask.count < TABLE_OPS_MAX)
             table_build_op(&ask, &act);
     }
-    heap_set(&node->leases->due, &table->in_due, next);
+    heap_set(&node->state.leases->due, &table->in_due, next);
     if (rank < 0) {
         lease_forget(node, table);
     } else if (ask.count > 0) { /* the proposal may write the row at once, and so free `table` */
@@ -331,7 +332,7 @@ void node_leases_tick(struct node *node)
 {
     struct heap_node *first;
 
-    while ((first = heap_first(&node->leases->due)) && first->when <= node->now) {
+    while ((first = heap_first(&node->state.leases->due)) && first->when <= node->now) {
         struct lease_table *table = list_entry(first, struct lease_table, in_due);
 
         if (table->is_record)
@@ -341,3 +342,25 @@ void node_leases_tick(struct node *node)
     }
     lease_wake(node);
 }
+
+static void leases_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                              const struct crdt_object *object)
+{
+    (void)write;
+    node_leases_seen(node, row_key, object);
+}
+
+static void leases_show(struct node *node, struct result_cluster *status)
+{
+    status->lease_tables = node->metrics.values[METRIC_LEASE_TABLES];
+    status->leases_ended = node->metrics.values[METRIC_LEASES_ENDED];
+    status->lease_ended_s =
+        (node->now - (node->state.leases ? node->state.leases->ended : 0)) / 1000000u;
+}
+
+const struct node_subsystem node_leases_subsystem = {.close = node_leases_close,
+                                                     .timer = node_leases_tick,
+                                                     .show = leases_show,
+                                                     .row_queued = leases_row_queued,
+                                                     .row_counted = node_leases_seen,
+                                                     .needs_count = node_leases_mark};

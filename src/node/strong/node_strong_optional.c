@@ -14,7 +14,7 @@ void node_strong_note_waiter(struct node *node, const struct node_task *round)
 {
     uint64_t row = node_strong_row_id(node, round);
 
-    node->strong->contended[row % CONTENDED_SLOTS] =
+    node->state.strong->contended[row % CONTENDED_SLOTS] =
         (struct strong_contended){row, node->now + CONTENDED_US};
 }
 
@@ -32,7 +32,7 @@ static bool optional_is_declined(struct node *node, const struct node_task *task
     if (!optional_is_lock(node, task))
         return false;
     row = node_strong_row_id(node, task);
-    slot = &node->strong->contended[row % CONTENDED_SLOTS];
+    slot = &node->state.strong->contended[row % CONTENDED_SLOTS];
     return node->is_full || !node_quota_has_space(node, task->op.ns, QUOTA_MARGIN) ||
            (slot->row == row && node->now < slot->until);
 }

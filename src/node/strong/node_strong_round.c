@@ -31,7 +31,7 @@ static struct node_task *round_new(struct node *node, const struct node_task *ta
     list_init(&round->round.parked);
     list_init(&round->round.queue);
     round->hash_prefix = task->hash_prefix;
-    if (map_put(&node->strong->rounds, strong_key(task, buffer), round) == STATUS_OK)
+    if (map_put(&node->state.strong->rounds, strong_key(task, buffer), round) == STATUS_OK)
         return round;
     node_task_end(node, round);
     return NULL;
@@ -282,7 +282,7 @@ static void round_end(struct node *node, struct node_task *round)
            list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked) &&
            list_is_empty(&round->round.queue));
     node_notify_round(node, round, KEY_EVENT_LOST);
-    (void)map_remove(&node->strong->rounds, strong_key(round, buffer));
+    (void)map_remove(&node->state.strong->rounds, strong_key(round, buffer));
     node_chunks_free(round);
     node_task_end(node, round);
 }
@@ -332,15 +332,12 @@ void node_strong_close(struct node *node)
     const struct map_entry *at = NULL;
     void *round;
 
-    while (node->strong && (at = map_next(&node->strong->rounds, at, NULL, &round)))
+    while (node->state.strong && (at = map_next(&node->state.strong->rounds, at, NULL, &round)))
         node_chunks_free(round);
-    if (node->strong)
-        map_close(&node->strong->rounds);
-    node_chunks_close(node);
-    node->value_type->free_cache(node->value_cache);
-    node->value_cache = NULL;
-    free(node->strong);
-    free(node->absent);
-    node->strong = NULL;
-    node->absent = NULL;
+    if (node->state.strong)
+        map_close(&node->state.strong->rounds);
+    free(node->state.strong);
+    node->state.strong = NULL;
 }
+
+const struct node_subsystem node_strong_subsystem = {.close = node_strong_close};

@@ -100,7 +100,7 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
         ((adds_data || is_retained) && node_strong_lacks_space(node, task)))
         return STATUS_NO_SPACE;
     /* Removing an element of a large collection makes its root longer. That is not growth. */
-    if (node->quotas)
+    if (node_has_quotas(node))
         status =
             node_quota_admits(node, task, after, adds_data ? node_quota_data(before) : UINT64_MAX,
                               adds_data ? space_chunked_growth(node, before, after) : 0);

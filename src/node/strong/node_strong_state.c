@@ -8,11 +8,11 @@
 
 struct node_strong *node_strong_state(struct node *node)
 {
-    if (!node->strong && (node->strong = calloc(1, sizeof(*node->strong)))) {
-        map_init(&node->strong->rounds, node->tasks.capacity, node->founding.hash_seed);
-        list_init(&node->strong->awaiting_all);
+    if (!node->state.strong && (node->state.strong = calloc(1, sizeof(*node->state.strong)))) {
+        map_init(&node->state.strong->rounds, node->tasks.capacity, node->founding.hash_seed);
+        list_init(&node->state.strong->awaiting_all);
     }
-    return node->strong;
+    return node->state.strong;
 }
 
 uint64_t node_strong_row_id(const struct node *node, const struct node_task *task)
@@ -26,7 +26,7 @@ struct strong_chosen *node_strong_chosen(struct node *node, const struct node_ta
                                          uint64_t *row)
 {
     *row = node_strong_row_id(node, round);
-    return &node->strong->chosen[*row % CHOSEN_SLOTS];
+    return &node->state.strong->chosen[*row % CHOSEN_SLOTS];
 }
 
 void node_strong_set_chosen(struct node *node, const struct node_task *task, uint64_t version,
@@ -82,15 +82,16 @@ uint64_t node_together_version(struct node *node, struct node_log *log,
 
 struct strong_proposers *node_strong_proposers(struct node *node)
 {
-    return node_strong_state(node) ? &node->strong->proposers : NULL;
+    return node_strong_state(node) ? &node->state.strong->proposers : NULL;
 }
 
 struct node_task *node_strong_round(const struct node *node, const struct node_task *task)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    return node->strong->rounds.count > 0 ? map_get(&node->strong->rounds, strong_key(task, buffer))
-                                          : NULL;
+    return node->state.strong->rounds.count > 0
+               ? map_get(&node->state.strong->rounds, strong_key(task, buffer))
+               : NULL;
 }
 
 bool node_strong_may_vote(struct node *node, const struct node_task *task)

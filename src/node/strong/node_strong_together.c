@@ -103,9 +103,7 @@ static bool together_spreads(struct node *node, struct node_task *round)
 void node_strong_logged(struct node *node, struct node_task *task,
                         const struct node_outcome *outcome)
 {
-    if (task->kind != TASK_ROUND)
-        node_direct_logged(node, task, outcome);
-    else if (outcome->status == STATUS_COLD)
+    if (outcome->status == STATUS_COLD)
         node_round_start(node, task);
     else if (outcome->status != STATUS_OK)
         node_round_retry(node, task, outcome->status);

@@ -54,7 +54,7 @@ bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
  * `waited_us`. */
 bool node_txn_is_stuck(struct node *node, const struct dot *name, uint64_t waited_us);
 /* Returns whether the transaction that has locked a row may still be running for its client. */
-bool node_txn_is_live(struct node *node, const struct crdt_object *locked);
+bool node_txn_is_live(struct node *node, struct slice row_key, const struct crdt_object *locked);
 /* Reports that a lock has blocked a large deletion. Its holder soon counts as stuck. */
 void node_txn_wound(struct node *node, const struct dot *holder, uint64_t waited_us);
 /* Applies a transaction if it has committed. Otherwise aborts it, and unlocks the given key. */

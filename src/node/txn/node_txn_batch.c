@@ -87,7 +87,7 @@ void node_script_finish_all(struct node *node, struct list *scripts, enum status
 struct working_copy **node_script_copies(struct node *node, const struct node_txn *txn,
                                          const struct list *scripts, uint32_t *count)
 {
-    uint32_t mark = ++node->txns->copies->last_mark;
+    uint32_t mark = ++node->state.txns->copies->last_mark;
     size_t most = *count = txn ? txn->count : 0;
     struct working_copy **all;
 
@@ -277,7 +277,7 @@ static void script_submit(struct node *node, struct list *scripts, enum txn_purp
 
 void node_script_start(struct node *node)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
     uint32_t mark = ++copies->last_mark;
     struct list runnable;
     bool writes = false;

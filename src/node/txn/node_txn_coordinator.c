@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "node_txn_impl.h"
+#include "bulk/node_bulk.h"
 
 #define READ_PASSES_MAX 5u /* then a read-only transaction takes locks */
 
@@ -55,12 +56,12 @@ static void txn_start_ready(struct node *node)
 {
     struct list *link;
 
-    if (node->txns->is_starting)
+    if (node->state.txns->is_starting)
         return;
-    node->txns->is_starting = true;
-    while ((link = list_pop_front(&node->txns->ready)))
+    node->state.txns->is_starting = true;
+    while ((link = list_pop_front(&node->state.txns->ready)))
         node_txn_start(node, list_entry(link, struct node_txn, in_queue));
-    node->txns->is_starting = false;
+    node->state.txns->is_starting = false;
 }
 
 /* Starts a wait. One that only gives up a client's claims is answered at once. */
@@ -293,7 +294,7 @@ static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_
 
     if (!txn->client)
         return;
-    for (uint32_t i = 0; i < txn->count && node->txns->copies; i++)
+    for (uint32_t i = 0; i < txn->count && node->state.txns->copies; i++)
         node_copy_evict(node, txn->keys[i].part.ns, txn->keys[i].part.key);
     node_task_answer(txn->client, read_slice(in, reader_left(in)), txn->name.stamp);
     txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
@@ -390,7 +391,7 @@ static void txn_locks_done(struct node *node, struct node_txn *txn)
 
     /* Other clients may have written the keys since the namespace lock was lost. */
     if (txn->status == STATUS_OK && !is_committed && txn->nslock &&
-        !node->above->holds_nslock(node, txn->nslock))
+        !node_nslock_is_held(node, txn->nslock))
         txn->status = STATUS_UNREACHABLE;
     /* Its client gets the result after the unlocks, so that its own writes do not wait for them. */
     if (txn->is_optional &&
@@ -573,7 +574,7 @@ void node_txn_expired(struct node *node, struct node_task *task)
     struct node_txn *txn = node_txn_find(node, task->txn);
     bool is_undecided;
 
-    if (node->txns->copies && node_script_expired(node, task))
+    if (node->state.txns->copies && node_script_expired(node, task))
         return;
     is_undecided = txn->phase <= PHASE_BACK_OFF || txn->phase == PHASE_UNLOCK;
     if (node_txn_extend(node, task, txn->phase == PHASE_COMMIT || txn->phase == PHASE_APPLY))
@@ -592,9 +593,12 @@ void node_txns_close(struct node *node)
 {
     if (node_working_copies(node))
         node_working_copies_close(node);
-    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
-        if (node->txns->all[i])
-            node_txn_free(node, node->txns->all[i]);
-    free(node->txns);
-    node->txns = NULL;
+    for (uint32_t i = 0; node->state.txns && i < TXNS_MAX; i++)
+        if (node->state.txns->all[i])
+            node_txn_free(node, node->state.txns->all[i]);
+    free(node->state.txns);
+    node->state.txns = NULL;
 }
+
+const struct node_subsystem node_txns_subsystem = {.close = node_txns_close,
+                                                   .keeps_row = node_txn_is_live};

@@ -15,7 +15,7 @@ static uint64_t queue_hash(const struct txn_part *part)
 /* Returns the running transaction that uses the key with this hash, or NULL. */
 static struct node_txn *queue_user(const struct node *node, uint64_t hash)
 {
-    const struct txn_user *user = &node->txns->users[hash % TXNS_USERS];
+    const struct txn_user *user = &node->state.txns->users[hash % TXNS_USERS];
 
     return user->hash == hash ? node_txn_find(node, user->txn) : NULL;
 }
@@ -45,10 +45,10 @@ static void queue_admit(struct node *node, struct node_txn *txn)
     for (uint32_t i = 0; i < txn->count; i++) {
         uint64_t hash = queue_hash(&txn->keys[i].part);
 
-        node->txns->users[hash % TXNS_USERS] = (struct txn_user){hash, txn->number};
+        node->state.txns->users[hash % TXNS_USERS] = (struct txn_user){hash, txn->number};
     }
     txn->admitted = node->now;
-    list_push_back(&node->txns->ready, &txn->in_queue);
+    list_push_back(&node->state.txns->ready, &txn->in_queue);
 }
 
 void node_txn_enqueue(struct node *node, struct node_txn *txn)

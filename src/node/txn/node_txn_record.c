@@ -104,13 +104,12 @@ struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct sli
 
 static struct dot name_next(struct node *node, const struct node_txn *txn, uint8_t replicas)
 {
-    uint64_t name_floor = txn->name_floor > node->named ? txn->name_floor : node->named;
+    uint64_t stamp = node_order_next(node, txn->name_floor);
     uint64_t mark = replicas | (txn->count > TXN_PARTS_MAX ? NAME_LARGE : 0);
 
-    node->named = crdt_clock_next(&node->clock, node->wall_ms, name_floor);
     if (mark == 0)
-        return (struct dot){node->actor, node->named};
-    return (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | mark, node->named | 1};
+        return (struct dot){node->actor, stamp};
+    return (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | mark, stamp | 1};
 }
 
 /* The coordinator does not seek to be an owner that the record's quorum cannot do without: its

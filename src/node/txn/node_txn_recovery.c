@@ -33,7 +33,7 @@ static uint64_t txn_name_hash(const struct dot *name, uint64_t salt)
 
 static struct txn_stuck *txn_stuck_slot(const struct node *node, const struct dot *name)
 {
-    return &node->txns->stuck[txn_name_hash(name, 0) % TXNS_STUCK];
+    return &node->state.txns->stuck[txn_name_hash(name, 0) % TXNS_STUCK];
 }
 
 static struct txn_stuck *txn_mark_stuck(struct node *node, const struct dot *name)
@@ -62,19 +62,22 @@ static const struct swim_view *txn_coordinator(const struct node *node, const st
 
 static bool txn_runs_here(const struct node *node, const struct dot *name)
 {
-    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
-        if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
+    for (uint32_t i = 0; node->state.txns && i < TXNS_MAX; i++)
+        if (node->state.txns->all[i] && node->state.txns->all[i]->name.stamp == name->stamp)
             return true;
     return false;
 }
 
-bool node_txn_is_live(struct node *node, const struct crdt_object *locked)
+bool node_txn_is_live(struct node *node, struct slice row_key, const struct crdt_object *locked)
 {
     SCRATCH struct crdt_object object;
     SCRATCH struct crdt_order order;
     const struct swim_view *view;
     uint64_t began_ms, now_ms = node_wall_ms(node);
 
+    (void)row_key;
+    if (!crdt_order_is_locked(locked))
+        return false;
     crdt_object_copy(&object, locked);
     crdt_order_open(&object, &order);
     began_ms = crdt_stamp_ms(order.lock.stamp);
@@ -106,7 +109,7 @@ static uint64_t txn_lock_timeout(struct node *node, const struct dot *name)
 static uint64_t txn_waited(struct node *node, const struct dot *name, uint64_t waited_us)
 {
     uint64_t hash = txn_name_hash(name, node->now / LOCK_SLOT_US);
-    struct txn_lock *lock = &node->txns->locks[hash % TXNS_LOCKS];
+    struct txn_lock *lock = &node->state.txns->locks[hash % TXNS_LOCKS];
 
     if (!txn_name_equals(&lock->name, name) && waited_us >= LOCK_NOTE_US)
         *lock = (struct txn_lock){*name, node->now - waited_us};
@@ -146,8 +149,8 @@ static struct node_txn *txn_recovery(const struct node *node, const struct dot *
 {
     struct node_txn *found = NULL;
 
-    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++) {
-        struct node_txn *txn = node->txns->all[i];
+    for (uint32_t i = 0; node->state.txns && i < TXNS_MAX; i++) {
+        struct node_txn *txn = node->state.txns->all[i];
 
         if (!txn || !txn_name_equals(&txn->name, name))
             continue;
@@ -235,7 +238,7 @@ void node_txn_record_deleted(struct node *node, struct slice key)
     struct node_txn *txn;
     struct dot name;
 
-    if (!node->txns || !txn_record_name(key, &name) ||
+    if (!node->state.txns || !txn_record_name(key, &name) ||
         !txn_name_equals(&txn_stuck_slot(node, &name)->name, &name))
         return;
     txn = txn_recovery(node, &name, NULL);

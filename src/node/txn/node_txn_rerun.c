@@ -35,7 +35,7 @@ void node_script_cancel_alarm(struct node *node, struct node_task **alarm)
  * writes. */
 static void script_undo(struct node *node, const struct node_txn *txn, struct list *lost)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
     uint32_t mark = ++copies->last_mark;
 
     list_init(lost);
@@ -76,7 +76,7 @@ static uint32_t script_restart(struct node *node, struct list *scripts, uint64_t
  * is late, because the scripts of an overloaded peer would otherwise never commit. */
 static uint64_t script_hold_us(struct node *node, const struct node_txn *txn)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
 
     if (node->now > copies->late_at + HOLD_RESET_US)
         copies->hold_doublings = 0;
@@ -112,7 +112,7 @@ static struct node_txn *script_widen(struct node *node, struct node_txn *txn, st
 {
     enum status error;
     struct node_txn *wide = node_txn_new(node, request, &error);
-    uint32_t mark = ++node->txns->copies->last_mark;
+    uint32_t mark = ++node->state.txns->copies->last_mark;
 
     if (!wide)
         return NULL;
@@ -133,7 +133,7 @@ static struct node_txn *script_widen(struct node *node, struct node_txn *txn, st
  * validate the working copy and check that the new changes can be applied. */
 static void script_relock(struct node *node, struct node_txn *txn)
 {
-    uint32_t mark = ++node->txns->copies->last_mark;
+    uint32_t mark = ++node->state.txns->copies->last_mark;
 
     list_for_each (&txn->scripts, link) {
         const struct txn_script *script = list_entry(link, struct txn_script, in_list);
@@ -174,9 +174,9 @@ void node_script_resume(struct node *node, struct node_txn *txn)
     struct node_txn *next;
 
     if (txn->alarm && node->now >= txn->alarm->deadline) {
-        node->txns->copies->hold_doublings +=
-            node->txns->copies->hold_doublings < HOLD_DOUBLINGS_MAX;
-        node->txns->copies->late_at = node->now;
+        node->state.txns->copies->hold_doublings +=
+            node->state.txns->copies->hold_doublings < HOLD_DOUBLINGS_MAX;
+        node->state.txns->copies->late_at = node->now;
     }
     node_script_cancel_alarm(node, &txn->alarm);
     next = script_rebuild(node, txn, all, count);
@@ -191,7 +191,7 @@ void node_script_resume(struct node *node, struct node_txn *txn)
 /* Updates the working copies of large values, whose chunks the commit may have replaced. */
 static void script_rechunk(struct node *node, const struct node_txn *txn)
 {
-    const struct list *queue = &node->txns->copies->queue;
+    const struct list *queue = &node->state.txns->copies->queue;
     uint32_t count;
     struct working_copy **all = node_script_copies(node, txn, queue, &count);
 

@@ -86,7 +86,7 @@ static void script_answer(struct node *node, struct node_task *task, struct work
     buffer_init(&answers, VALUE_SIZE_MAX);
     status = node_copy_query(node, copy, part.then, &answers);
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED) {
-        node->txns->copies->running++;
+        node->state.txns->copies->running++;
         node_script_reply(node, task, slice_of(answers.data, answers.size), copy->version);
     } else {
         if (status == STATUS_COLD) /* a chunk is not in memory */
@@ -126,7 +126,7 @@ static void script_query(struct node *node, struct node_task *task)
 /* Starts waiting scripts, unless one is running. */
 static void script_start_next(struct node *node)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
     struct list *link;
 
     if (copies->running > 0)
@@ -140,7 +140,7 @@ static void script_start_next(struct node *node)
 
 static void script_enqueue(struct node *node, struct node_task *task)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
 
     if (!copies->alarm)
         copies->alarm = node_script_alarm(node, WAITS_FOR_COPY, RUN_US);
@@ -308,7 +308,7 @@ static uint32_t script_mark(const struct txn_script *script, uint32_t mark)
 static bool script_fits(struct node *node, const struct node_txn *holder, const struct list *others,
                         const struct txn_script *script)
 {
-    uint32_t mark = ++node->txns->copies->last_mark, keys = holder ? holder->count : 0;
+    uint32_t mark = ++node->state.txns->copies->last_mark, keys = holder ? holder->count : 0;
     size_t size = script->memory->size;
 
     for (uint32_t i = 0; i < keys; i++) {
@@ -333,7 +333,7 @@ static bool script_fits(struct node *node, const struct node_txn *holder, const 
 
 static void script_commit(struct node *node, struct node_task *task)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
     struct txn_script *script = script_parse(node, copies, task);
     struct node_txn *holder;
     const struct list *others;

@@ -16,9 +16,9 @@
 
 struct node_txns *node_txns(struct node *node)
 {
-    if (!node->txns && (node->txns = calloc(1, sizeof(*node->txns))))
-        list_init(&node->txns->ready);
-    return node->txns;
+    if (!node->state.txns && (node->state.txns = calloc(1, sizeof(*node->state.txns))))
+        list_init(&node->state.txns->ready);
+    return node->state.txns;
 }
 
 static int txn_key_compare(const void *a, const void *b)
@@ -56,8 +56,8 @@ void node_txn_free(struct node *node, struct node_txn *txn)
     for (uint32_t i = 0; i < txn->count; i++)
         blob_drop(&txn->keys[i].answer);
     blob_drop(&txn->request);
-    node->txns->all[txn->number % TXNS_MAX] = NULL;
-    node->txns->count--;
+    node->state.txns->all[txn->number % TXNS_MAX] = NULL;
+    node->state.txns->count--;
     free(txn);
 }
 
@@ -120,7 +120,7 @@ struct txn_key *node_txn_key(struct node_txn *txn, const struct txn_part *part)
 
 struct node_txn *node_txn_find(const struct node *node, uint64_t number)
 {
-    struct node_txn *txn = node->txns ? node->txns->all[number % TXNS_MAX] : NULL;
+    struct node_txn *txn = node->state.txns ? node->state.txns->all[number % TXNS_MAX] : NULL;
 
     return txn && txn->number == number ? txn : NULL;
 }
@@ -249,7 +249,7 @@ void node_txn_delete_record(struct node *node, const struct node_txn *txn)
 
 bool node_txn_has_capacity(const struct node *node)
 {
-    return !node->txns || node->txns->count < TXNS_FOR_CLIENTS;
+    return !node->state.txns || node->state.txns->count < TXNS_FOR_CLIENTS;
 }
 
 bool node_txn_is_recoverable(const struct node *node, uint32_t keys)
@@ -268,18 +268,18 @@ void node_txn_note_contention(struct node *node, const struct node_txn *txn)
 {
     uint32_t hot = node_txn_hot(node, txn);
 
-    node->txns->hot = txn_hash(&txn->keys[hot < txn->busy ? hot : txn->busy]);
-    node->txns->contended_at = node->now;
+    node->state.txns->hot = txn_hash(&txn->keys[hot < txn->busy ? hot : txn->busy]);
+    node->state.txns->contended_at = node->now;
 }
 
 uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
 {
     uint32_t position = 0;
 
-    if (node->txns->contended_at == 0 ||
-        node->now - node->txns->contended_at > HOT_KEY_US + node_txn_slack(node))
+    if (node->state.txns->contended_at == 0 ||
+        node->now - node->state.txns->contended_at > HOT_KEY_US + node_txn_slack(node))
         return txn->count;
-    while (position < txn->count && txn_hash(&txn->keys[position]) != node->txns->hot)
+    while (position < txn->count && txn_hash(&txn->keys[position]) != node->state.txns->hot)
         position++;
     return position;
 }

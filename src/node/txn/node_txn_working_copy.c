@@ -31,13 +31,13 @@ struct working_copies *node_working_copies_new(struct node *node)
     list_init(&copies->queue);
     list_init(&copies->waiting_to_start);
     copies->last_version = 1;
-    node->txns->copies = copies;
+    node->state.txns->copies = copies;
     return copies;
 }
 
 struct working_copies *node_working_copies(struct node *node)
 {
-    return node->txns ? node->txns->copies : NULL;
+    return node->state.txns ? node->state.txns->copies : NULL;
 }
 
 /* --- the map of working copies */
@@ -123,7 +123,7 @@ static void copies_evict(struct working_copies *copies)
 
 struct working_copy *node_copy_find(struct node *node, struct slice ns, struct slice key)
 {
-    struct working_copies *copies = node->txns ? node->txns->copies : NULL;
+    struct working_copies *copies = node->state.txns ? node->state.txns->copies : NULL;
 
     return copies ? map_get(&copies->map, copy_name(node, ns, key)) : NULL;
 }
@@ -296,7 +296,7 @@ void node_copy_load(struct node *node, struct working_copy *copy, struct slice r
     if (!value && node_replica_snapshot(node, &part, &replica) && replica.has_chunks &&
         replica.revision == revision)
         value = blob_take(replica.value);
-    copy_set(node->txns->copies, copy, value);
+    copy_set(node->state.txns->copies, copy, value);
     copy->revision = revision;
     copy->read = node->now;
     copy->is_large = !value;
@@ -320,7 +320,7 @@ void node_copy_reload(struct node *node, struct working_copy *copy, struct slice
 /* Empties a working copy whose value has expired. */
 static void copy_expire(struct node *node, struct working_copy *copy)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
     SCRATCH struct crdt_object object;
     struct blob *nothing;
 
@@ -345,7 +345,7 @@ static void copy_from_replica(struct node *node, struct working_copy *copy)
     if (!node_replica_snapshot(node, &part, &replica) || replica.revision < copy->revision ||
         !(replica.is_stable || (replica.has_chunks && copy->is_large)))
         return;
-    copy_set(node->txns->copies, copy, replica.value);
+    copy_set(node->state.txns->copies, copy, replica.value);
     copy->revision = replica.revision;
     copy->read = node->now;
     copy->is_large = false;
@@ -437,7 +437,7 @@ struct slice node_copy_lock_steps(struct node *node, const struct node_txn *txn,
 
 void node_copy_write(struct node *node, struct working_copy *copy, struct blob *value)
 {
-    struct working_copies *copies = node->txns->copies;
+    struct working_copies *copies = node->state.txns->copies;
     struct blob *was = copy->current;
 
     copies->size -= copy_size(copy);
@@ -491,7 +491,7 @@ void node_copy_rechunk(struct node *node, struct working_copy *copy)
     buffer_close(&answers);
     if (!now)
         return;
-    copy_set(node->txns->copies, copy, replica.value);
+    copy_set(node->state.txns->copies, copy, replica.value);
     node_copy_write(node, copy, now);
     copy->version = version; /* only the layout has changed, not the contents */
     copy->base_version = copy->submitted_version = base_version;
@@ -514,7 +514,7 @@ void node_copy_revert(struct node *node, struct working_copy *copy)
 
 void node_copy_invalidate(struct node *node, struct working_copy *copy)
 {
-    copy_set(node->txns->copies, copy, NULL);
+    copy_set(node->state.txns->copies, copy, NULL);
     copy->revision = REVISION_UNKNOWN;
 }
 
@@ -523,5 +523,5 @@ void node_copy_evict(struct node *node, struct slice ns, struct slice key)
     struct working_copy *copy = node_copy_find(node, ns, key);
 
     if (copy && !copy_is_used(copy))
-        copy_delete(node->txns->copies, copy);
+        copy_delete(node->state.txns->copies, copy);
 }

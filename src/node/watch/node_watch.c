@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "node_watch_impl.h"
+#include "edit.h"
 
 #define TICK_US INSTANT_S(1)
 /* A pass over all watchers is followed by a pause of this long for each, so that such passes take a
@@ -31,7 +32,7 @@ static void watch_hear(struct node *node, const struct node_watch *watch,
     node->fx->count--;
     if (result->watch.key.size > 0 || result->watch.event == WATCH_READY ||
         result->watch.event == WATCH_RESET)
-        node->above->key_changed(node, watch->id, result);
+        watch->receive(node, watch->id, result);
 }
 
 /* A watcher is told something: where it is then goes with it, unless changes were dropped that no
@@ -52,7 +53,7 @@ void node_watch_said(struct node *node, struct node_watch *watch, struct result 
                               .missing = watch->missing,
                               .scope = node_watch_scope_at(node, watch->scope, stamp)};
     watch->said = node->now;
-    if (watch->is_ours) {
+    if (watch->receive) {
         watch_hear(node, watch, result);
         return;
     }
@@ -88,7 +89,7 @@ static instant watch_sweep_from(const struct node_watches *watches)
 /* Sets the timer. */
 void node_watch_wake(struct node *node)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     instant due =
         watches->sweep_at ? instant_min(watches->sweep_at, watches->second_at) : watches->second_at;
 
@@ -96,7 +97,7 @@ void node_watch_wake(struct node *node)
         due = watch_sweep_from(watches);
     if (watches->read_at)
         due = instant_min(due, watches->read_at);
-    heap_set(&node->timers, &watches->timer.in_timers, watches->count ? due : INSTANT_NEVER);
+    node_wake(node, SUBSYSTEM_WATCHES, watches->count ? due : INSTANT_NEVER);
 }
 
 static void watch_sweep_by(struct node_watches *watches, instant due)
@@ -111,7 +112,7 @@ static void watch_expire(struct node *node, struct node_watch *watch)
     if (watch->until == 0 || watch->is_over)
         return;
     if (node->now < watch->until) {
-        watch_sweep_by(node->watches, watch->until);
+        watch_sweep_by(node->state.watches, watch->until);
         return;
     }
     watch->is_over = true;
@@ -124,7 +125,7 @@ static void watch_expire(struct node *node, struct node_watch *watch)
  * `must_ask`, the pass first sends the list of watched keys to the other peers. */
 void node_watch_sweep(struct node *node, bool must_ask)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     bool is_full;
 
     watches->must_ask |= must_ask;
@@ -175,7 +176,7 @@ static struct node_watch *watch_new(const struct op *op, uint32_t keys)
  */
 struct node_watch *node_watch_add(struct node *node, const struct op *op, uint32_t keys)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     bool is_wait = keys <= WAIT_KEYS_MAX;
     bool is_full =
         is_wait ? node->wait_count == NODE_WAITS_MAX : watches->stream_count == NODE_WATCHERS_MAX;
@@ -201,7 +202,7 @@ struct node_watch *node_watch_add(struct node *node, const struct op *op, uint32
 
 void node_watch_end(struct node *node, struct node_watch *watch)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
 
     ensure(watches->items[watch->index] == watch);
     watches->items[watch->index] = watches->items[--watches->count];
@@ -235,13 +236,14 @@ static void watch_catch_up(struct node *node, struct node_watch *watch)
     }
 }
 
-uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys)
+uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys,
+                          node_watch_receive *receive)
 {
     struct node_watch *watch = node_watch_add(node, op, keys);
 
     if (!watch)
         return 0;
-    watch->is_ours = true;
+    watch->receive = receive;
     node_watch_sweep(node, true);
     return watch->id;
 }
@@ -316,7 +318,7 @@ static void watch_tick(struct node *node, struct node_watch *watch)
 
 void node_watch_tick(struct node *node)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     bool is_second = node->now >= watches->second_at;
 
     /* Backwards, because the last watcher moves to the index of one that ends. */
@@ -337,22 +339,59 @@ void node_watch_tick(struct node *node)
     node_watch_wake(node);
 }
 
-void node_watches_init(struct node *node)
+bool node_watches_init(struct node *node)
 {
-    list_init(&node->watches->others);
-    list_init(&node->watches->queue);
-    list_init(&node->watches->paced);
-    node->watches->timer.kind = TIMER_WATCH;
+    list_init(&node->state.watches->others);
+    list_init(&node->state.watches->queue);
+    list_init(&node->state.watches->paced);
     node_watch_index_init(node);
+    return true;
 }
 
 void node_watches_delete(struct node *node)
 {
     struct list *at;
 
-    while (node->watches->count)
-        node_watch_end(node, node->watches->items[0]);
-    while ((at = list_pop_front(&node->watches->others)))
+    while (node->state.watches->count)
+        node_watch_end(node, node->state.watches->items[0]);
+    while ((at = list_pop_front(&node->state.watches->others)))
         blob_drop(&list_entry(at, struct node_peer, watch.in_others)->watch.wanted);
-    node_watch_log_close(&node->watches->log);
+    node_watch_log_close(&node->state.watches->log);
 }
+
+/* Returns whether a write only marks a strong key that was absent already. Reading such a key can
+ * leave a tombstone without a revision, and WATCH leaves one that expires far in the future. Only
+ * the replica can know this: a watch may find the same tombstones after a real deletion. */
+static bool watch_stays_absent(const struct node *node, const struct node_write *write,
+                               const struct crdt_object *object)
+{
+    const struct crdt_value *value = object->values;
+
+    return (!write->had_before || write->was_dead) && object->value_count == 1 &&
+           value->actor == CRDT_ORDER_ACTOR && value->kind == CRDT_TOMBSTONE &&
+           (crdt_order_revision(object) == 0 ||
+            value->expires > node_wall_ms(node) + EDIT_HOLD_MS / 2);
+}
+
+static void watches_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                               const struct crdt_object *object)
+{
+    write->newest = node_watch_is_asked(node) ? crdt_object_stamp_max(object) : 0;
+    write->is_quiet |= watch_stays_absent(node, write, object) || store_key_is_version(row_key);
+}
+
+static void watches_gauges(struct node *node)
+{
+    metric_set(&node->metrics, METRIC_WATCHERS, 0);
+    for (uint32_t i = 0; i < node->state.watches->count; i++)
+        metric_add(&node->metrics, METRIC_WATCHERS, node->state.watches->items[i]->origin == 0);
+}
+
+const struct node_subsystem node_watches_subsystem = {.state_size = sizeof(struct node_watches),
+                                                      .open = node_watches_init,
+                                                      .close = node_watches_delete,
+                                                      .timer = node_watch_tick,
+                                                      .cancel = node_watch_cancel,
+                                                      .gauges = watches_gauges,
+                                                      .row_queued = watches_row_queued,
+                                                      .row_stored = node_watch_stored};

@@ -8,10 +8,11 @@
 
 /* --- node_watch.c */
 
-/* Begins to watch for this peer itself, which hears node->above->key_changed. Up to `keys`
+/* Begins to watch for this peer itself, and passes the changes to `receive`. Up to `keys`
  * changed keys may wait; more cause WATCH_RESET. WATCH_BEAT reports that changes may be delayed.
  * Returns the watch's id, or 0 if there are too many. node_watch_stop ends it. */
-uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys);
+uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys,
+                          node_watch_receive *receive);
 void node_watch_stop(struct node *node, uint64_t id);
 /* Begins to watch: OP_WATCH, or an OP_GET that waits. */
 void node_watch_begin(struct node *node, const struct op *op, ticket asker);
@@ -22,7 +23,7 @@ void node_watch_taken(struct node *node, ticket asker);
 /* Asks the other owners anew, answers those whose time is up. */
 void node_watch_tick(struct node *node);
 /* Prepares the indexes and queues. */
-void node_watches_init(struct node *node);
+bool node_watches_init(struct node *node);
 /* Ends all watchers, and frees what they need. */
 void node_watches_delete(struct node *node);
 
@@ -45,7 +46,8 @@ void node_watch_asked(struct node *node, uint64_t id8, const struct message_watc
 /* Tells whether anybody, here or elsewhere, watches keys, or did lately. */
 bool node_watch_is_asked(struct node *node);
 /* A row is durable here. */
-void node_watch_stored(struct node *node, const struct node_write *done, struct slice row_key);
+void node_watch_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                       enum status status);
 /* Discards the log of changes, which is sorted by the HLC, after that was set back. */
 void node_watch_rewound(struct node *node);
 /* Reports a row whose last value has expired, which causes no commit. `is_before_gc`: no GC round

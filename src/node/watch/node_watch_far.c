@@ -48,8 +48,8 @@ void node_far_ask(struct node *node)
 {
     unsigned depth = node_cell_depth(node);
 
-    for (uint32_t i = 0; i < node->watches->count && depth > 0; i++) {
-        struct node_watch *watch = node->watches->items[i];
+    for (uint32_t i = 0; i < node->state.watches->count && depth > 0; i++) {
+        struct node_watch *watch = node->state.watches->items[i];
         struct message message = {.kind = MESSAGE_WATCH, .watch.number = (uint32_t)watch->id};
 
         if (watch->is_far_asked)
@@ -109,7 +109,7 @@ static void far_heard(struct node *node, uint64_t peer, const struct message_cha
     far = &watch->far[bucket];
     is_next = far->life == changed->life && far->count + has_row == changed->count;
     if (!is_next)
-        far->turn = ++node->watches->turn;
+        far->turn = ++node->state.watches->turn;
     far->life = changed->life;
     far->count = changed->count;
     far->heard = node->now;
@@ -147,7 +147,7 @@ void node_far_tell(struct node *node, struct node_watch *watch, struct slice nam
 /* All is told from here on. */
 void node_far_begin(struct node *node, struct node_watch *watch)
 {
-    watch->life = node->epoch + ++node->watches->lives;
+    watch->life = node->epoch + ++node->state.watches->lives;
     watch->told_count = 0;
     node_far_tell(node, watch, SLICE_NONE, NULL);
 }

@@ -18,9 +18,10 @@ void node_watch_index_init(struct node *node)
     uint8_t seed[HASH_SEED_SIZE] = "watchers";
 
     bytes_store_u64(seed + 8, node->epoch);
-    map_init(&node->watches->names, 2 * WATCHES_MAX, seed);
-    map_init(&node->watches->groups, WATCHES_MAX, seed);
-    map_init(&node->watches->spaces, NODE_WATCHERS_MAX, seed); /* all fit in one WATCH message */
+    map_init(&node->state.watches->names, 2 * WATCHES_MAX, seed);
+    map_init(&node->state.watches->groups, WATCHES_MAX, seed);
+    map_init(&node->state.watches->spaces, NODE_WATCHERS_MAX,
+             seed); /* all fit in one WATCH message */
 }
 
 /* --- by id and by client */
@@ -46,14 +47,14 @@ struct node_watch *node_watch_find(const struct node *node, uint64_t id)
 {
     uint8_t buffer[NAME_SIZE];
 
-    return map_get(&node->watches->names, index_name(NAME_ID, id, 0, buffer));
+    return map_get(&node->state.watches->names, index_name(NAME_ID, id, 0, buffer));
 }
 
 struct node_watch *node_watch_of_ticket(const struct node *node, ticket asker)
 {
     uint8_t buffer[NAME_SIZE];
 
-    return map_get(&node->watches->names, index_name(NAME_TICKET, asker, 0, buffer));
+    return map_get(&node->state.watches->names, index_name(NAME_TICKET, asker, 0, buffer));
 }
 
 /* Returns the watcher that serves a peer of another cell, or NULL. */
@@ -61,7 +62,7 @@ struct node_watch *node_watch_of_origin(const struct node *node, uint64_t peer, 
 {
     uint8_t buffer[NAME_SIZE];
 
-    return map_get(&node->watches->names, index_name(NAME_ORIGIN, peer, number, buffer));
+    return map_get(&node->state.watches->names, index_name(NAME_ORIGIN, peer, number, buffer));
 }
 
 /* Indexes a watcher by its origin or its ticket. Without memory, it ends it and returns false. */
@@ -69,7 +70,7 @@ bool node_watch_index_client(struct node *node, struct node_watch *watch)
 {
     uint8_t buffer[NAME_SIZE];
 
-    if (map_put(&node->watches->names, index_client(watch, buffer), watch) == STATUS_OK)
+    if (map_put(&node->state.watches->names, index_client(watch, buffer), watch) == STATUS_OK)
         return true;
     node_watch_end(node, watch);
     return false;
@@ -112,7 +113,7 @@ static struct slice index_key(struct slice key)
 /* Indexes a watcher by its id and its keys. If that fails, it must still be removed. */
 bool node_watch_index_add(struct node *node, struct node_watch *watch)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     struct slice ns = watch->op.ns, key = index_key(op_key_prefix(&watch->op));
     bool is_prefix = watch->op.kind != OP_GET;
     uint8_t buffer[GROUP_NAME_MAX];
@@ -135,7 +136,7 @@ bool node_watch_index_add(struct node *node, struct node_watch *watch)
 
 void node_watch_index_remove(struct node *node, struct node_watch *watch)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     struct slice ns = watch->op.ns, key = index_key(op_key_prefix(&watch->op));
     struct node_watch_group *group = watch->group;
     bool is_prefix = watch->op.kind != OP_GET;
@@ -157,7 +158,7 @@ void node_watch_index_remove(struct node *node, struct node_watch *watch)
 static void index_visit(struct node *node, struct slice name, node_watch_visit *visit,
                         const void *context)
 {
-    struct node_watch_group *group = map_get(&node->watches->groups, name);
+    struct node_watch_group *group = map_get(&node->state.watches->groups, name);
 
     if (group)
         list_for_each (&group->watchers, link)
@@ -171,13 +172,13 @@ void node_watch_each(struct node *node, struct slice ns, struct slice key, node_
     uint8_t buffer[GROUP_NAME_MAX];
     struct slice name;
 
-    if (!map_get(&node->watches->spaces, ns))
+    if (!map_get(&node->state.watches->spaces, ns))
         return;
     key = index_key(key);
     index_visit(node, index_group_name(false, ns, key, buffer), visit, context);
     name = index_group_name(true, ns, key, buffer);
     for (size_t size = 0; size <= key.size; size++)
-        if (node->watches->prefixes[size] > 0)
+        if (node->state.watches->prefixes[size] > 0)
             index_visit(node, slice_of(name.data, name.size - key.size + size), visit, context);
 }
 
@@ -215,10 +216,10 @@ struct slice node_watch_wanted(struct node *node)
 {
     struct writer out = effects_writer(node->fx, WATCH_WANTED_MAX);
 
-    index_list(node->watches, LISTED_MAX, &out);
+    index_list(node->state.watches, LISTED_MAX, &out);
     if (out.is_full) {
         out = writer_over(out.data, WATCH_WANTED_MAX);
-        index_list(node->watches, 0, &out);
+        index_list(node->state.watches, 0, &out);
     }
     ensure(!out.is_full);
     return writer_done(&out);

@@ -42,14 +42,14 @@ static bool watch_is_heard(const struct node *node, const struct node_watch *wat
                            const struct node_watch_peer *peer)
 {
     return peer->heard && node->now - peer->heard <= SILENT_US &&
-           peer->their_layout == node->watches->layout && peer->number >= watch->number &&
+           peer->their_layout == node->state.watches->layout && peer->number >= watch->number &&
            !peer->since;
 }
 
 static void watch_count_peer(struct node *node, const struct node_watch *watch, uint64_t id8,
                              struct watch_count *count)
 {
-    const struct node_watches *watches = node->watches;
+    const struct node_watches *watches = node->state.watches;
     const struct node_watch_peer own = {
         .turn = watches->own_turn, .stamp = node->clock.last, .floor = watches->log.floor};
     const struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
@@ -108,7 +108,7 @@ static bool watch_is_covered(struct node *node, const struct node_watch *watch,
     uint32_t first = place_class_first(node->place, class);
     uint64_t hash = hash_xxh64(place_layout(node->place) + class,
                                is_whole ? &count->whole_hash : &count->heard_hash, sizeof(hash));
-    uint64_t *known = &node->watches->enough[hash % WATCH_SETS_MAX];
+    uint64_t *known = &node->state.watches->enough[hash % WATCH_SETS_MAX];
 
     for (uint32_t i = 0; *known != hash && i < place_class_count(node->place, class); i++) {
         struct place_owners owners;
@@ -137,7 +137,7 @@ static uint8_t watch_missing(uint32_t count)
 /* Stands for what a cursor is about: the keys, and who owned them. */
 static uint64_t watch_scope(const struct node *node, const struct op *op)
 {
-    uint64_t scope = hash_xxh64(node->watches->layout, op->ns.data, op->ns.size);
+    uint64_t scope = hash_xxh64(node->state.watches->layout, op->ns.data, op->ns.size);
     struct slice prefix = op_key_prefix(op);
 
     return hash_xxh64(scope, prefix.data, prefix.size);
@@ -147,8 +147,9 @@ static uint64_t watch_scope(const struct node *node, const struct op *op)
  * number of those events in its scope, so that one from before does not match. */
 uint64_t node_watch_scope_at(const struct node *node, uint64_t scope, uint64_t stamp)
 {
-    return stamp <= node->rewound && !node_history_is_far(node, stamp) ? scope + node->rewinds
-                                                                       : scope;
+    return stamp <= node->clocks.rewound && !node_history_is_far(node, stamp)
+               ? scope + node->clocks.rewinds
+               : scope;
 }
 
 struct watch_cursor node_watch_here(struct node *node, const struct op *op)
@@ -170,7 +171,7 @@ static void watch_go_live(struct node *node, struct node_watch *watch,
     bool is_new = watch->turn == 0, is_ours;
     uint32_t missing = count->listed - count->known + cursor->missing;
 
-    watch->turn = node->watches->turn;
+    watch->turn = node->state.watches->turn;
     watch->stamp = watch_count(node, watch).stamp; /* `count` omits the peers that had a gap */
     watch->missing = watch_missing(count->listed - count->heard);
     watch->scope = watch_scope(node, &watch->op);
@@ -212,8 +213,8 @@ static void watch_judge(struct node *node, struct node_watch *watch)
         watch->unsure = 0;
         return;
     }
-    if (!watch->unsure && watch->turn && watch->is_ours) /* client-side caches may go stale now */
-        node->above->key_changed(node, watch->id, &(struct result){.watch.event = WATCH_BEAT});
+    if (!watch->unsure && watch->turn && watch->receive) /* client-side caches may go stale now */
+        watch->receive(node, watch->id, &(struct result){.watch.event = WATCH_BEAT});
     if (!watch->unsure)
         watch->unsure = node->now;
     if ((count.listed - count.heard > spare && !watch_is_covered(node, watch, &count, false)) ||
@@ -229,8 +230,8 @@ static void watch_judge(struct node *node, struct node_watch *watch)
  * for those, a later judgment only delays the read that makes up for lost notifications. */
 void node_watch_judge(struct node *node, bool is_full)
 {
-    for (uint32_t i = 0; i < node->watches->count; i++) {
-        struct node_watch *watch = node->watches->items[i];
+    for (uint32_t i = 0; i < node->state.watches->count; i++) {
+        struct node_watch *watch = node->state.watches->items[i];
 
         if (is_full || watch->op.kind != OP_GET || !watch->turn || watch->unsure)
             watch_judge(node, watch);

@@ -117,7 +117,8 @@ void node_watch_queue(struct node *node, struct node_watch *watch)
 {
     if (list_is_empty(&watch->in_queue) &&
         (watch->key_count > 0 || watch->is_lost || watch->is_over))
-        list_push_back(watch_is_paced(watch) ? &node->watches->paced : &node->watches->queue,
+        list_push_back(watch_is_paced(watch) ? &node->state.watches->paced
+                                             : &node->state.watches->queue,
                        &watch->in_queue);
 }
 
@@ -172,10 +173,10 @@ static bool watch_read_one(struct node *node, struct node_watch *watch)
         key->is_stuck = true;
         return false;
     }
-    node->watches->reads++;
-    node->watches->open_reads++;
+    node->state.watches->reads++;
+    node->state.watches->open_reads++;
     node_task_child(task, node_watch_heard,
-                    watch->is_wait ? watch->id | WATCH_READ_OWN : node->watches->reads, 0);
+                    watch->is_wait ? watch->id | WATCH_READ_OWN : node->state.watches->reads, 0);
     watch_reads(watch, key, task->parent);
     if (!watch->is_wait)
         node_watch_each(node, op.ns, op.key, watch_share, key);
@@ -206,7 +207,7 @@ static void watch_read(struct node *node, struct node_watch *watch)
 /* Takes the next watcher from the queues. Returns NULL if none may be served now. */
 static struct node_watch *watch_next(struct node *node)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     struct list *link = NULL;
 
     if (watches->open_reads > node->config.operations_max / 4)
@@ -225,7 +226,7 @@ static struct node_watch *watch_next(struct node *node)
 /* Serves the queued watchers. The timer continues with those that have to wait. */
 void node_watch_read_all(struct node *node)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     struct node_watch *watch;
 
     if (watches->is_reading)

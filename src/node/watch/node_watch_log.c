@@ -43,7 +43,7 @@ void node_watch_log_close(struct node_watch_log *log)
 /* Rows may have been committed that are not in here: nothing is known of before. */
 void node_watch_log_restart(struct node *node)
 {
-    struct node_watch_log *log = &node->watches->log;
+    struct node_watch_log *log = &node->state.watches->log;
 
     while (log->count)
         log_drop_first(log);
@@ -52,7 +52,7 @@ void node_watch_log_restart(struct node *node)
 
 void node_watch_log_open(struct node *node)
 {
-    struct node_watch_log *log = &node->watches->log;
+    struct node_watch_log *log = &node->state.watches->log;
 
     log->until = node->now + LINGER_US;
     if (log->rows)
@@ -67,14 +67,14 @@ void node_watch_log_open(struct node *node)
 /* A row is committed and not remembered. */
 void node_watch_log_skip(struct node *node)
 {
-    if (node->watches->log.floor != CRDT_STAMP_MAX)
-        node->watches->log.floor = node->clock.last + 1;
+    if (node->state.watches->log.floor != CRDT_STAMP_MAX)
+        node->state.watches->log.floor = node->clock.last + 1;
 }
 
 /* Tells whether rows are remembered; nobody has asked for long: no more. */
 bool node_watch_log_is_open(struct node *node)
 {
-    struct node_watch_log *log = &node->watches->log;
+    struct node_watch_log *log = &node->state.watches->log;
 
     if (log->rows && node->now > log->until)
         node_watch_log_close(log);
@@ -84,7 +84,7 @@ bool node_watch_log_is_open(struct node *node)
 /* A row was committed; gives its stamp. */
 uint64_t node_watch_log_add(struct node *node, const struct node_watch_row *row)
 {
-    struct node_watch_log *log = &node->watches->log;
+    struct node_watch_log *log = &node->state.watches->log;
     uint64_t stamp = node_stamp(node);
 
     if (!log->rows)
@@ -101,7 +101,7 @@ uint64_t node_watch_log_add(struct node *node, const struct node_watch_row *row)
 /* Gives the next row behind `stamp`, NULL when there is none. */
 const struct node_watch_row *node_watch_log_next(struct node *node, uint64_t stamp)
 {
-    struct node_watch_log *log = &node->watches->log;
+    struct node_watch_log *log = &node->state.watches->log;
     uint32_t low = 0, high = log->count;
 
     while (low < high) {

@@ -27,7 +27,7 @@ static uint64_t owner_hash_members(const struct node *node, uint64_t hash)
 /* Stands for who may be in the base sets of our cell, and with what weight. */
 uint64_t node_watch_layout(struct node *node)
 {
-    struct node_watches *watches = node->watches;
+    struct node_watches *watches = node->state.watches;
     uint64_t placed = place_layout(node->place), members, shape;
 
     if (placed == watches->placed)
@@ -48,7 +48,7 @@ uint64_t node_watch_layout(struct node *node)
 
 void node_watch_rewound(struct node *node)
 {
-    if (node->watches->log.floor != CRDT_STAMP_MAX)
+    if (node->state.watches->log.floor != CRDT_STAMP_MAX)
         node_watch_log_restart(node);
 }
 
@@ -96,7 +96,7 @@ static void owner_tell(struct node *node, struct node_peer *peer, const struct n
     changed->count = peer->watch.count;
     changed->layout = node_watch_layout(node);
     changed->stamp = row ? row->stamp : node->clock.last;
-    changed->floor = node->watches->log.floor;
+    changed->floor = node->state.watches->log.floor;
     changed->fingerprint = row ? row->fingerprint : 0;
     changed->newest = row ? row->newest : 0;
     changed->is_before_gc = row && row->is_before_gc;
@@ -124,10 +124,10 @@ void node_watch_asked(struct node *node, uint64_t id8, const struct message_watc
     node_watch_log_open(node);
     (void)node_watch_layout(node);
     if (!peer->watch.wanted) {
-        peer->watch.life = node->epoch + ++node->watches->lives;
+        peer->watch.life = node->epoch + ++node->state.watches->lives;
         peer->watch.count = 0;
         list_init(&peer->watch.in_others);
-        list_push_back(&node->watches->others, &peer->watch.in_others);
+        list_push_back(&node->state.watches->others, &peer->watch.in_others);
     }
     blob_drop(&peer->watch.wanted);
     peer->watch.wanted = blob_copy(watch->wanted);
@@ -148,7 +148,7 @@ void node_watch_asked(struct node *node, uint64_t id8, const struct message_watc
 
 bool node_watch_is_asked(struct node *node)
 {
-    return node->watches->log.rows && node_watch_log_is_open(node);
+    return node->state.watches->log.rows && node_watch_log_is_open(node);
 }
 
 static void owner_tell_all(struct node *node, uint32_t partition, struct node_watch_row *row)
@@ -165,7 +165,7 @@ static void owner_tell_all(struct node *node, uint32_t partition, struct node_wa
     if (!owner_is_in_base(node, partition))
         return;
     row->stamp = node_watch_log_add(node, row);
-    list_for_each_safe (&node->watches->others, at) {
+    list_for_each_safe (&node->state.watches->others, at) {
         struct node_peer *peer = list_entry(at, struct node_peer, watch.in_others);
 
         if (node->now > peer->watch.wanted_until)
@@ -173,7 +173,7 @@ static void owner_tell_all(struct node *node, uint32_t partition, struct node_wa
         else
             owner_tell(node, peer, row);
     }
-    if (node->watches->count)
+    if (node->state.watches->count)
         node_watch_note_row(node, ns, name, row);
 }
 
@@ -189,12 +189,14 @@ static void owner_changed(struct node *node, uint32_t partition, struct slice ro
     blob_drop(&row->row_key);
 }
 
-void node_watch_stored(struct node *node, const struct node_write *done, struct slice row_key)
+void node_watch_stored(struct node *node, const struct node_write *write, struct slice row_key,
+                       enum status status)
 {
-    struct node_watch_row row = {.fingerprint = bytes_load_u64(done->after.bytes),
-                                 .newest = done->newest};
+    struct node_watch_row row = {.fingerprint = bytes_load_u64(write->after.bytes),
+                                 .newest = write->newest};
 
-    owner_changed(node, done->partition, row_key, &row);
+    if (status == STATUS_OK && !write->is_delete && !write->is_quiet)
+        owner_changed(node, write->partition, row_key, &row);
 }
 
 void node_watch_expired(struct node *node, uint32_t partition, struct slice row_key,

@@ -18,8 +18,8 @@ static uint64_t watch_since(const struct node *node)
 {
     uint64_t since = 0;
 
-    for (uint32_t i = 0; i < node->watches->count; i++) {
-        const struct node_watch *watch = node->watches->items[i];
+    for (uint32_t i = 0; i < node->state.watches->count; i++) {
+        const struct node_watch *watch = node->state.watches->items[i];
 
         if (!watch->turn && watch->start.stamp && (!since || watch->start.stamp < since))
             since = watch->start.stamp;
@@ -30,7 +30,8 @@ static uint64_t watch_since(const struct node *node)
 /* Tells all peers of the cell what we want to hear of. */
 void node_watch_ask(struct node *node)
 {
-    struct message watch = {.kind = MESSAGE_WATCH, .watch = {.number = node->watches->number}};
+    struct message watch = {.kind = MESSAGE_WATCH,
+                            .watch = {.number = node->state.watches->number}};
     uint64_t since = watch_since(node);
 
     watch.watch.wanted = node_watch_wanted(node);
@@ -104,16 +105,16 @@ static void watch_follow(struct node *node, struct node_watch_peer *watch,
                    watch->their_count + has_row == changed->count;
 
     if (!watch->heard) {
-        watch->turn = ++node->watches->turn;
+        watch->turn = ++node->state.watches->turn;
     } else if (!is_next) {
         if (!watch->since)
             watch->since = watch->stamp ? watch->stamp : 1;
-        watch->again = ++node->watches->number;
+        watch->again = ++node->state.watches->number;
         node_watch_ask(node);
     } else if (watch->since && !has_row && changed->number >= watch->again) {
         /* Its log does not reach back so far, or its clock has been set back. */
         if (changed->floor > watch->since || changed->stamp < watch->since)
-            watch->turn = ++node->watches->turn;
+            watch->turn = ++node->state.watches->turn;
         watch->since = 0;
     }
     watch->their_life = changed->life;
@@ -131,7 +132,7 @@ static void watch_heard(struct node *node, uint64_t id8, const struct message_ch
     struct node_watch_peer *watch = peer ? &peer->watch : NULL;
     struct node_watch_peer was;
 
-    if (!peer || node->watches->count == 0 ||
+    if (!peer || node->state.watches->count == 0 ||
         (changed->name.size > 0 && !store_name_is_sound(changed->name)))
         return;
     was = *watch;

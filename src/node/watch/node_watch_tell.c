@@ -190,8 +190,8 @@ void node_watch_heard(struct node *node, struct node_task *task, const struct no
     uint64_t ids[NODE_WATCHERS_MAX];
     uint32_t count = 0;
 
-    ensure(read != 0 && node->watches->open_reads > 0);
-    node->watches->open_reads--;
+    ensure(read != 0 && node->state.watches->open_reads > 0);
+    node->state.watches->open_reads--;
     answer.op.ns = effects_copy(node->fx, task->op.ns);
     answer.op.key = effects_copy(node->fx, task->op.key);
     answer.op.session = effects_copy(node->fx, task->op.session);

@@ -48,6 +48,9 @@ struct node_watch_group {
     uint32_t count;                 /* groups in this namespace */
 };
 
+struct node;
+typedef void node_watch_receive(struct node *node, uint64_t watch, const struct result *result);
+
 /* One watcher: a stream of changes, or a client that waits for one key. */
 struct node_watch {
     uint64_t id; /* never used again */
@@ -55,8 +58,9 @@ struct node_watch {
     uint32_t index; /* in node_watches.items */
     struct node_watch_group *group;
     struct list in_group;
-    struct list in_queue; /* it may have keys to read */
-    struct op op;         /* OP_WATCH, or the OP_GET that waits */
+    struct list in_queue;        /* it may have keys to read */
+    node_watch_receive *receive; /* NULL unless this peer itself is the watcher */
+    struct op op;                /* OP_WATCH, or the OP_GET that waits */
     struct blob *memory;
     struct watch_cursor start; /* the cursor of an OP_WATCH; otherwise zero */
     instant until;     /* when it is answered in any case; 0: it does not wait, but goes on */
@@ -70,7 +74,6 @@ struct node_watch {
     bool is_over;      /* its time is up, so the next answer is the last */
     bool is_wait;      /* it counts towards NODE_WAITS_MAX instead of NODE_WATCHERS_MAX */
     bool is_far_asked; /* other cells were asked for it in this second */
-    bool is_ours;      /* no client's: this peer itself wants to hear */
     bool is_lost;      /* changes were dropped: too many waited */
     uint32_t ahead;    /* events the client has not taken, and reads that will make some */
     /* for a peer of another cell (node_watch_far.c): who asks, 0: a client does; as what; when */
@@ -139,7 +142,6 @@ struct node_watches {
     uint64_t lives;                  /* streams to others that were begun */
     bool is_reading;                 /* reads are being started */
     struct list others;              /* peers that want to hear of our rows */
-    struct node_timer timer;
     struct node_watch_log log;
 };
 

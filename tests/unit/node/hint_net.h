@@ -44,7 +44,7 @@ NET_MAYBE uint32_t hint_count(struct net *net, unsigned index)
 {
     const struct node *node = net->peers[index].node;
 
-    return node && node->hints ? hints_count(node->hints->books) : 0;
+    return node && node->state.hints ? hints_count(node->state.hints->books) : 0;
 }
 
 /* Rows of hints on the disk of a peer. */

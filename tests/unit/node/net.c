@@ -248,7 +248,7 @@ const struct net_reply *net_value(struct net *net, unsigned index, const char *k
 void net_freeze_sequences(struct net *net)
 {
     for (unsigned i = 0; i < net->count; i++)
-        net->peers[i].node->sequence->next_at = UINT64_MAX;
+        net->peers[i].node->state.sequence->next_at = UINT64_MAX;
 }
 
 void net_fill(struct net *net, unsigned peers, unsigned count)

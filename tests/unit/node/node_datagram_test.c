@@ -120,7 +120,7 @@ TEST(test_a_blocked_peer_is_not_heard)
     assert_int_equal(node_member_rank(net->peers[0].node, &net->peers[1].identity.id), RANK_DEAD);
     op.block.peers = slice_text("peer-0,nobody");
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_MISSING); /* and all is as it was */
-    assert_int_equal(net->peers[0].node->blocked_count, 1);
+    assert_int_equal(net->peers[0].node->state.net->blocked_count, 1);
     op.block.peers = slice_text("");
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 30000);

@@ -27,7 +27,7 @@ TEST(test_a_seed_that_has_joined_is_not_reported_as_silent)
     assert_int_equal(net_do(net, 1, &cluster)->cluster.seeds_silent, 2);
     net_opened(net, 2);
     net_run(net, 1000);
-    assert_int_equal(net->peers[1].node->seeds_silent, 2); /* no new attempt yet */
+    assert_int_equal(net->peers[1].node->state.join->seeds_silent, 2); /* no new attempt yet */
     assert_int_equal(net_do(net, 1, &cluster)->cluster.seeds_silent, 1);
     net_delete(net);
 }
@@ -162,7 +162,7 @@ TEST(test_M13_clusters_born_apart_are_not_merged)
     net_run(net, 15000);
     assert_true(net->traces[TRACE_FOUNDING_CONFLICT] > 0);
     for (unsigned i = 0; i < 2; i++)
-        assert_true(net->peers[i].node->split_until > net->peers[i].node->now);
+        assert_true(net->peers[i].node->state.join->split_until > net->peers[i].node->now);
     assert_true(net_metric(net, 0, METRIC_INCIDENTS) + net_metric(net, 1, METRIC_INCIDENTS) > 0);
     for (unsigned i = 0; i < 2; i++)
         assert_int_equal(node_layout(net->peers[i].node), layouts[i]);
@@ -194,7 +194,7 @@ TEST(test_who_was_answered_by_nobody_asks_again_soon)
 {
     struct net *net = net_formed(2, 2);
     struct node *node = net->peers[1].node;
-    const struct heap_node *timer = &node->join_timer.in_timers;
+    const struct heap_node *timer = &node->hooks->timers[SUBSYSTEM_JOIN].in_timers;
 
     node_join_later(node);
     assert_true(timer->when > node->now + INSTANT_S(10));

@@ -38,7 +38,7 @@ TEST(test_who_rejoins_is_the_same_peer)
 TEST(test_nobody_to_join_through)
 {
     struct net *net = net_formed(2, 1);
-    unsigned alone = net->peers[0].node->seeds_text[0] == 0 ? 0 : 1;
+    unsigned alone = net->peers[0].node->state.join->seeds_text[0] == 0 ? 0 : 1;
 
     net_kill(net, 1 - alone);
     net_run(net, 20000);
@@ -64,14 +64,14 @@ TEST(test_an_invite_of_our_own_cluster_has_seeds)
     assert_int_equal(net_do(net, 0, &invite)->status, STATUS_OK);
     memcpy(token, net->reply.invite, sizeof(token));
     assert_int_equal(join(net, 1, token), STATUS_OK);
-    assert_non_null(strchr(node->seeds_text, ','));
+    assert_non_null(strchr(node->state.join->seeds_text, ','));
     node->keyring.cluster_id[0] ^= 1; /* that of another cluster */
     assert_int_equal(join(net, 1, token), STATUS_FOREIGN);
     node->keyring.cluster_id[0] ^= 1;
     token[20] = token[20] == 'A' ? 'B' : 'A';
     assert_int_equal(join(net, 1, token), STATUS_BAD);
     assert_int_equal(join(net, 1, "127.0.0.1:1"), STATUS_OK);
-    assert_string_equal(node->seeds_text, "127.0.0.1:1");
+    assert_string_equal(node->state.join->seeds_text, "127.0.0.1:1");
     net_delete(net);
 }
 
@@ -132,7 +132,8 @@ TEST(test_seeds_outlive_the_start_they_were_given_to)
     for (unsigned ms = 0; ms < NET_FOREVER && !have_met(net); ms += 1000)
         net_run(net, 1000);
     assert_true(have_met(net));
-    assert_true(net->peers[1].node->are_seeds_kept || net->peers[0].node->are_seeds_kept);
+    assert_true(net->peers[1].node->state.join->are_seeds_kept ||
+                net->peers[0].node->state.join->are_seeds_kept);
     assert_int_equal(net->traces[TRACE_FOUNDED], 1);
     net_delete(net);
 }

@@ -54,7 +54,7 @@ TEST(test_a_peer_with_a_route_boots_in_1970)
     net_boot(net, 0);
     net_run(net, 3000);
     assert_string_equal(net_value(net, 0, "k")->bodies[0], "v");
-    assert_int_equal(net->peers[0].node->overdue_runs, 0);
+    assert_int_equal(net->peers[0].node->state.loop->overdue_runs, 0);
     net_delete(net);
 }
 
@@ -68,16 +68,16 @@ TEST(test_a_stuck_timer_slows_down_and_stops_nothing)
     for (unsigned i = 0; i < 1100; i++) {
         net->now = node->now + 1;
         net_step(net, &net->peers[0], &timer);
-        node->persist_timer.fired = net->now;
-        heap_set(&node->timers, &node->persist_timer.in_timers, 0);
-        node->overdue_runs = i;
+        node->hooks->timers[SUBSYSTEM_PERSIST].fired = net->now;
+        heap_set(&node->timers, &node->hooks->timers[SUBSYSTEM_PERSIST].in_timers, 0);
+        node->state.loop->overdue_runs = i;
         net_step(net, &net->peers[0], &timer);
         assert_int_equal(node_deadline(node) - net->now, i + 1 < 1000 ? 1 : INSTANT_MS(1));
     }
     assert_int_equal(net->traces[TRACE_TIMER_SPINS], 1);
     assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
     net_run(net, 10);
-    assert_int_equal(node->overdue_runs, 0);
+    assert_int_equal(node->state.loop->overdue_runs, 0);
     net_delete(net);
 }
 
@@ -105,7 +105,8 @@ TEST(test_a_fast_clock_that_boots_first_leaves_nothing_behind)
     net_run(net, 60000);
     assert_int_equal(net_do(net, 0, &route)->status, STATUS_OK);
     assert_int_equal(status_of(net, 1)->stamps_ahead_ms, 0);
-    assert_true(crdt_stamp_ms(net->peers[0].node->promised_before) < true_ms(net) + 15000);
+    assert_true(crdt_stamp_ms(net->peers[0].node->state.persist->promised_before) <
+                true_ms(net) + 15000);
     assert_int_equal(open_snapshot(net, 1), STATUS_OK);
     net_delete(net);
 }
@@ -335,7 +336,7 @@ TEST(test_a_cursor_from_wrong_clocks_stays_invalid_when_its_time_comes)
         net_kill(net, 0);
         net_boot(net, 0);
         set_clocks(net, 100000);
-        assert_int_equal(net->peers[0].node->rewinds, 0);
+        assert_int_equal(net->peers[0].node->clocks.rewinds, 0);
         resumed.watch.cursor = net_do(net, 0, &list)->cursor;
         for (unsigned i = 0; i < 2; i++) { /* the second boot must remember the correction */
             if (reboots || i > 0) {

@@ -187,7 +187,7 @@ TEST(test_rows_come_from_the_disk_when_they_are_cold)
     node_cache_clear(net->peers[0].node);
     (void)net_ask(net, 0, &op); /* two readers of one row share one read */
     last = net_ask(net, 0, &op);
-    assert_int_equal(pool_used(&net->peers[0].node->reads), 1);
+    assert_int_equal(pool_used(&net->peers[0].node->state.io->reads), 1);
     net_run(net, 5);
     assert_int_equal(net->reply.ticket, last);
     assert_int_equal(pool_used(&net->peers[0].node->tasks), 0);

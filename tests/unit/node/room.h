@@ -17,4 +17,14 @@
 #include "admin/node_admin_impl.h"
 #include "node_room.h"
 
+/* Makes a peer lack all partitions, without starting a recovery or a new life. */
+static inline void net_lack(struct node *node)
+{
+    bool was_life_due = node->is_life_due;
+
+    for (uint32_t p = 0; p < 8 * PARTITION_MAP_SIZE; p++)
+        node_lack(node, p);
+    node->is_life_due = was_life_due;
+}
+
 #endif

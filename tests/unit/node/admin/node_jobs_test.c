@@ -40,7 +40,7 @@ TEST(test_a_join_is_seen_through_every_peer)
     }
     net->peers[2].is_held = false;
     net_run(net, 12000);
-    assert_true(net->peers[2].node->taken > 0);
+    assert_true(net->peers[2].node->state.rounds->taken > 0);
     assert_int_equal(jobs(net, 1), 0);
     net_delete(net);
 }
@@ -61,7 +61,7 @@ TEST(test_the_wait_for_another_join_does_not_lower_the_rate)
     net_opened(net, 3);
     net_run(net, 60000);
     second = net->peers[3].node;
-    second->taken += 1000000;
+    second->state.rounds->taken += 1000000;
     net_run(net, 1000);
     assert_int_equal(jobs(net, 3), 2);
     assert_int_equal(seen[0].state, JOB_WAITING);
@@ -76,13 +76,13 @@ TEST(test_the_progress_of_a_handoff_does_not_wrap_when_rows_get_smaller)
     struct node *node = net->peers[0].node;
 
     net_fill(net, 1, 40);
-    node->handoffs->dropped = 1000; /* by earlier jobs */
-    node->handoffs->items[0].is_active = true;
+    node->state.handoffs->dropped = 1000; /* by earlier jobs */
+    node->state.handoffs->items[0].is_active = true;
     node_jobs_watch(node);
     node->bytes /= 2;
     assert_int_equal(jobs(net, 0), 1);
     assert_int_equal(seen[0].kind, JOB_HAND_OFF);
     assert_int_equal(seen[0].done, 0);
-    node->handoffs->items[0].is_active = false;
+    node->state.handoffs->items[0].is_active = false;
     net_delete(net);
 }

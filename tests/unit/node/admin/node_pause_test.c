@@ -107,10 +107,10 @@ TEST(test_a_handoff_is_not_shown_as_paused)
     struct op op = {.kind = OP_JOBS};
 
     node->config.is_rebalance_paused = true;
-    node->handoffs->items[0].is_active = true;
+    node->state.handoffs->items[0].is_active = true;
     assert_int_equal(net_do(net, 0, &op)->job_count, 1);
     assert_int_equal(net->reply.jobs[0].kind, JOB_HAND_OFF);
     assert_int_equal(net->reply.jobs[0].state, JOB_RUNNING);
-    node->handoffs->items[0].is_active = false;
+    node->state.handoffs->items[0].is_active = false;
     net_delete(net);
 }

@@ -139,8 +139,8 @@ TEST(test_it_waits_for_a_quorum)
     for (unsigned i = 0; i < 3; i++)
         for (unsigned k = 0; k < 3; k++)
             net->cut[i][k] = false;
-    assert_int_equal(net->peers[1].node->erase->task != 0, true);
-    assert_true(net->peers[1].node->erase->done < KEYS);
+    assert_int_equal(net->peers[1].node->state.erase->task != 0, true);
+    assert_true(net->peers[1].node->state.erase->done < KEYS);
     net_run(net, 90000);
     assert_int_equal(job(net, 1, "").state, JOB_DONE);
     assert_int_equal(left(net, "a/"), 0);

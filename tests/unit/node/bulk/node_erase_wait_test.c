@@ -29,9 +29,9 @@ TEST(test_the_answer_comes_when_all_is_deleted)
     assert_int_equal(left(net), 0);
     assert_int_equal(net_do(net, 0, &all)->status, STATUS_OK); /* nothing is there */
     assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
-    net->peers[0].node->erase->task = 1; /* another one runs */
+    net->peers[0].node->state.erase->task = 1; /* another one runs */
     assert_int_equal(net_do(net, 0, &all)->status, STATUS_CONFLICT);
-    net->peers[0].node->erase->task = 0;
+    net->peers[0].node->state.erase->task = 0;
     assert_int_equal(left(net), 1);
     net_delete(net);
 }
@@ -75,7 +75,7 @@ TEST(test_large_sets_are_deleted_one_after_the_other)
     }
     net_run(net, 60000);
     assert_int_equal(left(net), 0);
-    assert_int_equal(net->peers[1].node->erase_queue->count, 0);
+    assert_int_equal(net->peers[1].node->state.erase_queue->count, 0);
     net_delete(net);
 }
 

@@ -19,7 +19,7 @@ static enum status flush_do(struct net *net, unsigned peer, enum op_kind kind, c
 
 static const struct nslock_holder *flush_holder(const struct net *net)
 {
-    return list_entry(net->peers[0].node->nslocks->holders.next, struct nslock_holder, link);
+    return list_entry(net->peers[0].node->state.nslocks->holders.next, struct nslock_holder, link);
 }
 
 static void flush_fill(struct net *net, unsigned count)
@@ -206,10 +206,10 @@ TEST(test_a_repeated_deletion_also_removes_the_keys_behind_the_running_one)
     net_run(net, 200);
     assert_int_equal(flush_do(net, 1, OP_PUT, "a"), STATUS_OK);
     assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
-    assert_true(net->peers[0].node->erase->done > 0);
+    assert_true(net->peers[0].node->state.erase->done > 0);
     net_run(net, 10000);
     assert_int_equal(flush_count(net, ""), 0);
-    assert_int_equal(net->peers[0].node->erase->task, 0);
+    assert_int_equal(net->peers[0].node->state.erase->task, 0);
     net_delete(net);
 }
 
@@ -358,7 +358,7 @@ TEST(test_a_deletion_completes_a_failed_delete_that_only_one_replica_has)
         net_run(net, 10);
     assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
     assert_int_equal(net_do(net, 0, &erase)->status, STATUS_OK);
-    assert_int_equal(net->peers[0].node->erase->done, 0); /* it has seen only tombstones */
+    assert_int_equal(net->peers[0].node->state.erase->done, 0); /* it has seen only tombstones */
     net_kill(net, 0);
     net_run(net, 10000);
     assert_int_equal(flush_count(net, ""), 0);
@@ -535,7 +535,7 @@ TEST(test_of_two_holders_that_fence_each_other_one_keeps_its_lock)
     (void)net_ask(net, 1, &FLUSH_LOCK);
     net_run(net, 1500);
     for (unsigned peer = 0; peer < 2; peer++)
-        list_for_each (&net->peers[peer].node->nslocks->holders, link)
+        list_for_each (&net->peers[peer].node->state.nslocks->holders, link)
             working += list_entry(link, struct nslock_holder, link)->phase == NSLOCK_WORKING;
     assert_int_equal(working, 1);
     net_delete(net);

@@ -102,10 +102,10 @@ TEST(test_a_page_across_two_layouts_is_refused)
 
     assert_int_equal(net_put(net, 0, "own", "v")->status, STATUS_OK);
     net_ask(net, 0, &op);
-    for (uint32_t i = 0; i < node->reads.capacity; i++) {
-        struct node_read *read = pool_at(&node->reads, i);
+    for (uint32_t i = 0; i < node->state.io->reads.capacity; i++) {
+        struct node_read *read = pool_at(&node->state.io->reads, i);
 
-        if (read->ticket && read->kind == READ_LIST) {
+        if (read->ticket && read->loaded == node_list_loaded) {
             assert_true(read->layout == node_layout(node));
             read->layout++;
         }
@@ -124,8 +124,8 @@ static void list_large(struct net *net, const char *after, bool is_slow)
     struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .list.after = slice_text(after)};
 
     net_ask(net, 0, &op);
-    for (uint32_t i = 0; is_slow && i < node->reads.capacity; i++)
-        ((struct node_read *)pool_at(&node->reads, i))->ends = node->now;
+    for (uint32_t i = 0; is_slow && i < node->state.io->reads.capacity; i++)
+        ((struct node_read *)pool_at(&node->state.io->reads, i))->ends = node->now;
     net_run(net, 100);
     assert_int_equal(net->reply.ticket, net->tickets);
     assert_int_equal(net->reply.status, STATUS_OK);

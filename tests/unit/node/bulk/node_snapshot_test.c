@@ -74,7 +74,8 @@ TEST(test_F14_expiry_counts_at_the_start_of_the_last_poll)
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     net_run(net, 100);
     asked = net_ask(net, 0, &SNAPSHOT);
-    holder = list_entry(net->peers[0].node->nslocks->holders.next, struct nslock_holder, link);
+    holder =
+        list_entry(net->peers[0].node->state.nslocks->holders.next, struct nslock_holder, link);
     while (holder->poll < 2)
         net_run(net, 1);
     net->peers[0].sleeps_until = net->now + INSTANT_MS(1500);
@@ -96,7 +97,7 @@ TEST(test_F14_a_snapshot_does_not_rely_on_a_peer_without_a_lease)
     net->peers[2].sleeps_until = net->now + INSTANT_MS(101);
     net->peers[0].is_cold = net->peers[1].is_cold = true;
     (void)net_ask(net, 0, &SNAPSHOT);
-    holders = &net->peers[0].node->nslocks->holders;
+    holders = &net->peers[0].node->state.nslocks->holders;
     for (; !list_is_empty(holders); net_run(net, 1)) {
         const struct nslock_holder *holder = list_entry(holders->next, struct nslock_holder, link);
 

@@ -51,8 +51,8 @@ TEST(test_values_and_deletion_of_all_cells)
         assert_string_equal(net->reply.bodies[i], "v");
     assert_int_equal(net_do(net, 3, &erase)->status, STATUS_OK);
     net_run(net, 5000);
-    assert_int_equal(net->peers[3].node->erase->state, JOB_DONE);
-    assert_int_equal(net->peers[3].node->erase->done, CELL_KEYS);
+    assert_int_equal(net->peers[3].node->state.erase->state, JOB_DONE);
+    assert_int_equal(net->peers[3].node->state.erase->done, CELL_KEYS);
     for (unsigned i = 0; i < 8; i++) {
         assert_int_equal(net_do(net, i, &list)->status, STATUS_OK);
         assert_int_equal(net->reply.items, 0);

@@ -75,7 +75,7 @@ NET_MAYBE bool together_list_moving(struct net *net, const struct op *list, unsi
 
     net->kept = (struct net_reply){.ticket = net_ask(net, reader, list), .status = STATUS_COLD};
     for (unsigned ms = 0; net->kept.status == STATUS_COLD; ms++, net_run(net, 1)) {
-        const struct node_nslocks *locks = net->peers[reader].node->nslocks;
+        const struct node_nslocks *locks = net->peers[reader].node->state.nslocks;
         char from[16], to[16];
         struct op op;
 

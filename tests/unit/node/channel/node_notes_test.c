@@ -109,14 +109,14 @@ TEST(test_nobody_watches_for_nobody)
     struct event event = {.kind = EVENT_CANCEL};
 
     event.cancel.ticket = listen(net, 0, 1, "__key*", ALL);
-    assert_int_equal(net->peers[0].node->watches->count, 1);
+    assert_int_equal(net->peers[0].node->state.watches->count, 1);
     (void)listen(net, 0, 2, "__key*", ALL);
-    assert_int_equal(net->peers[0].node->watches->count, 1);
+    assert_int_equal(net->peers[0].node->state.watches->count, 1);
     net_step(net, &net->peers[0], &event);
-    assert_int_equal(net->peers[0].node->watches->count, 1);
+    assert_int_equal(net->peers[0].node->state.watches->count, 1);
     event.cancel.ticket = net->reply.ticket;
     net_step(net, &net->peers[0], &event);
-    assert_int_equal(net->peers[0].node->watches->count, 0);
+    assert_int_equal(net->peers[0].node->state.watches->count, 0);
     net_delete(net);
 }
 
@@ -141,7 +141,7 @@ TEST(test_keys_of_a_namespace)
     op.subscribe.is_subscribe = false;
     op.subscribe.names = SLICE_NONE;
     (void)net_do(net, 0, &op);
-    assert_int_equal(net->peers[0].node->watches->count, 0);
+    assert_int_equal(net->peers[0].node->state.watches->count, 0);
     net_delete(net);
 }
 
@@ -197,7 +197,7 @@ static void burst(struct net *net, unsigned count)
 
     for (unsigned i = 0; i < count; i++) {
         (void)snprintf(key, sizeof key, "session:%040u", i);
-        node_watch_note(node, node->watches->items[0], slice_text(key),
+        node_watch_note(node, node->state.watches->items[0], slice_text(key),
                         &(struct node_watch_key){.is_expired = true});
     }
     net_run(net, 3000);
@@ -283,7 +283,7 @@ TEST(test_a_key_that_is_collected_before_it_is_read_has_still_expired)
     struct node *node = net->peers[0].node;
 
     net_run(net, 2000);
-    node_watch_note_one(node, node->watches->items[0], slice_text("gone"),
+    node_watch_note_one(node, node->state.watches->items[0], slice_text("gone"),
                         &(struct node_watch_row){0});
     net_run(net, 2000);
     assert_int_equal(net->told_count, 1);
@@ -303,7 +303,7 @@ TEST(test_each_of_many_expiries_is_reported_once)
         char key[16];
 
         (void)snprintf(key, sizeof(key), "k%u", i % 300);
-        node_watch_note_one(node, node->watches->items[0], slice_text(key),
+        node_watch_note_one(node, node->state.watches->items[0], slice_text(key),
                             &(struct node_watch_row){0});
         net_run(net, 5);
     }
@@ -370,7 +370,7 @@ TEST(test_one_subscription_covers_several_databases)
     op.subscribe.databases = slice_text("16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32");
     (void)net_ask(net, 1, &op);
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
-    assert_int_equal(net->peers[1].node->channels->note_count, 16);
+    assert_int_equal(net->peers[1].node->state.channels->note_count, 16);
     net_delete(net);
 }
 
@@ -465,7 +465,7 @@ TEST(test_an_expiry_is_reported_once)
             assert_int_equal(node->keys, 0);
             assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), times);
             if (!is_strong)
-                node_watch_note_one(node, node->watches->items[0], slice_text("k"),
+                node_watch_note_one(node, node->state.watches->items[0], slice_text("k"),
                                     &(struct node_watch_row){0});
             net_run(net, 5000);
             assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), times);
@@ -613,8 +613,8 @@ TEST(test_the_watch_of_a_namespace_that_has_become_strong_reports_nothing)
     (void)listen(net, 0, 1, "__keyspace@0__:*", ALL);
     net_run(net, 2100);
     assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
-    assert_true(node->channels->notes[0].watch != 0);
-    node_watch_note_one(node, node->watches->items[0], slice_text("gone"),
+    assert_true(node->state.channels->notes[0].watch != 0);
+    node_watch_note_one(node, node->state.watches->items[0], slice_text("gone"),
                         &(struct node_watch_row){0});
     net_run(net, 2000);
     assert_int_equal(net->told_count, 0);

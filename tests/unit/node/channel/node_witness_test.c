@@ -155,6 +155,6 @@ TEST(test_an_idle_stream_makes_way_for_a_new_one)
     net_run(net, 31000);
     assert_int_equal(node_witness_receive(node, &publish), STATUS_OK);
     assert_int_equal(node_witness_receive(node, &publish), STATUS_STALE);
-    assert_int_equal(node->channels->streams.count, WITNESS_STREAMS_MAX);
+    assert_int_equal(node->state.channels->streams.count, WITNESS_STREAMS_MAX);
     net_delete(net);
 }

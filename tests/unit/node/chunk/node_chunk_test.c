@@ -82,7 +82,7 @@ TEST(test_a_recovering_peer_fetches_chunks)
         net_run(net, 1000);
         node_chunks_close(node);
         net->peers[peer].is_cold = node->is_lacking = true;
-        memset(node->lacks, 0xff, sizeof(node->lacks));
+        net_lack(node);
         assert_memory_equal(list_do(net, peer, "lrem", "0", item(50)), ":1", 2);
         assert_true(node->is_lacking);
         net_delete(net);

@@ -160,7 +160,7 @@ TEST(test_a_failed_dial_says_nothing_about_the_next_link)
     (void)net_ask(net, edge, &add);
     node->fx = &net->fx;
     for (unsigned i = 0; i < 3; i++)
-        node_peer_lost(node, net->peers[owners[i]].node->self, false, ++node->link_next);
+        node_peer_lost(node, net->peers[owners[i]].node->self, false, ++node->state.net->link_next);
     gc_flush(net, edge);
     net_run(net, 3000);
     assert_int_equal(net->reply.outcome, OUTCOME_UNKNOWN);

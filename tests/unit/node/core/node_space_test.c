@@ -135,8 +135,8 @@ TEST(test_Q8_concurrent_changes_do_not_undo_each_other)
 
         net->bytes_per_ms = 1u << 20;
         (void)net_ask(net, first, &order);
-        while (!node->nslocks ||
-               list_entry(node->nslocks->holders.next, struct nslock_holder, link)->poll < 2)
+        while (!node->state.nslocks ||
+               list_entry(node->state.nslocks->holders.next, struct nslock_holder, link)->poll < 2)
             net_run(net, 1);
         for (unsigned at = 0; at < NET_LINKS; at++)
             for (unsigned side = 0; side < 2; side++)

@@ -10,7 +10,7 @@ TEST(test_D9_reads_of_a_slow_disk_leave_room_for_a_reopening)
     char key[16] = "";
 
     net->peers[0].is_cold = true;
-    for (unsigned i = 0; i <= node->reads.capacity; i++) {
+    for (unsigned i = 0; i <= node->state.io->reads.capacity; i++) {
         struct op op = net_op(OP_GET, key, NULL);
 
         (void)snprintf(key, sizeof(key), "k%u", i);

@@ -39,11 +39,12 @@ TEST(test_a_start_knows_that_it_may_lack_rows)
     net_boot(net, 2);
     while (!node_is_ready(net->peers[2].node))
         net_run(net, 1);
-    assert_true(net->peers[2].node->is_trailing);
+    assert_true(net->peers[2].node->state.net->is_trailing);
     assert_replaces(net, 2);
     net_run(net, 10000);
     for (unsigned i = 0; i < 3; i++)
-        assert_false(net->peers[i].node->is_trailing); /* and nobody asks first any more */
+        assert_false(
+            net->peers[i].node->state.net->is_trailing); /* and nobody asks first any more */
     net_delete(net);
 }
 

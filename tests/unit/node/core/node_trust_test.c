@@ -4,9 +4,9 @@
 
 TEST(test_one_partition_is_lacked_and_no_other)
 {
-    struct node *node = calloc(1, sizeof(*node));
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
 
-    assert_non_null(node);
     for (uint32_t p = 0; p < 64; p++)
         assert_false(node_lacks(node, p));
     node_lack(node, 9);
@@ -17,24 +17,24 @@ TEST(test_one_partition_is_lacked_and_no_other)
     for (uint32_t p = 0; p < 1u << PARTITION_BITS_MAX; p++)
         assert_true(node_lacks(node, p));
     assert_true(node->is_recovering);
-    free(node);
+    net_delete(net);
 }
 
 /* Sums say something when the store is open and every partition was counted. */
 TEST(test_sums_count_when_all_is_counted)
 {
-    struct node *node = calloc(1, sizeof(*node));
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
 
-    assert_non_null(node);
     node->phase = NODE_SCANNING;
     assert_false(node_is_counted(node));
     node->phase = NODE_OPEN;
     assert_true(node_is_counted(node));
-    node->unknown[2] = 1;
+    node->state.recount->unknown[2] = 1;
     node->unknown_count = 1;
     assert_true(node_recount_is_unknown(node, 16));
     assert_false(node_recount_is_unknown(node, 17));
     assert_false(node_is_counted(node));
     assert_int_equal(node_uncounted(node), 1);
-    free(node);
+    net_delete(net);
 }

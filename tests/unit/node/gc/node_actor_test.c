@@ -39,14 +39,14 @@ static void spoil(struct net *net, unsigned index, const char *key)
 TEST(test_D1_a_damaged_row_hides_nothing_others_hold)
 {
     struct net *net = net_formed(3, 3);
-    uint64_t before = net->peers[0].node->gc->ended[partition_of(net, "k")];
+    uint64_t before = net->peers[0].node->state.gc->ended[partition_of(net, "k")];
 
     beside(net, 0, "k", "a");
     net_run(net, 100);
     spoil(net, 0, "k");
     beside(net, 0, "k", "b");
     net_run(net, 5000);
-    assert_true(net->peers[0].node->gc->ended[partition_of(net, "k")] > before);
+    assert_true(net->peers[0].node->state.gc->ended[partition_of(net, "k")] > before);
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(net_value(net, i, "k")->values, 2);
     net_delete(net);

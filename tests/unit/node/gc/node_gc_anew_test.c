@@ -323,8 +323,8 @@ TEST(test_D4_an_older_disk_does_not_take_past_removals_for_a_loss)
     node_outdated(net->peers[0].node, 0);
     receive_forgotten(net, 1, 3);
     receive_forgotten(net, 1, 4);
-    assert_int_equal(net->peers[0].node->gc->unseen, 2);
-    while (net->peers[0].node->gc->unseen > 0)
+    assert_int_equal(net->peers[0].node->state.gc->unseen, 2);
+    while (net->peers[0].node->state.gc->unseen > 0)
         net_run(net, 1);
     for (uint32_t p = 0; p < place_partition_count(net->peers[0].node->place); p++)
         assert_int_equal(sync_ballot(net->peers[0].node->sync, p)->begun, 0);

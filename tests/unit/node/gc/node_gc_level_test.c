@@ -375,7 +375,7 @@ TEST(test_D4_an_older_disk_purges_a_partition_that_it_has_already_pulled)
     hand_old(net, 2, 0); /* the others have dropped this row */
     assert_int_equal(node->keys, 1);
     node_lack_all(node);
-    node->lacks[partition / 8] &= (uint8_t) ~(1u << partition % 8); /* this one was pulled */
+    node_lack_end(node, partition); /* this one was pulled */
     assert_false(node_lacks(node, partition));
     tell_number(net, 2, partition, 3);
     assert_int_equal(net->traces[TRACE_GC_PURGED], 1);

@@ -88,8 +88,9 @@ TEST(test_a_long_partition_is_read_in_parts)
     event.loaded.read = effects.items[0].read.read;
     node_step(node, &event, &effects);
     assert_null(node_gc_round_of(node, partition));
-    assert_int_equal(node->gc->going, partition + 1);
-    assert_true(slice_compare(slice_of(node->gc->after.bytes, node->gc->after.size), row.key) > 0);
+    assert_int_equal(node->state.gc->going, partition + 1);
+    assert_true(slice_compare(slice_of(node->state.gc->after.bytes, node->state.gc->after.size),
+                              row.key) > 0);
     effects_close(&effects);
     assert_int_equal(node_gc_due(node, partition), 1);
     gc_on(net, 0);

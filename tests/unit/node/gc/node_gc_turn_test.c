@@ -68,7 +68,7 @@ TEST(test_a_partition_is_due_at_its_earliest_row)
     crdt_object_clear(object);
     assert_int_equal(crdt_object_write(object, NULL, 1, 1, &value), STATUS_OK);
     node_gc_note(node, 3, object);
-    assert_int_equal(node->gc->due[3], 0); /* it lives for ever */
+    assert_int_equal(node->state.gc->due[3], 0); /* it lives for ever */
     value.expires = node->wall_ms + 9000;
     assert_int_equal(crdt_object_write(object, NULL, 1, 2, &value), STATUS_OK);
     node_gc_note(node, 3, object);
@@ -78,7 +78,7 @@ TEST(test_a_partition_is_due_at_its_earliest_row)
     value.expires = node->wall_ms + 7000;
     assert_int_equal(crdt_object_write(object, NULL, 1, 4, &value), STATUS_OK);
     node_gc_note(node, 3, object);
-    assert_true(node->gc->due[3] == node->wall_ms + 5000);
+    assert_true(node->state.gc->due[3] == node->wall_ms + 5000);
     assert_false(node_gc_is_due(node, 3));
     node->wall_ms += 5000;
     assert_true(node_gc_is_due(node, 3));
@@ -100,7 +100,7 @@ TEST(test_many_tombstones_speed_up_rounds_while_another_namespace_has_history)
     node->config.gc_interval_ms = 1000;
     node->fx = &net->fx;
     node_gc_tick(node);
-    assert_int_equal(node->gc->timer.in_timers.when, node->now + INSTANT_MS(20));
+    assert_int_equal(node->hooks->timers[SUBSYSTEM_GC].in_timers.when, node->now + INSTANT_MS(20));
     gc_flush(net, 0);
     net_delete(net);
 }

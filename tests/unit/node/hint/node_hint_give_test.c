@@ -9,8 +9,8 @@ TEST(test_a_returning_owner_is_not_flooded)
 
     hint_kill(net, 2);
     hint_write(net, 200, "v");
-    owner =
-        hint_owner_find(net->peers[0].node->hints->books, id_prefix(&net->peers[2].identity.id));
+    owner = hint_owner_find(net->peers[0].node->state.hints->books,
+                            id_prefix(&net->peers[2].identity.id));
     net_boot(net, 2);
     for (unsigned ms = 0; ms < 6000 && hint_count(net, 0) > 0; ms++) {
         hint_run(net, 1);

@@ -35,9 +35,9 @@ TEST(test_what_came_and_went_in_one_tick_is_not_written)
     row.key = node_row_key(node, slice_text("n"), slice_text("k"), room);
     row.partition = node_partition_of(node, slice_text("n"), slice_text("k"));
     node_hint_add(node, &row);
-    node_hint_lose(node, hint_find(node->hints->books, row.owner, row.key), false);
+    node_hint_lose(node, hint_find(node->state.hints->books, row.owner, row.key), false);
     node_hint_add(node, &row);
-    assert_int_equal(node->hints->gone.size, 0);
+    assert_int_equal(node->state.hints->gone.size, 0);
     hint_run(net, 400); /* given: there is no such row */
     assert_int_equal(hint_count(net, 0), 0);
     assert_int_equal(net->peers[0].writes, writes);
@@ -57,7 +57,7 @@ TEST(test_damaged_rows_are_passed_over)
     net_run(net, 500);
     net_boot(net, 0);
     net_run(net, 3000);
-    assert_true(net->peers[0].node->hints->is_loaded);
+    assert_true(net->peers[0].node->state.hints->is_loaded);
     assert_int_equal(hint_count(net, 0), 0);
     net_delete(net);
 }

@@ -95,11 +95,12 @@ TEST(test_D5_nothing_is_collected_while_an_owner_lacks_a_write)
     assert_int_equal(node_gc_owners(node, partition, owners, &absent), 0);
     assert_int_equal(absent, 0);
     assert_int_equal(node_gc_owners(node, partition ^ 1, owners, &absent), 3);
-    hint_drop(node->hints->books, 0, hint_find(node->hints->books, row.owner, row.key), false);
+    hint_drop(node->state.hints->books, 0, hint_find(node->state.hints->books, row.owner, row.key),
+              false);
     assert_int_equal(node_gc_owners(node, partition, owners, &absent), 3);
-    node->hints->is_loaded = false; /* rows of another process were not read yet */
+    node->state.hints->is_loaded = false; /* rows of another process were not read yet */
     assert_int_equal(node_gc_owners(node, partition, owners, &absent), 0);
-    node->hints->is_loaded = true;
+    node->state.hints->is_loaded = true;
     net_delete(net);
 }
 
@@ -111,7 +112,7 @@ TEST(test_equal_copies_make_hints_needless)
     hint_kill(net, 2);
     hint_write(net, 10, "v");
     net_boot(net, 2);
-    hint_owner_find(node->hints->books, id_prefix(&net->peers[2].identity.id))->pause =
+    hint_owner_find(node->state.hints->books, id_prefix(&net->peers[2].identity.id))->pause =
         INSTANT_NEVER;   /* it comes by anti-entropy */
     net_run(net, 15000); /* a round that began while it was away ends after 10 s */
     assert_int_equal(net->traces[TRACE_HINT_SETTLED], 10);
@@ -154,10 +155,10 @@ TEST(test_too_many_or_too_old_are_left_to_anti_entropy)
     assert_int_equal(net->traces[TRACE_HINT_OLD], 5);
     assert_int_equal(hint_count(net, 0), 0);
     assert_int_equal(net_metric(net, 0, METRIC_HINTS_DROPPED), 5);
-    assert_true(hints_are_lost(net->peers[0].node->hints->books));
+    assert_true(hints_are_lost(net->peers[0].node->state.hints->books));
     net_boot(net, 2);
     net_run(net, 14000); /* the second round finds no difference */
-    assert_false(hints_are_lost(net->peers[0].node->hints->books));
+    assert_false(hints_are_lost(net->peers[0].node->state.hints->books));
     assert_true(hint_has(net, 2, "k4"));
     net_delete(net);
 }

@@ -157,7 +157,7 @@ TEST(test_a_lookup_in_another_cell_counts_hints)
                             .key = node_row_key(node, op.ns, op.key, key),
                             .partition = net->reply.partition,
                             .made_ms = node->wall_ms};
-    assert_int_equal(hint_add(node->hints->books, node->now, &row), HINT_NEW);
+    assert_int_equal(hint_add(node->state.hints->books, node->now, &row), HINT_NEW);
     op.kv.is_verify = true;
     assert_int_equal(net_do(net, cell_other(net, owner), &op)->hints[0], 1);
     net_delete(net);

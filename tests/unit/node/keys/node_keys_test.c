@@ -48,7 +48,7 @@ TEST(test_who_is_left_behind_is_told)
     net_run(net, 20000);
     assert_true(net_metric(net, 2, METRIC_DROP_UNKNOWN_KEY) > 0);
     now = &net->peers[0].keyring;
-    assert_int_equal(net->peers[2].node->key_state->seen, now->keys[0].id);
+    assert_int_equal(net->peers[2].node->state.keys->seen, now->keys[0].id);
     net_kill(net, 2);
     net->peers[2].keyring = *now; /* the way back: a new key file */
     net_boot(net, 2);

@@ -35,7 +35,7 @@ TEST(test_a_replica_without_the_base_reads_it_from_a_quorum)
     put_version(log.net, log.owners[0], 0);
     net_run(log.net, 100);
     net_boot(log.net, log.owners[2]);
-    log.net->peers[log.owners[2]].node->are_moves_paused = true;
+    node_moves_pause(log.net->peers[log.owners[2]].node, true);
     net_kill(log.net, log.owners[1]);
     put_version(log.net, log.owners[0], 2000);
     (void)log_barrier(log.net, log.owners[0]);

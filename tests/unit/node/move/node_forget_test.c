@@ -214,7 +214,7 @@ TEST(test_K12_not_while_another_owner_is_dead)
     net_kill(net, 4);
     net_run(net, 3 * AFTER_MS); /* both own some partition: one sound owner would stay */
     assert_int_equal(net->traces[TRACE_FORGOTTEN], 0);
-    assert_int_equal(net->peers[0].node->forget->wait, FORGET_OWNERS);
+    assert_int_equal(net->peers[0].node->state.forget->wait, FORGET_OWNERS);
     net_boot(net, 3);
     net_run(net, 3 * AFTER_MS);
     assert_int_equal(net->traces[TRACE_FORGOTTEN], 1);
@@ -229,7 +229,7 @@ TEST(test_K12_not_below_as_many_hosts_as_replicas)
     net_kill(net, 2);
     net_run(net, 3 * AFTER_MS);
     assert_int_equal(net->traces[TRACE_FORGOTTEN], 0);
-    assert_int_equal(net->peers[0].node->forget->wait, FORGET_HOSTS);
+    assert_int_equal(net->peers[0].node->state.forget->wait, FORGET_HOSTS);
     net_delete(net);
 }
 
@@ -250,7 +250,7 @@ TEST(test_K12_one_at_a_time)
     net_kill(net, 4);
     net_run(net, 3 * AFTER_MS - 12000); /* it is dead for long enough */
     assert_int_equal(net_place(net, 0, 4), PLACE_ACTIVE);
-    assert_int_equal(net->peers[0].node->forget->wait, FORGET_PACE);
+    assert_int_equal(net->peers[0].node->state.forget->wait, FORGET_PACE);
     net_run(net, 12000);
     assert_int_equal(net->traces[TRACE_FORGOTTEN], 2);
     net_delete(net);

@@ -100,7 +100,7 @@ static void send_late_row(struct net *net, uint32_t partition, char key[16])
 TEST(test_D16_a_row_that_arrives_during_a_drop_is_handed_off_too)
 {
     struct net *net = two_and_one(1);
-    const struct node_handoff *handoff = net->peers[0].node->handoffs->items;
+    const struct node_handoff *handoff = net->peers[0].node->state.handoffs->items;
     char key[16];
 
     net_opened(net, 2);

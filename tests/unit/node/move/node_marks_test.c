@@ -34,7 +34,7 @@ TEST(test_D1_marks_do_not_outlive_the_target_set)
     for (uint32_t p = 0; p < PARTITIONS; p++) {
         before[p] = target_of(node, p, &other[p]);
         node_marks_add(node, p, other[p], false);
-        assert_int_equal(node_marks_count(&node->pulled[p]), 1);
+        assert_int_equal(node_marks_count(&node->state.move->pulled[p]), 1);
     }
     net->peers[0].is_held = net->peers[1].is_held = net->peers[2].is_held = true;
     (void)net_ask(net, 3, &leave);
@@ -45,7 +45,7 @@ TEST(test_D1_marks_do_not_outlive_the_target_set)
         uint64_t unused;
         bool is_same = before[p] && target_of(node, p, &unused) == before[p];
 
-        assert_int_equal(node_marks_count(&node->pulled[p]), is_same);
+        assert_int_equal(node_marks_count(&node->state.move->pulled[p]), is_same);
         kept += is_same;
         dropped += before[p] && !is_same;
     }

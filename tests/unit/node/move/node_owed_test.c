@@ -5,7 +5,7 @@
 static void gc_on_all(struct net *net)
 {
     for (unsigned i = 0; i < net->count; i++)
-        if (net->peers[i].node && net->peers[i].node->gc)
+        if (net->peers[i].node && net->peers[i].node->state.gc)
             gc_on(net, i);
 }
 
@@ -252,7 +252,7 @@ TEST(test_D1_a_write_survives_a_move_that_the_other_replicas_did_not_see)
                 node,
                 node_place_message(node, place_find(former->place, former->self)).place.record);
             if (has_power_loss) /* before it has computed the new owners */
-                heap_remove(&node->timers, &node->move_timer.in_timers);
+                node_wake(node, SUBSYSTEM_MOVE, INSTANT_NEVER);
             gc_flush(net, i);
         }
         net_run(net, 5);

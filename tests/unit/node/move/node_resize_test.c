@@ -74,7 +74,7 @@ static struct net *resize_stalled(void)
     struct net *net = net_formed(5, 3);
 
     net_fill(net, 5, KEYS);
-    net->peers[0].node->are_moves_paused = true;
+    node_moves_pause(net->peers[0].node, true);
     assert_int_equal(resize_ask(net, 1, "_default", 4, true), STATUS_OK);
     net_run(net, 3000);
     assert_int_equal(place_resizing(net->peers[2].node->place).replicas, 4);
@@ -349,7 +349,7 @@ TEST(test_a_running_change_is_a_job_that_can_be_cancelled)
     assert_int_equal(resize_ask(net, 2, "_default", 3, true), STATUS_BUSY);
     assert_int_equal(resize_ask(net, 2, "new", 4, false), STATUS_OK);
     assert_int_equal(resize_job(resize_jobs(net, name, true))->state, JOB_CANCELLED);
-    net->peers[0].node->are_moves_paused = false;
+    node_moves_pause(net->peers[0].node, false);
     net_run(net, 20000);
     assert_null(resize_job(resize_jobs(net, "", false)));
     assert_int_equal(resize_shown(net, 2, "new"), 4);
@@ -365,7 +365,7 @@ TEST(test_a_peer_is_forgotten_during_a_change)
         struct net *net = resize_stalled();
 
         resize_forget(net, subject);
-        net->peers[0].node->are_moves_paused = false;
+        node_moves_pause(net->peers[0].node, false);
         net_run(net, 30000);
         assert_int_equal(net_place(net, 3, subject), PLACE_OUT);
         assert_int_equal(resize_shown(net, 3, "n"), subject == 1 ? 3 : 4);
@@ -380,7 +380,7 @@ TEST(test_the_coordinator_leaves_after_its_change)
     struct net *net = resize_stalled();
 
     assert_int_equal(net_do(net, 1, &(struct op){.kind = OP_LEAVE})->status, STATUS_OK);
-    net->peers[0].node->are_moves_paused = false;
+    node_moves_pause(net->peers[0].node, false);
     net_run(net, 30000);
     assert_int_equal(net_place(net, 3, 1), PLACE_OUT);
     assert_int_equal(resize_shown(net, 3, "n"), 4);
@@ -408,7 +408,7 @@ TEST(test_the_estimated_total_ignores_the_partitions_that_a_peer_has)
     net_run(net, 100000);
     assert_int_equal(resize_copies(net), 4 * 4000);
     for (unsigned i = 0; i < 4; i++)
-        copied += net->peers[i].node->taken;
+        copied += net->peers[i].node->state.rounds->taken;
     assert_in_range(estimate, copied * 3 / 4, copied * 5 / 4);
     net_delete(net);
 }

@@ -28,7 +28,7 @@ static const struct node_take *offer(struct net *net, const char *partitions, co
     node_flush(node, &net->fx);
     effects_reset(&net->fx);
     node->fx = NULL;
-    return &node->takes[0];
+    return &node->state.rounds->takes[0];
 }
 
 TEST(test_what_is_held_already_is_not_pulled)

@@ -126,7 +126,7 @@ TEST(test_a_burst_of_large_values_is_evicted_in_order)
     char key[16];
 
     for (unsigned i = 0; i < 3; i++)
-        net->peers[i].node->quotas->sum_at += INSTANT_MS(330 * i);
+        net->peers[i].node->state.quotas->sum_at += INSTANT_MS(330 * i);
     for (unsigned i = 100; i < 130; i++) {
         struct op op = net_op(OP_PUT, "", NULL);
 
@@ -280,7 +280,7 @@ TEST(test_a_move_evicts_nothing)
         net_run(net, 4000 + 170 * i);
         net_boot(net, 1 + i / 2 % 2);
         net_run(net, 10000);
-        assert_int_equal(net->peers[0].node->quotas->items[0].evictor->index.count, left);
+        assert_int_equal(net->peers[0].node->state.quotas->items[0].evictor->index.count, left);
         assert_int_equal(cache_count(net, "k", 0, left), left);
     }
     net_delete(net);

@@ -80,7 +80,7 @@ TEST(test_a_partition_can_be_counted_again)
     net_run(net, 1500);
     held = quota_held(net, 0);
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        node_quota_change(node->quotas, &node->quotas->items[0], p, 5);
+        node_quota_change(node->state.quotas, &node->state.quotas->items[0], p, 5);
         node_quota_recount(node, p);
     }
     net_run(net, 1500);

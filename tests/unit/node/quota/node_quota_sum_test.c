@@ -89,7 +89,7 @@ TEST(test_parts_of_two_views_are_not_added)
             continue;
         node->fx = &net->fx;
         node_quota_message(node, net->peers[(i + 1) % 3].node->self, &used);
-        node->quotas->sum_at = 0;
+        node->state.quotas->sum_at = 0;
         node_quota_sum(node);
         node->fx = NULL;
         assert_true(quota_at(net, i)->used == all);
@@ -140,8 +140,8 @@ TEST(test_there_is_no_total_before_every_peer_has_counted)
         for (unsigned ms = 0; ms < 5000; ms++) {
             struct node *node = net->peers[slow].node;
 
-            if (node->quotas)
-                node->quotas->page = 0; /* the result of its read is ignored */
+            if (node->state.quotas)
+                node->state.quotas->page = 0; /* the result of its read is ignored */
             net_run(net, 1);
         }
         assert_false(quota_at(net, slow)->is_counted);

@@ -6,7 +6,7 @@ TEST(test_what_adds_is_refused_and_nothing_else)
     struct net *net = net_formed(1, 3);
     struct op gone = net_op(OP_DELETE, "b", NULL), other = net_op(OP_PUT, "k", "v");
 
-    assert_null(net->peers[0].node->quotas);
+    assert_null(net->peers[0].node->state.quotas);
     quota_set(net, 0, 3000);
     assert_int_equal(quota_put(net, 0, "a", 1000), STATUS_OK);
     assert_int_equal(quota_put(net, 0, "b", 1000), STATUS_OK);
@@ -25,7 +25,7 @@ TEST(test_what_adds_is_refused_and_nothing_else)
     net_run(net, 3000);
     assert_int_equal(quota_put(net, 0, "d", 1), STATUS_QUOTA);
     quota_set(net, 0, 0);
-    assert_null(net->peers[0].node->quotas);
+    assert_null(net->peers[0].node->state.quotas);
     assert_int_equal(quota_put(net, 0, "d", 1000), STATUS_OK);
     net_delete(net);
 }

@@ -131,7 +131,7 @@ TEST(test_lists_that_found_no_room_are_written_later)
     struct store_pin pin = {0};
 
     net_run(net, 3000);
-    peer->node->incarnation_kept = 77;
+    peer->node->state.persist->incarnation_kept = 77;
     node_persist_soon(peer->node);
     peer->commit = STATUS_NO_SPACE;
     net_run(net, 3000);
@@ -152,7 +152,7 @@ TEST(test_a_scrape_of_a_read_only_store_does_not_make_the_disk_full)
     node->is_read_only = true;
     assert_int_equal(net_metric(net, 0, METRIC_STORE_READ_ONLY), 1);
     node->is_read_only = false;
-    assert_false(node_full_is(node));
+    assert_false(node->is_full);
     assert_int_equal(net_metric(net, 0, METRIC_STORE_READ_ONLY), 0);
     net_delete(net);
 }

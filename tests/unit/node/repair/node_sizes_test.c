@@ -137,12 +137,12 @@ TEST(test_there_is_an_end_to_namespaces)
         (void)snprintf(ns, sizeof(ns), "n%u", i);
         put(net, ns, "k", "v");
     }
-    assert_int_equal(node->sizes->by_name.count, SIZES_MAX);
-    assert_int_equal(node->sizes->rest.keys, 2);
+    assert_int_equal(node->state.sizes->by_name.count, SIZES_MAX);
+    assert_int_equal(node->state.sizes->rest.keys, 2);
     put(net, "n0", "k", NULL);
     put(net, "new", "k", "v"); /* there is a place, but it may be among the rest */
     assert_int_equal(held(node, "new", &bytes), 0);
-    assert_int_equal(node->sizes->rest.keys, 3);
+    assert_int_equal(node->state.sizes->rest.keys, 3);
     stop(net, 0);
     net_boot(net, 0);
     net_run(net, 4000);

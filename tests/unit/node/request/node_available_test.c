@@ -73,7 +73,7 @@ TEST(test_a_recovering_replica_does_not_count)
     net_run(net, 20000);
     assert_true(is_ready(net, 0) && is_ready(net, 1));
     node->is_lacking = node->is_life_due = true;
-    memset(node->lacks, 0xFF, sizeof(node->lacks));
+    net_lack(node);
     net_run(net, 15000);
     assert_false(is_ready(net, 1));
     assert_false(is_ready(net, 0));

@@ -50,7 +50,7 @@ TEST(test_S5_a_copy_in_doubt_is_not_shown)
     get.consistency = put.consistency = CONSISTENCY_ALL;
     assert_int_equal(net_do(net, 0, &get)->status, STATUS_OK);
     node_lack_all(doubtful);
-    doubtful->marks_layout = 0; /* nothing says that it has compared itself */
+    doubtful->state.move->marks_layout = 0; /* nothing says that it has compared itself */
     assert_int_equal(net_do(net, 0, &get)->status, STATUS_UNREACHABLE);
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     net_delete(net);

@@ -223,6 +223,6 @@ TEST(test_a_probe_that_is_repeated_is_no_longer_awaited)
         net_step(net, peer, &(struct event){.kind = EVENT_TIMER});
         assert_int_equal(peer->looks, ++looks);
     }
-    assert_int_equal(peer->node->services->asked.count, 1);
+    assert_int_equal(peer->node->state.services->asked.count, 1);
     net_delete(net);
 }

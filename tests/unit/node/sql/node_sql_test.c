@@ -35,7 +35,7 @@ TEST(test_every_cell_counts)
 /* Returns the peer's only query while it gathers rows, or NULL. */
 static struct sql_run *running(struct net *net, unsigned peer)
 {
-    struct node_sql *sql = net->peers[peer].node->sql;
+    struct node_sql *sql = net->peers[peer].node->state.sql;
 
     return sql && !list_is_empty(&sql->running)
                ? list_entry(sql->running.next, struct sql_run, in_runs)
@@ -137,7 +137,7 @@ TEST(test_a_large_result_waits_for_its_client)
     event.kind = EVENT_CANCEL;
     net_step(net, &net->peers[0], &event);
     net_run(net, 1);
-    assert_true(list_is_empty(&net->peers[0].node->sql->running));
+    assert_true(list_is_empty(&net->peers[0].node->state.sql->running));
     net_delete(net);
 }
 
@@ -162,7 +162,7 @@ static unsigned digests_read(struct net *net)
 
     for (unsigned peer = 0; peer < net->count; peer++) {
         const struct sql_memo *memo =
-            list_entry(net->peers[peer].node->sql->digests.next, struct sql_memo, in_memos);
+            list_entry(net->peers[peer].node->state.sql->digests.next, struct sql_memo, in_memos);
 
         for (uint32_t i = 0; i < memo->count; i++)
             count += memo->digests[i].changed == DIGEST_KNOWN;
@@ -193,9 +193,9 @@ TEST(test_an_idle_peer_frees_its_cache)
 
     net_fill(net, 1, 20);
     assert_string_equal(rows(net, 0, COUNT), "[20]\n");
-    assert_true(net->peers[0].node->sql->cached > 0);
+    assert_true(net->peers[0].node->state.sql->cached > 0);
     net_run(net, 400 * 1000);
-    assert_int_equal(net->peers[0].node->sql->cached, 0);
+    assert_int_equal(net->peers[0].node->state.sql->cached, 0);
     net_delete(net);
 }
 
@@ -209,7 +209,7 @@ TEST(test_the_number_of_cached_shapes_is_bounded)
     for (unsigned i = 0; i < 300; i++) {
         (void)snprintf(statement, sizeof(statement), "SELECT 1 a%03u FROM n", i);
         assert_string_equal(rows(net, 0, statement), "[1]\n");
-        cached[i < 100 ? 0 : i < 280 ? 1 : 2] = net->peers[0].node->sql->cached;
+        cached[i < 100 ? 0 : i < 280 ? 1 : 2] = net->peers[0].node->state.sql->cached;
     }
     assert_true(cached[0] < cached[1] && cached[1] == cached[2]);
     net_delete(net);
@@ -345,7 +345,7 @@ TEST(test_a_lookup_maps_large_documents_in_batches)
 TEST(test_stale_entries_are_pruned)
 {
     struct net *net = net_indexed(1);
-    struct node_sql *sql = net->peers[0].node->sql;
+    struct node_sql *sql = net->peers[0].node->state.sql;
     struct store store = store_memory_ports(net->peers[0].memory);
     uint8_t key[STORE_KEY_SIZE_MAX];
     struct store_row drop = {.family = STORE_OBJ, .is_delete = true};
@@ -353,7 +353,7 @@ TEST(test_stale_entries_are_pruned)
     drop.key = node_row_key(net->peers[0].node, slice_text("n"), slice_text("w"), key);
     assert_int_equal(store.apply(store.context, &drop, 1), STATUS_OK);
     sql->indexes.items[0].stale = 1000;
-    node_sql_wake(net->peers[0].node, 0);
+    node_wake_by(net->peers[0].node, SUBSYSTEM_SQL, 0);
     net_run(net, 100);
     assert_int_equal(entries(net, 0), 2);
     net_delete(net);
@@ -364,9 +364,9 @@ static bool restart_keeps_index(struct net *net)
 {
     net_kill(net, 0);
     net_boot(net, 0);
-    while (!net->peers[0].node->sql)
+    while (!net->peers[0].node->state.sql)
         net_run(net, 1);
-    return net->peers[0].node->sql->indexes.items[0].is_settled;
+    return net->peers[0].node->state.sql->indexes.items[0].is_settled;
 }
 
 TEST(test_an_index_is_rebuilt_after_a_start_that_did_not_maintain_it)
@@ -493,6 +493,6 @@ TEST(test_a_lookup_whose_names_are_certain_scans_nothing)
     assert_string_equal(
         rows(net, 0, "SELECT b FROM (SELECT a AS b FROM n WHERE key = 'x') ORDER BY b DESC"),
         "[1]\n");
-    assert_true(list_is_empty(&net->peers[0].node->sql->digests));
+    assert_true(list_is_empty(&net->peers[0].node->state.sql->digests));
     net_delete(net);
 }

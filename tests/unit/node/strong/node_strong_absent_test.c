@@ -72,12 +72,13 @@ TEST(test_what_the_disk_does_not_cover_goes_into_the_row)
     struct node_task task = absent_task(node, "k");
     struct op op = strong_op(OP_PUT, "v");
 
-    assert_false(node_strong_absent_promise(node, &task, node->promised_synced));
+    assert_false(node_strong_absent_promise(node, &task, node->state.persist->promised_synced));
     assert_true(node_strong_absent_promise(node, &task, absent_ballot(net)));
     net->peers[0].is_held = true;
     (void)net_ask(net, 1, &op); /* its row is on the way to the disk */
     net_run(net, 200);
-    assert_false(node_strong_absent_promise(node, &task, node->promised_synced - BALLOT));
+    assert_false(
+        node_strong_absent_promise(node, &task, node->state.persist->promised_synced - BALLOT));
     net->peers[0].is_held = false;
     net_delete(net);
 }

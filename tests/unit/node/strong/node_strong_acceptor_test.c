@@ -38,7 +38,7 @@ TEST(test_who_lost_its_disk_has_no_word)
     assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);
     net_kill(net, 2);
     net->peers[1].node->is_lacking = net->peers[1].node->is_life_due = true;
-    memset(net->peers[1].node->lacks, 0xFF, sizeof(net->peers[1].node->lacks));
+    net_lack(net->peers[1].node);
     assert_int_not_equal(strong_do(net, 0, OP_PUT, "b")->status, STATUS_OK);
     net_boot(net, 2);
     net_run(net, 20000);

@@ -319,7 +319,8 @@ TEST(test_keys_of_a_dead_peer_are_waited_for_once)
         struct op op = all_of(ten, 10, NULL, "x");
         instant killed;
 
-        net->peers[0].node->named = crdt_stamp_of(net->peers[0].node->wall_ms + 5000);
+        (void)node_order_next(net->peers[0].node,
+                              crdt_stamp_of(net->peers[0].node->wall_ms + 5000));
         (void)net_ask(net, 0, &op);
         net_run(net, ms);
         net_kill(net, 0);

@@ -46,7 +46,7 @@ static ticket begin(struct net *net, size_t size)
 /* Returns a transaction of a peer that is in the given phase, or NULL. */
 static struct node_txn *in_phase(struct net *net, unsigned peer, enum txn_phase phase)
 {
-    const struct node_txns *txns = net->peers[peer].node->txns;
+    const struct node_txns *txns = net->peers[peer].node->state.txns;
 
     for (uint32_t i = 0; txns && txns->count > 0 && i < TXNS_MAX; i++)
         if (txns->all[i] && txns->all[i]->phase == phase)

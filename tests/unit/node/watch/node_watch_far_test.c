@@ -41,7 +41,7 @@ TEST(test_changes_in_all_cells_are_told)
     }
     net_run(net, 15000); /* nobody watches for those who have gone */
     for (unsigned i = 0; i < 8; i++)
-        assert_int_equal(net->peers[i].node->watches->count, 0);
+        assert_int_equal(net->peers[i].node->state.watches->count, 0);
     net_delete(net);
 }
 
@@ -69,7 +69,7 @@ TEST(test_a_contact_that_dies_is_followed)
 {
     struct net *net = cell_net_parted();
     ticket asker = watch_ready(net, 0, &watch_all);
-    uint64_t contact = net->peers[0].node->watches->items[0]->far[0].peer;
+    uint64_t contact = net->peers[0].node->state.watches->items[0]->far[0].peer;
     unsigned dead = 0;
 
     while (net->peers[dead].node->self != contact)

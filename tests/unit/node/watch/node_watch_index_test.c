@@ -18,7 +18,7 @@ static void poll_key(struct net *net, const char *ns, unsigned number)
 TEST(test_a_change_reads_only_for_its_own_polls)
 {
     struct net *net = net_formed(3, 3);
-    const struct node_watches *watches = net->peers[0].node->watches;
+    const struct node_watches *watches = net->peers[0].node->state.watches;
     uint64_t reads;
 
     for (unsigned i = 0; i < POLLS; i++) {
@@ -48,6 +48,6 @@ TEST(test_the_number_of_watched_namespaces_is_limited)
     }
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     poll_key(net, "n0", 1);
-    assert_int_equal(net->peers[0].node->watches->count, NODE_WATCHERS_MAX + 1);
+    assert_int_equal(net->peers[0].node->state.watches->count, NODE_WATCHERS_MAX + 1);
     net_delete(net);
 }

@@ -53,7 +53,7 @@ TEST(test_a_value_is_reported_again_after_a_reset)
     assert_int_equal(net_put(net, 0, "a", "1")->status, STATUS_OK);
     watch_run(net, 0, asker, 100);
     assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, "a"), 1);
-    net->peers[0].node->watches->items[0]->is_lost = true; /* as after an overflow */
+    net->peers[0].node->state.watches->items[0]->is_lost = true; /* as after an overflow */
     watch_run(net, 0, asker, 2000);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     net->peers[2].is_full = false;
@@ -144,7 +144,7 @@ TEST(test_a_cursor_of_other_keys_or_too_old_is_a_reset)
     asker = watch_ready(net, 1, &other);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     for (unsigned i = 0; i < 5; i++)
-        node_watch_log_close(&net->peers[i].node->watches->log);
+        node_watch_log_close(&net->peers[i].node->state.watches->log);
     asker = watch_ready(net, 1, &op);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     assert_int_equal(net->told[net->told_count - 2].reason, REASON_OLD);

@@ -12,12 +12,12 @@ TEST(test_watchers_share_reads)
         askers[i] = watch_ready(net, 0, &watch_all);
     for (unsigned i = 0; i < 20; i++)
         watch_take(net, 0, askers[i]);
-    reads = net->peers[0].node->watches->reads;
+    reads = net->peers[0].node->state.watches->reads;
     net_put(net, 1, "a", "1");
     net_run(net, 100);
     for (unsigned i = 0; i < 20; i++)
         assert_int_equal(watch_told(net, 0, askers[i], WATCH_PUT, "a"), 1);
-    assert_in_range(net->peers[0].node->watches->reads - reads, 1, 3);
+    assert_in_range(net->peers[0].node->state.watches->reads - reads, 1, 3);
     net_delete(net);
 }
 

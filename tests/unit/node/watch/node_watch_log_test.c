@@ -18,7 +18,7 @@ TEST(test_rows_behind_a_stamp)
     uint64_t stamps[3], floor;
 
     node_watch_log_open(node);
-    floor = node->watches->log.floor;
+    floor = node->state.watches->log.floor;
     assert_null(node_watch_log_next(node, floor));
     for (unsigned i = 0; i < 3; i++)
         stamps[i] = add(node, "k");
@@ -30,7 +30,7 @@ TEST(test_rows_behind_a_stamp)
     assert_null(node_watch_log_next(node, row->stamp));
     node_watch_log_restart(node);
     assert_null(node_watch_log_next(node, floor));
-    assert_true(node->watches->log.floor > stamps[2]);
+    assert_true(node->state.watches->log.floor > stamps[2]);
     net_delete(net);
 }
 
@@ -45,8 +45,8 @@ TEST(test_the_oldest_go_first)
     second = add(node, "b");
     for (unsigned i = 0; i < WATCH_LOG_MAX - 1; i++)
         (void)add(node, "c");
-    assert_int_equal(node->watches->log.count, WATCH_LOG_MAX);
-    assert_int_equal(node->watches->log.floor, first);
+    assert_int_equal(node->state.watches->log.count, WATCH_LOG_MAX);
+    assert_int_equal(node->state.watches->log.floor, first);
     assert_int_equal(node_watch_log_next(node, 0)->stamp, second);
     net_delete(net);
 }
@@ -60,9 +60,9 @@ TEST(test_it_ends)
     node_watch_log_open(node);
     net_run(net, 50000);
     net_put(net, 0, "a", "1");
-    assert_non_null(node->watches->log.rows);
+    assert_non_null(node->state.watches->log.rows);
     net_run(net, 20000);
     net_put(net, 0, "a", "1");
-    assert_null(node->watches->log.rows);
+    assert_null(node->state.watches->log.rows);
     net_delete(net);
 }

@@ -7,11 +7,11 @@ TEST(test_who_asks_no_more_is_forgotten)
     struct net *net = net_formed(3, 3);
 
     (void)watch_ready(net, 0, &watch_all);
-    assert_false(list_is_empty(&net->peers[1].node->watches->others));
+    assert_false(list_is_empty(&net->peers[1].node->state.watches->others));
     net_kill(net, 0);
     net_run(net, 12000);
     net_put(net, 1, "a", "1");
-    assert_true(list_is_empty(&net->peers[1].node->watches->others));
+    assert_true(list_is_empty(&net->peers[1].node->state.watches->others));
     net_delete(net);
 }
 
@@ -54,7 +54,7 @@ TEST(test_only_keys_of_clients_are_told)
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     watch_run(net, 0, asker, 100);
     assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, NULL), 1);
-    assert_int_equal(net->peers[0].node->watches->log.count, 1);
+    assert_int_equal(net->peers[0].node->state.watches->log.count, 1);
     net_delete(net);
 }
 
@@ -151,8 +151,8 @@ TEST(test_expiry_is_reported_although_its_collector_has_just_started)
     for (unsigned i = 0; i < 3; i++)
         gc_on(net, i);
     for (unsigned ms = 0; ms < 10000; ms++) { /* the requests of the watch are late */
-        if (net->peers[2].node->watches)
-            net->peers[2].node->watches->log.until = 0;
+        if (net->peers[2].node->state.watches)
+            net->peers[2].node->state.watches->log.until = 0;
         watch_run(net, 0, asker, 1);
     }
     for (unsigned i = 0; i < 24; i++)

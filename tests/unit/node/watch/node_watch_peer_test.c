@@ -39,7 +39,7 @@ TEST(test_a_missed_word_is_asked_for)
     ticket asker = watch_ready(net, 0, &watch_all);
     const struct node_watch_peer *watch = &node_peer(node, net->peers[1].node->self)->watch;
     struct message_changed word;
-    uint32_t turn = node->watches->turn;
+    uint32_t turn = node->state.watches->turn;
 
     hear(net, 0, next_word(net));
     assert_int_equal(watch->since, 0);
@@ -49,14 +49,14 @@ TEST(test_a_missed_word_is_asked_for)
     assert_int_not_equal(watch->since, 0);
     watch_run(net, 0, asker, 5000);
     assert_int_equal(watch->since, 0);
-    assert_int_equal(node->watches->turn, turn);
+    assert_int_equal(node->state.watches->turn, turn);
     word = next_word(net);
     word.life++;
     hear(net, 0, word);
     forget(net, 1); /* it remembers nothing */
     watch_run(net, 0, asker, 5000);
     assert_int_equal(watch->since, 0);
-    assert_int_equal(node->watches->turn, turn + 1);
+    assert_int_equal(node->state.watches->turn, turn + 1);
     net_delete(net);
 }
 
@@ -69,7 +69,7 @@ TEST(test_what_was_lost_is_told_again)
     char key[8];
 
     watch_run(net, 0, asker, 2000);
-    turn = net->peers[0].node->watches->turn;
+    turn = net->peers[0].node->state.watches->turn;
     for (unsigned i = 1; i < 5; i++)
         net->cut[0][i] = net->cut[i][0] = true;
     for (unsigned i = 0; i < 20; i++) {
@@ -86,6 +86,6 @@ TEST(test_what_was_lost_is_told_again)
         assert_non_null(watch_last(net, asker, key));
     }
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 0);
-    assert_int_equal(net->peers[0].node->watches->turn, turn);
+    assert_int_equal(net->peers[0].node->state.watches->turn, turn);
     net_delete(net);
 }

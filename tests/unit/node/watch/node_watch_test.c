@@ -32,7 +32,7 @@ TEST(test_who_is_cancelled_hears_nothing)
     net_run(net, 100);
     assert_int_equal(net->told_count, before);
     for (unsigned i = 0; i < 3; i++) /* and nobody goes on to tell us */
-        assert_true(list_is_empty(&net->peers[i].node->watches->others));
+        assert_true(list_is_empty(&net->peers[i].node->state.watches->others));
     net_delete(net);
 }
 
@@ -136,7 +136,7 @@ TEST(test_a_get_waits_for_a_value)
     net_run(net, 10);
     assert_int_equal(net->reply.ticket, asker);
     assert_string_equal(net->reply.bodies[0], "1");
-    assert_int_equal(net->peers[0].node->watches->count, 0);
+    assert_int_equal(net->peers[0].node->state.watches->count, 0);
     net_delete(net);
 }
 
@@ -186,7 +186,7 @@ TEST(test_a_watch_waits_for_one_change)
     op.wait_ms = 3200;
     listed_then_waits(net, &op); /* the owners remember changes from here on: it is told soon */
     net_run(net, 1100);
-    assert_int_equal(net->peers[2].node->watches->count, 0);
+    assert_int_equal(net->peers[2].node->state.watches->count, 0);
     listed_then_waits(net, &op);
     replies = net->peers[2].replies;
     net_run(net, 2900);
@@ -201,6 +201,6 @@ TEST(test_a_watch_waits_for_one_change)
     net_put(net, 3, "c", "1");
     net_run(net, 50);
     assert_int_equal(net->peers[2].replies, replies + 1);
-    assert_int_equal(net->peers[2].node->watches->count, 0);
+    assert_int_equal(net->peers[2].node->state.watches->count, 0);
     net_delete(net);
 }

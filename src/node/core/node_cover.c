@@ -1,5 +1,11 @@
 /* node_cover.c: decides whether a set of peers is a quorum of every partition. */
-#include "node_bulk_impl.h"
+#include "node_core_impl.h"
+
+#define COVERING_MAX 16u
+
+struct node_covers {
+    uint64_t known[COVERING_MAX]; /* hashes of sets that have a quorum of every partition */
+};
 
 static bool cover_has_peer(const uint64_t *peers, unsigned count, uint64_t id8)
 {
@@ -41,7 +47,7 @@ bool node_list_covers(struct node *node, unsigned class, enum consistency consis
 {
     uint64_t hash = hash_xxh64(place_layout(node->place) + 4 * class + consistency, peers,
                                count * sizeof(*peers));
-    uint64_t *known = node->availability->covering;
+    uint64_t *known = node->state.covers->known;
 
     for (unsigned i = 0; i < COVERING_MAX; i++)
         if (known[i] == hash)
@@ -52,3 +58,5 @@ bool node_list_covers(struct node *node, unsigned class, enum consistency consis
     known[0] = hash;
     return true;
 }
+
+const struct node_subsystem node_covers_subsystem = {.state_size = sizeof(struct node_covers)};
