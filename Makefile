@@ -37,7 +37,7 @@ AR := $(shell $(CC) -print-prog-name=ar)
 endif
 ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 
-CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow files certs redis dns proxy h2 script sql node
+CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow files certs redis backup dns proxy h2 script sql node
 ROOMS ?= $(CORE_ROOMS)
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 # The directory of the programs that the tests of real peers run.
