@@ -95,6 +95,14 @@ void cli_escape(struct writer *out, struct slice text, bool is_path)
     }
 }
 
+void cli_query_add(struct writer *out, const char *label, struct slice value)
+{
+    if (value.size == 0)
+        return;
+    write_slice(out, slice_text(label));
+    cli_escape(out, value, false);
+}
+
 /* What the callbacks of one request know. */
 struct http_call {
     CURL *curl;

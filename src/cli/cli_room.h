@@ -286,6 +286,8 @@ unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_M
 const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX]);
 /* cli_escape appends `text` percent-escaped for a path (slashes stay) or a query. */
 void cli_escape(struct writer *out, struct slice text, bool is_path);
+/* cli_query_add appends `label`, such as "&ns=", and the escaped value, unless that is empty. */
+void cli_query_add(struct writer *out, const char *label, struct slice value);
 /* cli_trust tells whom a connection with https trusts, and who we are. */
 void cli_trust(const struct cli *cli, CURL *curl);
 /* cli_trust_hint returns advice for a failure caused by a certificate, and NULL for any other. */

@@ -17,8 +17,6 @@
 #define PAUSE_MS 250 /* before the second; it grows up to PAUSE_MAX_MS */
 #define PAUSE_MAX_MS 4000
 #define PAGE_TIMEOUT_MS 30000
-/* A peer that has just started or rejoined may not know the snapshot yet. */
-#define LOST_RETRIES 4
 #define ROW_OVERHEAD 100 /* bytes of a row beside its value, roughly */
 #define FULL_EVERY 7     /* the default of --full-every */
 
@@ -100,14 +98,6 @@ int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
     if (code == CLI_DONE && reply->status >= 400 && reply->status != request->expected)
         code = cli_problem(cli, reply);
     return code;
-}
-
-int cli_backup_ask(const struct cli *cli, const char *path, struct cli_reply *reply)
-{
-    int code = cli_ask_with_retries(cli, &(struct cli_request){.method = "POST", .path = path},
-                                    LOST_RETRIES, reply);
-
-    return code == CLI_DONE && reply->status >= 400 ? cli_problem(cli, reply) : code;
 }
 
 /* --- showing */
@@ -198,38 +188,6 @@ static int backup_create(struct backup *backup, const json_t *header)
                     "%s", backup->writer.archive.trouble);
 }
 
-static void backup_path(const struct backup *backup, const char *next, char path[CLI_URL_MAX])
-{
-    const struct cli *cli = backup->cli;
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/backup?timeout=30s"));
-    write_slice(&out, slice_text(backup->snapshot.query));
-    if (cli->options[OPTION_NS]) {
-        write_slice(&out, slice_text("&ns="));
-        cli_escape(&out, slice_text(cli->options[OPTION_NS]), false);
-    }
-    if (next[0]) {
-        write_slice(&out, slice_text("&after="));
-        cli_escape(&out, slice_text(next), false);
-    }
-    path[out.size] = 0;
-}
-
-/* In a cluster with older peers, a peer may list the settings from its own copy, which is outdated
- * if it was cut off. It can read a page only once it has reconnected and received the changes. */
-static int backup_await_layout(const struct backup *backup)
-{
-    char path[CLI_URL_MAX];
-    struct cli_reply reply;
-    int code;
-
-    backup_path(backup, "", path);
-    code = cli_backup_ask(backup->cli, path, &reply);
-    cli_reply_close(&reply);
-    return code;
-}
-
 /* Records in the header which loss of data precedes this backup. After a failure, --keep takes the
  * backup for an earlier one. */
 static void backup_note_loss(struct backup *backup, json_t *header)
@@ -261,8 +219,6 @@ static int backup_begin(struct backup *backup, json_t **spaces)
         code = backup_create(backup, header);
     if (code == CLI_DONE && archive->s3)
         archive->s3->part_size = cli_s3_part_size(backup_estimate(backup->cli));
-    if (code == CLI_DONE)
-        code = backup_await_layout(backup);
     if (code == CLI_DONE && backup->has_destination)
         backup_note_loss(backup, header);
     if (code == CLI_DONE)
@@ -286,50 +242,80 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 
 /* --- the rows */
 
-static int backup_rows(struct backup *backup)
+static bool backup_check_written(const struct chain_writer *writer, bool is_written)
 {
-    const struct cli *cli = backup->cli;
-    struct chain_writer *writer = &backup->writer;
-    char next[CLI_NEXT_MAX] = "", note[80];
+    if (!is_written)
+        (void)cli_fail(CLI_FAILURE, NULL, "%s", writer->archive.trouble);
+    return is_written;
+}
+
+static bool backup_put_block(void *writer, struct slice rows)
+{
+    return backup_check_written(writer, chain_put(writer, rows));
+}
+
+static bool backup_put_scan_end(void *writer)
+{
+    return backup_check_written(writer, chain_end_scan(writer));
+}
+
+static void backup_name_incomplete(void *context, const struct row *manifest)
+{
+    (void)context;
+    cli_file_report("incomplete", manifest);
+}
+
+/* Runs the flow, and shows its progress after each page. */
+static int backup_drive(struct backup *backup, struct backup_save *save)
+{
+    const struct op *op = &save->base.flow.op;
+    bool has_op = backup_save_start(save);
     double started = cli_now_s();
-    unsigned long later = 0;
-    bool is_last = false;
-    struct cli_large large;
+    unsigned long done = 0;
     struct cli_bar bar;
     int code = CLI_DONE;
+    char note[80];
 
     cli_bar_begin(&bar, "backup", 1);
-    cli_large_open(&large, cli, writer, &backup->snapshot);
-    while (code == CLI_DONE && !is_last) {
-        char path[CLI_URL_MAX];
-        struct cli_reply reply;
-        unsigned long done = 0;
+    while (has_op) {
+        struct cli_exchange exchange;
 
-        backup_path(backup, next, path);
-        code = cli_backup_ask(cli, path, &reply);
-        if (code == CLI_DONE && sscanf(reply.partitions, "%lu/%lu", &done, &bar.total) != 2)
-            code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                            "the response is not valid backup data");
-        if (code == CLI_DONE && reply.next[0] && strcmp(reply.next, next) == 0)
-            code = cli_fail(CLI_FAILURE, NULL, "the backup makes no progress after %s", next);
-        is_last = !reply.next[0];
-        later += strtoul(reply.later_rows, NULL, 10);
-        backup->has_misdated |= strstr(reply.later_rows, "misdated") != NULL;
+        code = cli_op_run(backup->cli, op, &exchange);
+        if (code == CLI_DONE && op->scan.is_onward) {
+            done = exchange.result.scan.partition;
+            bar.total = exchange.result.scan.partition_count;
+        }
+        has_op = code == CLI_DONE && cli_flow_resume(&save->base, &exchange);
         if (code == CLI_DONE)
-            code = cli_large_put(&large, slice_of(reply.body.data, reply.body.size), is_last);
-        snprintf(next, sizeof(next), "%s", reply.next);
-        bar.note = cli_backup_note(&writer->totals, started, note);
-        cli_bar_show(&bar, done, code == CLI_DONE && is_last);
-        cli_reply_close(&reply);
+            code = cli_flow_report(&save->base);
+        cli_exchange_close(&exchange);
+        bar.note = cli_backup_note(&backup->writer.totals, started, note);
+        if (!has_op || op->scan.is_onward)
+            cli_bar_show(&bar, done, code == CLI_DONE && !has_op);
     }
-    later += large.files.later;
-    if (later > 0)
+    return code;
+}
+
+static int backup_rows(struct backup *backup)
+{
+    const char *ns = backup->cli->options[OPTION_NS];
+    struct backup_save save = {.base.on_incomplete = backup_name_incomplete,
+                               .ns = ns ? slice_text(ns) : SLICE_NONE,
+                               .snapshot = backup->snapshot.at,
+                               .put = backup_put_block,
+                               .end_scan = backup_put_scan_end};
+    int code;
+
+    cli_flow_prepare(&save.base, &backup->writer);
+    code = backup_drive(backup, &save);
+    if (save.later > 0)
         fprintf(stderr,
-                "warning: the backup has a later state than its snapshot for %lu %s, whose version "
-                "was deleted through S3 meanwhile or was dated by a wrong clock\n",
-                later, later == 1 ? "key" : "keys");
-    backup->incomplete = large.files.incomplete;
-    cli_large_close(&large);
+                "warning: the backup has a later state than its snapshot for %llu %s, whose "
+                "version was deleted through S3 meanwhile or was dated by a wrong clock\n",
+                (unsigned long long)save.later, save.later == 1 ? "key" : "keys");
+    backup->incomplete = save.incomplete;
+    backup->has_misdated = save.has_misdated;
+    backup_save_close(&save);
     return code;
 }
 

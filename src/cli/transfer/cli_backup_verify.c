@@ -89,8 +89,20 @@ int cli_archive_reopen(const struct cli_backup_source *source, struct chain_read
     return CLI_DONE;
 }
 
+static void verify_name_incomplete(void *context, const struct row *manifest)
+{
+    (void)context;
+    cli_file_report("incomplete in the backup", manifest);
+}
+
+unsigned cli_archive_incomplete(struct backup_restore *restore)
+{
+    restore->base.on_incomplete = verify_name_incomplete;
+    return backup_restore_incomplete(restore);
+}
+
 struct survey {
-    struct cli_restored_files files;
+    struct backup_restore restore;
     const char *unseen; /* the namespace of --ns, until a row of it is found */
 };
 
@@ -100,7 +112,7 @@ static void backup_survey(void *context, enum archive_kind kind, struct slice by
     struct reader in = reader_over(bytes);
 
     for (struct row row; kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;) {
-        cli_restored_files_survey(&survey->files, &row, true);
+        (void)backup_restore_survey(&survey->restore, &row);
         if (survey->unseen && slice_equal(row.ns, slice_text(survey->unseen)))
             survey->unseen = NULL;
     }
@@ -115,19 +127,20 @@ int cli_backup_verify(const struct cli *cli)
     unsigned incomplete;
     int code;
 
-    cli_restored_files_open(&survey.files, cli);
+    cli_flow_prepare(&survey.restore.base, NULL);
+    backup_restore_open(&survey.restore);
     code = cli_archive_verify(cli, &source, backup_survey, &survey);
     if (code == CLI_DONE && survey.unseen &&
         strcmp(cli_text(source.header, "namespace", room), survey.unseen) != 0)
         code = cli_fail(CLI_NOT_FOUND, NULL, "%s is intact, but has no keys of the namespace %s",
                         source.path, survey.unseen);
-    if (code == CLI_DONE && survey.files.lacks_memory)
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-    if (code == CLI_DONE && (incomplete = cli_restored_files_report(&survey.files)) > 0)
+    if (code == CLI_DONE)
+        code = cli_flow_report(&survey.restore.base);
+    if (code == CLI_DONE && (incomplete = cli_archive_incomplete(&survey.restore)) > 0)
         code =
             cli_fail(CLI_PARTIAL, "all other data in it can be restored", "%u %s incomplete in %s",
                      incomplete, incomplete == 1 ? "file is" : "files are", source.path);
-    cli_restored_files_close(&survey.files);
+    backup_restore_close(&survey.restore);
     snapshot = json_string_value(json_object_get(source.header, "snapshot"));
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack(

@@ -58,30 +58,15 @@ static bool converted_select(struct cli_converted *job, const struct row *row,
 
 static int converted_restore(const struct cli *cli, struct cli_converted *job, struct buffer *rows)
 {
-    char path[80] = "/v1/restore?timeout=30s";
-    struct cli_request request = {.method = "POST",
-                                  .path = path,
-                                  .type = "application/vnd.gossamer.rows",
-                                  .body = slice_of(rows->data, rows->size)};
-    struct cli_reply reply;
-    json_t *json;
-    int code;
+    const struct op op = {.kind = OP_RESTORE,
+                          .restore = {slice_of(rows->data, rows->size), job->replace}};
+    struct cli_exchange exchange;
+    const struct result_restore *counts = &exchange.result.restore;
+    int code = cli_op_run(cli, &op, &exchange);
 
-    if (job->replace)
-        snprintf(path, sizeof(path), "/v1/restore?timeout=30s&replace=%016llx",
-                 (unsigned long long)job->replace);
-    code = cli_ask_patiently(cli, &request, &reply);
-    json = cli_reply_parse(&reply);
-    job->kept += (unsigned long)json_integer_value(json_object_get(json, "kept"));
-    /* An older peer skips some absent keys, and reports them as unchanged. */
-    if (code == CLI_DONE && !json_object_get(json, "kept"))
-        code = cli_fail(CLI_CONFLICT, "upgrade all peers, then run the command again",
-                        "the peer is too old to copy Consul's flags or large strings");
-    if (code == CLI_DONE)
-        job->copied += (unsigned long)(json_integer_value(json_object_get(json, "rows")) -
-                                       json_integer_value(json_object_get(json, "unchanged")));
-    json_decref(json);
-    cli_reply_close(&reply);
+    job->kept += counts->kept_count;
+    job->copied += counts->row_count - counts->known_count;
+    cli_exchange_close(&exchange);
     rows->size = 0;
     return code;
 }
@@ -98,10 +83,10 @@ int cli_convert_page(const struct cli *cli, struct cli_converted *job, struct sl
         if (!converted_select(job, &row, &value))
             continue;
         row.ns = slice_text(job->to);
-        row.object = cli_strong_object(&object, value);
+        row.object = backup_strong_object(&object, value);
         if (rows.size > 0 && rows.size + row_size(&row) > SCAN_BYTES_MAX)
             code = converted_restore(cli, job, &rows);
-        if (code == CLI_DONE && (row.object.size == 0 || !cli_rows_append(&rows, &row)))
+        if (code == CLI_DONE && (row.object.size == 0 || !backup_rows_append(&rows, &row)))
             code = cli_fail(CLI_FAILURE, NULL, "out of memory");
     }
     if (code == CLI_DONE && rows.size > 0)
@@ -123,8 +108,7 @@ int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
 
         write_slice(&out, slice_text("/v1/backup?timeout=30s&ns="));
         cli_escape(&out, slice_text(job->from), false);
-        write_slice(&out, slice_text(next[0] ? "&after=" : ""));
-        cli_escape(&out, slice_text(next), false);
+        cli_query_add(&out, "&after=", slice_text(next));
         path[out.size] = 0;
         code = cli_ask_patiently(cli, &request, &reply);
         job->is_forbidden = reply.status == 403;

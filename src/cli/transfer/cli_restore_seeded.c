@@ -32,7 +32,7 @@ void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crd
     crdt_hll_of_object(&hll, object);
     row.object.size = 1; /* only the name is needed, but an object is never empty */
     if (!crdt_hll_is_portable(&hll))
-        (void)cli_rows_append(&seeded->sketches, &row);
+        (void)backup_rows_append(&seeded->sketches, &row);
 }
 
 /* A backup of 0.1.0 has no founding id, and its cluster id depends only on the cluster key. */
@@ -68,7 +68,7 @@ void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, c
               "twice. In that case, delete and rebuild those that still receive elements:\n",
               stderr);
     for (struct row row; row_read(&in, &row) == STATUS_OK;) {
-        struct slice key = cli_row_key(row.name);
+        struct slice key = backup_row_key(row.name);
 
         fprintf(stderr, "  %.*s/", (int)row.ns.size, (const char *)row.ns.data);
         cli_plain(stderr, key, false);

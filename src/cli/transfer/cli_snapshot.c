@@ -3,6 +3,7 @@
  * receives the signals that would end the program, and closes the snapshot first. */
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cli_backup.h"
 
@@ -101,7 +102,7 @@ static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_r
     } else if (reply->status >= 400) {
         code = cli_problem(snapshot->cli, reply);
     } else if (json_unpack(body, "{s:s, s:s}", "snapshot", &at, "time", &time) == 0) {
-        snprintf(snapshot->query, sizeof(snapshot->query), "&snapshot=%s", at);
+        snapshot->at = strtoull(at, NULL, 16);
         snprintf(snapshot->time, sizeof(snapshot->time), "%s", time);
     } else {
         code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",

@@ -27,7 +27,7 @@ static void add(struct buffer *to, unsigned key, unsigned version)
     char name[16];
 
     snprintf(name, sizeof(name), "%u", key);
-    assert_true(cli_rows_append(
+    assert_true(backup_rows_append(
         to, &(struct row){slice_text("n"), slice_text(name), slice_of(&value, sizeof(value))}));
 }
 
@@ -143,8 +143,8 @@ TEST(test_the_largest_row_gets_a_block_of_its_own)
     uint8_t *object = calloc(1, OBJECT_SIZE_MAX);
 
     save_three(KEY);
-    assert_true(cli_rows_append(&rows, &(struct row){slice_text("n"), slice_text("large"),
-                                                     slice_of(object, OBJECT_SIZE_MAX)}));
+    assert_true(backup_rows_append(&rows, &(struct row){slice_text("n"), slice_text("large"),
+                                                        slice_of(object, OBJECT_SIZE_MAX)}));
     add(&rows, 9, 0);
     free(object);
     save(3, KEY);

@@ -56,7 +56,6 @@ TEST(test_rows_are_sent)
 static struct {
     uint8_t received[4096];
     size_t received_size;
-    bool is_older;
     struct slice present; /* the row that the cluster has of the large collection */
 } * shared;
 
@@ -64,7 +63,7 @@ static void receive(int fd, struct slice rows)
 {
     memcpy(shared->received + shared->received_size, rows.data, rows.size);
     shared->received_size += rows.size;
-    stub_json(fd, "200 OK", shared->is_older ? "{}" : "{\"kept\":0}");
+    stub_json(fd, "200 OK", "{\"kept\":0}");
 }
 
 static uint64_t row_expires_ms;
@@ -203,12 +202,9 @@ TEST(test_one_key_or_prefix)
     stub_open(&stub);
     tool(&told, "restore", name, "--key", "large/a", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "a a ");
-    shared->is_older = true;
     tool(&told, "restore", name, "--ns", "large", "--key", "ab", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "ab ");
-    assert_has(told.err, "the peer runs an older version"); /* its answer has no "kept" */
-    assert_int_equal(told.code, CLI_PARTIAL);
-    shared->is_older = false;
+    assert_int_equal(told.code, CLI_DONE);
     tool(&told, "restore", name, "--prefix", "large/a", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_string_equal(received_keys(), "a a ab ");
@@ -294,7 +290,7 @@ TEST(test_chunks_get_new_names)
     in = reader_over(slice_of(shared->received, shared->received_size));
     assert_int_equal(row_read(&in, &first), STATUS_OK);
     assert_int_equal(row_read(&in, &second), STATUS_OK);
-    redis_list_chunks(cli_large_body(second.object), copy_name, named);
+    redis_list_chunks(backup_collection_root(second.object), copy_name, named);
     assert_memory_equal(named, chunk_name_of_row(first.name), CHUNK_NAME_SIZE);
     assert_memory_not_equal(named, root + 5, CHUNK_NAME_SIZE);
     assert_string_equal(received_keys(), "k k ");
