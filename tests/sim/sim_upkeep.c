@@ -54,6 +54,11 @@ void upkeep_wait(struct sim *sim, uint64_t us)
     sim_samples(sim, sim->now + us);
 }
 
+uint64_t upkeep_wall_ms(struct sim *sim)
+{
+    return sim_wall_ms(sim, &sim->nodes[0]);
+}
+
 struct sim_node *upkeep_entry(struct sim *sim)
 {
     struct upkeep *upkeep = sim->state;

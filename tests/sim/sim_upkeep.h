@@ -5,6 +5,7 @@
  *   sim_upkeep_keys    one client per key, and the values that each may read (U8)
  *   sim_upkeep_check   availability, health reports and leftover rows (U1 to U4, U6, U7)
  *   sim_upkeep_backup  backup, delete and restore (U5)
+ *   sim_upkeep_file    a large file for those backups
  */
 #ifndef GOSSAMER_SIM_UPKEEP_H
 #define GOSSAMER_SIM_UPKEEP_H
@@ -80,6 +81,8 @@ enum status upkeep_call(struct sim_node *peer, const struct op *op, upkeep_take 
                         void *context);
 /* Draws a peer that is ready and whose disk is not exhausted, or else returns the first. */
 struct sim_node *upkeep_entry(struct sim *sim);
+/* Returns the wall clock time of the first peer. */
+uint64_t upkeep_wall_ms(struct sim *sim);
 /* Runs the simulation for so long. */
 void upkeep_wait(struct sim *sim, uint64_t us);
 
@@ -106,6 +109,21 @@ void upkeep_check_service(struct sim *sim);
 void upkeep_check_expiry(struct sim *sim);
 /* Deletes all keys or lets them expire: U7. */
 void upkeep_check_empty(struct sim *sim);
+
+/* --- sim_upkeep_file.c */
+struct upkeep_file {
+    uint8_t version;   /* the last one that was written, from 1 */
+    bool is_uncertain; /* a change has failed, and may take effect later */
+};
+/* Writes the next version, or deletes the file. */
+void upkeep_file_write(struct sim *sim, struct upkeep_file *file);
+void upkeep_file_delete(struct sim *sim, struct upkeep_file *file);
+/* Requires that the file is intact, and has at least the version `oldest`: U5. */
+void upkeep_file_require(struct sim *sim, const struct upkeep_file *file, uint8_t oldest);
+/* Runs a pass of the collector, which deletes replaced chunks without a grace period. */
+void upkeep_file_collect(struct sim *sim);
+/* Deletes the file, and collects all its chunks and records. */
+void upkeep_file_discard(struct sim *sim, struct upkeep_file *file);
 
 /* --- sim_upkeep_backup.c */
 /* Takes a backup, deletes or overwrites keys, and restores the backup: U5. */

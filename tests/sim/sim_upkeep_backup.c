@@ -1,163 +1,198 @@
 /* sim_upkeep_backup.c: an operator takes a backup while clients work, and restores it after some
  * keys were deleted or overwritten. The delay in between decides whether tombstones still exist.
+ * The operator drives the flows of backup.h, as the command-line tool does. Between two ops, lists
+ * and a large file may be rewritten, and the collector may run.
  *
- *   U5  a restore brings back every archived key that is absent, and keeps newer values */
+ *   U5  a backup has all chunks of its collections and files; a restore brings back every archived
+ *       key that is absent, and keeps newer values */
+#include "backup.h"
 #include "redis.h"
-#include "rows.h"
 #include "sim_upkeep.h"
 
 #define ARCHIVE_MAX (16u << 20)
-#define BATCH_ROWS 16u
-#define TRIES 20u /* of one request */
+#define BATCH_ROWS 16u /* of a page, and of a block that is restored */
+#define TRIES 20u      /* of one request */
 
 struct backup {
+    struct sim *sim;
     struct buffer rows;
-    uint64_t salt; /* makes the new names of chunks */
-    bool is_complete;
-    uint32_t partition; /* where the next page begins */
-    uint8_t after[STORE_KEY_SIZE_MAX];
-    size_t after_size;
+    struct backup_flow *flow; /* the one that is running */
+    bool has_op;
+    struct op snapshot;   /* `at` is its time; 0: there is none */
+    uint32_t busy_lists;  /* those that may be written while the backup is taken */
+    unsigned disruptions; /* how many more times that happens */
+    struct upkeep_file file;
 };
 
-static void backup_append(struct buffer *rows, const struct row *row)
+/* Sends a request until it succeeds or finds no key. A failure ends the run. */
+static enum status backup_call(struct backup *backup, const struct op *op, upkeep_take *take)
 {
-    struct writer out = writer_over(buffer_reserve(rows, row_size(row)), row_size(row));
-
-    ensure(out.data);
-    row_write(&out, row);
-    rows->size += out.size;
-}
-
-/* Like the command-line tool, it leaves deleted chunks out. */
-static void backup_take_page(void *context, const struct result *result)
-{
-    static struct crdt_object object;
-    struct backup *backup = context;
-
-    for (uint32_t i = 0; i < result->scan.item_count; i++) {
-        const struct result_item *item = &result->scan.items[i];
-
-        ensure(crdt_object_decode(item->object, &object) == STATUS_OK);
-        if (!chunk_name_of_row(item->key) || crdt_object_live_count(&object) > 0)
-            backup_append(&backup->rows, &(struct row){item->ns, item->key, item->object});
-    }
-    backup->is_complete = !result->scan.is_truncated;
-    backup->partition = result->scan.partition;
-    backup->after_size = result->scan.is_truncated ? result->scan.next.size : 0;
-    if (backup->after_size > 0)
-        memcpy(backup->after, result->scan.next.data, backup->after_size);
-}
-
-/* Sends a request until it succeeds. False: it never did. */
-static bool backup_call(struct sim *sim, const struct op *op, upkeep_take *take, void *context)
-{
-    enum status status = STATUS_OK;
+    struct sim *sim = backup->sim;
+    enum status status = STATUS_CLOSED;
 
     for (uint32_t i = 0; i < TRIES && !sim->failure[0]; i++) {
-        status = upkeep_call(upkeep_entry(sim), op, take, context);
-        if (status == STATUS_OK)
-            return true;
+        status = upkeep_call(upkeep_entry(sim), op, take, backup);
+        if (status == STATUS_OK || (status == STATUS_MISSING && op->kind == OP_GET))
+            return status;
         upkeep_wait(sim, INSTANT_MS(500));
     }
-    sim_fail(sim, "U5: the %s fails: %s", take ? "backup" : "restore", status_text(status));
-    return false;
+    sim_fail(sim, "U5: an op of kind %d fails in a backup or a restore: %s", (int)op->kind,
+             status_text(status));
+    return status;
 }
 
-static bool backup_read(struct sim *sim, struct backup *backup)
+static void backup_resume(void *context, const struct result *result)
 {
-    while (!backup->is_complete) {
-        struct op op = {.kind = OP_SCAN,
-                        .scan.is_onward = true,
-                        .scan.limit = BATCH_ROWS,
-                        .scan.partition = backup->partition,
-                        .scan.after = slice_of(backup->after, backup->after_size)};
+    struct backup *backup = context;
 
-        if (!backup_call(sim, &op, backup_take_page, backup))
-            return false;
+    backup->flow->now_ms = upkeep_wall_ms(backup->sim);
+    backup->has_op = flow_resume(&backup->flow->flow, result, 0);
+}
+
+/* Runs the next op of the flow. */
+static void backup_step(struct backup *backup)
+{
+    struct op op = backup->flow->flow.op;
+    enum status status;
+
+    if (op.kind == OP_SCAN && op.scan.is_onward)
+        op.scan.limit = BATCH_ROWS;
+    status = backup_call(backup, &op, backup_resume);
+    if (status != STATUS_OK)
+        backup_resume(backup, &(struct result){.kind = op.kind, .status = status});
+    if (backup->flow->outcome != BACKUP_OK)
+        sim_fail(backup->sim, "U5: a backup or a restore ends with the outcome %d, about %.*s",
+                 (int)backup->flow->outcome, (int)backup->flow->subject.name.size,
+                 (const char *)backup->flow->subject.name.data);
+}
+
+/* --- taking the backup */
+
+static bool backup_put(void *context, struct slice block)
+{
+    return buffer_append(&((struct backup *)context)->rows, block.data, block.size);
+}
+
+static void backup_take_snapshot(void *context, const struct result *result)
+{
+    ((struct backup *)context)->snapshot.at = result->revision;
+}
+
+static void backup_step_snapshot(struct backup *backup, unsigned step)
+{
+    struct op op = {.kind = OP_SNAPSHOT, .snapshot = backup->snapshot.snapshot};
+
+    op.snapshot.step = step;
+    (void)backup_call(backup, &op, step == SNAPSHOT_OPEN ? backup_take_snapshot : NULL);
+}
+
+/* Replaces chunks that the scan may not have reached, and gives the cluster time to delete them. */
+static void backup_disrupt(struct backup *backup, const struct backup_save *save)
+{
+    struct sim *sim = backup->sim;
+    struct upkeep *upkeep = sim->state;
+
+    if (backup->disruptions == 0 ||
+        !prng_chance(&upkeep->rng, 1, save->collection.root.size > 0 ? 2 : 6))
+        return;
+    backup->disruptions--;
+    upkeep_require(sim, ACTION_DELETE, backup->busy_lists);
+    upkeep_require(sim, ACTION_WRITE, backup->busy_lists);
+    upkeep_file_write(sim, &backup->file);
+    upkeep_wait(sim, prng_below(&upkeep->rng, INSTANT_S(8)));
+    upkeep_file_collect(sim);
+    if (save->snapshot)
+        backup_step_snapshot(backup, SNAPSHOT_RENEW);
+}
+
+static void backup_take(struct backup *backup)
+{
+    struct sim *sim = backup->sim;
+    struct upkeep *upkeep = sim->state;
+    struct backup_save save = {.base.flow.context = backup, .put = backup_put};
+
+    if (prng_chance(&upkeep->rng, 1, 3)) {
+        backup->snapshot.snapshot.id = prng_next(&upkeep->rng) | 1;
+        backup_step_snapshot(backup, SNAPSHOT_OPEN);
     }
-    return true;
+    save.snapshot = backup->snapshot.at;
+    backup->flow = &save.base;
+    for (backup->has_op = backup_save_start(&save); backup->has_op && !sim->failure[0];) {
+        backup_disrupt(backup, &save);
+        backup_step(backup);
+    }
+    if (save.incomplete > 0)
+        sim_fail(sim, "U5: a backup reports an incomplete file");
+    if (save.snapshot)
+        backup_step_snapshot(backup, SNAPSHOT_CLOSE);
+    backup_save_close(&save);
 }
 
-/* --- restoring */
-
-struct backup_chunks {
-    const struct backup *backup;
-    bool is_missing;
-};
-
-static void backup_find_chunk(void *context, const uint8_t *name)
+static struct reader backup_reader(const struct backup *backup)
 {
-    struct backup_chunks *chunks = context;
-    struct reader in = reader_over(slice_of(chunks->backup->rows.data, chunks->backup->rows.size));
-    struct row row;
+    return reader_over(slice_of(backup->rows.data, backup->rows.size));
+}
 
-    while (row_read(&in, &row) == STATUS_OK)
+static void backup_require_chunk(void *context, const uint8_t *name)
+{
+    const struct backup *backup = context;
+    struct reader in = backup_reader(backup);
+
+    for (struct row row; row_read(&in, &row) == STATUS_OK;)
         if (chunk_name_of_row(row.name) &&
             memcmp(chunk_name_of_row(row.name), name, CHUNK_NAME_SIZE) == 0)
             return;
-    chunks->is_missing = true;
+    sim_fail(backup->sim, "U5: a backup lacks a chunk of a list");
 }
 
-/* Returns whether the archive has all chunks of a row. The command-line tool reads a list again if
- * a writer replaced chunks during the backup; the simulated operator leaves that list out. */
-static bool backup_is_whole(const struct backup *backup, const struct row *row)
-{
-    static struct crdt_object object;
-    struct backup_chunks chunks = {.backup = backup};
+/* --- restoring it */
 
-    ensure(crdt_object_decode(row->object, &object) == STATUS_OK);
-    if (object.value_count == 1 && object.values[0].kind == CRDT_REDIS)
-        redis_list_chunks(object.values[0].body, backup_find_chunk, &chunks);
-    return !chunks.is_missing;
+static void backup_survey(struct backup *backup, struct backup_restore *restore)
+{
+    struct reader in = backup_reader(backup);
+
+    for (struct row row; row_read(&in, &row) == STATUS_OK;) {
+        (void)backup_restore_survey(restore, &row);
+        redis_list_chunks(backup_collection_root(row.object), backup_require_chunk, backup);
+    }
+    if (backup_restore_incomplete(restore) > 0)
+        sim_fail(backup->sim, "U5: a backup lacks a chunk of a file");
 }
 
-static void backup_rename_chunk(void *context, const uint8_t *name)
+static void backup_drive_restore(struct backup *backup, bool has_op)
 {
-    struct backup *backup = context;
-    uint8_t *actor = backup->rows.data + (name - backup->rows.data);
+    struct upkeep *upkeep = backup->sim->state;
 
-    bytes_store_u64(actor, bytes_load_u64(actor) ^ backup->salt);
-}
-
-/* Like the command-line tool, it gives chunks new names: the old ones may be queued for deletion.
- */
-static void backup_rename_chunks(struct backup *backup)
-{
-    static struct crdt_object object;
-    struct reader in = reader_over(slice_of(backup->rows.data, backup->rows.size));
-    struct row row;
-
-    while (row_read(&in, &row) == STATUS_OK) {
-        ensure(crdt_object_decode(row.object, &object) == STATUS_OK);
-        if (chunk_name_of_row(row.name))
-            backup_rename_chunk(backup, chunk_name_of_row(row.name));
-        else if (object.value_count == 1 && object.values[0].kind == CRDT_REDIS)
-            redis_list_chunks(object.values[0].body, backup_rename_chunk, backup);
+    for (backup->has_op = has_op; backup->has_op && !backup->sim->failure[0];) {
+        if (prng_chance(&upkeep->rng, 1, 12))
+            upkeep_file_collect(backup->sim);
+        backup_step(backup);
     }
 }
 
-/* Restores either the chunks or all other rows. False: a request failed. */
-static bool backup_restore(struct sim *sim, const struct backup *backup, bool are_chunks)
+static void backup_restore(struct backup *backup)
 {
-    struct reader in = reader_over(slice_of(backup->rows.data, backup->rows.size));
-    struct buffer batch;
-    bool is_good = true;
+    struct sim *sim = backup->sim;
+    struct upkeep *upkeep = sim->state;
+    struct backup_restore restore = {.base.now_ms = upkeep_wall_ms(sim),
+                                     .number = prng_next(&upkeep->rng) | 1};
+    struct reader in = backup_reader(backup);
     struct row row;
 
-    buffer_init(&batch, RESTORE_BODY_MAX);
-    while (is_good && reader_left(&in) > 0) {
-        batch.size = 0;
+    backup->flow = &restore.base;
+    backup_restore_open(&restore);
+    backup_survey(backup, &restore);
+    while (reader_left(&in) > 0 && !sim->failure[0]) {
+        size_t start = in.at;
+
         for (uint32_t i = 0; i < BATCH_ROWS && row_read(&in, &row) == STATUS_OK; i++)
-            if (!chunk_name_of_row(row.name) == !are_chunks && backup_is_whole(backup, &row))
-                backup_append(&batch, &row);
-        if (batch.size > 0)
-            is_good = backup_call(
-                sim,
-                &(struct op){.kind = OP_RESTORE, .restore.rows = slice_of(batch.data, batch.size)},
-                NULL, NULL);
+            continue;
+        backup_drive_restore(
+            backup, backup_restore_send(&restore, slice_of(in.data + start, in.at - start)));
     }
-    buffer_close(&batch);
-    return is_good;
+    if (!sim->failure[0])
+        backup_drive_restore(backup, backup_restore_finish(&restore));
+    backup_restore_close(&restore);
 }
 
 /* Records the last acknowledged write of each key in a set. */
@@ -194,15 +229,21 @@ void upkeep_check_restore(struct sim *sim)
     uint32_t idle = KEYS_WORKING & ~KEYS_MORTAL & (uint32_t)prng_next(&upkeep->rng);
     uint32_t deleted = idle & (uint32_t)(prng_next(&upkeep->rng) | prng_next(&upkeep->rng));
     uint32_t held = upkeep->held, expected[UPKEEP_KEYS] = {0}, archived[UPKEEP_KEYS];
-    struct backup backup = {.salt = prng_next(&upkeep->rng)};
-    bool is_read;
+    bool keeps_file = prng_chance(&upkeep->rng, 1, 3);
+    struct backup backup = {.sim = sim,
+                            .rows.max = ARCHIVE_MAX,
+                            .busy_lists = KEYS_WORKING & KEYS_LISTS & ~idle,
+                            .disruptions = 3};
 
     upkeep->held |= idle;
     upkeep_require(sim, ACTION_WRITE, idle);
     backup_expect(upkeep, idle, expected);
-    buffer_init(&backup.rows, ARCHIVE_MAX);
-    is_read = backup_read(sim, &backup);
-    backup_rename_chunks(&backup);
+    upkeep_file_write(sim, &backup.file);
+    backup_take(&backup);
+    if (!keeps_file)
+        upkeep_file_delete(sim, &backup.file);
+    else if (prng_chance(&upkeep->rng, 1, 2))
+        upkeep_file_write(sim, &backup.file);
     for (uint32_t key = 0; key < UPKEEP_KEYS; key++)
         archived[key] = upkeep->keys[key].count;
     upkeep_require(sim, ACTION_DELETE, deleted);
@@ -214,8 +255,11 @@ void upkeep_check_restore(struct sim *sim)
     for (uint32_t key = 0; key < UPKEEP_KEYS; key++)
         upkeep->keys[key].archived = archived[key];
     upkeep->has_restored = true;
-    if (is_read && backup_restore(sim, &backup, true) && backup_restore(sim, &backup, false))
-        backup_compare(sim, idle, deleted, expected);
+    backup_restore(&backup);
+    backup_compare(sim, idle, deleted, expected);
+    upkeep_file_collect(sim);
+    upkeep_file_require(sim, &backup.file, keeps_file ? backup.file.version : 1);
+    upkeep_file_discard(sim, &backup.file);
     buffer_close(&backup.rows);
     upkeep->held = held;
 }
