@@ -107,7 +107,6 @@ static void offer_keys(const struct wish *wish)
 {
     const char *slash = strchr(wish->begin, '/');
     char path[CLI_URL_MAX], word[2048];
-    struct writer out = writer_over(path, sizeof(path) - 1);
     json_t *json, *item;
     size_t at;
 
@@ -115,12 +114,9 @@ static void offer_keys(const struct wish *wish)
         offer_namespaces(wish, "/");
         return;
     }
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, slice_of(wish->begin, (size_t)(slash - wish->begin)), false);
-    write_slice(&out, slice_text("?limit=" KEYS_MAX "&prefix="));
-    cli_escape(&out, slice_text(slash + 1), false);
-    path[out.size] = 0;
-    if (out.is_full)
+    cli_url(path, "/v1/kv/", slice_of(wish->begin, (size_t)(slash - wish->begin)));
+    cli_url_add(path, "?limit=" KEYS_MAX "&prefix=", slice_text(slash + 1));
+    if (cli_url_is_full(path))
         return;
     json = names_ask(wish, path);
     json_array_foreach(json_object_get(json, "items"), at, item)

@@ -75,34 +75,6 @@ unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_M
     return count;
 }
 
-void cli_escape(struct writer *out, struct slice text, bool is_path)
-{
-    static const char digits[] = "0123456789ABCDEF";
-
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t c = text.data[i];
-        bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                        (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~' ||
-                        (is_path && c == '/');
-
-        if (is_plain) {
-            write_u8(out, c);
-        } else {
-            write_u8(out, '%');
-            write_u8(out, (uint8_t)digits[c >> 4]);
-            write_u8(out, (uint8_t)digits[c & 15]);
-        }
-    }
-}
-
-void cli_query_add(struct writer *out, const char *label, struct slice value)
-{
-    if (value.size == 0)
-        return;
-    write_slice(out, slice_text(label));
-    cli_escape(out, value, false);
-}
-
 /* What the callbacks of one request know. */
 struct http_call {
     CURL *curl;

@@ -3,23 +3,17 @@
 
 static void pages_fetch(const struct cli *cli, struct cli_pages *pages, const char *next)
 {
-    char path[CLI_URL_MAX] = "";
-    struct writer out = writer_over(path, sizeof(path) - 1);
+    char path[CLI_URL_MAX];
     struct cli_reply reply = {0};
 
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, slice_text(pages->ns), false);
-    write_slice(&out, slice_text("?limit=1000&prefix="));
-    cli_escape(&out, slice_text(pages->prefix), false);
-    if (next) {
-        write_slice(&out, slice_text("&next="));
-        cli_escape(&out, slice_text(next), false);
-    }
+    cli_url(path, "/v1/kv/", slice_text(pages->ns));
+    cli_url_add(path, "?limit=1000&prefix=", slice_text(pages->prefix));
+    cli_url_param(path, "next", next);
     json_decref(pages->page);
     pages->page = NULL;
     pages->at = 0;
-    pages->code = out.is_full ? cli_fail(CLI_USAGE, NULL, "the prefix is too long")
-                              : cli_get_json(cli, path, &pages->page, &reply);
+    pages->code = cli_url_is_full(path) ? cli_fail(CLI_USAGE, NULL, "the prefix is too long")
+                                        : cli_get_json(cli, path, &pages->page, &reply);
     cli_reply_close(&reply);
 }
 

@@ -235,6 +235,23 @@ int cli_manual_json(void);
  * lines "word<tab>what it is". */
 void cli_complete(const struct cli *cli);
 
+/* --- paths and queries (cli_url.c) */
+
+/* cli_escape appends `text` percent-escaped for a path (slashes stay) or a query. */
+void cli_escape(struct writer *out, struct slice text, bool is_path);
+/* cli_url writes a route such as "/v1/kv/" and an escaped name. cli_url_key writes ROUTE NS/KEY. */
+void cli_url(char url[CLI_URL_MAX], const char *route, struct slice name);
+void cli_url_key(char url[CLI_URL_MAX], const char *route, struct slice ns, struct slice key);
+/* cli_url_append appends a text as it is. cli_url_add also appends an escaped value, whose slashes
+ * cli_url_add_path keeps. */
+void cli_url_append(char url[CLI_URL_MAX], const char *text);
+void cli_url_add(char url[CLI_URL_MAX], const char *text, struct slice value);
+void cli_url_add_path(char url[CLI_URL_MAX], const char *text, struct slice value);
+/* cli_url_param appends a query parameter after `?` or `&`, unless its value is NULL. */
+void cli_url_param(char url[CLI_URL_MAX], const char *name, const char *value);
+/* cli_url_is_full returns whether any of these has run out of space. */
+bool cli_url_is_full(const char url[CLI_URL_MAX]);
+
 /* --- HTTP (cli_http.c) */
 
 /* Where a peer listens: the base of its URLs, and a socket for unix: addresses. */
@@ -284,10 +301,6 @@ unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_M
 /* cli_secure_addresses prefixes https:// to each address without a scheme at which TLS is served,
  * if a CA is configured. The result is stored in `buffer` or is `cli->addresses` itself. */
 const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX]);
-/* cli_escape appends `text` percent-escaped for a path (slashes stay) or a query. */
-void cli_escape(struct writer *out, struct slice text, bool is_path);
-/* cli_query_add appends `label`, such as "&ns=", and the escaped value, unless that is empty. */
-void cli_query_add(struct writer *out, const char *label, struct slice value);
 /* cli_trust tells whom a connection with https trusts, and who we are. */
 void cli_trust(const struct cli *cli, CURL *curl);
 /* cli_trust_hint returns advice for a failure caused by a certificate, and NULL for any other. */

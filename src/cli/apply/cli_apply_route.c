@@ -9,15 +9,6 @@
 
 #define MATCH_MAX 600 /* bytes: a host and a path */
 
-static void route_url(const char *id, char url[CLI_URL_MAX])
-{
-    struct writer out = writer_over(url, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/routes/"));
-    cli_escape(&out, slice_text(id), false);
-    url[out.size] = 0;
-}
-
 /* Writes the requests that a route matches, as "shop.example/api" or "tcp-5432". */
 static const char *route_match(const json_t *route, char text[MATCH_MAX])
 {
@@ -122,7 +113,7 @@ int cli_apply_route_compare(const struct apply *apply, struct apply_entry *entry
     char url[CLI_URL_MAX];
     int code;
 
-    route_url(entry->id, url);
+    cli_url(url, "/v1/routes/", slice_text(entry->id));
     entry->before = json_incref(json_object_get(apply->routes, entry->id));
     code = cli_apply_passwords(apply, entry);
     code = code == CLI_DONE ? cli_apply_validate(apply, entry, url, &entry->after) : code;
@@ -207,7 +198,7 @@ int cli_apply_route_put(const struct apply *apply, const struct apply_entry *ent
     struct cli_reply reply;
     int code;
 
-    route_url(entry->id, url);
+    cli_url(url, "/v1/routes/", slice_text(entry->id));
     code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
     if (code == CLI_DONE && reply.status >= 300)
         code = cli_problem(apply->cli, &reply);
@@ -224,7 +215,7 @@ int cli_apply_route_remove(const struct apply *apply, const char *id)
 
     if (!route)
         return CLI_DONE;
-    route_url(id, url);
+    cli_url(url, "/v1/routes/", slice_text(id));
     code = cli_ask(apply->cli, &(struct cli_request){.method = "DELETE", .path = url}, &reply);
     if (code == CLI_DONE && reply.status >= 300 && reply.status != 404)
         code = cli_problem(apply->cli, &reply);

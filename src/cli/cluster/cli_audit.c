@@ -7,30 +7,20 @@ static const struct cli_column audit_columns[] = {
     {"COUNT", "count", true}, {"LISTENER", "listener", false}, {"PEER", "peer", false},
     {"LAST", "last", false}};
 
-static void audit_param(struct writer *path, const char *name, const char *value)
-{
-    if (!value)
-        return;
-    write_slice(path, slice_text(name));
-    cli_escape(path, slice_text(value), false);
-}
-
 /* Appends the page after the one in `page`, or the first if that is NULL, and replaces `page`. */
 static int audit_read(const struct cli *cli, json_t **page, json_t *entries)
 {
-    char text[CLI_URL_MAX] = "", patience[CLI_PATIENCE_MAX];
-    struct writer path = writer_over((uint8_t *)text, sizeof text - 1);
+    char path[CLI_URL_MAX] = "/v1/audit?limit=1000", patience[CLI_PATIENCE_MAX];
     struct cli_reply reply;
     int code;
 
-    write_slice(&path, slice_text("/v1/audit?limit=1000"));
-    audit_param(&path, "&since=", cli->options[OPTION_SINCE]);
-    audit_param(&path, "&consistency=", cli->options[OPTION_CONSISTENCY]);
-    audit_param(&path, "&next=", json_string_value(json_object_get(*page, "next")));
-    write_slice(&path, slice_text(cli_patience(cli, '&', patience)));
+    cli_url_param(path, "since", cli->options[OPTION_SINCE]);
+    cli_url_param(path, "consistency", cli->options[OPTION_CONSISTENCY]);
+    cli_url_param(path, "next", json_string_value(json_object_get(*page, "next")));
+    cli_url_append(path, cli_patience(cli, '&', patience));
     json_decref(*page);
     *page = NULL;
-    code = cli_get_json(cli, text, page, &reply);
+    code = cli_get_json(cli, path, page, &reply);
     cli_reply_close(&reply);
     (void)json_array_extend(entries, json_object_get(*page, "entries"));
     return code;

@@ -79,15 +79,12 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
 static json_t *census_page(const struct cli *cli, const char *ns)
 {
     char path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof(path) - 1);
     struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
     struct cli_reply reply;
     json_t *page = NULL;
 
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, slice_text(ns), false);
-    write_slice(&out, slice_text("?limit=1000"));
-    path[out.size] = 0;
+    cli_url(path, "/v1/kv/", slice_text(ns));
+    cli_url_append(path, "?limit=1000");
     if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
         page = cli_reply_parse(&reply);
     cli_reply_close(&reply);

@@ -58,15 +58,12 @@ static bool risk_list(const struct cli *cli, struct forget_risk *risk)
 
     patient.timeout_ms = 35000;
     while (is_good && !is_last) {
-        struct writer out = writer_over(path, sizeof(path) - 1);
         struct cli_reply reply;
         struct reader in;
         struct row row;
 
-        write_slice(&out, slice_text("/v1/backup?timeout=30s&degraded=true"));
-        write_slice(&out, slice_text(next[0] ? "&after=" : ""));
-        cli_escape(&out, slice_text(next), false);
-        path[out.size] = 0;
+        cli_url(path, "/v1/backup?timeout=30s&degraded=true", SLICE_NONE);
+        cli_url_param(path, "after", next[0] ? next : NULL);
         is_good = cli_ask(&patient, &request, &reply) == CLI_DONE && reply.status == 200;
         in = reader_over(slice_of(reply.body.data, reply.body.size));
         while (is_good && row_read(&in, &row) == STATUS_OK)

@@ -310,23 +310,17 @@ int cli_ring_preview(struct cli *cli)
                                                 {"PARTITIONS", "partitions", true},
                                                 {"BYTES", "bytes", true}};
     char path[CLI_URL_MAX] = "/v1/ring/preview?", size[32];
-    struct writer out = writer_over((uint8_t *)path, sizeof(path) - 1);
     struct cli_reply reply;
     json_t *json = NULL;
     int code;
 
-    out.size = strlen(path);
     for (unsigned i = 0; i < cli->argument_count; i++) {
         size_t name = strcspn(cli->arguments[i], "=");
 
-        if (i > 0)
-            write_u8(&out, '&');
-        write_bytes(&out, cli->arguments[i], name);
-        write_u8(&out, '=');
-        cli_escape(&out, slice_text(cli->arguments[i] + name + (cli->arguments[i][name] != 0)),
-                   false);
+        cli_url_add(path, i > 0 ? "&" : "", slice_of(cli->arguments[i], name));
+        cli_url_add(path, "=",
+                    slice_text(cli->arguments[i] + name + (cli->arguments[i][name] != 0)));
     }
-    path[out.size] = 0;
     code = cli_get_json(cli, path, &json, &reply);
     if (code == CLI_DONE && cli->is_json) {
         code = cli_put_body(&reply);

@@ -70,12 +70,9 @@ int cli_routes(struct cli *cli)
 /* "/v1/routes/ID" */
 static int route_path(struct slice id, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/routes/"));
-    cli_escape(&out, id, false);
-    path[out.size] = 0;
-    return id.size > 0 && !out.is_full ? CLI_DONE : cli_fail(CLI_USAGE, NULL, "invalid route id");
+    cli_url(path, "/v1/routes/", id);
+    return id.size > 0 && !cli_url_is_full(path) ? CLI_DONE
+                                                 : cli_fail(CLI_USAGE, NULL, "invalid route id");
 }
 
 /* "shop.example", "shop.example-api", "any" */

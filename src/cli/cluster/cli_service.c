@@ -212,7 +212,6 @@ static int service_find(const struct cli *cli, const char *what, char path[CLI_U
 {
     const char *given = cli->arguments[0], *mark = strrchr(given, '@');
     struct slice id = slice_of(given, mark ? (size_t)(mark - given) : strlen(given));
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct cli_reply reply;
     json_t *json = NULL;
     int code = cli_get_json(cli, "/v1/services", &json, &reply);
@@ -225,16 +224,10 @@ static int service_find(const struct cli *cli, const char *what, char path[CLI_U
     else if (code == CLI_DONE && !is_clear)
         code =
             cli_fail(CLI_CONFLICT, CLI_SAY_PEER, "several services have an instance \"%s\"", given);
-    write_slice(&out, slice_text("/v1/services/"));
-    cli_escape(&out, slice_text(name ? name : ""), false);
-    write_u8(&out, '/');
-    cli_escape(&out, id, false);
-    write_slice(&out, slice_text(what));
-    if (mark) {
-        write_slice(&out, slice_text(strchr(what, '?') ? "&peer=" : "?peer="));
-        cli_escape(&out, slice_text(mark + 1), false);
-    }
-    path[out.size] = 0;
+    cli_url(path, "/v1/services/", slice_text(name ? name : ""));
+    cli_url_add(path, "/", id);
+    cli_url_append(path, what);
+    cli_url_param(path, "peer", mark ? mark + 1 : NULL);
     json_decref(json);
     cli_reply_close(&reply);
     return code;
@@ -543,7 +536,6 @@ int cli_service_add(struct cli *cli)
     char path[CLI_URL_MAX], made[300], done[400];
     struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     int code = cli_service_path(cli->arguments[0], path);
-    struct writer out = writer_over(path, sizeof(path) - 1);
     json_t *body = json_object(), *added = NULL;
     char *text;
 
@@ -552,10 +544,8 @@ int cli_service_add(struct cli *cli)
     if (code == CLI_DONE && !id && !cli_is_ascii(made))
         code = cli_fail(CLI_USAGE, NULL, "an instance id must be ASCII: specify one with --id");
     id = id ? id : made;
-    out.size = code == CLI_DONE ? strlen(path) : 0;
-    write_u8(&out, '/');
-    cli_escape(&out, slice_text(id), false);
-    path[out.size] = 0;
+    if (code == CLI_DONE)
+        cli_url_add(path, "/", slice_text(id));
     service_option(cli, body, OPTION_PORT, "port");
     service_option(cli, body, OPTION_ADDRESS, "address");
     service_option(cli, body, OPTION_WEIGHT, "weight");

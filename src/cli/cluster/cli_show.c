@@ -436,22 +436,18 @@ int cli_version(struct cli *cli)
 
 static int lookup_path(const struct cli *cli, const char *route, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct slice ns, key;
 
     if (!cli_split_key(cli->arguments[0], &ns, &key))
         return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
                         cli->arguments[0]);
-    write_slice(&out, slice_text(route));
-    write_slice(&out, slice_text("?ns="));
-    cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("&key="));
-    cli_escape(&out, key, false);
+    cli_url(path, route, SLICE_NONE);
+    cli_url_add(path, "?ns=", ns);
+    cli_url_add(path, "&key=", key);
     if (cli->options[OPTION_VERIFY])
-        write_slice(&out, slice_text("&verify=true"));
-    if (out.is_full)
+        cli_url_append(path, "&verify=true");
+    if (cli_url_is_full(path))
         return cli_fail(CLI_USAGE, NULL, "the key is too long");
-    path[out.size] = 0;
     return CLI_DONE;
 }
 

@@ -102,18 +102,14 @@ static int list_namespace(const struct cli *cli, const char *what, json_t *rows)
         return cli_fail(CLI_USAGE, NULL, "expected NS[/PREFIX], got \"%s\"", what);
     snprintf(ns, sizeof(ns), "%.*s", (int)size, what);
     do {
-        struct writer out = writer_over(path, sizeof(path) - 1);
         struct cli_reply reply;
         json_t *page, *item;
         const char *cursor;
 
-        write_slice(&out, slice_text("/v1/kv/"));
-        cli_escape(&out, slice_text(ns), false);
-        write_slice(&out, slice_text("?values=true&prefix=" CRON_PREFIX));
-        cli_escape(&out, slice_text(what + size + (what[size] == '/')), false);
-        write_slice(&out, slice_text(next[0] ? "&next=" : ""));
-        cli_escape(&out, slice_text(next), false);
-        path[out.size] = 0;
+        cli_url(path, "/v1/kv/", slice_text(ns));
+        cli_url_add(path, "?values=true&prefix=" CRON_PREFIX,
+                    slice_text(what + size + (what[size] == '/')));
+        cli_url_param(path, "next", next[0] ? next : NULL);
         code = cli_get_json(cli, path, &page, &reply);
         json_array_foreach(json_object_get(page, "items"), i, item)
         {

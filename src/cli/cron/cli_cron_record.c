@@ -17,7 +17,6 @@ static const char *const state_names[] = {[CRON_RUNNING] = "running",
 
 int cron_record_path(const char *name, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     const char *suffix = strrchr(name, '.');
     struct slice ns, key;
 
@@ -28,11 +27,8 @@ int cron_record_path(const char *name, char path[CLI_URL_MAX])
         return cli_fail(CLI_USAGE, NULL,
                         "NS/NAME must be printable text of at most 255 bytes, and must not end "
                         "with " CRON_LOCK_SUFFIX);
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("/" CRON_PREFIX));
-    cli_escape(&out, key, true);
-    path[out.size] = 0;
+    cli_url(path, "/v1/kv/", ns);
+    cli_url_add_path(path, "/" CRON_PREFIX, key);
     return CLI_DONE;
 }
 

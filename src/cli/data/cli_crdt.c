@@ -8,30 +8,21 @@
 /* /v1/crdt/NS/KEY, a query behind it. */
 static int crdt_path(const struct cli *cli, const char *query, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct slice ns, key;
-    const char *consistency = cli->options[OPTION_CONSISTENCY];
 
     if (!cli_split_key(cli->arguments[0], &ns, &key))
         return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
                         cli->arguments[0]);
-    write_slice(&out, slice_text("/v1/crdt/"));
-    cli_escape(&out, ns, false);
-    write_u8(&out, '/');
-    cli_escape(&out, key, true);
+    cli_url_key(path, "/v1/crdt/", ns, key);
     if (query)
-        write_slice(&out, slice_text(query));
-    if (consistency) {
-        write_slice(&out, slice_text(query ? "&consistency=" : "?consistency="));
-        cli_escape(&out, slice_text(consistency), false);
-    }
+        cli_url_append(path, query);
+    cli_url_param(path, "consistency", cli->options[OPTION_CONSISTENCY]);
     if (cli->options[OPTION_AT]) {
-        write_slice(&out, slice_text(query || consistency ? "&at=" : "?at="));
-        write_slice(&out, slice_text(cli->options[OPTION_AT]));
+        cli_url_append(path, strchr(path, '?') ? "&at=" : "?at=");
+        cli_url_append(path, cli->options[OPTION_AT]);
     }
-    if (out.is_full)
+    if (cli_url_is_full(path))
         return cli_fail(CLI_USAGE, NULL, "the key is too long");
-    path[out.size] = 0;
     return CLI_DONE;
 }
 

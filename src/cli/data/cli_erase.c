@@ -11,19 +11,14 @@
 /* /v1/kv/NS?confirm=NS&prefix=PREFIX of NS or NS/PREFIX. */
 static int erase_path(const struct cli *cli, bool awaits, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     const char *text = cli->arguments[0];
     struct slice ns = slice_of(text, strcspn(text, "/"));
 
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, ns, false);
-    write_slice(&out, slice_text(awaits ? "?await=true&confirm=" : "?confirm="));
-    cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("&prefix="));
-    cli_escape(&out, slice_text(text + ns.size + (text[ns.size] == '/')), false);
-    if (out.is_full || ns.size == 0)
+    cli_url(path, "/v1/kv/", ns);
+    cli_url_add(path, awaits ? "?await=true&confirm=" : "?confirm=", ns);
+    cli_url_add(path, "&prefix=", slice_text(text + ns.size + (text[ns.size] == '/')));
+    if (cli_url_is_full(path) || ns.size == 0)
         return cli_fail(CLI_USAGE, cli->command->example, "expected NS/PREFIX, got \"%s\"", text);
-    path[out.size] = 0;
     return CLI_DONE;
 }
 
@@ -41,18 +36,14 @@ static int erase_consent(const struct cli *cli)
     const char *text = cli->arguments[0];
     struct slice ns = slice_of(text, strcspn(text, "/"));
     char path[CLI_URL_MAX], room[32];
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct cli_reply reply = {0};
     json_t *page = NULL, *items;
     int code;
 
     if (!cli_is_asked(cli))
         return CLI_DONE;
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("?limit=1000&prefix="));
-    cli_escape(&out, slice_text(text + ns.size + (text[ns.size] == '/')), false);
-    path[out.size] = 0;
+    cli_url(path, "/v1/kv/", ns);
+    cli_url_add(path, "?limit=1000&prefix=", slice_text(text + ns.size + (text[ns.size] == '/')));
     code = cli_get_json(cli, path, &page, &reply);
     items = json_object_get(page, "items");
     if (code == CLI_DONE && json_array_size(items) > 0)

@@ -7,39 +7,22 @@
 #define LOOK_MS 2000 /* that a look before a write may take */
 
 /* Appends ?name=value, or &name=value behind another one, if the option was given. */
-static void kv_param(struct writer *out, const char *name, const char *value, bool *is_first)
-{
-    if (!value)
-        return;
-    write_u8(out, *is_first ? '?' : '&');
-    write_slice(out, slice_text(name));
-    write_u8(out, '=');
-    cli_escape(out, slice_text(value), false);
-    *is_first = false;
-}
-
 int cli_key_route(const struct cli *cli, const char *route, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct slice ns, key;
-    bool is_first = true;
 
     if (!cli_split_key(cli->arguments[0], &ns, &key))
         return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
                         cli->arguments[0]);
-    write_slice(&out, slice_text(route));
-    cli_escape(&out, ns, false);
-    write_u8(&out, '/');
-    cli_escape(&out, key, true);
-    kv_param(&out, "consistency", cli->options[OPTION_CONSISTENCY], &is_first);
-    kv_param(&out, "ttl", cli->options[OPTION_TTL], &is_first);
-    kv_param(&out, "sloppy", cli->options[OPTION_SLOPPY] ? "true" : NULL, &is_first);
-    kv_param(&out, "fence", cli->options[OPTION_FENCE], &is_first);
-    kv_param(&out, "at", cli->options[OPTION_AT], &is_first);
-    kv_param(&out, "version", cli->options[OPTION_VERSION], &is_first);
-    if (out.is_full)
+    cli_url_key(path, route, ns, key);
+    cli_url_param(path, "consistency", cli->options[OPTION_CONSISTENCY]);
+    cli_url_param(path, "ttl", cli->options[OPTION_TTL]);
+    cli_url_param(path, "sloppy", cli->options[OPTION_SLOPPY] ? "true" : NULL);
+    cli_url_param(path, "fence", cli->options[OPTION_FENCE]);
+    cli_url_param(path, "at", cli->options[OPTION_AT]);
+    cli_url_param(path, "version", cli->options[OPTION_VERSION]);
+    if (cli_url_is_full(path))
         return cli_fail(CLI_USAGE, NULL, "the key is too long");
-    path[out.size] = 0;
     return CLI_DONE;
 }
 
@@ -277,37 +260,26 @@ int cli_kv_del(struct cli *cli)
 static int ls_path(const struct cli *cli, unsigned long limit, const char *next,
                    char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
     struct slice ns = slice_text(cli->arguments[0]), prefix;
     char number[40];
 
-    write_slice(&out, slice_text("/v1/kv/"));
     if (!cli_split_key(cli->arguments[0], &ns, &prefix)) {
         ns.size = strcspn(cli->arguments[0], "/");
         prefix = SLICE_NONE;
     }
-    cli_escape(&out, ns, false);
-    snprintf(number, sizeof(number), "?limit=%lu", limit < 1000 ? limit : 1000);
-    write_slice(&out, slice_text(number));
-    if (prefix.size) {
-        write_slice(&out, slice_text("&prefix="));
-        cli_escape(&out, prefix, false);
-    }
-    if (next) {
-        write_slice(&out, slice_text("&next="));
-        cli_escape(&out, slice_text(next), false);
-    }
+    snprintf(number, sizeof(number), "%lu", limit < 1000 ? limit : 1000);
+    cli_url(path, "/v1/kv/", ns);
+    cli_url_param(path, "limit", number);
+    if (prefix.size)
+        cli_url_add(path, "&prefix=", prefix);
+    cli_url_param(path, "next", next);
     if (cli->options[OPTION_AT]) {
-        write_slice(&out, slice_text("&at="));
-        write_slice(&out, slice_text(cli->options[OPTION_AT]));
+        cli_url_append(path, "&at=");
+        cli_url_append(path, cli->options[OPTION_AT]);
     }
-    if (cli->options[OPTION_CONSISTENCY]) {
-        write_slice(&out, slice_text("&consistency="));
-        cli_escape(&out, slice_text(cli->options[OPTION_CONSISTENCY]), false);
-    }
-    if (out.is_full)
+    cli_url_param(path, "consistency", cli->options[OPTION_CONSISTENCY]);
+    if (cli_url_is_full(path))
         return cli_fail(CLI_USAGE, NULL, "the prefix is too long");
-    path[out.size] = 0;
     return CLI_DONE;
 }
 

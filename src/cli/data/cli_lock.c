@@ -77,7 +77,6 @@ int cli_lock_open(struct cli_lock *lock, const struct cli *cli)
 {
     const char *ttl = cli->options[OPTION_TTL], *wait = cli->options[OPTION_WAIT];
     const char *limit = cli->options[OPTION_LIMIT], *words = cli->options[OPTION_WORDS];
-    struct writer out = writer_over(lock->path, sizeof(lock->path) - 1);
     struct slice ns, name;
 
     lock->cli = cli;
@@ -95,13 +94,9 @@ int cli_lock_open(struct cli_lock *lock, const struct cli *cli)
         return cli_fail(
             CLI_USAGE, cli->command->example,
             "--ttl must be from 1s to 7d, --wait at most 7d, and --limit from 1 to 1000");
-    write_slice(&out, slice_text("/v1/locks/"));
-    cli_escape(&out, ns, false);
-    write_u8(&out, '/');
-    cli_escape(&out, name, true);
-    if (out.is_full)
+    cli_url_key(lock->path, "/v1/locks/", ns, name);
+    if (cli_url_is_full(lock->path))
         return cli_fail(CLI_USAGE, NULL, "the name is too long");
-    lock->path[out.size] = 0;
     for (const char *at = cli->addresses; *at;) {
         size_t size = strcspn(at, ",");
 

@@ -167,15 +167,10 @@ static int locks_look(const struct cli *cli, const char *ns, const char *key, js
     struct cli_request request = {.method = "GET"};
     struct cli_reply reply;
     char path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof(path) - 1);
     json_t *json;
     int code;
 
-    write_slice(&out, slice_text("/v1/locks/"));
-    cli_escape(&out, slice_text(ns), false);
-    write_u8(&out, '/');
-    cli_escape(&out, slice_text(key), true);
-    path[out.size] = 0;
+    cli_url_key(path, "/v1/locks/", slice_text(ns), slice_text(key));
     request.path = path;
     code = cli_ask(cli, &request, &reply);
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 409)

@@ -59,7 +59,6 @@ static int rollback_parse(struct rollback *rollback)
     const struct cli *cli = rollback->cli;
     const char *key = cli->options[OPTION_KEY], *to = cli->options[OPTION_TO];
     const char *version = cli->options[OPTION_VERSION], *name;
-    struct writer out = writer_over(rollback->path, CLI_URL_MAX - 1);
     char utc[CLI_TIME_SIZE];
     struct slice ns;
 
@@ -72,9 +71,8 @@ static int rollback_parse(struct rollback *rollback)
     rollback->target = key ? key : cli->arguments[0];
     ns = slice_of(rollback->target, strcspn(rollback->target, "/"));
     name = rollback->target + ns.size + (rollback->target[ns.size] == '/');
-    write_slice(&out, slice_text("/v1/rollback/"));
-    cli_escape(&out, ns, false);
-    if (out.is_full || ns.size == 0 || (key && !name[0]))
+    cli_url(rollback->path, "/v1/rollback/", ns);
+    if (cli_url_is_full(rollback->path) || ns.size == 0 || (key && !name[0]))
         return cli_fail(CLI_USAGE, cli->command->example, "expected %s, got \"%s\"",
                         key ? "NS/KEY" : "NS[/PREFIX]", rollback->target);
     if (to && cli_time(to, utc) != CLI_DONE)

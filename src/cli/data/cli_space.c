@@ -35,13 +35,9 @@ static void space_note_counting(const json_t *shown)
 
 int cli_space_path(const char *name, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/namespaces/"));
-    cli_escape(&out, slice_text(name), false);
-    if (!name[0] || out.is_full)
+    cli_url(path, "/v1/namespaces/", slice_text(name));
+    if (!name[0] || cli_url_is_full(path))
         return cli_fail(CLI_USAGE, NULL, "invalid namespace \"%s\"", name);
-    path[out.size] = 0;
     return CLI_DONE;
 }
 

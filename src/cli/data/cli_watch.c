@@ -64,20 +64,13 @@ static int watch_path(const struct watch *watch, char path[CLI_URL_MAX])
 {
     const char *what = watch->cli->arguments[0], *slash = strchr(what, '/');
     struct slice ns = slice_of(what, slash ? (size_t)(slash - what) : strlen(what));
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
 
-    write_slice(&out, slice_text("/v1/watch/"));
-    cli_escape(&out, ns, false);
-    write_slice(&out, slice_text("?prefix="));
-    cli_escape(&out, slice_text(slash ? slash + 1 : ""), false);
-    if (watch->id[0]) {
-        write_slice(&out, slice_text("&since="));
-        write_slice(&out, slice_text(watch->id));
-    }
-    if (out.is_full || ns.size == 0)
+    cli_url(path, "/v1/watch/", ns);
+    cli_url_add(path, "?prefix=", slice_text(slash ? slash + 1 : ""));
+    cli_url_param(path, "since", watch->id[0] ? watch->id : NULL);
+    if (cli_url_is_full(path) || ns.size == 0)
         return cli_fail(CLI_USAGE, watch->cli->command->example, "expected NS[/PREFIX], got \"%s\"",
                         what);
-    path[out.size] = 0;
     return CLI_DONE;
 }
 

@@ -61,18 +61,8 @@ int cli_file_begin(struct file_client *client, const struct cli *cli, const char
 /* Adds --at or --version to the URL of a read. */
 static void client_select_past(const struct file_client *client, char url[CLI_URL_MAX])
 {
-    const char *values[] = {client->cli->options[OPTION_AT], client->cli->options[OPTION_VERSION]};
-    struct writer out = writer_over((uint8_t *)url, CLI_URL_MAX - 1);
-
-    out.size = strlen(url);
-    for (size_t i = 0; i < 2; i++) {
-        if (!values[i])
-            continue;
-        write_u8(&out, strchr(url, '?') ? '&' : '?');
-        write_slice(&out, slice_text(i == 0 ? "at=" : "version="));
-        cli_escape(&out, slice_text(values[i]), false);
-        url[out.size] = 0;
-    }
+    cli_url_param(url, "at", client->cli->options[OPTION_AT]);
+    cli_url_param(url, "version", client->cli->options[OPTION_VERSION]);
 }
 
 /* Selects the next peer and returns true if the request should be sent there. */

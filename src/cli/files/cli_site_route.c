@@ -13,14 +13,11 @@
 static int route_send(struct site *site, const char *method, const char *id, const char *body)
 {
     char url[CLI_URL_MAX];
-    struct writer out = writer_over(url, sizeof(url) - 1);
     struct cli_request request = {.method = method, .path = url};
     struct cli_reply reply;
     int code;
 
-    write_slice(&out, slice_text("/v1/routes/"));
-    cli_escape(&out, slice_text(id), false);
-    url[out.size] = 0;
+    cli_url(url, "/v1/routes/", slice_text(id));
     if (body) {
         request.body = slice_text(body);
         request.type = "application/json";

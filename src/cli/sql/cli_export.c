@@ -298,14 +298,11 @@ static int export_finish(void *context)
 static int export_check_token(const struct cli *cli, const char *ns)
 {
     char path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof(path) - 1);
     struct cli_reply reply;
     int code;
 
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, slice_text(ns), false);
-    write_slice(&out, slice_text("?limit=1"));
-    path[out.size] = 0;
+    cli_url(path, "/v1/kv/", slice_text(ns));
+    cli_url_append(path, "?limit=1");
     code = cli_ask(cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status == 403)
         code = cli_fail(CLI_PARTIAL, "use a token that may read the whole namespace",

@@ -11,14 +11,9 @@
 
 static int index_path(const struct cli *cli, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/indexes/"));
-    cli_escape(&out, slice_text(cli->arguments[0]), false);
-    write_u8(&out, '/');
-    cli_escape(&out, slice_text(cli->arguments[1]), false);
-    path[out.size] = 0;
-    if (out.is_full || !cli->arguments[0][0] || !cli->arguments[1][0])
+    cli_url(path, "/v1/indexes/", slice_text(cli->arguments[0]));
+    cli_url_add(path, "/", slice_text(cli->arguments[1]));
+    if (cli_url_is_full(path) || !cli->arguments[0][0] || !cli->arguments[1][0])
         return cli_fail(CLI_USAGE, cli->command->example, "expected a namespace and a field");
     return CLI_DONE;
 }

@@ -103,13 +103,10 @@ int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
     int code;
 
     do {
-        struct writer out = writer_over(path, sizeof path - 1);
         struct cli_reply reply;
 
-        write_slice(&out, slice_text("/v1/backup?timeout=30s&ns="));
-        cli_escape(&out, slice_text(job->from), false);
-        cli_query_add(&out, "&after=", slice_text(next));
-        path[out.size] = 0;
+        cli_url(path, "/v1/backup?timeout=30s&ns=", slice_text(job->from));
+        cli_url_param(path, "after", next[0] ? next : NULL);
         code = cli_ask_patiently(cli, &request, &reply);
         job->is_forbidden = reply.status == 403;
         if (code == CLI_DONE && !job->is_forbidden)

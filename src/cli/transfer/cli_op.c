@@ -19,19 +19,21 @@ static json_int_t op_count(const struct cli_exchange *exchange, const char *name
 
 static void op_scan_path(const struct op *op, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
-    char snapshot[32] = "";
+    char digits[17];
+    const char *snapshot = op->scan.is_backup ? digits : NULL;
 
-    if (op->scan.is_backup)
-        snprintf(snapshot, sizeof(snapshot), "&snapshot=%016llx", (unsigned long long)op->at);
-    write_slice(&out, slice_text("/v1/backup?timeout=30s"));
-    write_slice(&out, slice_text(op->scan.is_single_row ? "" : snapshot));
-    write_slice(&out, slice_text(op->ns.data ? "&ns=" : "")); /* the peer refuses an empty name */
-    cli_escape(&out, op->ns, false);
-    cli_query_add(&out, "&after=", op->scan.after);
-    cli_query_add(&out, "&row=", op->key);
-    write_slice(&out, slice_text(op->scan.is_single_row ? snapshot : ""));
-    path[out.size] = 0;
+    snprintf(digits, sizeof(digits), "%016llx", (unsigned long long)op->at);
+    cli_url(path, "/v1/backup?timeout=30s", SLICE_NONE);
+    if (!op->scan.is_single_row)
+        cli_url_param(path, "snapshot", snapshot);
+    if (op->ns.data) /* even an empty name, which the peer refuses */
+        cli_url_add(path, "&ns=", op->ns);
+    if (op->scan.after.size > 0)
+        cli_url_add(path, "&after=", op->scan.after);
+    if (op->scan.is_single_row) {
+        cli_url_add(path, "&row=", op->key);
+        cli_url_param(path, "snapshot", snapshot);
+    }
 }
 
 static int op_scan_rows(struct cli_exchange *exchange)
@@ -108,14 +110,10 @@ static int op_get(const struct cli *cli, const struct op *op, struct cli_exchang
     uint8_t key[KEY_SIZE_MAX];
     char path[CLI_URL_MAX];
     const struct cli_request request = {.method = "HEAD", .path = path, .expected = 404};
-    struct writer out = writer_over(path, sizeof(path) - 1);
     int code;
 
-    cli_query_add(&out, "/v1/kv/", op->ns);
-    write_u8(&out, '/');
-    cli_escape(&out, keyname_key(op->key, key), true);
-    write_slice(&out, slice_text("?consistency=quorum"));
-    path[out.size] = 0;
+    cli_url_key(path, "/v1/kv/", op->ns, keyname_key(op->key, key));
+    cli_url_append(path, "?consistency=quorum");
     code = cli_ask_patiently(cli, &request, &exchange->reply);
     exchange->result.status = exchange->reply.status == 404 ? STATUS_MISSING : STATUS_OK;
     return code;
@@ -127,13 +125,11 @@ static int op_list(const struct cli *cli, const struct op *op, struct cli_exchan
     struct result_list *list = &exchange->result.list;
     uint8_t key[KEY_SIZE_MAX];
     char path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof(path) - 1);
     int code;
 
-    cli_query_add(&out, "/v1/kv/", op->ns);
-    cli_query_add(&out, "?prefix=", keyname_key(op->list.prefix, key));
-    write_slice(&out, slice_text("&limit=1&consistency=quorum"));
-    path[out.size] = 0;
+    cli_url(path, "/v1/kv/", op->ns);
+    cli_url_add(path, "?prefix=", keyname_key(op->list.prefix, key));
+    cli_url_append(path, "&limit=1&consistency=quorum");
     code = cli_ask_patiently(cli, &(struct cli_request){.method = "GET", .path = path},
                              &exchange->reply);
     exchange->json = cli_reply_parse(&exchange->reply);
