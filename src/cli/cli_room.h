@@ -429,8 +429,9 @@ int cli_consent_possible(const struct cli *cli);
 int cli_space_path(const char *name, char path[CLI_URL_MAX]);
 /* cli_space_own makes an object of what a namespace, shown by /v1/namespaces, sets itself. */
 json_t *cli_space_own(const json_t *shown);
-/* cli_space_patch changes the settings that `patch` names; null resets one. If the peer is older or
- * has no quorum, it reads all settings and replaces them. The caller checks and closes `reply`. */
+/* cli_space_patch changes the settings that `patch` names; null resets one. If the cluster has
+ * cells or no quorum, it reads all settings and replaces them. The caller checks and closes
+ * `reply`. */
 int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool is_forced,
                     struct cli_reply *reply);
 
@@ -438,8 +439,8 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
 
 #define CLI_HINT_MAX 700 /* bytes */
 
-/* cli_census_counted returns all namespaces as the peers count them; NULL: this one is too old to
- * tell, or silent. */
+/* cli_census_counted returns all namespaces as the peers count them; NULL if the request
+ * fails. */
 json_t *cli_census_counted(const struct cli *cli);
 /* A listing of keys. The caller sets `ns` and `prefix`, and may set `code` to end it early. */
 struct cli_pages {

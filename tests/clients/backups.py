@@ -248,13 +248,13 @@ def test_a_snapshot_ends_with_its_backup_and_frees_its_rows(a, _):
         assert "snapshot of this backup has ended" in peer.tool(*words, port=port, code=4)
 
 
-def test_only_strong_namespaces_need_a_snapshot_and_an_older_peer_has_none(a, _):
+def test_only_strong_namespaces_need_a_snapshot_and_cells_have_none(a, _):
     a.tool("namespaces", "set", "redis", "conflict=strong")
     a.api("PUT", "/v1/kv/plain/key", b"v")
-    for status, words in ((404, []), (501, []), (None, ["--ns", "plain"])):
+    for status, words in ((501, []), (None, ["--ns", "plain"])):
         with relay(a.http, lambda _, path, status=status: (
                 "snapshot" in path and (status or 403, "Refused"))) as port:
-            assert a.tool("backup", a.folder / "older", *words, port=port)["snapshot"] is None
+            assert a.tool("backup", a.folder / "cells", *words, port=port)["snapshot"] is None
         assert ("is not a snapshot" in a.messages) == bool(status)
 
 

@@ -429,7 +429,7 @@ def test_a_backup_without_a_snapshot_has_whole_files_although_they_change(c):
                 versions[path].append(LARGE[i + 9:2 * MIB] if i else b"small")
                 c.api(path, "PUT", versions[path][1])
             wait_until("the old chunks are deleted", lambda: len(c.keys("moving")) == 16)
-        return request.startswith("/v1/snapshots") and 404
+        return request.startswith("/v1/snapshots") and 501
     with c.relay(change) as port:
         c.tool("backup", c.folder / "moving", "--ns", "moving", port=port)
     assert len(versions[paths[0]]) == 2
@@ -538,19 +538,6 @@ def test_a_backup_and_a_restore_fail_over_if_a_peer_closes_the_connection(c):
         c.s3.delete_bucket(Bucket="dropped")
         run(text, "restore", backup)
         assert c.read("dropped", "f") == b"x"
-
-
-def test_a_restore_sends_no_record_to_a_peer_without_files(c):
-    c.api("/v1/files/older/f", "PUT", LARGE[:2 * MIB])
-    c.tool("backup", c.folder / "older", "--ns", "older")
-    bodies = []
-
-    def as_older_peer(request, body):
-        bodies.append(body)
-        return request.startswith(("/v1/s3", "/v1/files")) and 404
-    with c.relay(as_older_peer) as port:
-        assert b"upgrade" in c.tool("restore", c.folder / "older", port=port, code=4).stderr
-    assert not any(b"_files" in body for body in bodies)
 
 
 def test_a_restored_small_file_frees_the_chunks_of_a_large_one(c):

@@ -85,9 +85,6 @@ static int validate_rejected(const struct apply *apply, struct apply_entry *entr
     const char *field = validate_field(entry, detail);
     json_t *fallback = field ? json_object_get(entry->fallbacks, field) : NULL;
 
-    if (!field && strstr(detail, "dry_run"))
-        return cli_fail(CLI_FAILURE, "upgrade it, or use --addr with a newer peer",
-                        "this peer is too old for `gossamer apply`");
     if (field && strstr(detail, "\" must be removed;"))
         return cli_apply_fail(apply, cli_apply_line(entry, field),
                               "unknown key \"%s\" in a %s; the keys are the fields of the API, "

@@ -1,7 +1,7 @@
-/* cli_census.c: which namespaces there are. Peers count them. Those of an older version list only
- * those with settings, but a namespace comes into being with its first key. Pages of a backup name
- * every key's; keys are spread over partitions by their hash, so the first pages of a large store
- * already show all namespaces but the smallest. */
+/* cli_census.c: which namespaces there are. Peers count them, up to a limit. If that count is
+ * truncated or fails, the pages of a backup name every key's namespace. Keys are spread over
+ * partitions by their hash, so the first pages of a large store already show all namespaces but the
+ * smallest. */
 #include "cli_room.h"
 
 #include <stdio.h>

@@ -48,7 +48,7 @@ static void risk_add(struct forget_risk *risk, const struct row *row)
     json_decref(key);
 }
 
-/* Reads the degraded partitions from their survivors. A peer of an older version cannot. */
+/* Reads the degraded partitions from their survivors. It returns false if that fails. */
 static bool risk_list(const struct cli *cli, struct forget_risk *risk)
 {
     char path[CLI_URL_MAX], next[CLI_NEXT_MAX] = "";

@@ -175,7 +175,7 @@ static json_t *route_body(const struct cli *cli)
 
     if (body)
         (void)json_object_set_new(body, "sticky", json_boolean(cli->options[OPTION_STICKY]));
-    if (body && cli->options[OPTION_HEDGE]) /* older peers reject the field */
+    if (body && cli->options[OPTION_HEDGE])
         (void)json_object_set_new(body, "hedge", json_true());
     for (unsigned i = 0; body && i < sizeof(fields) / sizeof(fields[0]); i++) {
         const char *said = cli->options[fields[i].option];

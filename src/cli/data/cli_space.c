@@ -88,7 +88,7 @@ static void space_count(const struct cli *cli, json_t *rows)
         fputs(SPACES_NOTE, stderr);
 }
 
-/* Those of peers that do not count. */
+/* Lists them without the peers' counts, which `-o json` omits or which cannot be had. */
 static int space_list_plain(const struct cli *cli)
 {
     struct cli_reply reply;
@@ -332,7 +332,7 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
     code = cli_ask_with_json(cli, "PATCH", url, patch, reply);
     lacks_quorum = reply->status == 503 && reply->body.size > 0 &&
                    memmem(reply->body.data, reply->body.size, "/problems/quorum-", 17);
-    if (code != CLI_DONE || !(lacks_quorum || reply->status == 405 || reply->status == 501))
+    if (code != CLI_DONE || !(lacks_quorum || reply->status == 501))
         return code;
     code = space_read(cli, path, &own);
     if (code != CLI_DONE)

@@ -52,10 +52,6 @@ int cli_site_route_read(struct site *site, bool must_be_free)
         site->is_id_taken |= strcmp(cli_file_text(route, "id"), id) == 0;
         if (is_same && json_object_get(route, "deployment") && !site->route)
             site->route = json_incref(route);
-        else if (is_same && strcmp(cli_file_text(route, "service"), SITE_SERVICE) == 0 &&
-                 !json_object_get(route, "deployment") && code == CLI_DONE)
-            code = cli_fail(CLI_FAILURE, "upgrade it, or use another peer",
-                            "this peer runs a version without sites");
         else if (must_be_free && code == CLI_DONE &&
                  (is_same || strcmp(cli_file_text(route, "id"), id) == 0))
             code = cli_fail(CLI_CONFLICT, "remove it with `gossamer route rm ID`",

@@ -168,10 +168,10 @@ static int backup_create(struct backup *backup, const json_t *header)
 
     plan->cluster = json_string_value(json_object_get(header, "founding_id"));
     if (!plan->cluster && backup->cli->options[OPTION_KEEP])
-        return cli_fail(CLI_CONFLICT, "upgrade the peer, or omit --keep",
+        return cli_fail(CLI_CONFLICT, "wait until the peer has joined, or omit --keep",
                         "the peer does not report which cluster it belongs to, so --keep could "
                         "delete the backups of another one");
-    if (!plan->cluster) /* an older peer */
+    if (!plan->cluster) /* the peer has no cluster yet */
         plan->cluster = cli_text(header, "cluster_id", text);
     plan->ns = backup->cli->options[OPTION_NS];
     plan->key = backup->key.bytes;

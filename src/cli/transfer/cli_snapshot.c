@@ -91,14 +91,13 @@ static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_r
     int code = CLI_DONE;
 
     snapshot->has_clock_error = type && strstr(type, "future-time");
-    if (reply->status == 404 || reply->status == 501 || snapshot->has_clock_error) {
+    if (reply->status == 501 || snapshot->has_clock_error) {
         snapshot->is_refused = true;
         cli_snapshot_close(snapshot);
         fprintf(stderr,
                 "warning: this backup is not a snapshot, and may contain part of a transaction: "
                 "%s\n",
-                reply->status != 404 && detail ? cli_say(detail, text)
-                                               : "the peer runs an older version");
+                detail ? cli_say(detail, text) : "the peer has refused one");
     } else if (reply->status >= 400) {
         code = cli_problem(snapshot->cli, reply);
     } else if (json_unpack(body, "{s:s, s:s}", "snapshot", &at, "time", &time) == 0) {

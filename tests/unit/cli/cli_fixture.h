@@ -152,7 +152,7 @@ static inline void stub_spaces(int fd, const char *method, const char *path, con
 {
     if (strcmp(path, "/v1/namespaces?sizes=true") == 0 && strstr(stub_head, "Bearer counts"))
         stub_json(
-            fd, "200 OK", /* older peers do not count */
+            fd, "200 OK", /* without this token, the count fails */
             "{\"namespaces\":[{\"namespace\":\"app\",\"set\":[\"ttl\"],\"keys\":2,\"bytes\":9},"
             "{\"namespace\":\"n\",\"set\":[],\"keys\":1234,\"bytes\":56789}],"
             "\"counting\":true,\"peers_silent\":0}");
@@ -177,7 +177,7 @@ static inline void stub_spaces(int fd, const char *method, const char *path, con
                   "{\"namespace\":\"app\",\"conflict\":\"lww\",\"ttl\":\"12h\",\"replicas\":3,"
                   "\"consistency\":\"quorum\",\"set\":[\"conflict\",\"ttl\"]}");
     else if (strcmp(path, "/v1/namespaces/app") == 0 && strcmp(method, "PATCH") == 0)
-        stub_json(fd, "405 Method Not Allowed", "{}"); /* as version 0.1.0 does */
+        stub_json(fd, "501 Not Implemented", "{}"); /* as a cluster with cells does */
     else if (strcmp(path, "/v1/namespaces/app") == 0 &&
              (strcmp(method, "DELETE") == 0 ||
               strstr(body, "{\"ttl\":\"12h\",\"consistency\":\"one\"}")))
