@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "jsonscan.h"
+
 #define WRAPPER_DEPTH 3 /* levels of objects that are searched for an array of records */
 #define OBJECTS_FLAGS                                                                              \
     (JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL |         \
@@ -26,103 +28,53 @@ struct objects {
     uint32_t line;      /* of `at` */
     struct slice value; /* the last one, as it was written */
 };
-/* A member of an object as it was written: the name in its quotes, the value. */
-struct member {
-    struct slice name, value;
-};
 
 static bool is_space(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* --- values that jansson has found to be good */
-
-static size_t value_spaces(struct slice text, size_t at)
+/* Returns the offset of the first byte from `at` on that is not white space. */
+static size_t text_skip_spaces(struct slice text, size_t at)
 {
     while (at < text.size && is_space(text.data[at]))
         at++;
     return at;
 }
 
-static size_t value_string(struct slice text, size_t at)
+/* --- values that jansson has found to be valid */
+
+static struct jsonscan value_fields(struct slice object)
+{
+    struct jsonscan fields;
+
+    (void)jsonscan_open(&fields, object, '{');
+    fields.depth_max = JSON_PARSER_MAX_DEPTH;
+    return fields;
+}
+
+/* Returns what is stored of a value, which is never longer than its text. */
+static struct slice value_text(struct cli_records *records, struct slice value)
+{
+    struct slice kept = cli_records_keep(records, value);
+    uint8_t *into = (uint8_t *)(uintptr_t)kept.data;
+
+    if (!into)
+        return kept;
+    if (value.data[0] != '"')
+        return slice_of(into, jsonscan_minify(value, into));
+    return jsonscan_unquote(kept, into); /* in place: the output never overtakes the input */
+}
+
+/* --- the file */
+
+/* Returns the offset after the string that begins at `at`, in a text that has not been checked. */
+static size_t text_skip_string(struct slice text, size_t at)
 {
     for (at++; at < text.size && text.data[at] != '"'; at++)
         at += text.data[at] == '\\';
     return at + 1;
 }
-
-/* Behind the value that begins at `at`. */
-static size_t value_end(struct slice text, size_t at)
-{
-    unsigned depth = 0;
-
-    if (text.data[at] == '"')
-        return value_string(text, at);
-    if (text.data[at] != '{' && text.data[at] != '[') {
-        while (at < text.size && !is_space(text.data[at]) && !strchr(",]}", text.data[at]))
-            at++;
-        return at;
-    }
-    do {
-        uint8_t c = text.data[at];
-
-        depth += c == '{' || c == '[';
-        depth -= c == '}' || c == ']';
-        at = c == '"' ? value_string(text, at) : at + 1;
-    } while (depth > 0 && at < text.size);
-    return at;
-}
-
-/* The member behind `at`, which goes on; false at the end of the object. */
-static bool member_next(struct slice object, size_t *at, struct member *member)
-{
-    size_t from = value_spaces(object, *at + 1), end; /* behind { or , */
-
-    if (from >= object.size || object.data[from] != '"')
-        return false;
-    end = value_end(object, from);
-    member->name = slice_of(object.data + from, end - from);
-    from = value_spaces(object, value_spaces(object, end) + 1);
-    end = value_end(object, from);
-    member->value = slice_of(object.data + from, end - from);
-    *at = value_spaces(object, end);
-    return true;
-}
-
-/* What is stored of a value. */
-static struct slice value_text(struct cli_records *records, struct slice value)
-{
-    struct slice text = SLICE_NONE;
-    size_t size = 0;
-    uint8_t *room;
-
-    if (value.data[0] == '"') {
-        json_t *string = json_loadb((const char *)value.data, value.size,
-                                    JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-
-        if (string)
-            text = cli_records_keep(
-                records, slice_of(json_string_value(string), json_string_length(string)));
-        json_decref(string);
-        return text;
-    }
-    text = cli_records_keep(records, value);
-    room = (uint8_t *)(uintptr_t)text.data;
-    for (size_t at = 0; room && at < value.size;) {
-        size_t end = value.data[at] == '"' ? value_string(value, at) : at + 1;
-
-        if (!is_space(value.data[at])) {
-            memmove(room + size, value.data + at, end - at);
-            size += end - at;
-        }
-        at = end;
-    }
-    text.size = size;
-    return text;
-}
-
-/* --- the file */
 
 /* Overwrites the comments (#, // and block comments) with spaces, keeping their line breaks. */
 static void objects_uncomment(struct cli_source *source)
@@ -138,7 +90,7 @@ static void objects_uncomment(struct cli_source *source)
                                    : NULL;
 
         if (!close && bytes[at] != '#' && !slice_has_prefix(rest, slice_text("//"))) {
-            at = bytes[at] == '"' ? value_string(text, at) : at + 1;
+            at = bytes[at] == '"' ? text_skip_string(text, at) : at + 1;
             continue;
         }
         if (!is_noted)
@@ -176,7 +128,7 @@ static bool objects_skip(struct objects *objects, size_t size)
     struct slice text = objects->source->text;
     size_t from = objects->at;
 
-    objects->at = value_spaces(text, from + size);
+    objects->at = text_skip_spaces(text, from + size);
     objects->line += cli_lines(slice_of(text.data + from, objects->at - from));
     return objects->at < text.size;
 }
@@ -235,9 +187,7 @@ static int objects_record(struct objects *objects, const json_t *object)
     const char *key = options[OPTION_KEY] ? options[OPTION_KEY] : "key";
     const char *value = options[OPTION_VALUE];
     struct cli_record found = {0};
-    struct member member;
     char room[200];
-    size_t at = 0;
 
     if (!json_is_object(object))
         return cli_source_fail(objects->source, objects->line,
@@ -251,7 +201,7 @@ static int objects_record(struct objects *objects, const json_t *object)
     value = found.is_binary ? "value_b64" : value;
     found.has_binary_key = !options[OPTION_KEY] && objects_has_base64(object, "key_b64", "key");
     key = found.has_binary_key ? "key_b64" : key;
-    while (member_next(objects->value, &at, &member)) {
+    for (struct jsonscan member = value_fields(objects->value); jsonscan_next(&member);) {
         json_t *name = json_loadb((const char *)member.name.data, member.name.size,
                                   JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 
@@ -278,11 +228,10 @@ static int objects_record(struct objects *objects, const json_t *object)
 /* An object of keys and values. */
 static int objects_pairs(struct objects *objects)
 {
-    struct member member;
+    struct jsonscan member = value_fields(objects->value);
     int code = CLI_DONE;
-    size_t at = 0;
 
-    while (code == CLI_DONE && member_next(objects->value, &at, &member))
+    while (code == CLI_DONE && jsonscan_next(&member))
         code = objects_add(objects, (struct cli_record){.key = member.name, .value = member.value});
     snprintf(objects->source->format, sizeof(objects->source->format),
              "a JSON object of keys and values");
@@ -317,20 +266,18 @@ static int objects_list(struct objects *objects)
 
 /* The fields of an object that may hold the records, as in {"data": [{...}], "count": 1}. */
 struct wrapper {
-    unsigned arrays;     /* arrays of objects */
-    struct member field; /* the first of them, or else a container with a name such as "data" */
+    unsigned arrays;       /* arrays of objects */
+    struct jsonscan field; /* the first of them, or else a container with a name such as "data" */
 };
 
 static void wrapper_find(struct slice object, unsigned depth, struct wrapper *wrapper)
 {
     static const char names[] = "\"data\"items\"records\"results\"rows\"";
-    struct member member;
-    size_t at = 0;
 
-    while (member_next(object, &at, &member)) {
+    for (struct jsonscan member = value_fields(object); jsonscan_next(&member);) {
         uint8_t first = member.value.data[0];
 
-        if (first == '[' && member.value.data[value_spaces(member.value, 1)] == '{') {
+        if (first == '[' && member.value.data[text_skip_spaces(member.value, 1)] == '{') {
             wrapper->field = wrapper->arrays++ == 0 ? member : wrapper->field;
             continue;
         }
