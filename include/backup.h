@@ -207,6 +207,7 @@ struct backup_restore {
     } records;
 };
 
+/* backup_restore_open prepares the survey. */
 void backup_restore_open(struct backup_restore *restore);
 /* backup_restore_selects returns whether the parameters select a row. */
 bool backup_restore_selects(const struct backup_restore *restore, const struct row *row);

@@ -52,21 +52,9 @@ static void offer(const struct wish *wish, const char *word, const char *help)
         printf("%s%s\t%.*s\n", wish->option, word, (int)cli_plain_size(about), help ? help : "");
 }
 
-static json_t *names_ask(const struct wish *wish, const char *path)
-{
-    struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
-    struct cli_reply reply;
-    json_t *json = NULL;
-
-    if (cli_ask(&wish->cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
-    return json;
-}
-
 static void offer_names(const struct wish *wish, const struct name_list *from)
 {
-    json_t *json = names_ask(wish, from->path), *one, *inner;
+    json_t *json = cli_get_quietly(&wish->cli, from->path), *one, *inner;
     size_t at, i;
 
     json_array_foreach(json_object_get(json, from->list), at, one)
@@ -74,14 +62,13 @@ static void offer_names(const struct wish *wish, const struct name_list *from)
         const json_t *name = json_object_get(one, from->member);
 
         if (json_is_string(name))
-            offer(wish, json_string_value(name),
-                  from->help ? json_string_value(json_object_get(one, from->help)) : NULL);
+            offer(wish, json_string_value(name), from->help ? cli_string(one, from->help) : NULL);
         json_array_foreach((json_t *)(uintptr_t)name, i, inner)
         {
-            const char *id = json_string_value(json_object_get(inner, from->help));
+            const char *id = cli_string(inner, from->help);
 
             if (id)
-                offer(wish, id, json_string_value(json_object_get(one, "name")));
+                offer(wish, id, cli_string(one, "name"));
         }
     }
     json_decref(json);
@@ -95,7 +82,7 @@ static void offer_namespaces(const struct wish *wish, const char *end)
 
     json_array_foreach(json_object_get(json, "namespaces"), at, one)
     {
-        const char *name = json_string_value(json_object_get(one, "namespace"));
+        const char *name = cli_string(one, "namespace");
 
         if (name && (size_t)snprintf(word, sizeof(word), "%s%s", name, end) < sizeof(word))
             offer(wish, word, NULL);
@@ -118,10 +105,10 @@ static void offer_keys(const struct wish *wish)
     cli_url_add(path, "?limit=" KEYS_MAX "&prefix=", slice_text(slash + 1));
     if (cli_url_is_full(path))
         return;
-    json = names_ask(wish, path);
+    json = cli_get_quietly(&wish->cli, path);
     json_array_foreach(json_object_get(json, "items"), at, item)
     {
-        const char *key = json_string_value(json_object_get(item, "key"));
+        const char *key = cli_string(item, "key");
 
         if (key && (size_t)snprintf(word, sizeof(word), "%.*s/%s", (int)(slash - wish->begin),
                                     wish->begin, key) < sizeof(word))
@@ -144,7 +131,7 @@ static void offer_files(const struct wish *wish)
     if (cli_file_name_parse(wish->begin, &name))
         return;
     cli_file_list_url(&name, false, "", path);
-    page = names_ask(wish, path);
+    page = cli_get_quietly(&wish->cli, path);
     rows = cli_file_rows(page);
     json_array_foreach(rows, at, row)
     {

@@ -409,7 +409,8 @@ static bool http_goes_on(const struct cli_request *request, const struct cli_rep
            (http_is_lost(outcome) && reply->status == 0 && strcmp(request->method, "GET") == 0);
 }
 
-int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply)
+static int http_ask_any(const struct cli *cli, const struct cli_request *request,
+                        struct cli_reply *reply)
 {
     struct cli_peer peers[CLI_ADDRESSES_MAX];
     unsigned count, at;
@@ -450,20 +451,56 @@ json_t *cli_reply_parse(const struct cli_reply *reply)
 int cli_reply_json(const struct cli_reply *reply, json_t **json)
 {
     *json = cli_reply_parse(reply);
-    return *json ? CLI_DONE
-                 : cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                            "the response is not valid JSON");
+    return *json ? CLI_DONE : cli_not_a_peer("the response is not valid JSON");
+}
+
+int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply)
+{
+    struct cli_request encoded = *request;
+    char *text;
+    int code;
+
+    if (!request->json)
+        return http_ask_any(cli, request, reply);
+    *reply = (struct cli_reply){0};
+    text = json_dumps(request->json, JSON_COMPACT);
+    if (!text)
+        return cli_out_of_memory();
+    encoded.body = slice_text(text);
+    encoded.type = "application/json";
+    code = http_ask_any(cli, &encoded, reply);
+    free(text);
+    return code;
+}
+
+void cli_no_timeout(void *taker, CURL *curl)
+{
+    (void)taker;
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+}
+
+int cli_ask_checked(const struct cli *cli, const struct cli_request *request,
+                    struct cli_reply *reply)
+{
+    int code = cli_ask(cli, request, reply);
+
+    return code == CLI_DONE && reply->status >= 400 && reply->status != request->expected
+               ? cli_problem(cli, reply)
+               : code;
 }
 
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,
                  struct cli_reply *reply)
 {
-    int code = cli_ask(cli, request, reply);
+    struct cli_reply own;
+    int code = cli_ask_checked(cli, request, reply ? reply : &own);
 
     *json = NULL;
-    if (code == CLI_DONE && reply->status >= 400)
-        code = cli_problem(cli, reply);
-    return code == CLI_DONE ? cli_reply_json(reply, json) : code;
+    if (code == CLI_DONE)
+        code = cli_reply_json(reply ? reply : &own, json);
+    if (!reply)
+        cli_reply_close(&own);
+    return code;
 }
 
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply)
@@ -474,15 +511,20 @@ int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct 
 int cli_ask_with_json(const struct cli *cli, const char *method, const char *path,
                       const json_t *body, struct cli_reply *reply)
 {
-    struct cli_request request = {.method = method, .path = path, .type = "application/json"};
-    char *text = json_dumps(body, JSON_COMPACT);
-    int code;
-
     *reply = (struct cli_reply){0};
-    if (!text)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    request.body = slice_text(text);
-    code = cli_ask(cli, &request, reply);
-    free(text);
-    return code;
+    return body ? cli_ask(cli, &(struct cli_request){.method = method, .path = path, .json = body},
+                          reply)
+                : cli_out_of_memory();
+}
+
+json_t *cli_get_quietly(const struct cli *cli, const char *path)
+{
+    const struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
+    struct cli_reply reply;
+    json_t *json = NULL;
+
+    if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
+        json = cli_reply_parse(&reply);
+    cli_reply_close(&reply);
+    return json;
 }

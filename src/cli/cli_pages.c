@@ -4,7 +4,6 @@
 static void pages_fetch(const struct cli *cli, struct cli_pages *pages, const char *next)
 {
     char path[CLI_URL_MAX];
-    struct cli_reply reply = {0};
 
     cli_url(path, "/v1/kv/", slice_text(pages->ns));
     cli_url_add(path, "?limit=1000&prefix=", slice_text(pages->prefix));
@@ -13,15 +12,14 @@ static void pages_fetch(const struct cli *cli, struct cli_pages *pages, const ch
     pages->page = NULL;
     pages->at = 0;
     pages->code = cli_url_is_full(path) ? cli_fail(CLI_USAGE, NULL, "the prefix is too long")
-                                        : cli_get_json(cli, path, &pages->page, &reply);
-    cli_reply_close(&reply);
+                                        : cli_get_json(cli, path, &pages->page, NULL);
 }
 
 json_t *cli_pages_next(const struct cli *cli, struct cli_pages *pages)
 {
     while (pages->code == CLI_DONE) {
         json_t *item = json_array_get(json_object_get(pages->page, "items"), pages->at++);
-        const char *next = json_string_value(json_object_get(pages->page, "next"));
+        const char *next = cli_string(pages->page, "next");
 
         if (item)
             return item;

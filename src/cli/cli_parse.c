@@ -140,6 +140,27 @@ const char *cli_peer_name(const char *text)
     return size >= 4 && strspn(id + 1, "0123456789abcdef") == size ? id + 1 : text;
 }
 
+json_t *cli_comma_list(const char *text)
+{
+    json_t *list = json_array();
+
+    while (text && *text) {
+        size_t size = strcspn(text, ",");
+
+        (void)json_array_append_new(list, json_stringn(text, size));
+        text += size + (text[size] == ',');
+    }
+    return list;
+}
+
+int cli_argument_key(const struct cli *cli, struct slice *ns, struct slice *key)
+{
+    if (cli_split_key(cli->arguments[0], ns, key))
+        return CLI_DONE;
+    return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
+                    cli->arguments[0]);
+}
+
 bool cli_split_key(const char *text, struct slice *ns, struct slice *key)
 {
     const char *slash = strchr(text, '/');

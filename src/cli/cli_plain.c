@@ -35,16 +35,6 @@ static bool plain_is_still(uint32_t code)
            !(code >= 0x2066 && code <= 0x2069) && code != 0xFEFF; /* isolates */
 }
 
-bool cli_is_utf8(struct slice text)
-{
-    uint32_t code;
-
-    for (size_t at = 0, size; at < text.size; at += size)
-        if ((size = plain_char(text.data + at, text.size - at, &code)) == 0)
-            return false;
-    return true;
-}
-
 size_t cli_plain_size(struct slice text)
 {
     size_t at = 0;

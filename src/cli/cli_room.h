@@ -1,4 +1,4 @@
-/* cli_room.h: what the files of this room share. A command is a row of the table in cli_table.def:
+/* cli_room.h: what the files of this room share. A command is a row of the table in cli_commands.c:
  * words, arguments, an example, the options it takes, the function that runs it. */
 #ifndef GOSSAMER_CLI_ROOM_H
 #define GOSSAMER_CLI_ROOM_H
@@ -9,6 +9,7 @@
 
 #include "bytes.h"
 #include "cli.h"
+#include "text.h"
 #include "types.h"
 
 #define CLI_ARGUMENTS_MAX 4096   /* with those of a program that is run */
@@ -220,6 +221,10 @@ bool cli_size(const char *text, unsigned long *bytes);
 const char *cli_peer_name(const char *text);
 /* cli_split_key takes NS/KEY apart; false without a slash or with an empty part. */
 bool cli_split_key(const char *text, struct slice *ns, struct slice *key);
+/* cli_argument_key splits the first argument in this way. CLI_USAGE: it has printed an error. */
+int cli_argument_key(const struct cli *cli, struct slice *ns, struct slice *key);
+/* cli_comma_list returns the parts of "a,b" as an array, which is empty for NULL. */
+json_t *cli_comma_list(const char *text);
 /* cli_option_for describes an option as it applies to one command, or to any if that is NULL. */
 struct cli_option_row cli_option_for(const struct cli_command *command, unsigned option);
 void cli_help_command(const struct cli_command *command);
@@ -264,7 +269,8 @@ struct cli_request {
     const char *method; /* "GET" */
     const char *path;   /* with query, escaped */
     struct slice body;
-    const char *type; /* of the body; NULL: none */
+    const char *type;   /* of the body; NULL: none */
+    const json_t *json; /* cli_ask sends it in place of `body` and `type`; NULL: none */
     const char *context;
     const char *once;     /* Idempotency-Key; NULL: none */
     unsigned first;       /* the address to try first, modulo their number */
@@ -279,7 +285,7 @@ struct cli_request {
     /* Sets further options, such as a streamed body, before the request is sent; may be NULL. */
     void (*prepare)(void *taker, CURL *curl);
     void *taker;
-    long expected;       /* an error status that cli_ask_patiently does not report; 0: none */
+    long expected;       /* an error status that is not reported as a problem; 0: none */
     bool is_quiet;       /* a peer that cannot be reached is no news */
     bool (*stops)(void); /* tells that nobody wants the answer any more; NULL: it is waited for */
 };
@@ -312,9 +318,17 @@ const char *cli_patience(const struct cli *cli, char mark, char room[CLI_PATIENC
 /* cli_ask sends one request to the first address that takes connections. CLI_DONE for any reply;
  * else told already. */
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply);
+/* cli_ask_checked also prints an error response other than request->expected, and returns its exit
+ * code. */
+int cli_ask_checked(const struct cli *cli, const struct cli_request *request,
+                    struct cli_reply *reply);
+/* cli_get_quietly returns the JSON at a path, or NULL if the request fails. It prints no error. */
+json_t *cli_get_quietly(const struct cli *cli, const char *path);
 /* cli_ask_with_json is cli_ask for a request with a JSON body. */
 int cli_ask_with_json(const struct cli *cli, const char *method, const char *path,
                       const json_t *body, struct cli_reply *reply);
+/* cli_no_timeout is a request's `prepare` for a response that may take any time. */
+void cli_no_timeout(void *taker, CURL *curl);
 /* cli_ask_at sends one request to one peer and prints nothing. The caller closes `reply`. */
 CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
                     const struct cli_peer *peer, struct cli_reply *reply);
@@ -326,7 +340,7 @@ void cli_reply_close(struct cli_reply *reply);
 json_t *cli_reply_parse(const struct cli_reply *reply);
 int cli_reply_json(const struct cli_reply *reply, json_t **json);
 /* cli_ask_json sends a request, and either parses the response or prints its error. Free the result
- * with json_decref. cli_get_json does that for a GET of a path. */
+ * with json_decref. cli_get_json does that for a GET of a path. `reply` may be NULL. */
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,
                  struct cli_reply *reply);
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply);
@@ -483,9 +497,6 @@ size_t cli_plain_size(struct slice text);
  * pass. */
 void cli_plain(FILE *out, struct slice text, bool has_lines);
 
-/* cli_is_utf8 returns whether the bytes are valid UTF-8. */
-bool cli_is_utf8(struct slice text);
-
 /* --- base64 (cli_base64.c) */
 
 /* cli_base64_write writes bytes as padded base64. */
@@ -508,6 +519,9 @@ void cli_paint(FILE *out, const char *color, const char *text);
 /* cli_fail prints "error: ..." and "hint: ..." (NULL: none) and returns `code`. */
 int cli_fail(int code, const char *hint, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* These call cli_fail. cli_not_a_peer reports a response that no peer would give. */
+int cli_out_of_memory(void);
+int cli_not_a_peer(const char *message);
 #define CLI_SAY_MAX 2048 /* bytes */
 #define CLI_SAY_TIME "use a duration such as 500ms, 30s, 5m, 12h or 7d"
 /* cli_say writes what the API says in the words of this tool: commands in place of routes. NULL
@@ -537,12 +551,40 @@ int cli_change(const struct cli *cli, const struct cli_request *request, const c
 /* cli_answer sends a request and tells problems. With -o json it shows the body as it came and
  * leaves NULL in `json`, else the parsed answer; free with json_decref. */
 int cli_answer(const struct cli *cli, const struct cli_request *request, json_t **json);
+/* cli_get_answer is cli_answer for a GET of a path. */
+int cli_get_answer(const struct cli *cli, const char *path, json_t **json);
 /* cli_left names the first of {"key", "why"} rows, what a copy has left behind. Returns how many
  * there are. */
 size_t cli_left(const json_t *left);
 /* cli_text returns a member of an object as text for people: "-" when absent; numbers are written
  * into `room`. */
 const char *cli_text(const json_t *object, const char *name, char room[32]);
+
+/* CLI_TEXT is cli_text with a buffer that lasts until the end of the enclosing statement or block.
+ */
+#define CLI_TEXT(object, name) cli_text(object, name, (char[32]){0})
+/* cli_join_strings writes the strings of an array with a separator between them, and returns
+ * `text`. */
+const char *cli_join_strings(const json_t *strings, const char *separator, char *text, size_t size);
+
+/* These return a member of an object, or NULL, 0 or false if it is absent or has another type. */
+static inline const char *cli_string(const json_t *object, const char *name)
+{
+    return json_string_value(json_object_get(object, name));
+}
+
+static inline json_int_t cli_integer(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+static inline bool cli_is_true(const json_t *object, const char *name)
+{
+    return json_is_true(json_object_get(object, name));
+}
+
+/* cli_has_text returns whether cli_text gives this text. */
+bool cli_has_text(const json_t *object, const char *name, const char *text);
 
 /* cli_past sets a time of an object to the present one if it lies a little ahead. A value is
  * stamped by a clock that never goes back, and so begins some seconds ahead after a crash: whoever
@@ -554,6 +596,8 @@ struct cli_column {
     const char *title, *member;
     bool is_number;
 };
+/* The arguments `columns` and `count` for an array. */
+#define COLUMNS(columns) columns, sizeof(columns) / sizeof(columns[0])
 /* cli_table prints an array of objects; at a terminal so that they fit, unless cli_table_whole says
  * otherwise. */
 int cli_table(const json_t *rows, const struct cli_column *columns, unsigned count);
@@ -720,5 +764,7 @@ struct cli_bar {
 void cli_bar_begin(struct cli_bar *bar, const char *what, unsigned long total);
 void cli_bar_show(struct cli_bar *bar, unsigned long done, bool is_end);
 double cli_now_s(void);
+/* cli_sleep_ms pauses, and returns early after a signal. */
+void cli_sleep_ms(int64_t ms);
 
 #endif

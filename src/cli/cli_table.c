@@ -184,7 +184,7 @@ static int table_print(const json_t *rows, const struct cli_column *columns, uns
     struct table_plan plan = {.shown = count, .wrapped = count};
 
     if (!table)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     if (is_fitted)
         plan_make(&plan, rows, columns);
     if (is_fitted)

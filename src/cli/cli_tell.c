@@ -138,15 +138,15 @@ const char *cli_say(const char *text, char room[CLI_SAY_MAX])
 /* What helps at the command line, where the API's own hint speaks of header fields and routes. */
 static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
 {
-    const char *hint = json_string_value(json_object_get(problem, "hint"));
+    const char *hint = cli_string(problem, "hint");
     static const char *const hints[][2] = {
         {"/problems/unauthenticated", "set GOSSAMER_TOKEN, or pass a token file with --token-file"},
         {"/problems/type-mismatch",
          "use `gossamer crdt get NS/KEY` for a counter, set or map, and `gossamer kv get` for a "
          "plain value; `gossamer kv del` deletes any type"},
     };
-    const char *type = json_string_value(json_object_get(problem, "type"));
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    const char *type = cli_string(problem, "type");
+    const char *detail = cli_string(problem, "detail");
 
     if (hint && strstr(hint, "/v1/files/"))
         return "use `gossamer file get`, `gossamer file put` or `gossamer file rm`";
@@ -171,9 +171,9 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
 int cli_problem(const struct cli *cli, const struct cli_reply *reply)
 {
     json_t *problem = cli_reply_parse(reply);
-    const char *title = json_string_value(json_object_get(problem, "title"));
+    const char *title = cli_string(problem, "title");
     char said[2][CLI_SAY_MAX];
-    const char *detail = cli_say(json_string_value(json_object_get(problem, "detail")), said[0]);
+    const char *detail = cli_say(cli_string(problem, "detail"), said[0]);
     const char *hint = problem_hint(problem, said[1]);
     const char *consistency = cli->options[OPTION_CONSISTENCY];
     int code = cli_exit_of_status(reply->status);
@@ -199,6 +199,16 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
         fputs("note: the request may still have been applied; check before you retry\n", stderr);
     json_decref(problem);
     return code;
+}
+
+int cli_out_of_memory(void)
+{
+    return cli_fail(CLI_FAILURE, NULL, "out of memory");
+}
+
+int cli_not_a_peer(const char *message)
+{
+    return cli_fail(CLI_FAILURE, "is this address a Gossamer peer?", "%s", message);
 }
 
 int cli_unwritten(void)
@@ -269,11 +279,9 @@ const char *cli_route_peers(const struct cli *cli, const struct cli_reply *reply
 int cli_change(const struct cli *cli, const struct cli_request *request, const char *done)
 {
     struct cli_reply reply;
-    int code = cli_ask(cli, request, &reply);
+    int code = cli_ask_checked(cli, request, &reply);
 
-    if (code == CLI_DONE && reply.status >= 400)
-        code = cli_problem(cli, &reply);
-    else if (code == CLI_DONE)
+    if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, done);
     cli_reply_close(&reply);
     return code;
@@ -293,6 +301,11 @@ int cli_answer(const struct cli *cli, const struct cli_request *request, json_t 
     return code;
 }
 
+int cli_get_answer(const struct cli *cli, const char *path, json_t **json)
+{
+    return cli_answer(cli, &(struct cli_request){.method = "GET", .path = path}, json);
+}
+
 const char *cli_text(const json_t *object, const char *name, char room[32])
 {
     const json_t *value = json_object_get(object, name);
@@ -310,11 +323,25 @@ const char *cli_text(const json_t *object, const char *name, char room[32])
     return room;
 }
 
+const char *cli_join_strings(const json_t *strings, const char *separator, char *text, size_t size)
+{
+    text[0] = 0;
+    for (size_t i = 0; i < json_array_size(strings); i++)
+        (void)snprintf(text + strlen(text), size - strlen(text), "%s%s", i > 0 ? separator : "",
+                       json_string_value(json_array_get(strings, i)));
+    return text;
+}
+
+bool cli_has_text(const json_t *object, const char *name, const char *text)
+{
+    return strcmp(CLI_TEXT(object, name), text) == 0;
+}
+
 #define STAMP_AHEAD_S 60 /* further ahead a clock is wrong, and people should see that */
 
 void cli_past(json_t *object, const char *name)
 {
-    const char *text = json_string_value(json_object_get(object, name));
+    const char *text = cli_string(object, name);
     time_t now = time(NULL);
     struct tm utc = {0};
     char room[32];
@@ -366,6 +393,11 @@ double cli_now_s(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
+void cli_sleep_ms(int64_t ms)
+{
+    (void)nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
+}
+
 void cli_bar_begin(struct cli_bar *bar, const char *what, unsigned long total)
 {
     *bar = (struct cli_bar){.what = what, .total = total, .is_terminal = isatty(STDERR_FILENO)};
@@ -399,14 +431,11 @@ void cli_bar_show(struct cli_bar *bar, unsigned long done, bool is_end)
 
 size_t cli_left(const json_t *left)
 {
-    char room[2][32];
-
     fflush(stdout);
     for (size_t i = 0; i < json_array_size(left) && i < LEFT_SHOWN; i++) {
         const json_t *row = json_array_get(left, i);
 
-        fprintf(stderr, "skipped: %s: %s\n", cli_text(row, "key", room[0]),
-                cli_text(row, "why", room[1]));
+        fprintf(stderr, "skipped: %s: %s\n", CLI_TEXT(row, "key"), CLI_TEXT(row, "why"));
     }
     return json_array_size(left);
 }

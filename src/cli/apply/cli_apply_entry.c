@@ -57,9 +57,9 @@ unsigned cli_apply_line(const struct apply_entry *entry, const char *field)
 
 const char *cli_apply_text(const struct apply_entry *entry, const char *field)
 {
-    const char *text = json_string_value(json_object_get(entry->fields, field));
+    const char *text = cli_string(entry->fields, field);
 
-    return text ? text : json_string_value(json_object_get(entry->fallbacks, field));
+    return text ? text : cli_string(entry->fallbacks, field);
 }
 
 /* Returns the field whose name is the first quoted word of the peer's message, or NULL. */
@@ -80,8 +80,8 @@ static const char *validate_field(const struct apply_entry *entry, const char *d
 static int validate_rejected(const struct apply *apply, struct apply_entry *entry,
                              const json_t *problem)
 {
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
-    const char *hint = json_string_value(json_object_get(problem, "hint"));
+    const char *detail = cli_string(problem, "detail");
+    const char *hint = cli_string(problem, "hint");
     const char *field = validate_field(entry, detail);
     json_t *fallback = field ? json_object_get(entry->fallbacks, field) : NULL;
 
@@ -93,8 +93,7 @@ static int validate_rejected(const struct apply *apply, struct apply_entry *entr
     if (hint && strstr(hint, "force=true"))
         return cli_apply_fail(apply, cli_apply_line(entry, "replicas"),
                               "%s; use `gossamer namespaces set %s replicas=%lld`", detail,
-                              entry->name,
-                              json_integer_value(json_object_get(entry->fields, "replicas")));
+                              entry->name, cli_integer(entry->fields, "replicas"));
     if (!fallback)
         return cli_apply_fail(apply, cli_apply_line(entry, field), "%s%s%s", detail,
                               hint ? "; " : "", hint ? hint : "");

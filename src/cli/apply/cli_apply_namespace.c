@@ -150,7 +150,7 @@ int cli_apply_namespace_run(const struct apply *apply, const struct apply_entry 
         code = cli_problem(apply->cli, &reply);
     if (reply.status == 409 && memmem(reply.body.data, reply.body.size, "force=true", 10))
         fprintf(stderr, "note: make this change with `gossamer namespaces set %s replicas=%lld`\n",
-                entry->name, json_integer_value(json_object_get(entry->after, "replicas")));
+                entry->name, cli_integer(entry->after, "replicas"));
     cli_reply_close(&reply);
     return code;
 }

@@ -16,7 +16,7 @@ static int password_hash(json_t *hashes, const char *user, const char *password,
     if (route_password_verify(slice_text(stored), slice_text(password)) == STATUS_OK)
         return json_object_set_new(hashes, user, json_string(stored)) == 0 ? CLI_DONE : CLI_FAILURE;
     if (asprintf(&pair, "%s:%s", user, password) < 0)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     code = cli_route_user_add(hashes, slice_text(pair));
     free(pair);
     return code;

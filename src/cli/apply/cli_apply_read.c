@@ -71,7 +71,7 @@ static int read_resolve(struct reading *in, struct fy_node **node, unsigned dept
         return cli_apply_fail(in->apply, in->line,
                               "tags are not supported; put a value that begins with ! in quotes");
     text = *node && fy_node_is_scalar(*node) ? fy_node_get_scalar(*node, &size) : NULL;
-    if (text && (memchr(text, 0, size) || !cli_is_utf8(slice_of(text, size))))
+    if (text && (memchr(text, 0, size) || !text_is_utf8(slice_of(text, size))))
         return cli_apply_fail(in->apply, in->line, "the value contains an invalid character");
     return CLI_DONE;
 }
@@ -210,7 +210,7 @@ static int read_field(struct reading *in, struct apply_entry *entry, const char 
     code = read_value(in, node, &value, 0);
     in->is_secret = in->is_address = false;
     if (code == CLI_DONE && json_object_set(entry->fields, name, value) != 0)
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     if (code == CLI_DONE && json_is_string(value))
         read_type(entry, name, json_string_value(value), fy_node_get_style(node) == FYNS_PLAIN);
     if (code == CLI_DONE && json_is_string(json_object_get(entry->fields, name)) &&
@@ -262,7 +262,7 @@ static int read_list(struct reading *in, struct fy_node *node, enum apply_kind k
         struct apply_entry *entry = cli_apply_add(in->apply, kind, 0);
 
         if (!entry)
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+            return cli_out_of_memory();
         code = read_resolve(in, &item, 0);
         code = code == CLI_DONE ? read_fields(in, entry, item, 0) : code;
     }
@@ -285,7 +285,7 @@ static int read_namespace(struct reading *in, struct fy_node_pair *pair, json_t 
         (void)json_object_set_new(seen, entry->name, json_true());
         code = read_fields(in, entry, value, 0);
     } else if (code == CLI_DONE) {
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     }
     json_decref(key);
     return code;
@@ -388,12 +388,12 @@ static int read_yaml(struct apply *apply, struct slice text)
     diag_config.fp = NULL;
     config.diag = fy_diag_create(&diag_config);
     if (!config.diag)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     fy_diag_set_collect_errors(config.diag, true);
     parser = fy_parser_create(&config);
     code = parser && fy_parser_set_string(parser, (const char *)text.data, text.size) == 0
                ? read_documents(apply, text, parser, config.diag)
-               : cli_fail(CLI_FAILURE, NULL, "out of memory");
+               : cli_out_of_memory();
     if (parser)
         fy_parser_destroy(parser);
     fy_diag_destroy(config.diag);

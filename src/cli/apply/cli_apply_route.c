@@ -14,10 +14,9 @@ static const char *route_match(const json_t *route, char text[MATCH_MAX])
 {
     const char *host = cli_file_text(route, "host"), *path = cli_file_text(route, "path");
     struct writer out = writer_over(text, MATCH_MAX - 1);
-    char number[32];
 
     if (json_object_get(route, "tcp")) {
-        (void)snprintf(text, MATCH_MAX, "tcp-%s", cli_text(route, "tcp", number));
+        (void)snprintf(text, MATCH_MAX, "tcp-%s", CLI_TEXT(route, "tcp"));
         return text;
     }
     for (host = host[0] ? host : "*"; *host && strcmp(host, ".") != 0; host++)
@@ -49,21 +48,18 @@ json_t *cli_apply_route_find(const struct apply *apply, const json_t *route)
 
 int cli_apply_routes_read(struct apply *apply)
 {
-    struct cli_reply reply;
     json_t *json = NULL, *route;
-    int code = cli_get_json(apply->cli, "/v1/routes", &json, &reply);
+    int code = cli_get_json(apply->cli, "/v1/routes", &json, NULL);
     size_t at;
 
     if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
-        code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                        "the response is not a list of routes");
+        code = cli_not_a_peer("the response is not a list of routes");
     apply->routes = json_object();
     json_array_foreach(json_object_get(json, "routes"), at, route)
     {
         (void)json_object_set(apply->routes, cli_file_text(route, "id"), route);
     }
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -153,7 +149,7 @@ int cli_apply_routes_prune(struct apply *apply)
             continue;
         entry = cli_apply_add(apply, is_site ? APPLY_SITE : APPLY_ROUTE, 0);
         if (!entry)
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+            return cli_out_of_memory();
         (void)snprintf(entry->id, sizeof(entry->id), "%s", id);
         (void)snprintf(entry->name, sizeof(entry->name), "%s",
                        is_site ? cli_file_text(route, "host") : id);

@@ -38,7 +38,7 @@ static int site_compare_file(int root, const char *path, const json_t *stored, b
     *is_same = false;
     if (fd < 0 || fstat(fd, &about) != 0)
         code = cli_fail(CLI_FAILURE, NULL, "cannot read %s: %s", path, strerror(errno));
-    else if (stored && about.st_size == json_integer_value(json_object_get(stored, "size")))
+    else if (stored && about.st_size == cli_integer(stored, "size"))
         *is_same = cli_file_md5(fd, 0, (uint64_t)about.st_size, &md5) &&
                    strcmp(MD5End(&md5, digest), cli_file_text(stored, "etag")) == 0;
     if (fd >= 0)
@@ -130,7 +130,7 @@ static int site_read_folder(const struct apply *apply, struct apply_entry *entry
         return cli_apply_fail(apply, cli_apply_line(entry, "folder"),
                               "a site needs a `folder`, relative to this file");
     if (asprintf(&path, "%.*s%s", folder[0] == '/' ? 0 : prefix, apply->path, folder) < 0)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     entry->folder = path;
     (void)json_object_del(entry->fields, "folder");
     return CLI_DONE;

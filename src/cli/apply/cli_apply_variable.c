@@ -47,7 +47,7 @@ static const char *variable_without_braces(const char *text)
 
 static bool variable_is_one_line(const char *value)
 {
-    return !strpbrk(value, "\r\n") && cli_is_utf8(slice_text(value));
+    return !strpbrk(value, "\r\n") && text_is_utf8(slice_text(value));
 }
 
 /* Writes the value of `reference`, which is the `size` bytes from "${" to "}". */
@@ -133,10 +133,10 @@ int cli_apply_expand(const struct apply *apply, struct apply_place place, const 
         return code;
     to.out = open_memstream(&bytes, &size);
     if (!to.out)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     code = variable_put_all(&to, text);
     if (fclose(to.out) == 0 && code == CLI_DONE)
         *expanded = json_stringn(bytes, size);
     free(bytes);
-    return code != CLI_DONE || *expanded ? code : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return code != CLI_DONE || *expanded ? code : cli_out_of_memory();
 }

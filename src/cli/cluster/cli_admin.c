@@ -19,15 +19,10 @@ static int admin_list(struct cli *cli, struct cli_request *request, const char *
                       const char *done)
 {
     json_t *body = json_pack("{s:o}", name, list);
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    int code = CLI_FAILURE;
+    int code;
 
-    if (text) {
-        request->body = slice_text(text);
-        request->type = "application/json";
-        code = admin_change(cli, request, done);
-    }
-    free(text);
+    request->json = body;
+    code = body ? admin_change(cli, request, done) : CLI_FAILURE;
     json_decref(body);
     return code;
 }
@@ -35,30 +30,24 @@ static int admin_list(struct cli *cli, struct cli_request *request, const char *
 /* Says who goes with how much, and who stays. */
 static int leave_consent(struct cli *cli)
 {
-    struct cli_reply reply = {0}, more = {0};
     json_t *self = NULL, *cluster = NULL;
-    char room[3][32];
     int code;
 
     if (!cli_is_asked(cli))
         return CLI_DONE;
-    code = cli_get_json(cli, "/v1/self", &self, &reply);
+    code = cli_get_json(cli, "/v1/self", &self, NULL);
     if (code == CLI_DONE)
-        code = cli_get_json(cli, "/v1/cluster", &cluster, &more);
+        code = cli_get_json(cli, "/v1/cluster", &cluster, NULL);
     if (code == CLI_DONE)
-        code = cli_consent(cli,
-                           "%s will hand over its %s keys and stop. %lld peers will remain; each "
-                           "key has %s replicas.",
-                           cli_text(self, "name", room[0]),
-                           cli_text(json_object_get(self, "store"), "keys", room[1]),
-                           (long long)json_integer_value(
-                               json_object_get(json_object_get(cluster, "members"), "active")) -
-                               1,
-                           cli_text(cluster, "replicas", room[2]));
+        code =
+            cli_consent(cli,
+                        "%s will hand over its %s keys and stop. %lld peers will remain; each "
+                        "key has %s replicas.",
+                        CLI_TEXT(self, "name"), CLI_TEXT(json_object_get(self, "store"), "keys"),
+                        (long long)cli_integer(json_object_get(cluster, "members"), "active") - 1,
+                        CLI_TEXT(cluster, "replicas"));
     json_decref(self);
     json_decref(cluster);
-    cli_reply_close(&reply);
-    cli_reply_close(&more);
     return code;
 }
 
@@ -154,7 +143,7 @@ static int admin_configure(struct cli *cli, const struct cli_request *request)
         json_array_size(json_object_get(body, "needs_restart")) == 0)
         fputs("no settings changed\n", stderr);
     if (json_object_get(body, "problem")) {
-        (void)fprintf(stderr, "problem: %s\n", json_string_value(json_object_get(body, "problem")));
+        (void)fprintf(stderr, "problem: %s\n", cli_string(body, "problem"));
         code = code == CLI_DONE ? CLI_PARTIAL : code;
     }
     json_decref(body);

@@ -11,17 +11,15 @@ static const struct cli_column audit_columns[] = {
 static int audit_read(const struct cli *cli, json_t **page, json_t *entries)
 {
     char path[CLI_URL_MAX] = "/v1/audit?limit=1000", patience[CLI_PATIENCE_MAX];
-    struct cli_reply reply;
     int code;
 
     cli_url_param(path, "since", cli->options[OPTION_SINCE]);
     cli_url_param(path, "consistency", cli->options[OPTION_CONSISTENCY]);
-    cli_url_param(path, "next", json_string_value(json_object_get(*page, "next")));
+    cli_url_param(path, "next", cli_string(*page, "next"));
     cli_url_append(path, cli_patience(cli, '&', patience));
     json_decref(*page);
     *page = NULL;
-    code = cli_get_json(cli, path, page, &reply);
-    cli_reply_close(&reply);
+    code = cli_get_json(cli, path, page, NULL);
     (void)json_array_extend(entries, json_object_get(*page, "entries"));
     return code;
 }
@@ -33,16 +31,14 @@ static int audit_show(json_t *entries)
 
     json_array_foreach(entries, at, entry)
     {
-        char text[2][32];
         bool has_name = json_string_length(json_object_get(entry, "name")) > 0;
 
         (void)json_object_set_new(entry, "who",
-                                  json_sprintf("%s%s%s", cli_text(entry, "auth", text[0]),
+                                  json_sprintf("%s%s%s", CLI_TEXT(entry, "auth"),
                                                has_name ? ":" : "",
-                                               has_name ? cli_text(entry, "name", text[1]) : ""));
+                                               has_name ? CLI_TEXT(entry, "name") : ""));
     }
-    return cli_list(entries, audit_columns, sizeof audit_columns / sizeof *audit_columns,
-                    "there are no audit entries");
+    return cli_list(entries, COLUMNS(audit_columns), "there are no audit entries");
 }
 
 int cli_audit(struct cli *cli)

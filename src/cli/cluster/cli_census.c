@@ -27,15 +27,7 @@ void cli_census_note(json_t *names, struct slice rows)
 
 json_t *cli_census_counted(const struct cli *cli)
 {
-    struct cli_request request = {
-        .method = "GET", .path = "/v1/namespaces?sizes=true", .is_quiet = true};
-    struct cli_reply reply;
-    json_t *json = NULL;
-
-    if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
-    return json;
+    return cli_get_quietly(cli, "/v1/namespaces?sizes=true");
 }
 
 json_t *cli_census(const struct cli *cli, unsigned *percent)
@@ -51,11 +43,10 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
 
     json_array_foreach(json_object_get(counted, "namespaces"), at, one)
     {
-        if (json_integer_value(json_object_get(one, "keys")) > 0)
-            (void)json_object_set_new(names, json_string_value(json_object_get(one, "namespace")),
-                                      json_true());
+        if (cli_integer(one, "keys") > 0)
+            (void)json_object_set_new(names, cli_string(one, "namespace"), json_true());
     }
-    *percent = counted && !json_is_true(json_object_get(counted, "truncated")) ? 100 : 0;
+    *percent = counted && !cli_is_true(counted, "truncated") ? 100 : 0;
     json_decref(counted);
     while (is_good && *percent < 100 && cli_now_s() < until) {
         struct cli_reply reply;
@@ -79,16 +70,10 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
 static json_t *census_page(const struct cli *cli, const char *ns)
 {
     char path[CLI_URL_MAX];
-    struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
-    struct cli_reply reply;
-    json_t *page = NULL;
 
     cli_url(path, "/v1/kv/", slice_text(ns));
     cli_url_append(path, "?limit=1000");
-    if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        page = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
-    return page;
+    return cli_get_quietly(cli, path);
 }
 
 bool cli_census_count(const struct cli *cli, const char *ns, json_t *into)
@@ -98,7 +83,7 @@ bool cli_census_count(const struct cli *cli, const char *ns, json_t *into)
     size_t at, count = json_array_size(items);
     char text[32];
 
-    json_array_foreach(items, at, item) bytes += json_integer_value(json_object_get(item, "size"));
+    json_array_foreach(items, at, item) bytes += cli_integer(item, "size");
     if (into && json_is_string(json_object_get(page, "next"))) {
         snprintf(text, sizeof(text), "%zu+", count);
         (void)json_object_set_new(into, "keys", json_string(text));
@@ -158,7 +143,7 @@ const char *cli_near_key(const struct cli *cli, const char *ns, const char *key,
 
     json_array_foreach(json_object_get(page, "items"), at, item)
     {
-        const char *name = json_string_value(json_object_get(item, "key"));
+        const char *name = cli_string(item, "key");
 
         if (name && cli_distance(key, name) <= KEY_NEAR)
             (void)json_object_set_new(names, name, json_true());

@@ -18,7 +18,7 @@ static const struct cli_column cert_columns[] = {
 
 static const char *cert_error(const json_t *cert)
 {
-    return json_string_value(json_object_get(cert, "error"));
+    return cli_string(cert, "error");
 }
 
 /* Errors are too long for a column, so they follow the table. */
@@ -43,7 +43,7 @@ static void cert_print_errors(const json_t *certs)
 int cli_cert_list(struct cli *cli)
 {
     json_t *json, *certs;
-    int code = cli_answer(cli, &(struct cli_request){.method = "GET", .path = CERT_PATH}, &json);
+    int code = cli_get_answer(cli, CERT_PATH, &json);
 
     if (!json)
         return code;
@@ -126,25 +126,19 @@ static int cert_body(const struct cli *cli, json_t *body)
 
 int cli_cert_add(struct cli *cli)
 {
-    struct cli_request request = {.method = "POST", .path = CERT_PATH, .type = "application/json"};
     json_t *body = json_object(), *json = NULL, *name;
+    const struct cli_request request = {.method = "POST", .path = CERT_PATH, .json = body};
     int code = cert_body(cli, body);
-    char *text = code == CLI_DONE ? json_dumps(body, JSON_COMPACT) : NULL;
     size_t at;
 
-    if (text) {
-        request.body = slice_text(text);
-        code = cli_answer(cli, &request, &json);
-    } else if (code == CLI_DONE) {
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-    }
+    if (code == CLI_DONE)
+        code = body ? cli_answer(cli, &request, &json) : cli_out_of_memory();
     json_array_foreach(json_object_get(json, "names"), at, name)
     {
         fputs("stored the certificate for ", stderr);
         cli_plain(stderr, slice_of(json_string_value(name), json_string_length(name)), false);
         fputc('\n', stderr);
     }
-    free(text);
     json_decref(json);
     json_decref(body);
     return code;
@@ -179,7 +173,7 @@ static json_t *cert_warning(const json_t *cert)
     const char *name = cli_text(cert, "name", texts[0]), *state = cli_text(cert, "state", texts[1]);
     const char *until = cli_text(cert, "not_after", texts[2]), *error = cert_error(cert);
     bool is_expired = strcmp(state, "expired") == 0;
-    const char *next = strcmp(cli_text(cert, "source", texts[3]), "manual") == 0
+    const char *next = cli_has_text(cert, "source", "manual")
                            ? "replace it with `gossamer cert add CHAIN.pem KEY.pem`"
                            : "check the acme settings, and that the name leads to the proxy on "
                              "port 80 or 443; `gossamer cert list -o wide` shows the next attempt";
@@ -200,13 +194,12 @@ json_t *cli_cert_warnings(const struct cli *cli)
 {
     json_t *json = cli_ask_peer(cli, "", CERT_PATH), *warnings = json_array(), *cert;
     size_t at, expired = 0, count;
-    char state[32];
 
     json_array_foreach(json_object_get(json, "certificates"), at, cert)
     {
         json_t *warning = cert_warning(cert);
 
-        if (warning && strcmp(cli_text(cert, "state", state), "expired") == 0)
+        if (warning && cli_has_text(cert, "state", "expired"))
             (void)json_array_insert_new(warnings, expired++, warning); /* the worst come first */
         else if (warning)
             (void)json_array_append_new(warnings, warning);

@@ -3,15 +3,12 @@
 
 #include <stdio.h>
 
-#define COLUMNS(table) table, sizeof(table) / sizeof((table)[0])
-
 int cli_top(struct cli *cli)
 {
     static const struct cli_column columns[] = {
         {"REQUESTS/S", "rate", true}, {"NAMESPACE", "ns", false}, {"KEY", "key", false}};
     json_t *json;
-    int code =
-        cli_answer(cli, &(struct cli_request){.method = "GET", .path = "/v1/debug/hotkeys"}, &json);
+    int code = cli_get_answer(cli, "/v1/debug/hotkeys", &json);
 
     if (json)
         code = cli_list(json_object_get(json, "keys"), COLUMNS(columns),
@@ -23,17 +20,9 @@ int cli_top(struct cli *cli)
 /* The roles of a peer as one text. */
 static void trace_roles(json_t *peer)
 {
-    char text[64] = "";
-    json_t *role;
-    size_t at;
+    char text[64];
 
-    json_array_foreach(json_object_get(peer, "roles"), at, role)
-    {
-        size_t size = strlen(text);
-
-        (void)snprintf(text + size, sizeof(text) - size, "%s%s", at > 0 ? ", " : "",
-                       json_string_value(role));
-    }
+    (void)cli_join_strings(json_object_get(peer, "roles"), ", ", text, sizeof(text));
     json_object_set_new(peer, "role", json_string(text));
 }
 
@@ -49,13 +38,11 @@ static int trace_one(const struct cli *cli, const json_t *traces)
     json_array_foreach((json_t *)(uintptr_t)traces, at, trace)
     {
         json_t *peers = json_object_get(trace, "peers");
-        char room[4][32];
 
-        if (strncmp(json_string_value(json_object_get(trace, "id")), id, strlen(id)) != 0)
+        if (strncmp(cli_string(trace, "id"), id, strlen(id)) != 0)
             continue;
-        printf("%s %s: ", cli_text(trace, "method", room[0]), cli_text(trace, "path", room[1]));
-        printf("%s after %s ms\n", cli_text(trace, "status", room[2]),
-               cli_text(trace, "ms", room[3]));
+        printf("%s %s: ", CLI_TEXT(trace, "method"), CLI_TEXT(trace, "path"));
+        printf("%s after %s ms\n", CLI_TEXT(trace, "status"), CLI_TEXT(trace, "ms"));
         json_array_foreach(peers, hop, peer) trace_roles(peer);
         return cli_table(peers, COLUMNS(columns));
     }
@@ -69,8 +56,7 @@ int cli_trace(struct cli *cli)
         {"AT", "at", false},         {"MS", "ms", true},      {"STATUS", "status", true},
         {"METHOD", "method", false}, {"PATH", "path", false}, {"TRACE", "id", false}};
     json_t *json;
-    int code =
-        cli_answer(cli, &(struct cli_request){.method = "GET", .path = "/v1/debug/traces"}, &json);
+    int code = cli_get_answer(cli, "/v1/debug/traces", &json);
 
     if (json && cli->argument_count > 0)
         code = trace_one(cli, json_object_get(json, "traces"));

@@ -30,7 +30,7 @@ void doctor_find(const struct doctor *doctor, const char *level, const char *nex
 
 static bool doctor_is_away(const json_t *member)
 {
-    const char *state = json_string_value(json_object_get(member, "state"));
+    const char *state = cli_string(member, "state");
 
     return state && (strcmp(state, "dead") == 0 || strcmp(state, "suspect") == 0);
 }
@@ -58,7 +58,7 @@ static void doctor_members(const struct doctor *doctor)
 
     json_array_foreach((json_t *)(uintptr_t)doctor->members, at, member)
     {
-        const char *name = json_string_value(json_object_get(member, "name"));
+        const char *name = cli_string(member, "name");
 
         if (name && doctor_is_away(member))
             doctor_find(doctor, "problem",
@@ -66,7 +66,7 @@ static void doctor_members(const struct doctor *doctor)
                             ? "start the peer or fix its network; if it is gone "
                               "for good, run `gossamer forget PEER`"
                             : "start the peer or fix its network",
-                        "%s is %s", name, json_string_value(json_object_get(member, "state")));
+                        "%s is %s", name, cli_string(member, "state"));
     }
 }
 
@@ -79,10 +79,10 @@ static const char *have(json_int_t keys)
 static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
 {
     const json_t *keys = json_object_get(cluster, "keys");
-    json_int_t fewer = json_integer_value(json_object_get(keys, "fewer"));
-    json_int_t single = json_integer_value(json_object_get(keys, "single"));
-    json_int_t none = json_integer_value(json_object_get(keys, "none"));
-    json_int_t split = json_integer_value(json_object_get(cluster, "siblings"));
+    json_int_t fewer = cli_integer(keys, "fewer");
+    json_int_t single = cli_integer(keys, "single");
+    json_int_t none = cli_integer(keys, "none");
+    json_int_t split = cli_integer(cluster, "siblings");
     const char *next =
         doctor_away(doctor) == 0    ? "run `gossamer jobs` to see the transfers in progress"
         : doctor_may_forget(doctor) ? "restart the dead peers, or run `gossamer forget` so that "
@@ -105,18 +105,16 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
 
 static int doctor_cluster(const struct doctor *doctor)
 {
-    struct cli_reply reply;
     json_t *cluster = NULL, *warning;
-    int code = cli_get_cluster(doctor->cli, &cluster, &reply);
+    int code = cli_get_cluster(doctor->cli, &cluster, NULL);
     size_t at;
 
-    cli_reply_close(&reply);
     doctor_keys(doctor, cluster);
     json_array_foreach(json_object_get(cluster, "warnings"), at, warning)
     {
-        const char *kind = json_string_value(json_object_get(warning, "code"));
-        const char *next = json_string_value(json_object_get(warning, "next"));
-        const char *text = json_string_value(json_object_get(warning, "text"));
+        const char *kind = cli_string(warning, "code");
+        const char *next = cli_string(warning, "next");
+        const char *text = cli_string(warning, "text");
 
         if (kind && strncmp(kind, "members-", 8) == 0)
             continue; /* each was named */
@@ -164,9 +162,8 @@ static void doctor_databases(const struct doctor *doctor)
         const char *name = cli_text(space, "namespace", text);
 
         if ((json_equal(first, json_object_get(space, "namespace")) || doctor_is_database(name)) &&
-            strcmp(cli_text(space, "conflict", text), "strong") == 0 &&
-            strcmp(cli_text(space, "placement", text), "spread") == 0 &&
-            !json_is_true(json_object_get(space, "moving")))
+            cli_has_text(space, "conflict", "strong") &&
+            cli_has_text(space, "placement", "spread") && !cli_is_true(space, "moving"))
             (void)json_array_append_new(
                 doctor->suggestions,
                 json_sprintf("the Redis database %s is spread over all peers; if it fits on one "
@@ -197,7 +194,7 @@ static void doctor_peers(const struct doctor *doctor)
         struct cli asked = *doctor->cli;
         struct cli_reply reply;
 
-        asked.addresses = json_string_value(json_object_get(peer, "at"));
+        asked.addresses = cli_string(peer, "at");
         if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200 &&
             buffer_append(&reply.body, "", 1))
             doctor_machine(doctor, name, (const char *)reply.body.data);
@@ -213,12 +210,11 @@ static void doctor_peers(const struct doctor *doctor)
 static unsigned doctor_count(const json_t *members)
 {
     unsigned count = 0;
-    char room[32];
     json_t *member;
     size_t at;
 
     json_array_foreach((json_t *)(uintptr_t)members, at, member) count +=
-        strcmp(cli_text(member, "state", room), "left") != 0;
+        !cli_has_text(member, "state", "left");
     return count;
 }
 
@@ -230,9 +226,9 @@ static int doctor_tell(const struct doctor *doctor)
 
     json_array_foreach(doctor->findings, at, finding)
     {
-        const char *level = json_string_value(json_object_get(finding, "level"));
+        const char *level = cli_string(finding, "level");
         char room[CLI_SAY_MAX];
-        const char *next = cli_say(json_string_value(json_object_get(finding, "next")), room);
+        const char *next = cli_say(cli_string(finding, "next"), room);
 
         if (strcmp(level, "problem") == 0)
             code = CLI_UNAVAILABLE;
@@ -240,7 +236,7 @@ static int doctor_tell(const struct doctor *doctor)
             continue;
         cli_paint(stdout, strcmp(level, "problem") == 0 ? "red" : "yellow", level);
         fputs(": ", stdout);
-        cli_plain(stdout, slice_text(json_string_value(json_object_get(finding, "text"))), false);
+        cli_plain(stdout, slice_text(cli_string(finding, "text")), false);
         fputs(next[0] ? "; " : "", stdout);
         cli_plain(stdout, slice_text(next), false);
         putchar('\n');
@@ -258,11 +254,9 @@ static int doctor_tell(const struct doctor *doctor)
 int cli_doctor(struct cli *cli)
 {
     struct doctor doctor = {.cli = cli, .findings = json_array(), .suggestions = json_array()};
-    struct cli_reply reply;
     json_t *json = NULL;
-    int code = cli_get_json(cli, "/v1/members", &json, &reply);
+    int code = cli_get_json(cli, "/v1/members", &json, NULL);
 
-    cli_reply_close(&reply);
     doctor.members = json_object_get(json, "members");
     if (code == CLI_DONE) {
         doctor_members(&doctor);

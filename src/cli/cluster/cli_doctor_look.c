@@ -91,9 +91,9 @@ void doctor_network(const struct doctor *doctor)
 
     json_array_foreach((json_t *)(uintptr_t)doctor->members, at, member)
     {
-        const char *name = json_string_value(json_object_get(member, "name"));
-        const char *mesh = json_string_value(json_object_get(member, "mesh"));
-        const char *state = json_string_value(json_object_get(member, "state"));
+        const char *name = cli_string(member, "name");
+        const char *mesh = cli_string(member, "mesh");
+        const char *state = cli_string(member, "state");
         struct sockaddr_storage to;
         socklen_t size = mesh ? look_address(mesh, &to) : 0;
         int why, heads = size && to.ss_family == AF_INET6 ? 48 : 28, mtu;
@@ -118,15 +118,13 @@ void doctor_network(const struct doctor *doctor)
 static const json_t *pair_view(const json_t *from, const char *to)
 {
     json_t *member, *found = NULL;
-    char text[32];
     size_t at;
 
     json_array_foreach(json_object_get(from, "members"), at, member)
     {
-        const char *name = json_string_value(json_object_get(member, "name"));
+        const char *name = cli_string(member, "name");
 
-        if (name && strcmp(name, to) == 0 &&
-            (!found || strcmp(cli_text(member, "state", text), "alive") == 0))
+        if (name && strcmp(name, to) == 0 && (!found || cli_has_text(member, "state", "alive")))
             found = member;
     }
     return found;
@@ -135,7 +133,7 @@ static const json_t *pair_view(const json_t *from, const char *to)
 /* Tells whether two peers have had the time to measure each other. */
 static bool pair_is_old(const json_t *view)
 {
-    const char *since = json_string_value(json_object_get(view, "since"));
+    const char *since = cli_string(view, "since");
     struct tm date = {0};
 
     return since && strptime(since, "%Y-%m-%dT%H:%M:%S", &date) &&
@@ -156,9 +154,9 @@ static const struct pair_trouble {
 
 static size_t pair_trouble(const json_t *view)
 {
-    const char *state = json_string_value(json_object_get(view, "state"));
+    const char *state = cli_string(view, "state");
 
-    if (json_is_true(json_object_get(view, "blocked")))
+    if (cli_is_true(view, "blocked"))
         return 0;
     if (!state || strcmp(state, "alive") != 0)
         return 1;
@@ -229,7 +227,7 @@ static bool machine_is_told(const struct doctor *doctor, const char *peer)
     snprintf(begin, sizeof(begin), "the clock of %s is ", peer);
     json_array_foreach(doctor->findings, at, finding)
     {
-        if (strncmp(json_string_value(json_object_get(finding, "text")), begin, strlen(begin)) == 0)
+        if (strncmp(cli_string(finding, "text"), begin, strlen(begin)) == 0)
             return true;
     }
     return false;

@@ -78,20 +78,17 @@ static bool risk_list(const struct cli *cli, struct forget_risk *risk)
 
 static int risk_find(const struct cli *cli, struct forget_risk *risk)
 {
-    struct cli_reply reply;
     json_t *cluster = NULL, *partitions;
-    int code = cli_get_cluster(cli, &cluster, &reply);
+    int code = cli_get_cluster(cli, &cluster, NULL);
 
     partitions = json_object_get(cluster, "partitions");
-    risk->partitions = json_integer_value(json_object_get(partitions, "total"));
-    risk->degraded = json_integer_value(json_object_get(partitions, "unavailable"));
-    risk->ownerless = json_integer_value(json_object_get(partitions, "ownerless"));
-    risk->lost = json_integer_value(json_object_get(json_object_get(cluster, "keys"), "none"));
-    if (json_integer_value(json_object_get(json_object_get(cluster, "members"), "suspect")) > 0 &&
-        risk->ownerless > 0)
+    risk->partitions = cli_integer(partitions, "total");
+    risk->degraded = cli_integer(partitions, "unavailable");
+    risk->ownerless = cli_integer(partitions, "ownerless");
+    risk->lost = cli_integer(json_object_get(cluster, "keys"), "none");
+    if (cli_integer(json_object_get(cluster, "members"), "suspect") > 0 && risk->ownerless > 0)
         risk->lost = -1; /* the copies of suspected peers still count */
     json_decref(cluster);
-    cli_reply_close(&reply);
     risk->is_listed = code == CLI_DONE && risk_list(cli, risk);
     return code;
 }
@@ -189,50 +186,43 @@ static int forget_report(const struct cli *cli, const struct forget_risk *risk, 
 /* Says how much others have to copy. */
 static int forget_consent(struct cli *cli, const json_t *member)
 {
-    const char *id = json_string_value(json_object_get(member, "id"));
-    struct cli_reply reply = {0};
+    const char *id = cli_string(member, "id");
     long long partitions = 0;
     json_t *ring = NULL, *peer;
-    char room[3][32];
     size_t at;
     int code;
 
     if (!cli_is_asked(cli))
         return CLI_DONE;
-    code = cli_get_json(cli, "/v1/ring", &ring, &reply);
+    code = cli_get_json(cli, "/v1/ring", &ring, NULL);
     json_array_foreach(json_object_get(ring, "peers"), at, peer)
     {
-        const char *prefix = json_string_value(json_object_get(peer, "id"));
+        const char *prefix = cli_string(peer, "id");
 
         if (prefix && id && strncmp(id, prefix, strlen(prefix)) == 0)
-            partitions = json_integer_value(json_object_get(peer, "partitions"));
+            partitions = cli_integer(peer, "partitions");
     }
     if (code == CLI_DONE)
         code =
             cli_consent(cli,
                         "%s is %s and holds a replica of %lld of %s partitions; other peers will "
                         "rebuild those replicas%s.",
-                        cli_text(member, "name", room[0]), cli_text(member, "state", room[1]),
-                        partitions, cli_text(ring, "partitions", room[2]),
+                        CLI_TEXT(member, "name"), CLI_TEXT(member, "state"), partitions,
+                        CLI_TEXT(ring, "partitions"),
                         cli->options[OPTION_REVOKE] ? ", and it will never be admitted again" : "");
     json_decref(ring);
-    cli_reply_close(&reply);
     return code;
 }
 
 /* Looks up a peer by its name or the beginning of its id. */
 static int forget_member(struct cli *cli, const char *name, json_t **member)
 {
-    struct cli_reply reply;
     char path[CLI_URL_MAX];
-    int code;
 
     if (strlen(name) > 64 || strpbrk(name, "/?#% "))
         return cli_fail(CLI_USAGE, cli->command->example, "invalid peer \"%s\"", name);
     (void)snprintf(path, sizeof(path), "/v1/members/%s", cli_peer_name(name));
-    code = cli_get_json(cli, path, member, &reply);
-    cli_reply_close(&reply);
-    return code;
+    return cli_get_json(cli, path, member, NULL);
 }
 
 static int forget_send(const struct cli *cli, const json_t *member, const struct forget_risk *risk)
@@ -247,10 +237,8 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
     (void)snprintf(path, sizeof(path), "/v1/members/%.64s?confirm=%.64s%s%s", id, id,
                    is_expelled ? "&revoke=true" : "",
                    cli->options[OPTION_FORCE] ? "&force=true" : "");
-    code = cli_ask(cli, &request, &reply);
-    if (code == CLI_DONE && reply.status >= 400)
-        code = cli_problem(cli, &reply);
-    else if (code == CLI_DONE)
+    code = cli_ask_checked(cli, &request, &reply);
+    if (code == CLI_DONE)
         code =
             forget_report(cli, risk,
                           is_expelled ? "expelled: other peers are taking over its data. It still "

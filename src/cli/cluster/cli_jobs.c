@@ -30,18 +30,18 @@ static const char *jobs_size(const json_t *value, char room[32])
 /* What a job counts: bytes, or keys. */
 static const char *jobs_amount(const json_t *job, const char *name, char room[32])
 {
-    if (strcmp(cli_text(job, "unit", room), "keys") != 0)
+    if (!cli_has_text(job, "unit", "keys"))
         return jobs_size(json_object_get(job, name), room);
     if (!json_is_integer(json_object_get(job, name)))
         return "-";
-    snprintf(room, 32, "%lld keys", (long long)json_integer_value(json_object_get(job, name)));
+    snprintf(room, 32, "%lld keys", (long long)cli_integer(job, name));
     return room;
 }
 
 /* A deletion is still shown when it has ended. */
 static bool jobs_is_open(const json_t *job)
 {
-    const char *state = json_string_value(json_object_get(job, "state"));
+    const char *state = cli_string(job, "state");
 
     return state && (strcmp(state, "running") == 0 || strcmp(state, "waiting") == 0 ||
                      strcmp(state, "paused") == 0);
@@ -78,9 +78,9 @@ static int jobs_table(const json_t *jobs)
         const json_t *partitions = json_object_get(job, "partitions");
         char room[4][32], rate[40], parts[72] = "-";
 
-        if (json_integer_value(json_object_get(partitions, "total")) > 0)
-            snprintf(parts, sizeof(parts), "%s/%s", cli_text(partitions, "done", room[0]),
-                     cli_text(partitions, "total", room[1]));
+        if (cli_integer(partitions, "total") > 0)
+            snprintf(parts, sizeof(parts), "%s/%s", CLI_TEXT(partitions, "done"),
+                     CLI_TEXT(partitions, "total"));
         snprintf(rate, sizeof(rate), "%s/s", jobs_amount(job, "rate", room[0]));
         json_array_append_new(
             rows,
@@ -90,8 +90,7 @@ static int jobs_table(const json_t *jobs)
                       jobs_amount(job, "total", room[2]), "rate", rate, "left",
                       jobs_time(json_object_get(job, "eta_s"), room[3]), "partitions", parts));
     }
-    code = cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
-                    "no data transfers or bulk deletes are in progress");
+    code = cli_list(rows, COLUMNS(columns), "no data transfers or bulk deletes are in progress");
     json_decref(rows);
     return code;
 }
@@ -101,16 +100,16 @@ static void jobs_bar(const json_t *job, bool is_terminal)
 {
     static const char full[] = "########################", none[] = "                        ";
     const json_t *partitions = json_object_get(job, "partitions");
-    long long done = json_integer_value(json_object_get(partitions, "done"));
-    long long total = json_integer_value(json_object_get(partitions, "total"));
+    long long done = cli_integer(partitions, "done");
+    long long total = cli_integer(partitions, "total");
     int filled = total > 0 ? (int)(done * BAR_WIDTH / total) : 0;
     char room[5][32];
 
-    fprintf(stderr, "%-24s [%.*s%.*s] %s / %s  %s/s  %s left  (%s)%s\n",
-            cli_text(job, "id", room[0]), filled, full, BAR_WIDTH - filled, none,
-            jobs_amount(job, "done", room[1]), jobs_amount(job, "total", room[2]),
-            jobs_amount(job, "rate", room[3]), jobs_time(json_object_get(job, "eta_s"), room[4]),
-            json_string_value(json_object_get(job, "state")), is_terminal ? "\033[K" : "");
+    fprintf(stderr, "%-24s [%.*s%.*s] %s / %s  %s/s  %s left  (%s)%s\n", CLI_TEXT(job, "id"),
+            filled, full, BAR_WIDTH - filled, none, jobs_amount(job, "done", room[1]),
+            jobs_amount(job, "total", room[2]), jobs_amount(job, "rate", room[3]),
+            jobs_time(json_object_get(job, "eta_s"), room[4]), cli_string(job, "state"),
+            is_terminal ? "\033[K" : "");
 }
 
 /* Until nothing is left: on a terminal the lines are drawn over each second. */
@@ -156,11 +155,11 @@ int cli_jobs(struct cli *cli)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
         code = jobs_table(json_object_get(json, "jobs"));
-    if (json_is_true(json_object_get(json, "one_cell")))
+    if (cli_is_true(json, "one_cell"))
         fprintf(stderr, "the cluster has several cells; these are the jobs of this peer's cell\n");
-    if (json_integer_value(json_object_get(json, "peers_silent")) > 0)
+    if (cli_integer(json, "peers_silent") > 0)
         fprintf(stderr, "%lld peers did not respond\n",
-                (long long)json_integer_value(json_object_get(json, "peers_silent")));
+                (long long)cli_integer(json, "peers_silent"));
     json_decref(json);
     cli_reply_close(&reply);
     return code;
@@ -248,8 +247,8 @@ static json_t *preview_peer(json_t *peers, const char *text, size_t size)
 
     json_array_foreach(peers, at, peer)
     {
-        const char *name = json_string_value(json_object_get(peer, "peer"));
-        const char *id = json_string_value(json_object_get(peer, "id"));
+        const char *name = cli_string(peer, "peer");
+        const char *id = cli_string(peer, "id");
 
         if ((name && strlen(name) == size && memcmp(name, text, size) == 0) ||
             (id && size >= 8 && strncmp(id, text, size < strlen(id) ? size : strlen(id)) == 0))
@@ -282,19 +281,17 @@ static void preview_lost(const struct cli *cli)
     json_t *ring = cli_ask_peer(cli, "", "/v1/ring"), *peer;
     json_t *cluster = cli_ask_peer(cli, "", "/v1/cluster");
     json_t *peers = json_object_get(ring, "peers");
-    long long wanted = json_integer_value(json_object_get(cluster, "replicas"));
+    long long wanted = cli_integer(cluster, "replicas");
     long long before = 0, after = 0;
     size_t at;
 
-    json_array_foreach(peers, at, peer) before +=
-        json_integer_value(json_object_get(peer, "partitions")) > 0;
+    json_array_foreach(peers, at, peer) before += cli_integer(peer, "partitions") > 0;
     for (unsigned i = 0; i < cli->argument_count; i++) {
         preview_take(peers, cli->arguments[i]);
         if (strncmp(cli->arguments[i], "add=", 4) == 0)
             after += strtol(cli->arguments[i] + 4, NULL, 10);
     }
-    json_array_foreach(peers, at, peer) after +=
-        json_integer_value(json_object_get(peer, "partitions")) > 0;
+    json_array_foreach(peers, at, peer) after += cli_integer(peer, "partitions") > 0;
     before = before < wanted ? before : wanted;
     if (after < before)
         printf("every key would have %lld %s instead of %lld: there are not enough other peers\n",
@@ -310,7 +307,6 @@ int cli_ring_preview(struct cli *cli)
                                                 {"PARTITIONS", "partitions", true},
                                                 {"BYTES", "bytes", true}};
     char path[CLI_URL_MAX] = "/v1/ring/preview?", size[32];
-    struct cli_reply reply;
     json_t *json = NULL;
     int code;
 
@@ -321,18 +317,14 @@ int cli_ring_preview(struct cli *cli)
         cli_url_add(path, "=",
                     slice_text(cli->arguments[i] + name + (cli->arguments[i][name] != 0)));
     }
-    code = cli_get_json(cli, path, &json, &reply);
-    if (code == CLI_DONE && cli->is_json) {
-        code = cli_put_body(&reply);
-    } else if (code == CLI_DONE) {
-        code = cli_table(json_object_get(json, "moves"), columns,
-                         sizeof(columns) / sizeof(columns[0]));
+    code = cli_get_answer(cli, path, &json);
+    if (json) {
+        code = cli_table(json_object_get(json, "moves"), COLUMNS(columns));
         printf("%s would move, %.1f %% of all copies\n",
                jobs_size(json_object_get(json, "bytes"), size),
                100 * json_number_value(json_object_get(json, "share")));
         preview_lost(cli);
     }
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }

@@ -19,7 +19,7 @@ static void keys_name_new(const json_t *before, const json_t *after)
 
     json_array_foreach(json_object_get(after, "keys"), at, key)
     {
-        const char *id = json_string_value(json_object_get(key, "id"));
+        const char *id = cli_string(key, "id");
         bool is_new = id != NULL;
 
         json_array_foreach(json_object_get(before, "keys"), i, old) is_new &=
@@ -38,21 +38,18 @@ static int keys_ask(struct cli *cli, const char *method, const char *path, const
     struct cli_reply reply;
     json_t *json, *key;
     int code = cli_ask_json(cli, &request, &json, &reply);
-    bool is_complete = json_is_true(json_object_get(json, "complete"));
+    bool is_complete = cli_is_true(json, "complete");
     size_t at;
-    char room[32];
 
     if (code == CLI_DONE && cli->is_json) {
         code = cli_put_body(&reply);
     } else if (code == CLI_DONE) {
-        json_array_foreach(json_object_get(json, "keys"), at, key)
-            printf("key %s%s\n", cli_text(key, "id", room),
-                   json_is_true(json_object_get(key, "primary")) ? "  primary" : "");
-        code = cli_table(cli_by_name(json_object_get(json, "members"), "name"), member_columns,
-                         sizeof(member_columns) / sizeof(member_columns[0]));
+        json_array_foreach(json_object_get(json, "keys"), at, key) printf(
+            "key %s%s\n", CLI_TEXT(key, "id"), cli_is_true(key, "primary") ? "  primary" : "");
+        code = cli_table(cli_by_name(json_object_get(json, "members"), "name"),
+                         COLUMNS(member_columns));
         if (json_array_size(json_object_get(json, "cells")) > 0)
-            code = cli_table(json_object_get(json, "cells"), cell_columns,
-                             sizeof(cell_columns) / sizeof(cell_columns[0]));
+            code = cli_table(json_object_get(json, "cells"), COLUMNS(cell_columns));
     }
     fflush(stdout);
     if (code == CLI_DONE && before)
@@ -116,7 +113,7 @@ int cli_invite(struct cli *cli)
     json_t *asked = json_object(), *json;
     struct cli_request request = {.method = "POST", .path = "/v1/cluster/invite"};
     unsigned long count = 1;
-    char *body, room[32];
+    char *body;
     int code;
 
     if (uses && !cli_number(uses, 1000000, &count)) {
@@ -130,7 +127,7 @@ int cli_invite(struct cli *cli)
     request.type = "application/json";
     code = cli_answer(cli, &request, &json);
     if (json)
-        (void)puts(cli_text(json, "token", room));
+        (void)puts(CLI_TEXT(json, "token"));
     json_decref(json);
     json_decref(asked);
     free(body);

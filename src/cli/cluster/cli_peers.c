@@ -9,8 +9,8 @@
 
 static int peers_order(const void *one, const void *two, void *member)
 {
-    const char *first = json_string_value(json_object_get(*(json_t *const *)one, member));
-    const char *second = json_string_value(json_object_get(*(json_t *const *)two, member));
+    const char *first = cli_string(*(json_t *const *)one, member);
+    const char *second = cli_string(*(json_t *const *)two, member);
 
     return strverscmp(first ? first : "", second ? second : "");
 }
@@ -32,9 +32,7 @@ json_t *cli_by_name(json_t *rows, const char *member)
 
 json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
 {
-    struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
     struct cli asked = *cli;
-    struct cli_reply reply;
     char address[160], secure[CLI_URL_MAX];
     json_t *json = NULL;
 
@@ -46,11 +44,9 @@ json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
              http);
     asked.addresses = http[0] ? address : cli->addresses;
     asked.addresses = cli_secure_addresses(&asked, secure);
-    if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = cli_reply_parse(&reply);
+    json = cli_get_quietly(&asked, path);
     if (json_is_object(json))
         (void)json_object_set_new(json, "at", json_string(asked.addresses));
-    cli_reply_close(&reply);
     return json;
 }
 
@@ -62,10 +58,10 @@ static const char *peers_name(const json_t *answer)
 
     json_array_foreach(json_object_get(answer, "members"), at, member)
     {
-        if (json_is_true(json_object_get(member, "self")))
-            return json_string_value(json_object_get(member, "name"));
+        if (cli_is_true(member, "self"))
+            return cli_string(member, "name");
     }
-    return json_string_value(json_object_get(answer, "peer"));
+    return cli_string(answer, "peer");
 }
 
 /* Keeps an answer under the name of who gave it. */
@@ -83,12 +79,11 @@ static unsigned peers_sharing(const json_t *members, const json_t *member)
 {
     unsigned count = 0;
     json_t *other;
-    char text[32];
     size_t at;
 
     json_array_foreach(members, at, other)
     {
-        count += other != member && strcmp(cli_text(other, "state", text), "alive") == 0 &&
+        count += other != member && cli_has_text(other, "state", "alive") &&
                  json_string_length(json_object_get(other, "http")) > 0 &&
                  json_equal(json_object_get(other, "http"), json_object_get(member, "http")) &&
                  json_equal(json_object_get(other, "host"), json_object_get(member, "host"));
@@ -104,7 +99,7 @@ int cli_warn_of_shared_port(const struct cli *cli, int code)
 
     json_array_foreach(members, at, member)
     {
-        if (json_is_true(json_object_get(member, "self")) && peers_sharing(members, member) > 0)
+        if (cli_is_true(member, "self") && peers_sharing(members, member) > 0)
             fprintf(stderr,
                     "warning: this changed only one of the machine's %u peers; use "
                     "--addr unix:DIR/peer-N/api.sock for each\n",
@@ -129,12 +124,10 @@ static int peers_check_scope(const struct cli *cli, const char *path)
 
 int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, unsigned *silent)
 {
-    struct cli_reply reply;
     json_t *json = NULL, *member;
-    int code = cli_get_json(cli, "/v1/members", &json, &reply);
+    int code = cli_get_json(cli, "/v1/members", &json, NULL);
     size_t at;
 
-    cli_reply_close(&reply);
     *answers = json_object();
     *silent = 0;
     if (code == CLI_DONE)
@@ -143,9 +136,9 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
         code = peers_check_scope(cli, path);
     json_array_foreach(json_object_get(json, "members"), at, member)
     {
-        const char *name = json_string_value(json_object_get(member, "name"));
-        const char *http = json_string_value(json_object_get(member, "http"));
-        const char *state = json_string_value(json_object_get(member, "state"));
+        const char *name = cli_string(member, "name");
+        const char *http = cli_string(member, "http");
+        const char *state = cli_string(member, "state");
         json_t *answer;
         unsigned tries;
 

@@ -49,21 +49,16 @@ int cli_routes(struct cli *cli)
         {"HEDGE", "hedge", false},
         {"PROXY", "proxy_protocol", true},
         {"REDIRECT", "redirect", false}}; /* from RATE on: -o wide */
-    struct cli_reply reply;
-    json_t *json = NULL;
-    const json_t *routes;
-    int code = cli_get_json(cli, "/v1/routes", &json, &reply);
+    json_t *json;
+    int code = cli_get_answer(cli, "/v1/routes", &json);
+    const json_t *routes = json_object_get(json, "routes");
 
-    routes = json_object_get(json, "routes");
     routes_summarize(routes);
-    if (code == CLI_DONE && cli->is_json)
-        code = cli_put_body(&reply);
-    else if (code == CLI_DONE)
+    if (json)
         code = cli_list(routes, columns,
                         cli->is_wide ? sizeof(columns) / sizeof(columns[0]) : COLUMNS_USUAL,
                         "there are no routes; add one with `gossamer route add shop.example shop`");
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -100,14 +95,14 @@ static struct slice route_id(const struct cli *cli, char id[300])
 static bool route_is_same(const struct cli *cli, const json_t *route)
 {
     const char *path = cli->options[OPTION_PATH], *port = cli->options[OPTION_TCP];
-    const char *host = json_string_value(json_object_get(route, "host"));
+    const char *host = cli_string(route, "host");
     unsigned long number;
 
     if (port)
         return cli_number(port, UINT16_MAX, &number) &&
-               json_integer_value(json_object_get(route, "tcp")) == (json_int_t)number;
+               cli_integer(route, "tcp") == (json_int_t)number;
     return host && strcasecmp(host, cli->arguments[0]) == 0 &&
-           strcmp(json_string_value(json_object_get(route, "path")), path ? path : "/") == 0;
+           strcmp(cli_string(route, "path"), path ? path : "/") == 0;
 }
 
 /* The route of an id; NULL: there is none. */
@@ -118,7 +113,7 @@ static const json_t *route_named(const json_t *routes, const char *id)
 
     json_array_foreach(routes, at, route)
     {
-        const char *text = json_string_value(json_object_get(route, "id"));
+        const char *text = cli_string(route, "id");
 
         if (text && strcmp(text, id) == 0)
             return route;
@@ -196,7 +191,6 @@ static void route_warn_lost(const json_t *before, const json_t *now)
     static const char *const names[] = {"policy", "key",          "reads",       "writes",
                                         "rate",   "max_requests", "cache_bytes", "proxy_protocol"};
     const char *field, *last = "";
-    char room[32];
 
     for (unsigned i = 0; (field = cli_route_option_field(i)); last = field, i++)
         if (json_object_get(before, field) && !json_is_false(json_object_get(before, field)) &&
@@ -205,16 +199,15 @@ static void route_warn_lost(const json_t *before, const json_t *now)
             fprintf(stderr, "warning: the route no longer has %s\n", field);
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (json_object_get(before, names[i]) && !json_object_get(now, names[i]) &&
-            strcmp(cli_text(before, names[i], room), "least_conn") != 0)
+            !cli_has_text(before, names[i], "least_conn"))
             fprintf(stderr, "warning: the route no longer has %s %s\n", names[i],
-                    cli_text(before, names[i], room));
-    if (json_is_true(json_object_get(before, "sticky")) &&
-        !json_is_true(json_object_get(now, "sticky")))
+                    CLI_TEXT(before, names[i]));
+    if (cli_is_true(before, "sticky") && !cli_is_true(now, "sticky"))
         fprintf(stderr, "warning: the route is no longer sticky\n");
     if (json_object_get(before, "service") && !json_object_get(before, "redirect") &&
         json_object_get(now, "redirect"))
         fprintf(stderr, "warning: the redirect has replaced the route to %s\n",
-                cli_text(before, "service", room));
+                CLI_TEXT(before, "service"));
     if (json_object_get(before, "hedge") && !json_object_get(now, "hedge"))
         fprintf(stderr, "warning: the route no longer hedges requests\n");
 }
@@ -288,9 +281,9 @@ static void route_warn_plain(const struct cli *cli, const json_t *routes, const 
         return;
     json_array_foreach(routes, at, route)
     {
-        const char *host = json_string_value(json_object_get(route, "host"));
+        const char *host = cli_string(route, "host");
 
-        if (json_is_true(json_object_get(route, "https_redirect")) && host &&
+        if (cli_is_true(route, "https_redirect") && host &&
             strcasecmp(host, cli->arguments[0]) == 0 && route != route_named(routes, id)) {
             fputs("warning: unlike another route of this host, this one also serves plain HTTP; "
                   "add --https\n",
@@ -347,11 +340,9 @@ static int route_check_arguments(const struct cli *cli)
 int cli_route_add(struct cli *cli)
 {
     char path[CLI_URL_MAX], made[300] = "", done[400];
-    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     struct slice id = route_id(cli, made);
     json_t *body, *known;
     const json_t *routes;
-    char *text;
     int code = route_check_arguments(cli);
 
     if (code != CLI_DONE)
@@ -371,17 +362,15 @@ int cli_route_add(struct cli *cli)
     }
     if (code == CLI_DONE)
         code = route_path(id, path);
-    text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    if (code == CLI_DONE && !text)
+    if (code == CLI_DONE && !body)
         code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");
     (void)snprintf(done, sizeof(done),
                    "route %.*s is active on every reachable peer%s; see `gossamer routes`",
                    (int)id.size, (const char *)id.data,
                    cli->options[OPTION_TCP] ? " that has the port in proxy.tcp_ports" : "");
-    if (code == CLI_DONE && text) {
-        request.body = slice_text(text);
-        code = cli_change(cli, &request, done);
-    }
+    if (code == CLI_DONE)
+        code = cli_change(cli, &(struct cli_request){.method = "PUT", .path = path, .json = body},
+                          done);
     if (code == CLI_DONE) {
         route_warn_lost(route_named(routes, (const char *)id.data), body);
         route_warn_plain(cli, routes, (const char *)id.data);
@@ -390,7 +379,6 @@ int cli_route_add(struct cli *cli)
     }
     json_decref(body);
     json_decref(known);
-    free(text);
     return code;
 }
 

@@ -113,7 +113,7 @@ int cli_route_user_add(json_t *users, struct slice entry)
     struct slice name = slice_of(entry.data, colon ? (size_t)(colon - entry.data) : 0), password;
     char hash[crypto_pwhash_STRBYTES] = "";
 
-    if (!colon || !route_is_user(name) || !cli_is_utf8(name))
+    if (!colon || !route_is_user(name) || !text_is_utf8(name))
         return cli_fail(CLI_USAGE, NULL,
                         "--basic-auth needs USER:PASSWORD, with a user name of 1 to %u bytes",
                         ROUTE_USER_MAX);
@@ -139,7 +139,7 @@ int cli_route_user_add(json_t *users, struct slice entry)
         return cli_fail(CLI_FAILURE, NULL, "cannot hash the password: out of memory");
     return json_object_setn_new(users, (const char *)name.data, name.size, json_string(hash)) == 0
                ? CLI_DONE
-               : cli_fail(CLI_FAILURE, NULL, "out of memory");
+               : cli_out_of_memory();
 }
 
 static int flag_add_users(json_t *users, const char *text)

@@ -34,8 +34,7 @@ int cli_rtt(struct cli *cli)
     json_t *rows = rtt_rows(responses);
 
     if (code == CLI_DONE)
-        code = cli->is_json ? cli_put_json(json_incref(rows))
-                            : cli_table(rows, columns, sizeof(columns) / sizeof(columns[0]));
+        code = cli->is_json ? cli_put_json(json_incref(rows)) : cli_table(rows, COLUMNS(columns));
     json_decref(rows);
     json_decref(responses);
     return code == CLI_DONE ? cli_report_silent(silent) : code;

@@ -58,9 +58,9 @@ static unsigned scale_there(const json_t *instances)
 
     json_array_foreach(instances, at, instance)
     {
-        const char *health = json_string_value(json_object_get(instance, "health"));
+        const char *health = cli_string(instance, "health");
 
-        there += !json_is_true(json_object_get(instance, "draining")) &&
+        there += !cli_is_true(instance, "draining") &&
                  (json_is_integer(json_object_get(instance, "load")) ||
                   (health && strcmp(health, "critical") != 0));
     }
@@ -92,16 +92,14 @@ static int scale_run(const struct cli *cli, unsigned wanted)
 /* One look. What a peer does not tell changes nothing. */
 static int scale_look(struct cli *cli, const char *path, struct cli_scale *scale)
 {
-    struct cli_reply reply;
     json_t *json = NULL, *load;
     unsigned instances, wanted;
-    int code = cli_get_json(cli, path, &json, &reply);
+    int code = cli_get_json(cli, path, &json, NULL);
 
-    cli_reply_close(&reply);
     if (code != CLI_DONE)
         return code == CLI_UNREACHABLE || code == CLI_UNAVAILABLE ? CLI_DONE : code;
     load = json_object_get(json, "load");
-    instances = (unsigned)json_integer_value(json_object_get(json, "healthy"));
+    instances = (unsigned)cli_integer(json, "healthy");
     if (scale->looks == 0)
         scale->last = scale_there(json_object_get(json, "instances"));
     wanted = cli_scale_wanted(scale, instances,
@@ -132,11 +130,9 @@ int cli_service_scale(struct cli *cli)
                         "expected MIN <= MAX <= 4096 instances, a --target from 1 to 1000, and an "
                         "--interval such as 15s");
     while (code == CLI_DONE) {
-        const struct timespec pause = {ms / 1000, ms % 1000 * 1000000};
-
         code = scale_look(cli, path, &scale);
         if (code == CLI_DONE)
-            (void)nanosleep(&pause, NULL);
+            cli_sleep_ms(ms);
     }
     return code;
 }

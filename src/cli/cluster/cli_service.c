@@ -15,39 +15,26 @@
 /* The first thing that is wrong with an instance, or "". */
 static const char *service_why(const json_t *instance, char room[128])
 {
-    const char *reason = json_string_value(json_object_get(instance, "reason"));
+    const char *reason = cli_string(instance, "reason");
     json_t *check;
     size_t at;
 
     (void)snprintf(room, 128, "%s", reason ? reason : "");
     json_array_foreach(json_object_get(instance, "checks"), at, check)
     {
-        char text[32];
-
-        if (!room[0] && strcmp(cli_text(check, "health", text), "passing") != 0)
-            (void)snprintf(room, 128, "%s: %s", cli_text(check, "id", text),
-                           cli_text(check, "output", text));
+        if (!room[0] && !cli_has_text(check, "health", "passing"))
+            (void)snprintf(room, 128, "%s: %s", CLI_TEXT(check, "id"), CLI_TEXT(check, "output"));
     }
     return room;
 }
 
 static const char *service_state(const json_t *instance, char room[32])
 {
-    if (json_is_true(json_object_get(instance, "maintenance")))
+    if (cli_is_true(instance, "maintenance"))
         return "maintenance";
-    if (json_is_true(json_object_get(instance, "draining")))
+    if (cli_is_true(instance, "draining"))
         return "draining";
     return cli_text(instance, "health", room);
-}
-
-static void service_tags(const json_t *instance, char text[128])
-{
-    json_t *tag;
-    size_t at;
-
-    text[0] = 0;
-    json_array_foreach(json_object_get(instance, "tags"), at, tag)(void) snprintf(
-        text + strlen(text), 128 - strlen(text), "%s%s", at ? "," : "", json_string_value(tag));
 }
 
 static void service_rows(const json_t *service, json_t *rows)
@@ -59,10 +46,9 @@ static void service_rows(const json_t *service, json_t *rows)
     {
         char address[320], tags[128], why[128], room[2][32];
 
-        (void)snprintf(address, sizeof(address), "%s:%s",
-                       json_string_value(json_object_get(instance, "address")),
-                       cli_text(instance, "port", room[0]));
-        service_tags(instance, tags);
+        (void)snprintf(address, sizeof(address), "%s:%s", cli_string(instance, "address"),
+                       CLI_TEXT(instance, "port"));
+        (void)cli_join_strings(json_object_get(instance, "tags"), ",", tags, sizeof(tags));
         (void)json_array_append_new(rows,
                                     json_pack("{s:O,s:O,s:O,s:O*,s:s,s:s,s:s,s:s}", "service",
                                               json_object_get(instance, "service"), "id",
@@ -88,7 +74,7 @@ static int service_table(const json_t *shown)
     service_rows(shown, rows); /* of one */
     json_array_foreach((json_t *)(uintptr_t)services, at, service) service_rows(service, rows);
     code =
-        cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
+        cli_list(rows, COLUMNS(columns),
                  "no services are registered; add one with `gossamer service add web --port 8080`");
     json_decref(rows);
     return code;
@@ -129,13 +115,13 @@ int cli_services(struct cli *cli)
         json_int_t changed;
 
         code = cli_get_json(cli, path, &json, &reply);
-        changed = json_integer_value(json_object_get(json, "changed"));
+        changed = cli_integer(json, "changed");
         if (code == CLI_DONE && changed != known) {
             if (is_watch && !cli->is_json && isatty(STDOUT_FILENO))
                 printf("\033[H\033[J");
             code = cli->is_json ? cli_put_body(&reply) : service_table(json);
             (void)fflush(stdout);
-            if (json_is_true(json_object_get(json, "partial")))
+            if (cli_is_true(json, "partial"))
                 fprintf(stderr, "warning: another cell did not answer, so its instances may be "
                                 "missing or outdated\n");
         }
@@ -161,18 +147,15 @@ static int service_missing(const json_t *services, const char *given)
 
     json_array_foreach(services, at, service)
     {
-        const char *name = json_string_value(json_object_get(service, "name"));
+        const char *name = cli_string(service, "name");
 
         if (!name || strcmp(name, given) != 0)
             continue;
         json_array_foreach(json_object_get(service, "instances"), i, instance)
         {
-            char room[32];
-
             if (size < sizeof(hint))
                 size += (size_t)snprintf(hint + size, sizeof(hint) - size, "%s%s",
-                                         i ? ", " : "its instances are ",
-                                         cli_text(instance, "id", room));
+                                         i ? ", " : "its instances are ", CLI_TEXT(instance, "id"));
         }
     }
     return cli_fail(CLI_NOT_FOUND, hint, "there is no instance \"%s\"", given);
@@ -192,9 +175,9 @@ static const char *service_of(const json_t *services, struct slice id, const cha
     {
         json_array_foreach(json_object_get(service, "instances"), i, instance)
         {
-            const char *text = json_string_value(json_object_get(instance, "id"));
-            const char *home = json_string_value(json_object_get(instance, "peer"));
-            const char *other = json_string_value(json_object_get(service, "name"));
+            const char *text = cli_string(instance, "id");
+            const char *home = cli_string(instance, "peer");
+            const char *other = cli_string(service, "name");
 
             if (!text || !other || !slice_equal(id, slice_text(text)))
                 continue;
@@ -212,9 +195,8 @@ static int service_find(const struct cli *cli, const char *what, char path[CLI_U
 {
     const char *given = cli->arguments[0], *mark = strrchr(given, '@');
     struct slice id = slice_of(given, mark ? (size_t)(mark - given) : strlen(given));
-    struct cli_reply reply;
     json_t *json = NULL;
-    int code = cli_get_json(cli, "/v1/services", &json, &reply);
+    int code = cli_get_json(cli, "/v1/services", &json, NULL);
     const json_t *services = json_object_get(json, "services");
     bool is_clear;
     const char *name = service_of(services, id, mark ? mark + 1 : NULL, &is_clear);
@@ -229,7 +211,6 @@ static int service_find(const struct cli *cli, const char *what, char path[CLI_U
     cli_url_append(path, what);
     cli_url_param(path, "peer", mark ? mark + 1 : NULL);
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -263,24 +244,21 @@ int cli_service_remove(struct cli *cli)
 /* Tells of peers that do not answer: those of them that run may go on sending. */
 static int service_drained(const struct cli *cli)
 {
-    struct cli_reply reply;
     json_t *json = NULL, *member;
     char names[200] = "", room[32];
     size_t at, size = 0;
-    int code = cli_get_json(cli, "/v1/members", &json, &reply);
+    int code = cli_get_json(cli, "/v1/members", &json, NULL);
 
     json_array_foreach(json_object_get(json, "members"), at, member)
     {
         const char *state = cli_text(member, "state", room);
         bool is_silent = strcmp(state, "dead") == 0 || strcmp(state, "suspect") == 0;
 
-        if (is_silent && strcmp(cli_text(member, "place", room), "forgotten") != 0 &&
-            size < sizeof(names) - 1)
+        if (is_silent && !cli_has_text(member, "place", "forgotten") && size < sizeof(names) - 1)
             size += (size_t)snprintf(names + size, sizeof(names) - size, "%s%s", size ? ", " : "",
-                                     cli_text(member, "name", room));
+                                     CLI_TEXT(member, "name"));
     }
     json_decref(json);
-    cli_reply_close(&reply);
     if (code == CLI_DONE && names[0])
         return cli_fail(CLI_PARTIAL, "if a peer is gone for good, run `gossamer forget PEER`",
                         "drained, but these peers did not respond and may still send requests to "
@@ -327,7 +305,7 @@ int cli_service_drain(struct cli *cli)
 
 int cli_service_resume(struct cli *cli)
 {
-    char path[CLI_URL_MAX], why[128], health[32];
+    char path[CLI_URL_MAX], why[128];
     struct cli_request request = {.method = "DELETE", .path = path};
     struct cli_reply reply = {0};
     json_t *instance = NULL;
@@ -338,7 +316,7 @@ int cli_service_resume(struct cli *cli)
 
     code = code == CLI_DONE ? service_find(cli, "/drain", path) : code;
     code = code == CLI_DONE ? cli_ask_json(cli, &request, &instance, &reply) : code;
-    is_critical = strcmp(cli_text(instance, "health", health), "critical") == 0;
+    is_critical = cli_has_text(instance, "health", "critical");
     if (code == CLI_DONE)
         code = cli_put_done(cli, &reply,
                             is_critical ? "draining is off"
@@ -405,19 +383,6 @@ static void service_option(const struct cli *cli, json_t *object, enum cli_optio
         (void)json_object_set_new(object, name, json_string(text));
 }
 
-static json_t *service_list(const char *text)
-{
-    json_t *list = json_array();
-
-    while (text && *text) {
-        size_t size = strcspn(text, ",");
-
-        (void)json_array_append_new(list, json_stringn(text, size));
-        text += size + (text[size] == ',');
-    }
-    return list;
-}
-
 static json_t *service_checks(const struct cli *cli)
 {
     static const struct {
@@ -453,10 +418,8 @@ static bool service_is_text(const struct cli *cli)
 
     for (unsigned i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         const char *text = cli->options[texts[i]];
-        json_t *json = text ? json_string(text) : NULL;
 
-        is_text &= !text || json;
-        json_decref(json);
+        is_text &= !text || text_is_utf8(slice_text(text));
     }
     return is_text;
 }
@@ -474,9 +437,7 @@ static const json_t *service_looked(const json_t *service, const json_t *added)
             continue;
         json_array_foreach(json_object_get(instance, "checks"), i, check)
         {
-            char kind[32];
-
-            if (strcmp(cli_text(check, "kind", kind), "ttl") != 0 &&
+            if (!cli_has_text(check, "kind", "ttl") &&
                 json_string_length(json_object_get(check, "output")) == 0)
                 return NULL;
         }
@@ -509,9 +470,8 @@ static void service_look(const struct cli *cli, const json_t *added)
         return;
     size = strlen(path);
     for (unsigned i = 0; i < LOOKS_MAX && !is_known; i++) {
-        struct cli_reply reply;
         json_t *service = NULL;
-        int code = cli_get_json(cli, path, &service, &reply);
+        int code = cli_get_json(cli, path, &service, NULL);
         const json_t *found = service_looked(service, added);
 
         is_known = found && (i > 0 || !is_old);
@@ -519,9 +479,8 @@ static void service_look(const struct cli *cli, const json_t *added)
             fprintf(stderr, "health check result: %s%s%s\n", service_state(found, room),
                     service_why(found, why)[0] ? ": " : "", why);
         (void)snprintf(path + size, CLI_URL_MAX - size, "?wait=1s&since=%lld",
-                       (long long)json_integer_value(json_object_get(service, "changed")));
+                       (long long)cli_integer(service, "changed"));
         json_decref(service);
-        cli_reply_close(&reply);
         if (code != CLI_DONE)
             return;
     }
@@ -534,10 +493,9 @@ int cli_service_add(struct cli *cli)
 {
     const char *port = cli->options[OPTION_PORT], *id = cli->options[OPTION_ID];
     char path[CLI_URL_MAX], made[300], done[400];
-    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     int code = cli_service_path(cli->arguments[0], path);
     json_t *body = json_object(), *added = NULL;
-    char *text;
+    const struct cli_request request = {.method = "PUT", .path = path, .json = body};
 
     (void)snprintf(made, sizeof(made), "%s%s%s", cli->arguments[0], port ? "-" : "",
                    port ? port : "");
@@ -549,23 +507,19 @@ int cli_service_add(struct cli *cli)
     service_option(cli, body, OPTION_PORT, "port");
     service_option(cli, body, OPTION_ADDRESS, "address");
     service_option(cli, body, OPTION_WEIGHT, "weight");
-    (void)json_object_set_new(body, "tags", service_list(cli->options[OPTION_TAGS]));
+    (void)json_object_set_new(body, "tags", cli_comma_list(cli->options[OPTION_TAGS]));
     (void)json_object_set_new(body, "checks", service_checks(cli));
-    text = json_dumps(body, JSON_COMPACT);
-    json_decref(body);
-    if (code == CLI_DONE && (!text || !service_is_text(cli)))
+    if (code == CLI_DONE && (!body || !service_is_text(cli)))
         code = cli_fail(CLI_USAGE, NULL, "tags, addresses and checks must be valid UTF-8");
     (void)snprintf(done, sizeof(done), "%s is registered with this peer; see `gossamer services`",
                    id);
-    if (code == CLI_DONE) {
-        request.body = slice_text(text);
+    if (code == CLI_DONE)
         code = cli_answer(cli, &request, &added);
-    }
     if (added)
         fprintf(stderr, "%s\n", done);
     if (added && !cli->options[OPTION_NO_WAIT])
         service_look(cli, added);
     json_decref(added);
-    free(text);
+    json_decref(body);
     return code;
 }

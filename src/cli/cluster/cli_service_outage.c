@@ -10,14 +10,12 @@
 static bool outage_is_served(const json_t *service, const char *tag)
 {
     const json_t *instance, *other;
-    char buffer[32];
     size_t at, i;
 
     json_array_foreach(json_object_get(service, "instances"), at, instance)
     {
-        if (json_is_true(json_object_get(instance, "draining")) ||
-            strcmp(cli_text(instance, "health", buffer), "critical") == 0 ||
-            strcmp(cli_text(instance, "weight", buffer), "0") == 0)
+        if (cli_is_true(instance, "draining") || cli_has_text(instance, "health", "critical") ||
+            cli_has_text(instance, "weight", "0"))
             continue;
         if (!tag)
             return true;
@@ -33,7 +31,7 @@ static bool outage_is_served(const json_t *service, const char *tag)
 void cli_service_warn_outage(const struct cli *cli, const char *path, bool only_if_routed)
 {
     const size_t start = strlen("/v1/services/");
-    char service_path[CLI_URL_MAX], buffer[32];
+    char service_path[CLI_URL_MAX];
     json_t *service, *routes = cli_ask_peer(cli, "", "/v1/routes"), *route;
     bool is_routed = false, is_served;
     const char *name;
@@ -42,20 +40,20 @@ void cli_service_warn_outage(const struct cli *cli, const char *path, bool only_
     (void)snprintf(service_path, sizeof service_path, "%.*s",
                    (int)(start + strcspn(path + start, "/")), path);
     service = cli_ask_peer(cli, "", service_path);
-    name = json_string_value(json_object_get(service, "name"));
+    name = cli_string(service, "name");
     is_served = outage_is_served(service, NULL);
     json_array_foreach(json_object_get(routes, "routes"), at, route)
     {
-        const char *tag = json_string_value(json_object_get(route, "writes"));
+        const char *tag = cli_string(route, "writes");
 
-        if (!name || strcasecmp(cli_text(route, "service", buffer), name) != 0)
+        if (!name || strcasecmp(CLI_TEXT(route, "service"), name) != 0)
             continue;
         is_routed = true;
         if (is_served && !outage_is_served(service, tag))
             fprintf(stderr,
                     "warning: no healthy instance of %s with the tag %s is left, so writes to the "
                     "route %s fail\n",
-                    name, tag, cli_text(route, "id", buffer));
+                    name, tag, CLI_TEXT(route, "id"));
     }
     if (name && !is_served && (is_routed || !only_if_routed))
         fprintf(stderr, "warning: no healthy instance of %s is left to receive requests%s\n", name,

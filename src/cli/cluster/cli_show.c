@@ -17,20 +17,13 @@ static const struct cli_column peer_columns[] = {
 };
 #define KEY_COUNT_WAIT_NS 100000000 /* for the other peers to report their key counts */
 #define ID_SHOWN 8                  /* digits: as many as hints of the API show */
-#define COLUMNS(table) table, sizeof(table) / sizeof((table)[0])
-
-/* Asks, and either shows the body (json) or leaves the parsed answer in `json`. */
-static int show(struct cli *cli, const char *path, json_t **json)
-{
-    return cli_answer(cli, &(struct cli_request){.method = "GET", .path = path}, json);
-}
 
 /* Shows the list `key` of an answer as a table. */
 static int show_list(struct cli *cli, const char *path, const char *key,
                      const struct cli_column *columns, unsigned count)
 {
     json_t *json;
-    int code = show(cli, path, &json);
+    int code = cli_get_answer(cli, path, &json);
 
     if (json)
         code = cli_table(json_object_get(json, key), columns, count);
@@ -58,7 +51,7 @@ static bool members_share_names(const json_t *members)
 int cli_members(struct cli *cli)
 {
     json_t *json, *members, *member;
-    int code = show(cli, "/v1/members", &json);
+    int code = cli_get_answer(cli, "/v1/members", &json);
     unsigned skipped = 1;
     size_t at;
 
@@ -69,7 +62,7 @@ int cli_members(struct cli *cli)
         skipped = 0;
     json_array_foreach(members, at, member)
     {
-        const char *id = json_string_value(json_object_get(member, "id"));
+        const char *id = cli_string(member, "id");
 
         (void)json_object_set_new(member, "short", json_stringn(id ? id : "", id ? ID_SHOWN : 0));
     }
@@ -91,29 +84,28 @@ static void status_cells(const json_t *json)
         return;
     json_array_foreach(cells, at, cell)
     {
-        alive += json_integer_value(json_object_get(cell, "alive"));
-        silent += !json_is_true(json_object_get(cell, "answered"));
+        alive += cli_integer(cell, "alive");
+        silent += !cli_is_true(cell, "answered");
     }
     cli_print("cells       %zu with %lld peers alive, %lld did not respond; except for keys, the "
               "lines below "
               "describe this cell, %s\n",
               json_array_size(cells), (long long)alive, (long long)silent,
-              json_string_value(json_object_get(json_array_get(cells, 0), "bits")));
+              cli_string(json_array_get(cells, 0), "bits"));
 }
 
 /* Locks that are held, and what ended without being given back. */
 static void status_leases(const json_t *json)
 {
     const json_t *leases = json_object_get(json, "leases");
-    json_int_t ended = json_integer_value(json_object_get(leases, "ended"));
-    char room[3][32];
+    json_int_t ended = cli_integer(leases, "ended");
 
-    if (ended == 0 && json_integer_value(json_object_get(leases, "tables")) == 0)
+    if (ended == 0 && cli_integer(leases, "tables") == 0)
         return;
-    printf("leases      in %s tables and locks", cli_text(leases, "tables", room[0]));
+    printf("leases      in %s tables and locks", CLI_TEXT(leases, "tables"));
     if (ended > 0)
         printf("; %s expired without being renewed, most recently %s s ago",
-               cli_text(leases, "ended", room[1]), cli_text(leases, "ended_s", room[2]));
+               CLI_TEXT(leases, "ended"), CLI_TEXT(leases, "ended_s"));
     putchar('\n');
 }
 
@@ -137,28 +129,27 @@ static void status_keys(const json_t *json)
 {
     const json_t *keys = json_object_get(json, "keys");
     const char *all = "all copies", *fewer = "fewer";
-    char room[4][32];
     json_t *warning;
     size_t at;
 
     json_array_foreach(json_object_get(json, "warnings"), at, warning)
     {
-        if (strcmp(cli_text(warning, "code", room[0]), "too-few-peers") == 0)
+        if (cli_has_text(warning, "code", "too-few-peers"))
             all = "a copy on each peer that stores data";
-        if (strcmp(cli_text(warning, "code", room[0]), "disk-full") == 0)
+        if (cli_has_text(warning, "code", "disk-full"))
             fewer = "fewer or a copy on a full disk";
     }
-    if (json_integer_value(json_object_get(keys, "total")) > 0)
+    if (cli_integer(keys, "total") > 0)
         cli_print("keys        about %s with %s, %s with %s, %s with one, %s with none\n"
                   "            (elements, chunks and idempotency records count as keys)\n",
-                  cli_text(keys, "full", room[0]), all, cli_text(keys, "fewer", room[1]), fewer,
-                  cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
+                  CLI_TEXT(keys, "full"), all, CLI_TEXT(keys, "fewer"), fewer,
+                  CLI_TEXT(keys, "single"), CLI_TEXT(keys, "none"));
 }
 
 /* A percentage that is 0 or 100 only if it is exactly so. */
 static long long status_percent(const json_t *outage, long long part)
 {
-    long long all = json_integer_value(json_object_get(outage, "partitions"));
+    long long all = cli_integer(outage, "partitions");
     long long percent = all > 0 ? (200 * part + all) / (2 * all) : 0;
 
     return part > 0 && percent == 0 ? 1 : part < all && percent == 100 ? 99 : percent;
@@ -174,9 +165,9 @@ static void status_outages(const json_t *json)
     json_array_foreach(json_object_get(json, "outages"), at, outage)
     {
         const char *name = cli_text(outage, "namespace", text);
-        long long reads = json_integer_value(json_object_get(outage, "unreadable"));
-        long long writes = json_integer_value(json_object_get(outage, "unwritable"));
-        long long unrepairable = json_integer_value(json_object_get(outage, "unrepairable"));
+        long long reads = cli_integer(outage, "unreadable");
+        long long writes = cli_integer(outage, "unwritable");
+        long long unrepairable = cli_integer(outage, "unrepairable");
 
         cli_print(
             "failing     %s: %s%lld %% of the keys cannot be read, %lld %% cannot be written\n",
@@ -193,51 +184,46 @@ static void status_numbers(const json_t *json)
     const json_t *tombstones = json_object_get(json, "tombstones");
     const json_t *hints = json_object_get(json, "hints");
     const json_t *scrub = json_object_get(json, "scrub");
-    char room[4][32];
 
     status_health(json);
     status_cells(json);
     status_outages(json);
     status_keys(json);
-    cli_print("members     %s alive, %s suspect, %s dead, %s left\n",
-              cli_text(members, "alive", room[0]), cli_text(members, "suspect", room[1]),
-              cli_text(members, "dead", room[2]), cli_text(members, "left", room[3]));
+    cli_print("members     %s alive, %s suspect, %s dead, %s left\n", CLI_TEXT(members, "alive"),
+              CLI_TEXT(members, "suspect"), CLI_TEXT(members, "dead"), CLI_TEXT(members, "left"));
     cli_print("partitions  %s, %s moving, %s under-replicated, %s unavailable\n",
-              cli_text(partitions, "total", room[0]), cli_text(partitions, "moving", room[1]),
-              cli_text(partitions, "under_replicated", room[2]),
-              cli_text(partitions, "unavailable", room[3]));
-    if (json_integer_value(json_object_get(tombstones, "count")) > 0)
-        cli_print("tombstones  %s awaiting garbage collection%s%s\n",
-                  cli_text(tombstones, "count", room[0]),
+              CLI_TEXT(partitions, "total"), CLI_TEXT(partitions, "moving"),
+              CLI_TEXT(partitions, "under_replicated"), CLI_TEXT(partitions, "unavailable"));
+    if (cli_integer(tombstones, "count") > 0)
+        cli_print("tombstones  %s awaiting garbage collection%s%s\n", CLI_TEXT(tombstones, "count"),
                   json_is_string(json_object_get(tombstones, "waiting_for")) ? ", waiting for "
                                                                              : "",
                   json_is_string(json_object_get(tombstones, "waiting_for"))
-                      ? cli_text(tombstones, "waiting_for", room[1])
+                      ? CLI_TEXT(tombstones, "waiting_for")
                       : "");
     cli_print(
         "replicas    %s; %s partitions differed when last compared, all compared within %s s\n",
-        cli_text(json, "replicas", room[0]), cli_text(partitions, "differing", room[1]),
-        cli_text(partitions, "compared_s", room[2]));
+        CLI_TEXT(json, "replicas"), CLI_TEXT(partitions, "differing"),
+        CLI_TEXT(partitions, "compared_s"));
     cli_print("divergence  %s partitions, %s keys with conflicting values\n",
-              cli_text(partitions, "diverged", room[0]), cli_text(json, "siblings", room[1]));
-    if (json_integer_value(json_object_get(hints, "pending")) > 0)
+              CLI_TEXT(partitions, "diverged"), CLI_TEXT(json, "siblings"));
+    if (cli_integer(hints, "pending") > 0)
         cli_print("hints       %s writes await delivery to replicas, most of them to %s; the "
                   "oldest is %s s old\n",
-                  cli_text(hints, "pending", room[0]), cli_text(hints, "waiting_for", room[1]),
-                  cli_text(hints, "lag_s", room[2]));
+                  CLI_TEXT(hints, "pending"), CLI_TEXT(hints, "waiting_for"),
+                  CLI_TEXT(hints, "lag_s"));
     status_leases(json);
     if (scrub)
         cli_print("scrub       every row verified within %s s, %s damaged, %s repaired, %s "
                   "awaiting repair\n",
-                  cli_text(scrub, "age_s", room[0]), cli_text(scrub, "corrupt", room[1]),
-                  cli_text(scrub, "repaired", room[2]), cli_text(scrub, "quarantined", room[3]));
+                  CLI_TEXT(scrub, "age_s"), CLI_TEXT(scrub, "corrupt"), CLI_TEXT(scrub, "repaired"),
+                  CLI_TEXT(scrub, "quarantined"));
 }
 
 /* Who is dead or given up: that peer's share is missing until somebody takes it over. */
 static void status_away(const json_t *json)
 {
     const json_t *forgetting = json_object_get(json, "forgetting");
-    char room[2][32];
     json_t *name;
     size_t at;
 
@@ -247,8 +233,8 @@ static void status_away(const json_t *json)
     json_array_foreach(json_object_get(json, "away"), at, name)
         printf("%s%s", at ? ", " : "", json_string_value(name));
     if (json_is_object(forgetting))
-        printf("; forgetting %s is waiting for %s", cli_text(forgetting, "peer", room[0]),
-               cli_text(forgetting, "waits_for", room[1]));
+        printf("; forgetting %s is waiting for %s", CLI_TEXT(forgetting, "peer"),
+               CLI_TEXT(forgetting, "waits_for"));
     putchar('\n'); /* what to do stands with the warnings: giving up is the last of it */
 }
 
@@ -266,7 +252,7 @@ static void status_warnings(const json_t *warnings)
         putchar(' ');
         cli_plain(stdout, slice_text(cli_text(warning, "text", room[0])), false);
         if (json_object_get(warning, "code"))
-            printf(" [%s]", cli_text(warning, "code", room[0]));
+            printf(" [%s]", CLI_TEXT(warning, "code"));
         printf("\n   next: %s\n", cli_say(cli_text(warning, "next", room[1]), next));
     }
 }
@@ -275,14 +261,13 @@ static void status_warnings(const json_t *warnings)
 static void status_seeds(const struct cli *cli, const json_t *json)
 {
     json_t *config, *seeds, *seed;
-    char text[32];
     size_t at;
 
-    if (json_integer_value(json_object_get(json, "seeds_silent")) == 0)
+    if (cli_integer(json, "seeds_silent") == 0)
         return;
     config = cli_ask_peer(cli, "", "/v1/config");
     seeds = json_object_get(json_object_get(config, "settings"), "mesh.seeds");
-    printf("seeds       %s not responding", cli_text(json, "seeds_silent", text));
+    printf("seeds       %s not responding", CLI_TEXT(json, "seeds_silent"));
     json_array_foreach(json_object_get(seeds, "value"), at, seed)
     {
         if (json_is_string(seed))
@@ -298,10 +283,11 @@ int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *repl
 {
     int code = cli_get_json(cli, "/v1/cluster", json, reply);
 
-    if (code != CLI_DONE || json_integer_value(json_object_get(*json, "size")) <= 1)
+    if (code != CLI_DONE || cli_integer(*json, "size") <= 1)
         return code;
     json_decref(*json);
-    cli_reply_close(reply);
+    if (reply)
+        cli_reply_close(reply);
     nanosleep(&(struct timespec){.tv_nsec = KEY_COUNT_WAIT_NS}, NULL);
     return cli_get_json(cli, "/v1/cluster", json, reply);
 }
@@ -311,8 +297,7 @@ static bool status_is_unavailable(const json_t *json)
 {
     char text[32];
 
-    return json_integer_value(json_object_get(json_object_get(json, "partitions"), "unavailable")) >
-               0 ||
+    return cli_integer(json_object_get(json, "partitions"), "unavailable") > 0 ||
            slice_has_prefix(slice_text(cli_text(json, "health", text)),
                             slice_text("the peer has not "));
 }
@@ -405,7 +390,7 @@ int cli_health(struct cli *cli)
 static int version_show(const struct cli *cli, const struct cli_reply *reply)
 {
     json_t *json = cli_reply_parse(reply);
-    const char *version = json_string_value(json_object_get(json, "version"));
+    const char *version = cli_string(json, "version");
     int code = CLI_DONE;
 
     if (version && !cli->is_json && isatty(STDOUT_FILENO))
@@ -438,9 +423,8 @@ static int lookup_path(const struct cli *cli, const char *route, char path[CLI_U
 {
     struct slice ns, key;
 
-    if (!cli_split_key(cli->arguments[0], &ns, &key))
-        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
-                        cli->arguments[0]);
+    if (cli_argument_key(cli, &ns, &key) != CLI_DONE)
+        return CLI_USAGE;
     cli_url(path, route, SLICE_NONE);
     cli_url_add(path, "?ns=", ns);
     cli_url_add(path, "&key=", key);
@@ -459,19 +443,19 @@ int cli_ring_lookup(struct cli *cli)
         {"ANSWER", "answer", false}, {"HINTS", "hints", true},
     };
     unsigned count = cli->options[OPTION_VERIFY] ? 7 : 5;
-    char path[CLI_URL_MAX], room[32];
+    char path[CLI_URL_MAX];
     int code = lookup_path(cli, "/v1/ring/lookup", path);
     json_t *json = NULL;
 
     if (code == CLI_DONE)
-        code = show(cli, path, &json);
+        code = cli_get_answer(cli, path, &json);
     if (!json)
         return code;
-    printf("partition %s", cli_text(json, "partition", room));
-    printf(", ring version %s\n", cli_text(json, "ring_version", room));
+    printf("partition %s", CLI_TEXT(json, "partition"));
+    printf(", ring version %s\n", CLI_TEXT(json, "ring_version"));
     code = cli_table(json_object_get(json, "owners"), columns, count);
     if (cli->options[OPTION_VERIFY])
-        printf("owners agree: %s\n", cli_text(json, "agree", room));
+        printf("owners agree: %s\n", CLI_TEXT(json, "agree"));
     json_decref(json);
     return code;
 }
@@ -486,16 +470,15 @@ int cli_ring_show(struct cli *cli)
         {"PARTITIONS", "partitions", true},
         {"SHARE", "share", true},
     };
-    char room[32];
     json_t *json = NULL;
-    int code = show(cli, "/v1/ring", &json);
+    int code = cli_get_answer(cli, "/v1/ring", &json);
 
     if (!json)
         return code;
     code = cli_table(cli_by_name(json_object_get(json, "peers"), "peer"), COLUMNS(columns));
-    printf("%s partitions", cli_text(json, "partitions", room));
-    printf(", %s under-replicated", cli_text(json, "under_replicated", room));
-    printf(", %s without a quorum\n", cli_text(json, "unavailable", room));
+    printf("%s partitions", CLI_TEXT(json, "partitions"));
+    printf(", %s under-replicated", CLI_TEXT(json, "under_replicated"));
+    printf(", %s without a quorum\n", CLI_TEXT(json, "unavailable"));
     json_decref(json);
     return code;
 }
@@ -531,7 +514,7 @@ int cli_overlay_lookup(struct cli *cli)
     json_t *json = NULL;
 
     if (code == CLI_DONE)
-        code = show(cli, path, &json);
+        code = cli_get_answer(cli, path, &json);
     if (json) {
         overlay_names(cli, json_object_get(json, "steps"));
         code = cli_table(json_object_get(json, "steps"), COLUMNS(columns));
@@ -554,7 +537,7 @@ int cli_config_show(struct cli *cli)
     static const struct cli_column columns[] = {
         {"KEY", "key", false}, {"VALUE", "value", false}, {"FROM", "origin", false}};
     json_t *json = NULL, *rows = json_array(), *setting;
-    int code = show(cli, "/v1/config", &json);
+    int code = cli_get_answer(cli, "/v1/config", &json);
     const char *key;
 
     json_object_foreach(json_object_get(json, "settings"), key, setting)

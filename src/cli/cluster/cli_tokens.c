@@ -14,45 +14,22 @@ static const struct cli_column token_columns[] = {{"ID", "id", false},
 
 int cli_tokens_list(struct cli *cli)
 {
-    struct cli_reply reply;
-    json_t *json, *token, *scope;
-    size_t at, i;
-    int code = cli_get_json(cli, "/v1/tokens", &json, &reply);
+    json_t *json, *token;
+    size_t at;
+    int code = cli_get_answer(cli, "/v1/tokens", &json);
 
     json_array_foreach(json_object_get(json, "tokens"), at, token)
     {
-        char text[64] = "";
+        char text[64];
 
-        json_array_foreach(json_object_get(token, "scopes"), i, scope)(void)
-            snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%s", i ? "," : "",
-                     json_string_value(scope));
-        if (!cli->is_json)
-            (void)json_object_set_new(token, "scopes", json_string(text));
+        (void)cli_join_strings(json_object_get(token, "scopes"), ",", text, sizeof(text));
+        (void)json_object_set_new(token, "scopes", json_string(text));
     }
-    if (code == CLI_DONE)
-        code =
-            cli->is_json
-                ? cli_put_body(&reply)
-                : cli_list(json_object_get(json, "tokens"), token_columns,
-                           sizeof(token_columns) / sizeof(token_columns[0]),
-                           "there are no tokens; create one with `gossamer token add ops admin`");
+    if (json)
+        code = cli_list(json_object_get(json, "tokens"), COLUMNS(token_columns),
+                        "there are no tokens; create one with `gossamer token add ops admin`");
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
-}
-
-/* The scopes of "read,write" as a list. */
-static json_t *token_scopes(const char *text)
-{
-    json_t *scopes = json_array();
-
-    while (*text) {
-        size_t size = strcspn(text, ",");
-
-        (void)json_array_append_new(scopes, json_stringn(text, size));
-        text += size + (text[size] == ',');
-    }
-    return scopes;
 }
 
 /* A prefix is no pattern: a star would stand for itself, and the token open nothing. */
@@ -74,52 +51,46 @@ static int token_prefix(const struct cli *cli)
 static void token_note_namesakes(const struct cli *cli, const json_t *created)
 {
     json_t *json = cli_ask_peer(cli, "", "/v1/tokens"), *other;
-    char text[2][32];
     size_t at;
 
     json_array_foreach(json_object_get(json, "tokens"), at, other)
     {
-        if (strcmp(cli_text(other, "name", text[0]), cli->arguments[0]) == 0 &&
+        if (strcmp(CLI_TEXT(other, "name"), cli->arguments[0]) == 0 &&
             !json_equal(json_object_get(other, "id"), json_object_get(created, "id")))
             fprintf(
                 stderr,
                 "note: token %s has the same name and remains valid; revoke either one by its id\n",
-                cli_text(other, "id", text[1]));
+                CLI_TEXT(other, "id"));
     }
     json_decref(json);
 }
 
 int cli_tokens_add(struct cli *cli)
 {
-    json_t *body;
-    struct cli_request request = {
-        .method = "POST", .path = "/v1/tokens", .type = "application/json"};
-    json_t *json;
-    char *text;
+    struct cli_request request = {.method = "POST", .path = "/v1/tokens"};
+    json_t *body, *json;
     int code = token_prefix(cli);
 
     if (code != CLI_DONE)
         return code;
     body = json_pack("{s:s,s:o}", "name", cli->arguments[0], "scopes",
-                     token_scopes(cli->arguments[1]));
+                     cli_comma_list(cli->arguments[1]));
     if (cli->argument_count > 2)
         (void)json_object_set_new(body, "prefix", json_string(cli->arguments[2]));
     if (cli->options[OPTION_TTL])
         (void)json_object_set_new(body, "ttl", json_string(cli->options[OPTION_TTL]));
-    text = json_dumps(body, JSON_COMPACT);
-    json_decref(body);
-    if (!text)
+    if (!body)
         return cli_fail(CLI_USAGE, NULL, "the name and the prefix must be valid UTF-8");
-    request.body = slice_text(text);
+    request.json = body;
     code = cli_answer(cli, &request, &json);
     if (json) {
-        printf("%s\n", json_string_value(json_object_get(json, "token")));
+        printf("%s\n", cli_string(json, "token"));
         fprintf(stderr, "created token %s; its secret will not be shown again\n",
-                json_string_value(json_object_get(json, "id")));
+                cli_string(json, "id"));
         token_note_namesakes(cli, json);
     }
     json_decref(json);
-    free(text);
+    json_decref(body);
     return code;
 }
 
@@ -131,17 +102,15 @@ static bool token_is_id(const char *text)
 /* The id of the only token with a name. CLI_USAGE or so: told already. */
 static int token_find(const struct cli *cli, const char *name, char id[17])
 {
-    struct cli_reply reply;
     json_t *json = NULL, *one;
     unsigned count = 0;
-    int code = cli_get_json(cli, "/v1/tokens", &json, &reply);
+    int code = cli_get_json(cli, "/v1/tokens", &json, NULL);
     size_t at;
 
-    cli_reply_close(&reply);
     json_array_foreach(json_object_get(json, "tokens"), at, one)
     {
-        const char *named = json_string_value(json_object_get(one, "name"));
-        const char *its = json_string_value(json_object_get(one, "id"));
+        const char *named = cli_string(one, "name");
+        const char *its = cli_string(one, "id");
 
         if (named && its && strcmp(named, name) == 0 && token_is_id(its)) {
             snprintf(id, 17, "%s", its);

@@ -12,7 +12,7 @@ static struct cron_run *list_running(struct cron_job *job)
  * has lost its lock, and a later read of the record shows no result. */
 static int list_check_running(const struct cli *cli, const char *name, struct cron_job *job)
 {
-    char path[CLI_URL_MAX], lock_path[CLI_URL_MAX + 16], text[32];
+    char path[CLI_URL_MAX], lock_path[CLI_URL_MAX + 16];
     uint64_t token = list_running(job)->token, holder = 0;
     struct cli_reply reply;
     json_t *lock, *first;
@@ -24,7 +24,7 @@ static int list_check_running(const struct cli *cli, const char *name, struct cr
              path + strlen("/v1/kv/"));
     code = cli_get_json(cli, lock_path, &lock, &reply);
     first = json_array_get(json_object_get(lock, "holders"), 0);
-    (void)cli_number(cli_text(first, "token", text), UINT64_MAX, &holder);
+    (void)cli_number(CLI_TEXT(first, "token"), UINT64_MAX, &holder);
     json_decref(lock);
     cli_reply_close(&reply);
     if (code != CLI_DONE || holder == token)
@@ -57,7 +57,7 @@ static void list_format(json_t *row, const struct cron_job *job)
         (void)json_object_set_new(row, "result",
                                   run->state == CRON_FAILED
                                       ? json_sprintf("exit %d", run->exit_code)
-                                      : json_string(cli_text(last, "state", text)));
+                                      : json_string(CLI_TEXT(last, "state")));
     }
 }
 
@@ -71,7 +71,7 @@ static int list_add(const struct cli *cli, const char *ns, const json_t *item, i
     json_t *row;
     int code;
 
-    if (!slash || strcmp(cli_text(item, "type", text), "table") == 0)
+    if (!slash || cli_has_text(item, "type", "table"))
         return CLI_DONE;
     snprintf(name, sizeof(name), "%s%s", ns, slash);
     if (!cron_record_decode(slice_text(cli_text(item, "data", text)), &job)) {
@@ -116,7 +116,7 @@ static int list_namespace(const struct cli *cli, const char *what, json_t *rows)
             if (code == CLI_DONE)
                 code = list_add(cli, ns, item, cron_record_now(&reply), rows);
         }
-        cursor = json_string_value(json_object_get(page, "next"));
+        cursor = cli_string(page, "next");
         snprintf(next, sizeof(next), "%s", cursor ? cursor : "");
         json_decref(page);
         cli_reply_close(&reply);
@@ -126,9 +126,8 @@ static int list_namespace(const struct cli *cli, const char *what, json_t *rows)
 
 static int list_all(const struct cli *cli, json_t *rows)
 {
-    struct cli_reply reply;
     json_t *json, *space;
-    int code = cli_get_json(cli, "/v1/namespaces", &json, &reply);
+    int code = cli_get_json(cli, "/v1/namespaces", &json, NULL);
     char text[32];
     size_t i;
 
@@ -136,12 +135,10 @@ static int list_all(const struct cli *cli, json_t *rows)
     {
         const char *ns = cli_text(space, "namespace", text);
 
-        if (code == CLI_DONE && ns[0] != '_' &&
-            strcmp(cli_text(space, "conflict", text), "strong") == 0)
+        if (code == CLI_DONE && ns[0] != '_' && cli_has_text(space, "conflict", "strong"))
             code = list_namespace(cli, ns, rows);
     }
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -159,8 +156,7 @@ int cli_cron_list(struct cli *cli)
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack("{sO}", "jobs", rows));
     else if (code == CLI_DONE)
-        code = cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
-                        "there are no scheduled jobs");
+        code = cli_list(rows, COLUMNS(columns), "there are no scheduled jobs");
     json_decref(rows);
     return code;
 }

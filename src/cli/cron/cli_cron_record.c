@@ -53,7 +53,7 @@ json_t *cron_record_encode(const struct cron_job *job)
 
 static bool record_text(const json_t *object, const char *name, char *text, size_t capacity)
 {
-    const char *value = json_string_value(json_object_get(object, name));
+    const char *value = cli_string(object, name);
 
     return value && (size_t)snprintf(text, capacity, "%s", value) < capacity;
 }
@@ -75,7 +75,7 @@ static bool record_run(const json_t *json, struct cron_run *run)
         return false;
     while (run->state < CRON_RETURNED && strcmp(state, state_names[run->state]) != 0)
         run->state++;
-    run->exit_code = (int)json_integer_value(json_object_get(json, "exit_code"));
+    run->exit_code = (int)cli_integer(json, "exit_code");
     return strcmp(state, state_names[run->state]) == 0 &&
            cli_number(token, UINT64_MAX, &run->token) && record_number(json, "tick", &run->tick) &&
            record_number(json, "started", &run->started) &&
@@ -91,7 +91,7 @@ bool cron_record_decode(struct slice text, struct cron_job *job)
     bool is_valid;
 
     memset(job, 0, sizeof(*job));
-    is_valid = json_integer_value(json_object_get(json, "version")) == RECORD_VERSION &&
+    is_valid = cli_integer(json, "version") == RECORD_VERSION &&
                record_text(json, "id", job->id, sizeof(job->id)) &&
                record_text(json, "schedule", job->schedule, sizeof(job->schedule)) &&
                record_text(json, "zone", job->zone, sizeof(job->zone)) &&

@@ -59,7 +59,7 @@ static void cron_handle_signals(void)
 static void cron_sleep(int64_t ms)
 {
     if (!cron_is_stopping && ms > 0)
-        (void)nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
+        cli_sleep_ms(ms);
 }
 
 /* --- the record */

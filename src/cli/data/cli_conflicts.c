@@ -4,8 +4,8 @@
 
 static void conflicts_add(json_t *keys, json_t *one)
 {
-    const char *ns = json_string_value(json_object_get(one, "ns"));
-    const char *key = json_string_value(json_object_get(one, "key"));
+    const char *ns = cli_string(one, "ns");
+    const char *key = cli_string(one, "key");
     char name[1200];
 
     if (!ns || !key)
@@ -20,8 +20,8 @@ static void conflicts_add(json_t *keys, json_t *one)
 static bool conflicts_add_remembered(const struct cli *cli, json_t *keys, json_t *peers)
 {
     json_t *cluster = cli_ask_peer(cli, "", "/v1/cluster"), *peer;
-    bool is_all = cluster && json_integer_value(json_object_get(
-                                 json_object_get(cluster, "partitions"), "unavailable")) == 0;
+    bool is_all =
+        cluster && cli_integer(json_object_get(cluster, "partitions"), "unavailable") == 0;
     const char *name;
 
     json_decref(cluster);
@@ -31,8 +31,7 @@ static bool conflicts_add_remembered(const struct cli *cli, json_t *keys, json_t
 
         for (size_t i = 0; i < json_array_size(list); i++)
             conflicts_add(keys, json_array_get(list, i));
-        is_all &=
-            json_integer_value(json_object_get(peer, "total")) <= (json_int_t)json_array_size(list);
+        is_all &= cli_integer(peer, "total") <= (json_int_t)json_array_size(list);
     }
     return is_all;
 }
@@ -42,11 +41,9 @@ static int conflicts_list(const struct cli *cli, json_t *keys, const char *ns, c
 {
     struct cli_pages pages = {.ns = ns, .prefix = prefix};
     json_t *item, *one;
-    char text[32];
 
     while ((item = cli_pages_next(cli, &pages))) {
-        if (json_integer_value(json_object_get(item, "siblings")) < 2 ||
-            strcmp(cli_text(item, "type", text), "value") != 0)
+        if (cli_integer(item, "siblings") < 2 || !cli_has_text(item, "type", "value"))
             continue;
         one = json_pack("{s:s, s:O, s:O}", "ns", ns, "key", json_object_get(item, "key"), "since",
                         json_object_get(item, "modified"));

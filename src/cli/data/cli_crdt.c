@@ -10,9 +10,8 @@ static int crdt_path(const struct cli *cli, const char *query, char path[CLI_URL
 {
     struct slice ns, key;
 
-    if (!cli_split_key(cli->arguments[0], &ns, &key))
-        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
-                        cli->arguments[0]);
+    if (cli_argument_key(cli, &ns, &key) != CLI_DONE)
+        return CLI_USAGE;
     cli_url_key(path, "/v1/crdt/", ns, key);
     if (query)
         cli_url_append(path, query);
@@ -101,7 +100,7 @@ static int crdt_gather(json_t **all, json_t *page)
         return cli_fail(CLI_CONFLICT, "run the command again",
                         "the key changed its type while it was read");
     (void)json_object_del(page, "context");
-    return crdt_merge(*all, page) ? CLI_DONE : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return crdt_merge(*all, page) ? CLI_DONE : cli_out_of_memory();
 }
 
 /* Prints text page by page, and JSON as one document. */
@@ -119,7 +118,7 @@ static int crdt_pages(struct cli *cli)
         code = crdt_path(cli, query[0] ? query : NULL, path);
         if (code == CLI_DONE)
             code = cli_get_json(cli, path, &page, &reply);
-        next = json_string_value(json_object_get(page, "next")); /* base64url */
+        next = cli_string(page, "next"); /* base64url */
         snprintf(query, sizeof(query), "%s%s", next ? "?next=" : "", next ? next : "");
         if (code == CLI_DONE && !cli->is_json)
             crdt_show(json_object_get(page, "value"));
@@ -144,29 +143,23 @@ int cli_crdt_get(struct cli *cli)
 /* Sends one update and gives `update` back. */
 static int crdt_update(struct cli *cli, json_t *update)
 {
-    char *text = json_dumps(update, JSON_COMPACT), path[CLI_URL_MAX];
-    struct cli_request request = {
-        .method = "POST", .type = "application/json", .context = cli->options[OPTION_CONTEXT]};
+    char path[CLI_URL_MAX];
+    const struct cli_request request = {
+        .method = "POST", .path = path, .json = update, .context = cli->options[OPTION_CONTEXT]};
     struct cli_reply reply = {0};
     int code = crdt_path(cli, cli->is_json ? "?return=body" : NULL, path);
 
-    json_decref(update);
-    if (code == CLI_DONE && !text)
+    if (code == CLI_DONE && !update)
         code = cli_fail(CLI_USAGE, NULL, "an argument is not valid UTF-8");
-    if (code == CLI_DONE) {
-        request.path = path;
-        request.body = slice_text(text);
-        code = cli_ask(cli, &request, &reply);
-    }
-    if (code == CLI_DONE && reply.status >= 400)
-        code = cli_problem(cli, &reply);
-    else if (code == CLI_DONE && cli->is_json)
+    if (code == CLI_DONE)
+        code = cli_ask_checked(cli, &request, &reply);
+    if (code == CLI_DONE && cli->is_json)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
         fprintf(stderr, "updated %s (%s)\n", cli->arguments[0],
                 cli_route_peers(cli, &reply, (char[CLI_SAY_MAX]){0}));
     cli_reply_close(&reply);
-    free(text);
+    json_decref(update);
     return code;
 }
 
@@ -243,11 +236,9 @@ int cli_crdt_del(struct cli *cli)
     if (code == CLI_DONE) {
         is_missing = cli_is_missing(cli);
         request.path = path;
-        code = cli_ask(cli, &request, &reply);
+        code = cli_ask_checked(cli, &request, &reply);
     }
-    if (code == CLI_DONE && reply.status >= 400)
-        code = cli_problem(cli, &reply);
-    else if (code == CLI_DONE)
+    if (code == CLI_DONE)
         fprintf(stderr, "%s %s (%s)\n", is_missing ? "no such key:" : "deleted", cli->arguments[0],
                 cli_route_peers(cli, &reply, (char[CLI_SAY_MAX]){0}));
     cli_reply_close(&reply);

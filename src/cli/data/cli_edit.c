@@ -154,17 +154,15 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
                 const char *done)
 {
     char path[CLI_URL_MAX + 40], query[40] = "";
-    struct cli_request asked = {.method = "HEAD", .path = path};
+    struct cli_request asked = {.method = "HEAD", .path = path, .expected = 404};
     struct cli_reply old = {0}, reply = {0};
     int code = CLI_DONE;
 
     if (etag) {
         etag += etag[0] == '"';
         snprintf(path, sizeof(path), "%s?sibling=%.11s", request->path, etag);
-        code = cli_ask(cli, &asked, &old);
+        code = cli_ask_checked(cli, &asked, &old);
     }
-    if (code == CLI_DONE && old.status >= 400 && old.status != 404)
-        code = cli_problem(cli, &old);
     if (code == CLI_DONE && old.expires[0] && old.clock[0])
         code = cli_fail(cli_exit_of_status(503), "try again, or use another peer",
                         "cannot keep the TTL, because the peer's clock is unconfirmed");
@@ -231,15 +229,13 @@ static int edit_refuse_file(const struct cli *cli)
 int cli_edit(struct cli *cli)
 {
     char path[CLI_URL_MAX], file[CLI_EDIT_PATH] = "";
-    struct cli_request request = {.method = "GET", .path = path};
+    struct cli_request request = {.method = "GET", .path = path, .expected = 404};
     struct buffer text;
     struct cli_reply reply = {0};
     int code = cli_key_path(cli, path);
 
     if (code == CLI_DONE)
-        code = cli_ask(cli, &request, &reply);
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
-        code = cli_problem(cli, &reply);
+        code = cli_ask_checked(cli, &request, &reply);
     if (code == CLI_DONE && reply.siblings[0])
         code = cli_fail(CLI_CONFLICT, "gossamer resolve NS/KEY", "%s has %s conflicting values",
                         cli->arguments[0], reply.siblings);

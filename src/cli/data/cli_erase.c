@@ -35,8 +35,7 @@ static int erase_consent(const struct cli *cli)
 {
     const char *text = cli->arguments[0];
     struct slice ns = slice_of(text, strcspn(text, "/"));
-    char path[CLI_URL_MAX], room[32];
-    struct cli_reply reply = {0};
+    char path[CLI_URL_MAX];
     json_t *page = NULL, *items;
     int code;
 
@@ -44,16 +43,15 @@ static int erase_consent(const struct cli *cli)
         return CLI_DONE;
     cli_url(path, "/v1/kv/", ns);
     cli_url_add(path, "?limit=1000&prefix=", slice_text(text + ns.size + (text[ns.size] == '/')));
-    code = cli_get_json(cli, path, &page, &reply);
+    code = cli_get_json(cli, path, &page, NULL);
     items = json_object_get(page, "items");
     if (code == CLI_DONE && json_array_size(items) > 0)
         code = cli_consent(cli, "This will delete %s%zu keys%s %s, starting with %s.",
                            json_is_string(json_object_get(page, "next")) ? "more than " : "",
                            json_array_size(items),
                            erase_is_all(text) ? ", the whole namespace" : " with the prefix", text,
-                           cli_text(json_array_get(items, 0), "key", room));
+                           CLI_TEXT(json_array_get(items, 0), "key"));
     json_decref(page);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -68,19 +66,13 @@ static bool erase_cannot_poll(const struct cli *cli)
     return is_forbidden;
 }
 
-static void erase_no_timeout(void *taker, CURL *curl)
-{
-    (void)taker;
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
-}
-
 /* Starts the job and returns its first state, or its last if the job cannot be polled. */
 static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *reply)
 {
     char path[CLI_URL_MAX];
     bool awaits = erase_cannot_poll(cli);
     struct cli_request request = {
-        .method = "DELETE", .path = path, .prepare = awaits ? erase_no_timeout : NULL};
+        .method = "DELETE", .path = path, .prepare = awaits ? cli_no_timeout : NULL};
     int code = erase_path(cli, awaits, path);
 
     if (code == CLI_DONE)
@@ -88,9 +80,7 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
     if (code == CLI_DONE)
         code = erase_consent(cli);
     if (code == CLI_DONE)
-        code = cli_ask(cli, &request, reply);
-    if (code == CLI_DONE && reply->status >= 400)
-        code = cli_problem(cli, reply);
+        code = cli_ask_checked(cli, &request, reply);
     if (code == CLI_DONE)
         *job = cli_reply_parse(reply);
     return code;
@@ -99,12 +89,12 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
 /* Replaces `job` by its current state. All deletions at a peer have the same id. */
 static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *reply)
 {
-    char path[CLI_URL_MAX], room[32];
+    char path[CLI_URL_MAX];
     json_t *before = *job;
     bool is_same;
     int code;
 
-    (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli_text(before, "id", room));
+    (void)snprintf(path, sizeof(path), "/v1/jobs/%s", CLI_TEXT(before, "id"));
     *job = NULL;
     cli_reply_close(reply);
     code = cli_get_json(cli, path, job, reply);
@@ -117,29 +107,22 @@ static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *rep
                     code == CLI_DONE ? " because the peer has started another one" : "");
 }
 
-static bool erase_is(const json_t *job, const char *state)
-{
-    char text[32];
-
-    return strcmp(cli_text(job, "state", text), state) == 0;
-}
-
 int cli_kv_erase(struct cli *cli)
 {
     bool is_terminal = isatty(STDERR_FILENO);
     struct cli_reply reply = {0};
     json_t *job = NULL;
     unsigned seconds = 0;
-    char room[32];
     int code = erase_begin(cli, &job, &reply);
 
-    while (code == CLI_DONE && (erase_is(job, "running") || erase_is(job, "paused"))) {
-        const char *note = erase_is(job, "paused") ? " (paused)" : "";
+    while (code == CLI_DONE &&
+           (cli_has_text(job, "state", "running") || cli_has_text(job, "state", "paused"))) {
+        const char *note = cli_has_text(job, "state", "paused") ? " (paused)" : "";
 
         if (is_terminal)
-            fprintf(stderr, "\r%s keys%-9s", cli_text(job, "done", room), note);
+            fprintf(stderr, "\r%s keys%-9s", CLI_TEXT(job, "done"), note);
         else if (!cli->is_json && seconds++ % ERASE_LOG_S == 0)
-            fprintf(stderr, "deleting: %s keys so far%s\n", cli_text(job, "done", room), note);
+            fprintf(stderr, "deleting: %s keys so far%s\n", CLI_TEXT(job, "done"), note);
         sleep(1);
         code = erase_look(cli, &job, &reply);
     }
@@ -147,11 +130,11 @@ int cli_kv_erase(struct cli *cli)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
         fprintf(stderr, "%sdeleted %s keys with the prefix %s\n", is_terminal ? "\r" : "",
-                cli_text(job, "done", room), cli->arguments[0]);
-    if (code == CLI_DONE && !erase_is(job, "done"))
+                CLI_TEXT(job, "done"), cli->arguments[0]);
+    if (code == CLI_DONE && !cli_has_text(job, "state", "done"))
         code = cli_fail(CLI_PARTIAL, "run the same command again to continue",
                         "the job %s before all keys were deleted",
-                        erase_is(job, "cancelled") ? "was cancelled" : "failed");
+                        cli_has_text(job, "state", "cancelled") ? "was cancelled" : "failed");
     json_decref(job);
     cli_reply_close(&reply);
     return code;

@@ -17,9 +17,8 @@ static const struct cli_column history_columns[] = {{"TIME", "time", false},
 /* Appends the page after the one in `page`, or the first if that is NULL, and replaces `page`. */
 static int history_read(const struct cli *cli, unsigned long limit, json_t **page, json_t *versions)
 {
-    const char *next = json_string_value(json_object_get(*page, "next"));
+    const char *next = cli_string(*page, "next");
     char path[CLI_URL_MAX + QUERY_MAX], patience[CLI_PATIENCE_MAX];
-    struct cli_reply reply;
     int code = cli_key_route(cli, "/v1/history/", path);
 
     if (code != CLI_DONE)
@@ -29,8 +28,7 @@ static int history_read(const struct cli *cli, unsigned long limit, json_t **pag
                    cli_patience(cli, '&', patience));
     json_decref(*page);
     *page = NULL;
-    code = cli_get_json(cli, path, page, &reply);
-    cli_reply_close(&reply);
+    code = cli_get_json(cli, path, page, NULL);
     (void)json_array_extend(versions, json_object_get(*page, "versions"));
     return code;
 }
@@ -63,25 +61,23 @@ static int history_show(const struct cli *cli, json_t *versions, bool has_more)
 
     json_array_foreach(versions, at, version)
     {
-        const char *content = json_string_value(json_object_get(version, "content_type"));
+        const char *content = cli_string(version, "content_type");
 
         if (content && strcmp(content, FILE_MANIFEST_TYPE) == 0) { /* its size is the manifest's */
             (void)json_object_set_new(version, "type", json_string("file"));
             (void)json_object_del(version, "size");
         }
         if (json_is_integer(json_object_get(version, "number")))
-            (void)json_object_set_new(
-                version, "type",
-                json_sprintf("%s (%lld)", json_string_value(json_object_get(version, "type")),
-                             json_integer_value(json_object_get(version, "number"))));
-        if (json_is_true(json_object_get(version, "deleted")))
+            (void)json_object_set_new(version, "type",
+                                      json_sprintf("%s (%lld)", cli_string(version, "type"),
+                                                   cli_integer(version, "number")));
+        if (cli_is_true(version, "deleted"))
             (void)json_object_set_new(version, "type", json_string("deleted"));
         if (json_is_null(json_object_get(version, "token")) && json_object_get(version, "token_id"))
             (void)json_object_set(version, "token", json_object_get(version, "token_id"));
     }
     cli_table_whole(true); /* a shortened id would be useless */
-    code = cli_list(versions, history_columns, sizeof history_columns / sizeof *history_columns,
-                    "the key has no versions");
+    code = cli_list(versions, COLUMNS(history_columns), "the key has no versions");
     if (has_more)
         fputs("note: there are older versions; see --limit\n", stderr);
     else if (json_array_size(versions) <= 1)
@@ -117,7 +113,7 @@ int cli_history(struct cli *cli)
 
 static bool purge_is_unfinished(const json_t *body)
 {
-    const char *type = json_string_value(json_object_get(body, "type"));
+    const char *type = cli_string(body, "type");
 
     return type && strcmp(type, "/problems/quorum-timeout") == 0;
 }
@@ -141,9 +137,7 @@ static int purge_send(const struct cli *cli, const char *path)
         body = cli_reply_parse(&reply);
     } while (code == CLI_DONE && purge_is_unfinished(body) && attempts < PURGE_ATTEMPTS_MAX);
     (void)snprintf(done, sizeof done, "%s %s",
-                   attempts > 1 || json_is_true(json_object_get(body, "purged"))
-                       ? "purged"
-                       : "nothing to purge:",
+                   attempts > 1 || cli_is_true(body, "purged") ? "purged" : "nothing to purge:",
                    cli->arguments[0]);
     if (code == CLI_DONE)
         code = reply.status >= 400 ? cli_problem(cli, &reply) : cli_put_done(cli, &reply, done);

@@ -6,14 +6,12 @@
 
 #define LOOK_MS 2000 /* that a look before a write may take */
 
-/* Appends ?name=value, or &name=value behind another one, if the option was given. */
 int cli_key_route(const struct cli *cli, const char *route, char path[CLI_URL_MAX])
 {
     struct slice ns, key;
 
-    if (!cli_split_key(cli->arguments[0], &ns, &key))
-        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
-                        cli->arguments[0]);
+    if (cli_argument_key(cli, &ns, &key) != CLI_DONE)
+        return CLI_USAGE;
     cli_url_key(path, route, ns, key);
     cli_url_param(path, "consistency", cli->options[OPTION_CONSISTENCY]);
     cli_url_param(path, "ttl", cli->options[OPTION_TTL]);
@@ -42,10 +40,8 @@ static int kv_ask(const struct cli *cli, struct cli_request *request, struct cli
         return code;
     request->path = path;
     request->context = cli->options[OPTION_CONTEXT];
-    code = cli_ask(cli, request, reply);
+    code = cli_ask_checked(cli, request, reply);
     request->path = NULL;
-    if (code == CLI_DONE && reply->status >= 400)
-        code = cli_problem(cli, reply);
     return code;
 }
 
@@ -324,7 +320,7 @@ static int ls_pages(struct cli *cli, unsigned long limit, unsigned long *count)
         if (code == CLI_DONE && !cli->is_json && json_array_size(items) > 0)
             code = ls_show(items, *count == 0);
         *count += json_array_size(items);
-        text = json_string_value(json_object_get(page, "next"));
+        text = cli_string(page, "next");
         has_next = text && *count < limit;
         snprintf(next, sizeof(next), "%s", text ? text : "");
         json_decref(page);

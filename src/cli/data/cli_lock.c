@@ -26,13 +26,6 @@ int64_t cli_lock_now(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void lock_pause(long ms)
-{
-    const struct timespec pause = {ms / 1000, ms % 1000 * 1000000};
-
-    (void)nanosleep(&pause, NULL);
-}
-
 /* --- whom to ask */
 
 static void lock_peer_add(struct cli_lock *lock, const char *address, size_t size)
@@ -61,7 +54,7 @@ static void lock_learn(struct cli_lock *lock)
         json = cli_reply_parse(&reply);
     json_array_foreach(json_object_get(json, "members"), i, member)
     {
-        const char *http = json_string_value(json_object_get(member, "http"));
+        const char *http = cli_string(member, "http");
         char address[256];
 
         if (http && http[0]) {
@@ -149,7 +142,7 @@ static bool lock_draw(struct cli_lock *lock)
 static bool lock_got(struct cli_lock *lock, const struct cli_reply *reply)
 {
     json_t *json = cli_reply_parse(reply);
-    const char *token = json_string_value(json_object_get(json, "token"));
+    const char *token = cli_string(json, "token");
 
     snprintf(lock->token, sizeof(lock->token), "%s", token ? token : "");
     atomic_store(&lock->sent, lock->tried);
@@ -175,7 +168,7 @@ static int lock_try(struct cli_lock *lock, long wait_ms, bool (*stops)(void),
 static void lock_tell(const struct cli_lock *lock, const struct cli_reply *reply, bool *is_told)
 {
     json_t *problem = cli_reply_parse(reply);
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    const char *detail = cli_string(problem, "detail");
 
     if (!*is_told)
         fprintf(stderr, "waiting for %s: %s\n", lock->name,
@@ -230,7 +223,7 @@ enum cli_lock_state cli_lock_take(struct cli_lock *lock, bool (*stops)(void))
         if (state != LOCK_IS_SILENT || (status != 423 && (!is_heard || left < 10)))
             return state;
         if (status != 423)
-            lock_pause(PAUSE_MS);
+            cli_sleep_ms(PAUSE_MS);
     }
 }
 

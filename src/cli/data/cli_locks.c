@@ -76,13 +76,12 @@ static void observe_tell(const struct cli *cli, const struct cli_reply *reply)
 {
     json_t *json = cli_reply_parse(reply);
     json_t *leader = json_array_get(json_object_get(json, "holders"), 0);
-    char room[32];
 
     if (cli->is_json)
         (void)cli_put_body(reply);
     else if (leader)
-        printf("%s  %s  %s\n", cli_text(leader, "since", room), cli_text(leader, "token", room),
-               cli_text(leader, "words", room));
+        printf("%s  %s  %s\n", CLI_TEXT(leader, "since"), CLI_TEXT(leader, "token"),
+               CLI_TEXT(leader, "words"));
     else
         printf("nobody\n");
     (void)fflush(stdout);
@@ -164,17 +163,14 @@ static void locks_add(json_t *rows, const char *name, const json_t *places, cons
 /* One key of the namespace; what is no lock is passed over. */
 static int locks_look(const struct cli *cli, const char *ns, const char *key, json_t *rows)
 {
-    struct cli_request request = {.method = "GET"};
-    struct cli_reply reply;
     char path[CLI_URL_MAX];
+    const struct cli_request request = {.method = "GET", .path = path, .expected = 409};
+    struct cli_reply reply;
     json_t *json;
     int code;
 
     cli_url_key(path, "/v1/locks/", slice_text(ns), slice_text(key));
-    request.path = path;
-    code = cli_ask(cli, &request, &reply);
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 409)
-        code = cli_problem(cli, &reply);
+    code = cli_ask_checked(cli, &request, &reply);
     if (code == CLI_DONE && reply.status == 200) {
         json = cli_reply_parse(&reply);
         locks_add(rows, key, json_object_get(json, "holders"), "holds");
@@ -193,15 +189,15 @@ int cli_locks(struct cli *cli)
                                                 {"TOKEN", "token", false},
                                                 {"WORDS", "words", false}};
     const char *what = cli->arguments[0], *slash = strchr(what, '/');
-    char ns[80], text[32];
+    char ns[80];
     struct cli_pages pages = {.ns = ns, .prefix = slash ? slash + 1 : ""};
     json_t *item, *rows = json_array();
     int code;
 
     snprintf(ns, sizeof(ns), "%.*s", (int)(slash ? slash - what : (int)strlen(what)), what);
     while ((item = cli_pages_next(cli, &pages)))
-        if (strcmp(cli_text(item, "type", text), "table") == 0)
-            pages.code = locks_look(cli, ns, json_string_value(json_object_get(item, "key")), rows);
+        if (cli_has_text(item, "type", "table"))
+            pages.code = locks_look(cli, ns, cli_string(item, "key"), rows);
     code = pages.code;
     if (code == CLI_DONE && cli->is_json)
         code = json_dumpf(rows, stdout, JSON_INDENT(2)) == 0 ? CLI_DONE : cli_unwritten();

@@ -31,14 +31,12 @@ static const struct {
 
 static long long rollback_count(const struct rollback *rollback, const char *field)
 {
-    return json_integer_value(json_object_get(rollback->job, field));
+    return cli_integer(rollback->job, field);
 }
 
 static bool rollback_is(const struct rollback *rollback, const char *state)
 {
-    char buffer[32];
-
-    return strcmp(cli_text(rollback->job, "state", buffer), state) == 0;
+    return cli_has_text(rollback->job, "state", state);
 }
 
 /* --- the request */
@@ -83,33 +81,19 @@ static int rollback_parse(struct rollback *rollback)
 }
 
 /* A preview reads every changed key, which takes as long as it takes unless --timeout is given. */
-static void rollback_no_timeout(void *taker, CURL *curl)
-{
-    (void)taker;
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
-}
-
 static int rollback_post(struct rollback *rollback, bool is_dry_run)
 {
     struct cli_request request = {
         .method = "POST",
         .path = rollback->path,
-        .type = "application/json",
-        .prepare = rollback->cli->options[OPTION_TIMEOUT] ? NULL : rollback_no_timeout};
-    struct cli_reply reply = {0};
-    char *text;
-    int code;
+        .json = rollback->body,
+        .prepare = rollback->cli->options[OPTION_TIMEOUT] ? NULL : cli_no_timeout};
 
     (void)json_object_set_new(rollback->body, "dry_run", json_boolean(is_dry_run));
-    text = json_dumps(rollback->body, JSON_COMPACT);
-    if (!text)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    request.body = slice_text(text);
+    if (!rollback->body)
+        return cli_out_of_memory();
     json_decref(rollback->job);
-    code = cli_ask_json(rollback->cli, &request, &rollback->job, &reply);
-    cli_reply_close(&reply);
-    free(text);
-    return code;
+    return cli_ask_json(rollback->cli, &request, &rollback->job, NULL);
 }
 
 /* --- output */
@@ -118,14 +102,13 @@ static void rollback_print_names(const struct rollback *rollback, FILE *to, cons
 {
     json_t *examples = json_object_get(rollback->job, "examples"), *example;
     long long shown = 0;
-    char buffer[32];
     size_t at;
 
     json_array_foreach(examples, at, example)
     {
         const json_t *key = json_object_get(example, "key");
 
-        if (strcmp(cli_text(example, "change", buffer), change) != 0)
+        if (!cli_has_text(example, "change", change))
             continue;
         fputs("  ", to);
         cli_plain(to, slice_of(json_string_value(key), json_string_length(key)), false);
@@ -152,8 +135,6 @@ static void rollback_print_preview(const struct rollback *rollback, FILE *to)
 
 static int rollback_report(const struct rollback *rollback)
 {
-    char buffer[32];
-
     if (rollback->cli->is_json)
         (void)cli_put_json(json_incref(rollback->job));
     else
@@ -172,10 +153,9 @@ static int rollback_report(const struct rollback *rollback)
     if (rollback_count(rollback, "failed") > 0)
         fputs("failed:\n", stderr);
     rollback_print_names(rollback, stderr, "failed");
-    return cli_fail(CLI_PARTIAL, "it is safe to run the rollback again",
-                    "the rollback is incomplete: %s",
-                    rollback_is(rollback, "cancelled") ? "it was cancelled"
-                                                       : cli_text(rollback->job, "error", buffer));
+    return cli_fail(
+        CLI_PARTIAL, "it is safe to run the rollback again", "the rollback is incomplete: %s",
+        rollback_is(rollback, "cancelled") ? "it was cancelled" : CLI_TEXT(rollback->job, "error"));
 }
 
 /* --- the job */
@@ -187,14 +167,12 @@ static bool rollback_same_field(const json_t *a, const json_t *b, const char *fi
 
 static int rollback_poll(struct rollback *rollback)
 {
-    char path[CLI_URL_MAX], buffer[32];
-    struct cli_reply reply = {0};
+    char path[CLI_URL_MAX];
     json_t *job;
     int code;
 
-    (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli_text(rollback->job, "id", buffer));
-    code = cli_get_json(rollback->cli, path, &job, &reply);
-    cli_reply_close(&reply);
+    (void)snprintf(path, sizeof(path), "/v1/jobs/%s", CLI_TEXT(rollback->job, "id"));
+    code = cli_get_json(rollback->cli, path, &job, NULL);
     if (code != CLI_DONE || !rollback_same_field(job, rollback->job, "to") ||
         !rollback_same_field(job, rollback->job, "prefix")) {
         json_decref(job);
@@ -221,7 +199,7 @@ static int rollback_follow(struct rollback *rollback)
                     is_terminal ? '\r' : '\n');
             logged_s = cli_now_s();
         }
-        nanosleep(&(struct timespec){.tv_nsec = pause_ms * 1000000}, NULL);
+        cli_sleep_ms(pause_ms);
         pause_ms = 2 * pause_ms < POLL_MS ? 2 * pause_ms : POLL_MS;
         code = rollback_poll(rollback);
     }

@@ -14,25 +14,23 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
     size_t at;
     int code;
 
-    code = cli_ask(cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
-    if (code == CLI_DONE && reply.status >= 400)
-        code = cli_problem(cli, &reply);
+    code = cli_ask_checked(cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status == 300)
         siblings->json = cli_reply_parse(&reply);
     json_array_foreach(json_object_get(siblings->json, "values"), at, value)
     {
         struct cli_sibling *one = &siblings->items[at];
-        const char *data = json_string_value(json_object_get(value, "data"));
-        const char *base64 = json_string_value(json_object_get(value, "data_b64"));
+        const char *data = cli_string(value, "data");
+        const char *base64 = cli_string(value, "data_b64");
 
         if (at == CLI_SIBLINGS_MAX)
             break;
-        one->is_deleted = json_is_true(json_object_get(value, "tombstone"));
-        one->type = json_string_value(json_object_get(value, "type"));
-        one->etag = json_string_value(json_object_get(value, "etag"));
-        one->expires = json_string_value(json_object_get(value, "expires"));
+        one->is_deleted = cli_is_true(value, "tombstone");
+        one->type = cli_string(value, "type");
+        one->etag = cli_string(value, "etag");
+        one->expires = cli_string(value, "expires");
         cli_past(value, "modified");
-        one->modified = json_string_value(json_object_get(value, "modified"));
+        one->modified = cli_string(value, "modified");
         one->text = slice_of(data, json_string_length(json_object_get(value, "data")));
         one->is_text = data && strlen(data) == one->text.size;
         buffer_init(&one->bytes, CLI_BODY_MAX);
@@ -74,10 +72,9 @@ static const struct cli_sibling *siblings_longest(const struct cli_siblings *sib
 static int siblings_write(struct cli *cli, const char *path, const struct cli_siblings *siblings,
                           const struct slice *text, const struct cli_sibling *like)
 {
-    struct cli_request request = {
-        .method = text ? "PUT" : "DELETE",
-        .path = path,
-        .context = json_string_value(json_object_get(siblings->json, "context"))};
+    struct cli_request request = {.method = text ? "PUT" : "DELETE",
+                                  .path = path,
+                                  .context = cli_string(siblings->json, "context")};
     char done[64];
 
     if (text) {

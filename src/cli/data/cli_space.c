@@ -28,9 +28,9 @@ static const struct cli_column space_columns[] = {
 
 static void space_note_counting(const json_t *shown)
 {
-    if (json_is_true(json_object_get(shown, "counting")))
+    if (cli_is_true(shown, "counting"))
         fprintf(stderr, "note: the peers are still counting %s, so USED is too low\n",
-                json_string_value(json_object_get(shown, "namespace")));
+                cli_string(shown, "namespace"));
 }
 
 int cli_space_path(const char *name, char path[CLI_URL_MAX])
@@ -52,7 +52,7 @@ static void space_find(const struct cli *cli, json_t *rows)
 
     json_array_foreach(rows, at, row)
     {
-        name = json_string_value(json_object_get(row, "namespace"));
+        name = cli_string(row, "namespace");
         (void)json_object_del(names, name ? name : "");
     }
     json_object_foreach(names, name, value)
@@ -77,7 +77,7 @@ static void space_count(const struct cli *cli, json_t *rows)
 
     json_array_foreach(rows, at, row)
     {
-        const char *name = json_string_value(json_object_get(row, "namespace"));
+        const char *name = cli_string(row, "namespace");
 
         if (name && strcmp(name, "_default") != 0)
             (void)cli_census_count(cli, name, row);
@@ -91,19 +91,14 @@ static void space_count(const struct cli *cli, json_t *rows)
 /* Lists them without the peers' counts, which `-o json` omits or which cannot be had. */
 static int space_list_plain(const struct cli *cli)
 {
-    struct cli_reply reply;
-    json_t *json = NULL, *rows;
-    int code = cli_get_json(cli, "/v1/namespaces", &json, &reply);
+    json_t *json;
+    int code = cli_get_answer(cli, "/v1/namespaces", &json);
 
-    if (code == CLI_DONE && cli->is_json) {
-        code = cli_put_body(&reply);
-    } else if (code == CLI_DONE) {
-        rows = json_object_get(json, "namespaces");
-        space_count(cli, rows);
-        code = cli_table(rows, space_columns, sizeof(space_columns) / sizeof(space_columns[0]));
+    if (json) {
+        space_count(cli, json_object_get(json, "namespaces"));
+        code = cli_table(json_object_get(json, "namespaces"), COLUMNS(space_columns));
     }
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -111,7 +106,7 @@ static int space_table(const struct cli *cli, const json_t *json)
 {
     json_t *all = json_object_get(json, "namespaces"), *rows = json_array(), *row;
     bool is_all = cli->options[OPTION_ALL] != NULL;
-    bool is_truncated = json_is_true(json_object_get(json, "truncated"));
+    bool is_truncated = cli_is_true(json, "truncated");
     size_t at;
     int code;
 
@@ -125,13 +120,12 @@ static int space_table(const struct cli *cli, const json_t *json)
     if (is_all && is_truncated)
         space_find(cli, rows);
     code =
-        cli_list(rows, space_columns, sizeof(space_columns) / sizeof(space_columns[0]),
+        cli_list(rows, COLUMNS(space_columns),
                  is_all ? "there are no keys yet, and no namespace has settings"
                         : "no namespace has settings; use --all to list namespaces that have keys");
     if (!is_all && json_array_size(rows) > 0)
         fputs(SPACES_NOTE, stderr);
-    if (json_is_true(json_object_get(json, "counting")) ||
-        json_integer_value(json_object_get(json, "peers_silent")) > 0)
+    if (cli_is_true(json, "counting") || cli_integer(json, "peers_silent") > 0)
         fputs("note: some peers are down, still counting or moving data, so the numbers are "
               "estimates\n",
               stderr);
@@ -161,10 +155,8 @@ int cli_space_list(struct cli *cli)
 /* What holds for a namespace that sets nothing, as most do. */
 static int space_defaults(const struct cli *cli, json_t **json)
 {
-    struct cli_reply reply;
-    int code = cli_get_json(cli, "/v1/namespaces/_default", json, &reply);
+    int code = cli_get_json(cli, "/v1/namespaces/_default", json, NULL);
 
-    cli_reply_close(&reply);
     if (code != CLI_DONE)
         return code;
     (void)json_object_set_new(*json, "namespace", json_string(cli->arguments[0]));
@@ -176,8 +168,6 @@ static int space_defaults(const struct cli *cli, json_t **json)
 
 static void space_note_change(const json_t *shown)
 {
-    char room[2][32];
-
     if (json_object_get(shown, "moving"))
         fputs("note: the keys are moving to the new placement, and requests for them wait\n",
               stderr);
@@ -185,20 +175,17 @@ static void space_note_change(const json_t *shown)
         fprintf(stderr,
                 "note: replicas is changing from %s to %s; `gossamer jobs --watch` shows the "
                 "progress\nnote: " SPACE_NO_DOWNGRADE "\n",
-                cli_text(shown, "replicas", room[0]), cli_text(shown, "replicas_next", room[1]));
+                CLI_TEXT(shown, "replicas"), CLI_TEXT(shown, "replicas_next"));
 }
 
 static void space_note_history(const json_t *shown)
 {
-    char text[2][32];
-
     if (!json_is_string(json_object_get(shown, "history_since")))
         return;
     fprintf(stderr, "note: history reaches back to %s and uses about %s bytes (limit: %s)\n",
-            json_string_value(json_object_get(shown, "history_since")),
-            cli_text(shown, "history_used_bytes", text[1]),
+            cli_string(shown, "history_since"), CLI_TEXT(shown, "history_used_bytes"),
             json_is_integer(json_object_get(shown, "history_bytes"))
-                ? cli_text(shown, "history_bytes", text[0])
+                ? CLI_TEXT(shown, "history_bytes")
                 : "none");
 }
 
@@ -225,8 +212,7 @@ int cli_space_show(struct cli *cli)
     space_note_history(json);
     space_note_counting(json);
     rows = json_pack("[o]", json);
-    code = cli_table(rows, space_columns,
-                     sizeof(space_columns) / sizeof(space_columns[0]) - COLUMNS_COUNTED);
+    code = cli_table(rows, COLUMNS(space_columns) - COLUMNS_COUNTED);
     json_decref(rows);
     return code;
 }
@@ -286,13 +272,11 @@ static bool space_change(json_t *own, const char *word)
 /* Reads the settings as they are. CLI_DONE also when there are none. */
 static int space_read(const struct cli *cli, const char *path, json_t **own)
 {
-    struct cli_request request = {.method = "GET", .path = path};
+    struct cli_request request = {.method = "GET", .path = path, .expected = 404};
     struct cli_reply reply;
-    int code = cli_ask(cli, &request, &reply);
+    int code = cli_ask_checked(cli, &request, &reply);
     json_t *shown = NULL;
 
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
-        code = cli_problem(cli, &reply);
     if (code == CLI_DONE && reply.status == 200)
         shown = cli_reply_parse(&reply);
     *own = code == CLI_DONE ? cli_space_own(shown) : NULL;
@@ -323,7 +307,7 @@ static void space_merge(json_t *own, json_t *patch)
 int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool is_forced,
                     struct cli_reply *reply)
 {
-    char url[CLI_URL_MAX + 16], text[32];
+    char url[CLI_URL_MAX + 16];
     bool lacks_quorum, is_strong;
     json_t *own;
     int code;
@@ -337,7 +321,7 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
     code = space_read(cli, path, &own);
     if (code != CLI_DONE)
         return code;
-    is_strong = strcmp(cli_text(own, "conflict", text), "strong") == 0;
+    is_strong = cli_has_text(own, "conflict", "strong");
     if (json_is_null(json_object_get(patch, "replicas")) ||
         (is_strong && json_is_null(json_object_get(patch, "conflict")))) {
         json_decref(own);
@@ -380,8 +364,8 @@ static int space_put(const struct cli *cli, const char *path, json_t *patch,
 {
     int code = cli_space_patch(cli, path, patch, false, reply);
     json_t *problem = cli_reply_parse(reply);
-    const char *hint = json_string_value(json_object_get(problem, "hint"));
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    const char *hint = cli_string(problem, "hint");
+    const char *detail = cli_string(problem, "detail");
 
     if (code == CLI_DONE && reply->status == 409 && detail && hint && strstr(hint, "force=true")) {
         code = space_confirm(cli, detail);
@@ -401,13 +385,12 @@ static bool space_may_become_spread(const struct cli *cli, const char *path, con
 {
     json_t *shown;
     bool is_together;
-    char text[32];
 
     if (json_object_get(patch, "placement") ||
         (!json_object_get(patch, "replicas") && !json_object_get(patch, "conflict")))
         return false;
     shown = cli_ask_peer(cli, "", path);
-    is_together = strcmp(cli_text(shown, "placement", text), "together") == 0;
+    is_together = cli_has_text(shown, "placement", "together");
     json_decref(shown);
     return is_together;
 }
@@ -415,7 +398,7 @@ static bool space_may_become_spread(const struct cli *cli, const char *path, con
 static int space_send(const struct cli *cli, const char *path, json_t *patch)
 {
     bool was_together = space_may_become_spread(cli, path, patch);
-    char done[CLI_SAY_MAX], text[32];
+    char done[CLI_SAY_MAX];
     struct cli_reply reply;
     int code = space_put(cli, path, patch, &reply);
     json_t *shown = cli_reply_parse(&reply);
@@ -425,8 +408,7 @@ static int space_send(const struct cli *cli, const char *path, json_t *patch)
         code = cli_put_done(cli, &reply, cli->is_json ? "set" : done);
     if (code == CLI_DONE)
         space_note_change(shown);
-    if (code == CLI_DONE && was_together &&
-        strcmp(cli_text(shown, "placement", text), "spread") == 0)
+    if (code == CLI_DONE && was_together && cli_has_text(shown, "placement", "spread"))
         fprintf(stderr,
                 "note: %s now has placement=spread, which makes scripts, transactions and "
                 "pipelines slower%s\n",

@@ -13,7 +13,6 @@ static int move_read(const struct cli *cli, const char *path, json_t **shown)
     struct cli_request request = {.method = "GET", .path = path, .expected = 404};
     struct cli_reply reply;
     int code = cli_ask_patiently(cli, &request, &reply);
-    char text[32];
 
     json_decref(*shown);
     *shown = cli_reply_parse(&reply);
@@ -21,7 +20,7 @@ static int move_read(const struct cli *cli, const char *path, json_t **shown)
     if (code == CLI_DONE && !json_object_get(*shown, "conflict"))
         return cli_fail(CLI_CONFLICT, "`gossamer namespaces list` shows the strong namespaces",
                         "there is no strong namespace named %s", cli->arguments[0]);
-    if (code == CLI_DONE && strcmp(cli_text(*shown, "conflict", text), "strong") != 0)
+    if (code == CLI_DONE && !cli_has_text(*shown, "conflict", "strong"))
         return cli_fail(
             CLI_CONFLICT,
             "copy its keys to a new namespace with `gossamer namespaces convert`; an "
@@ -77,7 +76,7 @@ static int move_start(const struct cli *cli, const char *path)
 int cli_space_move(struct cli *cli)
 {
     const char *placement = cli->arguments[1];
-    char path[CLI_URL_MAX], text[32];
+    char path[CLI_URL_MAX];
     json_t *shown = NULL;
     int code = cli_space_path(cli->arguments[0], path);
 
@@ -86,13 +85,13 @@ int cli_space_move(struct cli *cli)
                         "expected `together` or `spread`, got \"%s\"", placement);
     if (code == CLI_DONE)
         code = move_wait(cli, path, &shown);
-    if (code == CLI_DONE && strcmp(cli_text(shown, "placement", text), placement) != 0)
+    if (code == CLI_DONE && !cli_has_text(shown, "placement", placement))
         code = move_start(cli, path);
     if (code == CLI_DONE)
         code = move_wait(cli, path, &shown);
-    if (code == CLI_DONE && strcmp(cli_text(shown, "placement", text), placement) != 0)
+    if (code == CLI_DONE && !cli_has_text(shown, "placement", placement))
         code = cli_fail(CLI_CONFLICT, "run the command again", "the placement of %s is still %s",
-                        cli->arguments[0], cli_text(shown, "placement", text));
+                        cli->arguments[0], CLI_TEXT(shown, "placement"));
     if (code == CLI_DONE && cli->is_json)
         return cli_put_json(shown);
     if (code == CLI_DONE)

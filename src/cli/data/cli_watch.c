@@ -18,8 +18,7 @@ struct watch {
 static void watch_line(struct watch *watch, const char *line, size_t size)
 {
     json_t *event = json_loadb(line, size, JSON_ALLOW_NUL, NULL);
-    const char *id = json_string_value(json_object_get(event, "id"));
-    char room[32];
+    const char *id = cli_string(event, "id");
 
     watch->is_any |= event != NULL;
     if (id)
@@ -27,12 +26,11 @@ static void watch_line(struct watch *watch, const char *line, size_t size)
     if (event && watch->cli->is_json)
         printf("%.*s\n", (int)size, line);
     else if (event && json_object_get(event, "key"))
-        printf("%-8s %s  %s\n", json_string_value(json_object_get(event, "event")),
-               json_string_value(json_object_get(event, "key")),
-               cli_text(event, json_object_get(event, "size") ? "size" : "reason", room));
+        printf("%-8s %s  %s\n", cli_string(event, "event"), cli_string(event, "key"),
+               CLI_TEXT(event, json_object_get(event, "size") ? "size" : "reason"));
     else if (event && json_object_get(event, "reason"))
         fprintf(stderr, "some changes may be missing: list the keys again (%s)\n",
-                json_string_value(json_object_get(event, "reason")));
+                cli_string(event, "reason"));
     json_decref(event);
 }
 

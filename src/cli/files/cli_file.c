@@ -11,13 +11,11 @@
 static int file_report(const struct cli *cli, const char *verb, const struct file_name *name,
                        json_t *file)
 {
-    char size[32];
-
     if (cli->is_json)
         return cli_put_json(file);
     fprintf(stderr, "%s %s/", verb, name->bucket);
     cli_plain(stderr, slice_text(name->path), false);
-    fprintf(stderr, " (%s bytes)\n", cli_text(file, "size", size));
+    fprintf(stderr, " (%s bytes)\n", CLI_TEXT(file, "size"));
     json_decref(file);
     return CLI_DONE;
 }

@@ -176,8 +176,7 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
         else if ((code = client_check(client, outcome, &reply)) == CLI_DONE)
             code = json_is_array(json_object_get(page, "files"))
                        ? listing->visit(listing->context, page)
-                       : cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                                  "the response is not a list of files");
+                       : cli_not_a_peer("the response is not a list of files");
         snprintf(after, sizeof(after), "%s", cli_file_text(page, "next"));
         json_decref(page);
         cli_reply_close(&reply);
@@ -187,9 +186,8 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
 
 int cli_file_collect(void *files, json_t *page)
 {
-    return json_array_extend(files, json_object_get(page, "files")) == 0
-               ? CLI_DONE
-               : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return json_array_extend(files, json_object_get(page, "files")) == 0 ? CLI_DONE
+                                                                         : cli_out_of_memory();
 }
 
 /* --- both directions */
@@ -379,7 +377,7 @@ static int upload_finish(struct transfer *transfer, CURLcode outcome, json_t **f
     if (code != CLI_DONE)
         return code;
     *file = cli_reply_parse(reply);
-    if (json_integer_value(json_object_get(*file, "size")) != transfer->done ||
+    if (cli_integer(*file, "size") != transfer->done ||
         !transfer_matches(transfer, cli_file_text(*file, "etag")))
         return transfer_fail(transfer, CLI_FAILURE, "upload",
                              "the stored file differs in size or MD5 from what was sent");

@@ -151,7 +151,7 @@ static int walk_entry(int directory, const char *name, char path[PATH_MAX], json
         code = walk_directory(inner, path, found);
         close(inner);
     } else if (json_object_set_new_nocheck(found, path, json_boolean(S_ISREG(about.st_mode)))) {
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     }
     path[used] = 0;
     return code;

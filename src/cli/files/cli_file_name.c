@@ -7,7 +7,7 @@ const char *cli_file_name_append(struct file_name *name, const char *text)
 
     if (strlen(text) > KEY_SIZE_MAX - used)
         return "a path may have at most 1024 bytes";
-    if (!cli_is_utf8(slice_text(text)) || strchr(text, 1))
+    if (!text_is_utf8(slice_text(text)) || strchr(text, 1))
         return "a path must be UTF-8 without the byte 1";
     memcpy(name->path + used, text, strlen(text) + 1);
     return NULL;
@@ -137,7 +137,7 @@ void cli_file_list_url(const struct file_name *prefix, bool is_recursive, const 
 
 const char *cli_file_text(const json_t *object, const char *member)
 {
-    const char *text = json_string_value(json_object_get(object, member));
+    const char *text = cli_string(object, member);
 
     return text ? text : "";
 }

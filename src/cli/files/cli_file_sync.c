@@ -34,7 +34,7 @@ struct sync {
 /* JSON cannot hold a local name that is not UTF-8. */
 static json_t *sync_json_path(const char *path)
 {
-    return json_string(cli_is_utf8(slice_text(path)) ? path : "(a name that is not UTF-8)");
+    return json_string(text_is_utf8(slice_text(path)) ? path : "(a name that is not UTF-8)");
 }
 
 static int sync_skip(struct sync *sync, const char *path, const char *why)
@@ -140,7 +140,7 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
 static bool sync_is_same(struct file_client *client, const struct sync *sync, int fd,
                          const json_t *file)
 {
-    json_int_t size = json_integer_value(json_object_get(file, "size"));
+    json_int_t size = cli_integer(file, "size");
     const char *etag = cli_file_text(file, "etag");
     char local[FILE_MD5_SIZE];
     struct stat about;
@@ -337,7 +337,7 @@ static int sync_visit(void *context, json_t *page)
         const char *path = cli_file_text(file, "path");
 
         /* S3 clients represent a folder as an empty file whose name ends with a slash. */
-        if (!cli_file_base(path)[0] && json_integer_value(json_object_get(file, "size")) == 0)
+        if (!cli_file_base(path)[0] && cli_integer(file, "size") == 0)
             continue;
         if (strncmp(path, sync->folder.path, size) != 0 ||
             json_object_set(sync->remote, path + size, file) != 0)
@@ -393,7 +393,7 @@ static int sync_each(struct sync *sync, json_t *paths, file_step *step)
     for (void *at = json_object_iter(paths); at && code == CLI_DONE;
          at = json_object_iter_next(paths, at))
         if (json_array_append_new(items, json_string_nocheck(json_object_iter_key(at))) != 0)
-            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+            code = cli_out_of_memory();
     if (code == CLI_DONE)
         code = cli_file_batch(&sync->client,
                               &(struct file_batch){.items = items,

@@ -25,7 +25,6 @@ int cli_s3_key_add(struct cli *cli)
     char id[S3_ID_SIZE + 1] = "GK", secret[S3_SECRET_SIZE + 1], path[64], *body;
     struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     const char *bucket = cli->options[OPTION_BUCKET];
-    struct cli_reply reply;
     json_t *key;
     int code;
 
@@ -41,8 +40,7 @@ int cli_s3_key_add(struct cli *cli)
         return cli_fail(CLI_USAGE, NULL, "the name and the bucket must be valid UTF-8");
     snprintf(path, sizeof(path), "/v1/s3/keys/%s", id);
     request.body = slice_text(body);
-    code = cli_ask_json(cli, &request, &key, &reply);
-    cli_reply_close(&reply);
+    code = cli_ask_json(cli, &request, &key, NULL);
     free(body);
     if (code != CLI_DONE)
         return code;
@@ -64,14 +62,12 @@ int cli_s3_key_list(struct cli *cli)
                                                 {"READ-ONLY", "read_only", false},
                                                 {"CREATED", "created", false}};
     json_t *json;
-    int code =
-        cli_answer(cli, &(struct cli_request){.method = "GET", .path = "/v1/s3/keys"}, &json);
+    int code = cli_get_answer(cli, "/v1/s3/keys", &json);
 
     if (json)
-        code =
-            cli_list(json_object_get(json, "keys"), columns, sizeof(columns) / sizeof(columns[0]),
-                     "there are no access keys; create one with `gossamer s3 key add NAME`");
-    if (json_is_true(json_object_get(json, "truncated")))
+        code = cli_list(json_object_get(json, "keys"), COLUMNS(columns),
+                        "there are no access keys; create one with `gossamer s3 key add NAME`");
+    if (cli_is_true(json, "truncated"))
         code = cli_fail(CLI_PARTIAL, NULL, "there are more access keys than the peer can list");
     json_decref(json);
     return code;

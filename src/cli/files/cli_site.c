@@ -36,8 +36,8 @@ static int site_missing(const struct site *site)
 
 static int site_report(const struct site *site, const struct site_marker *marker)
 {
-    json_int_t files = json_integer_value(json_object_get(marker->json, "files"));
-    json_int_t bytes = json_integer_value(json_object_get(marker->json, "bytes"));
+    json_int_t files = cli_integer(marker->json, "files");
+    json_int_t bytes = cli_integer(marker->json, "bytes");
 
     if (site->client.cli->is_json)
         return cli_put_json(json_pack("{s:s, s:s, s:I, s:I}", "host", site->host, "deployment",
@@ -246,8 +246,7 @@ static int list_sites(const struct cli *cli)
         .is_bucket_optional = true, .visit = list_offline, .context = rows};
     struct file_client client;
     struct file_name bucket;
-    struct cli_reply reply;
-    int code = cli_get_json(cli, "/v1/routes", &json, &reply);
+    int code = cli_get_json(cli, "/v1/routes", &json, NULL);
     size_t at;
 
     json_array_foreach(json_object_get(json, "routes"), at, route)
@@ -265,11 +264,10 @@ static int list_sites(const struct cli *cli)
         code =
             cli->is_json
                 ? cli_put_json(json_pack("{s:O}", "sites", rows))
-                : cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
+                : cli_list(rows, COLUMNS(columns),
                            "there are no sites; publish one with `gossamer site deploy DIR HOST`");
     json_decref(rows);
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -311,7 +309,7 @@ static int list_deployments(struct site *site)
     if (code == CLI_DONE)
         code = site->client.cli->is_json
                    ? cli_put_json(json_pack("{s:O}", "deployments", rows))
-                   : cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
+                   : cli_list(rows, COLUMNS(columns),
                               "the files of this site have been deleted; deploy it again");
     json_decref(rows);
     return code;

@@ -17,7 +17,7 @@ int cli_site_inventory_write(struct site *site, const char *id, const json_t *pa
     int code;
 
     if (!entries)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     for (size_t i = 0; i < count; i++)
         bytes_store_u64(entries + i * ENTRY_SIZE,
                         site_path_hash(slice_text(json_string_value(json_array_get(paths, i)))));

@@ -42,8 +42,7 @@ int cli_site_route_read(struct site *site, bool must_be_free)
     site->is_id_taken = false;
     snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
     if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
-        code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                        "the response is not a list of routes");
+        code = cli_not_a_peer("the response is not a list of routes");
     json_array_foreach(json_object_get(json, "routes"), at, route)
     {
         bool is_same = strcmp(cli_file_text(route, "host"), site->host) == 0 &&
@@ -178,7 +177,7 @@ static int route_make(struct site *site, const char *deployment, json_t **route)
     (void)json_object_del(*route, "id");
     if (code == CLI_DONE && (!route_apply_options(site, *route) ||
                              json_object_set_new(*route, "deployment", json_string(deployment))))
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     return code;
 }
 
@@ -189,7 +188,7 @@ static int route_put(struct site *site, const json_t *route)
 
     snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
     code = body ? route_send(site, "PUT", site->route ? cli_file_text(site->route, "id") : id, body)
-                : cli_fail(CLI_FAILURE, NULL, "out of memory");
+                : cli_out_of_memory();
     free(body);
     return code;
 }

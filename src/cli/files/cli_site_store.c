@@ -68,7 +68,7 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
         json_object_set_new(marker->json, "state", json_string(state)) == 0)
         body = json_dumps(marker->json, JSON_COMPACT);
     if (!body)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     request.body = slice_text(body);
     code = cli_site_ask(site, cli_site_name(site, marker->id, ""), request, &reply,
                         was_complete ? CLI_FILE_412_OR(507) : 412);
@@ -102,7 +102,7 @@ static int store_add_row(const struct store_listing *listing, const char *id, co
         (json_object_update_new(marker.json, json_pack("{s:s, s:s, s:s}", "id", id, "etag",
                                                        marker.etag, "modified", modified)) != 0 ||
          json_array_insert(listing->rows, at, marker.json) != 0))
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     json_decref(marker.json);
     return code;
 }

@@ -33,9 +33,7 @@ static int scan_add(const struct site *site, const char *path, bool is_regular, 
                         "cannot publish %s: it is not a regular file", path);
     if (invalid)
         return cli_fail(CLI_FAILURE, NULL, "cannot publish %s: %s", path, invalid);
-    return json_array_append_new(paths, json_string(path)) == 0
-               ? CLI_DONE
-               : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return json_array_append_new(paths, json_string(path)) == 0 ? CLI_DONE : cli_out_of_memory();
 }
 
 int cli_site_scan(const struct site *site, int root, json_t *paths)

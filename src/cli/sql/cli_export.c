@@ -42,7 +42,7 @@ static bool export_decode(struct export *export, struct slice row, struct cli_re
         return true;
     record->value = cli_query_bytes(scan.value, &export->value);
     record->has_binary_key = !cli_key_is_text(record->key);
-    record->is_binary = !cli_is_utf8(record->value);
+    record->is_binary = !text_is_utf8(record->value);
     record->is_json = !record->is_binary && cli_objects_accepts(record->value);
     return record->value.data;
 }
@@ -54,7 +54,7 @@ static int export_ndjson(struct export *export, struct cli_record *record)
     if (into)
         record->value = slice_of(into, jsonscan_minify(record->value, into));
     if ((record->is_json && !into) || !cli_record_print(record))
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     return CLI_DONE;
 }
 
@@ -88,7 +88,7 @@ static int export_split(struct export *export, struct slice document)
                             "the documents have more than %u different fields", EXPORT_FIELDS_MAX);
         if (!known && json_object_setn_new(export->fields, (const char *)name.data, name.size,
                                            json_integer((json_int_t)number)) != 0)
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+            return cli_out_of_memory();
         export->cells[known ? (size_t)json_integer_value(known) : number] = scan.value;
     }
     return CLI_DONE;
@@ -149,7 +149,7 @@ static int export_header(struct export *export)
         char *title;
 
         if (asprintf(&title, "%s%s", is_ambiguous ? CLI_FIELD_PREFIX : "", name) < 0)
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+            return cli_out_of_memory();
         putchar(',');
         cli_cell_print(slice_text(title), CELL_TEXT, export->is_terminal);
         free(title);
@@ -194,7 +194,7 @@ static int export_base64(struct slice bytes)
     if (is_good)
         cli_cell_print(slice_of(text, size), CELL_TEXT, false);
     free(text);
-    return is_good ? CLI_DONE : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return is_good ? CLI_DONE : cli_out_of_memory();
 }
 
 static int export_row(struct export *export, const struct cli_record *record)
@@ -330,7 +330,7 @@ int cli_export(struct cli *cli)
     snprintf(sql, sizeof(sql), "SELECT key, value FROM \"%s\"", ns);
     export = calloc(1, sizeof(*export));
     if (!export)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     export->is_terminal = isatty(STDOUT_FILENO);
     export->fields = json_object();
     buffer_init(&export->key, SQL_LINE_MAX);

@@ -49,7 +49,7 @@ int cli_grid_add(struct cli_grid *grid, struct slice array, size_t width)
     if (!grid->cells)
         grid->cells = open_memstream(&grid->text, &grid->size);
     if (!grid->cells || (is_header && !grid_open(grid, array)))
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     (void)jsonscan_open(&scan, array, '[');
     for (size_t i = 0; jsonscan_next(&scan); i++) {
         uint8_t type = scan.value.data[0];

@@ -23,13 +23,12 @@ static const json_t *index_find(const struct cli *cli, const json_t *json)
 {
     const char *field = cli->arguments[1] + (strncmp(cli->arguments[1], "$.", 2) ? 0 : 2);
     json_t *index;
-    char space[32];
     size_t at;
 
     json_array_foreach(json_object_get(json, "indexes"), at, index)
     {
-        if (strcmp(cli_text(index, "ns", space), cli->arguments[0]) == 0 &&
-            strcasecmp(cli_text(index, "field", space), field) == 0)
+        if (strcmp(CLI_TEXT(index, "ns"), cli->arguments[0]) == 0 &&
+            strcasecmp(CLI_TEXT(index, "field"), field) == 0)
             return index;
     }
     return NULL;
@@ -37,9 +36,7 @@ static const json_t *index_find(const struct cli *cli, const json_t *json)
 
 static bool index_is_ready(const json_t *index)
 {
-    char space[32];
-
-    return strcmp(cli_text(index, "state", space), "ready") == 0;
+    return cli_has_text(index, "state", "ready");
 }
 
 static int index_percent(const json_t *index)
@@ -100,7 +97,7 @@ static void index_check_names(const struct cli *cli)
         answer = cli_reply_parse(&reply);
     detail = reply.status == 200
                  ? json_string_value(json_array_get(json_object_get(answer, "warnings"), 0))
-                 : json_string_value(json_object_get(answer, "detail"));
+                 : cli_string(answer, "detail");
     if (detail && (detail = strstr(detail, "no such "))) {
         cli_paint(stderr, "yellow", "warning: ");
         cli_plain(stderr, slice_text(detail), false);
@@ -147,8 +144,7 @@ int cli_index_list(struct cli *cli)
                                                 {"STATE", "state", false},
                                                 {"PROGRESS", "percent", true}};
     json_t *json = NULL, *index;
-    int code =
-        cli_answer(cli, &(struct cli_request){.method = "GET", .path = "/v1/indexes"}, &json);
+    int code = cli_get_answer(cli, "/v1/indexes", &json);
     size_t at;
 
     if (!json)
@@ -157,7 +153,7 @@ int cli_index_list(struct cli *cli)
     {
         (void)json_object_set_new(index, "percent", json_sprintf("%d %%", index_percent(index)));
     }
-    code = cli_list(json_object_get(json, "indexes"), columns, sizeof(columns) / sizeof(columns[0]),
+    code = cli_list(json_object_get(json, "indexes"), COLUMNS(columns),
                     "there are no indexes; create one with `gossamer index add NS FIELD`");
     json_decref(json);
     return code;

@@ -202,7 +202,7 @@ int cli_prompt(const struct cli *cli, int (*run)(const struct cli *cli, const ch
         code = prompt_loop(&prompt, editor);
         (void)sigaction(SIGINT, &before, NULL);
     } else {
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     }
     if (editor)
         el_end(editor);

@@ -145,7 +145,7 @@ static int query_problem(const struct query_stream *stream, const struct cli *cl
                          const struct cli_reply *reply)
 {
     json_t *problem = cli_reply_parse(reply);
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    const char *detail = cli_string(problem, "detail");
     int code = cli_problem(cli, reply);
 
     if (detail)
@@ -158,7 +158,7 @@ static int query_problem(const struct query_stream *stream, const struct cli *cl
 static int query_late_problem(const struct query_stream *stream, const json_t *problem,
                               struct cli_reply *reply)
 {
-    json_int_t status = json_integer_value(json_object_get(problem, "status"));
+    json_int_t status = cli_integer(problem, "status");
     char *text = json_dumps(problem, JSON_COMPACT);
     struct cli cli = *stream->cli;
 
@@ -173,8 +173,7 @@ static int query_late_problem(const struct query_stream *stream, const json_t *p
 static int query_invalid(struct query_stream *stream)
 {
     query_clear_bar(stream);
-    return cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                    "the response is not a valid query result");
+    return cli_not_a_peer("the response is not a valid query result");
 }
 
 /* --- the response */
@@ -211,7 +210,7 @@ static int query_line(struct query_stream *stream, struct slice line)
     json = json_loadb((const char *)line.data, line.size, JSON_ALLOW_NUL, NULL);
     if (!json)
         return query_invalid(stream);
-    if (json_object_get(json, "error") || json_is_true(json_object_get(json, "done")))
+    if (json_object_get(json, "error") || cli_is_true(json, "done"))
         stream->last = json_incref(json);
     else if (json_object_get(json, "progress"))
         query_progress(stream, json_number_value(json_object_get(json, "progress")));

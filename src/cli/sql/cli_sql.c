@@ -74,8 +74,7 @@ static int sql_names(struct sql_output *output, struct slice header)
                                                           names->size - start, json_true()) == 0;
     }
     json_decref(seen);
-    return is_good && buffer_append(names, "]", 1) ? CLI_DONE
-                                                   : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return is_good && buffer_append(names, "]", 1) ? CLI_DONE : cli_out_of_memory();
 }
 
 static int sql_json(void *context, struct slice array, bool is_header)
@@ -144,7 +143,7 @@ static int sql_from_input(const struct cli *cli)
     if (cli_read_file("-", &input) && buffer_append(&input, "", 1)) {
         text = slice_of(input.data, input.size - 1);
         (void)cli_encoding_mark(&text);
-        if (!cli_is_utf8(text) || strlen((const char *)text.data) != text.size)
+        if (!text_is_utf8(text) || strlen((const char *)text.data) != text.size)
             code = cli_fail(CLI_USAGE, "save the statement as UTF-8",
                             "standard input is not UTF-8 text");
         else if (strspn((const char *)text.data, " \t\r\n") == text.size)

@@ -117,13 +117,11 @@ const char *cli_backup_note(const struct archive_totals *totals, double started_
 static json_t *backup_header(const struct cli *cli, int *code)
 {
     time_t now = (time_t)(cli_cluster_ms() / 1000);
-    struct cli_reply reply;
     struct tm utc;
     char date[32];
     json_t *self, *header = NULL;
 
-    *code = cli_get_json(cli, "/v1/self", &self, &reply);
-    cli_reply_close(&reply);
+    *code = cli_get_json(cli, "/v1/self", &self, NULL);
     if (*code != CLI_DONE)
         return NULL;
     (void)gmtime_r(&now, &utc);
@@ -145,16 +143,15 @@ static json_t *backup_header(const struct cli *cli, int *code)
 static uint64_t backup_estimate(const struct cli *cli)
 {
     json_t *counts = cli_census_counted(cli), *list = json_object_get(counts, "namespaces"), *space;
-    bool is_complete = list && !json_is_true(json_object_get(counts, "truncated")) &&
-                       !json_is_true(json_object_get(counts, "counting")) &&
-                       json_integer_value(json_object_get(counts, "peers_silent")) == 0;
+    bool is_complete = list && !cli_is_true(counts, "truncated") &&
+                       !cli_is_true(counts, "counting") && cli_integer(counts, "peers_silent") == 0;
     uint64_t bytes = 0;
     size_t at;
 
     json_array_foreach(list, at, space)
     {
-        bytes += (uint64_t)json_integer_value(json_object_get(space, "bytes")) +
-                 (uint64_t)json_integer_value(json_object_get(space, "keys")) * ROW_OVERHEAD;
+        bytes += (uint64_t)cli_integer(space, "bytes") +
+                 (uint64_t)cli_integer(space, "keys") * ROW_OVERHEAD;
     }
     json_decref(counts);
     return is_complete ? bytes : UINT64_MAX;
@@ -166,7 +163,7 @@ static int backup_create(struct backup *backup, const json_t *header)
     char text[32];
     int code = CLI_DONE;
 
-    plan->cluster = json_string_value(json_object_get(header, "founding_id"));
+    plan->cluster = cli_string(header, "founding_id");
     if (!plan->cluster && backup->cli->options[OPTION_KEEP])
         return cli_fail(CLI_CONFLICT, "wait until the peer has joined, or omit --keep",
                         "the peer does not report which cluster it belongs to, so --keep could "
@@ -192,18 +189,13 @@ static int backup_create(struct backup *backup, const json_t *header)
  * backup for an earlier one. */
 static void backup_note_loss(struct backup *backup, json_t *header)
 {
-    const struct cli_request request = {.method = "GET", .path = "/v1/cluster", .is_quiet = true};
-    struct cli_reply reply;
-    json_t *cluster = cli_ask(backup->cli, &request, &reply) == CLI_DONE && reply.status == 200
-                          ? json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL)
-                          : NULL;
+    json_t *cluster = cli_get_quietly(backup->cli, "/v1/cluster");
     json_t *loss = json_object_get(cluster, "last_loss");
 
     if (json_is_string(loss) &&
         date_read_rfc3339(slice_text(json_string_value(loss)), &backup->loss_ms))
         destination_note_loss(&backup->destination, header, loss, backup->key.bytes);
     json_decref(cluster);
-    cli_reply_close(&reply);
 }
 
 /* Writes the header, and sets `spaces` to the cluster's namespaces. The snapshot is opened only
@@ -232,7 +224,7 @@ static int backup_begin(struct backup *backup, json_t **spaces)
         (void)json_object_set_new(header, "id", json_string(backup->destination.added.id));
     text = json_dumps(header, JSON_COMPACT);
     if (code == CLI_DONE && !text)
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     if (code == CLI_DONE && !archive_put(archive, ARCHIVE_HEADER, slice_text(text)))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     free(text);
@@ -478,21 +470,18 @@ static int backup_report(const struct backup *backup)
  * Otherwise sets `loss_ms` to when it last lost any, or to 0. */
 static int backup_check_loss(const struct cli *cli, uint64_t *loss_ms)
 {
-    struct cli_reply reply;
     json_t *cluster = NULL, *warning;
-    int code = cli_get_json(cli, "/v1/cluster", &cluster, &reply);
-    const char *loss = json_string_value(json_object_get(cluster, "last_loss"));
+    int code = cli_get_json(cli, "/v1/cluster", &cluster, NULL);
+    const char *loss = cli_string(cluster, "last_loss");
     size_t at;
 
-    cli_reply_close(&reply);
     *loss_ms = 0;
     if (code == CLI_DONE && (!json_is_array(json_object_get(cluster, "warnings")) ||
                              (loss && !date_read_rfc3339(slice_text(loss), loss_ms))))
-        code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                        "the response does not describe a cluster, so no backup was deleted");
+        code = cli_not_a_peer("the response does not describe a cluster, so no backup was deleted");
     json_array_foreach(json_object_get(cluster, "warnings"), at, warning)
     {
-        const char *kind = json_string_value(json_object_get(warning, "code"));
+        const char *kind = cli_string(warning, "code");
 
         if (kind && strcmp(kind, "rows-lost") == 0)
             code = cli_fail(CLI_PARTIAL,

@@ -24,7 +24,7 @@ static int verify_locate(const struct cli *cli, char path[ARCHIVE_PATH_MAX])
 /* An archive that was chosen as the newest of a destination must be the one that its name says. */
 static bool verify_has_own_name(const struct cli *cli, const struct cli_backup_source *source)
 {
-    const char *id = json_string_value(json_object_get(source->header, "id"));
+    const char *id = cli_string(source->header, "id");
 
     return !destination_is_path(cli->arguments[0]) || (id && destination_has_id(source->path, id));
 }
@@ -32,7 +32,7 @@ static bool verify_has_own_name(const struct cli *cli, const struct cli_backup_s
 /* The newest backup lacks the keys that the cluster had lost before it. */
 static void verify_warn_of_loss(const struct cli *cli, const json_t *header)
 {
-    const char *first = json_string_value(json_object_get(header, "first_after_loss"));
+    const char *first = cli_string(header, "first_after_loss");
     struct destination destination;
     char path[ARCHIVE_PATH_MAX];
 
@@ -122,7 +122,6 @@ int cli_backup_verify(const struct cli *cli)
 {
     struct cli_backup_source source = {0};
     struct survey survey = {.unseen = cli->options[OPTION_NS]};
-    char room[32], more[32];
     const char *snapshot;
     unsigned incomplete;
     int code;
@@ -131,7 +130,7 @@ int cli_backup_verify(const struct cli *cli)
     backup_restore_open(&survey.restore);
     code = cli_archive_verify(cli, &source, backup_survey, &survey);
     if (code == CLI_DONE && survey.unseen &&
-        strcmp(cli_text(source.header, "namespace", room), survey.unseen) != 0)
+        strcmp(CLI_TEXT(source.header, "namespace"), survey.unseen) != 0)
         code = cli_fail(CLI_NOT_FOUND, NULL, "%s is intact, but has no keys of the namespace %s",
                         source.path, survey.unseen);
     if (code == CLI_DONE)
@@ -141,7 +140,7 @@ int cli_backup_verify(const struct cli *cli)
             cli_fail(CLI_PARTIAL, "all other data in it can be restored", "%u %s incomplete in %s",
                      incomplete, incomplete == 1 ? "file is" : "files are", source.path);
     backup_restore_close(&survey.restore);
-    snapshot = json_string_value(json_object_get(source.header, "snapshot"));
+    snapshot = cli_string(source.header, "snapshot");
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack(
             "{s:o?, s:I, s:I, s:O?, s:O?, s:s?}", "file", json_string(source.path), "rows",
@@ -151,7 +150,7 @@ int cli_backup_verify(const struct cli *cli)
     else if (code == CLI_DONE)
         printf("%s is intact: %llu rows, %.1f MB, from cluster %s, taken %s, %s%s\n", source.path,
                (unsigned long long)source.totals.rows, (double)source.totals.bytes / 1e6,
-               cli_text(source.header, "cluster_id", room), cli_text(source.header, "date", more),
+               CLI_TEXT(source.header, "cluster_id"), CLI_TEXT(source.header, "date"),
                snapshot ? "strong namespaces as of " : "without a snapshot",
                snapshot ? snapshot : "");
     json_decref(source.header);

@@ -80,7 +80,7 @@ static int convert_ask(struct convert *convert, const struct cli_request *reques
 static struct writer convert_path(char path[CLI_URL_MAX], const char *room, const char *ns,
                                   const json_t *item)
 {
-    const char *key = json_string_value(json_object_get(item, "key"));
+    const char *key = cli_string(item, "key");
     struct writer out = writer_over(path, CLI_URL_MAX - 1);
 
     write_slice(&out, slice_text("/v1/"));
@@ -151,7 +151,7 @@ static int convert_made(struct convert *convert, const json_t *item,
 /* Writes the remaining TTL as "?ttl=1500ms". False: it is too long for that parameter. */
 static bool convert_life(struct writer *out, const json_t *item)
 {
-    const char *expires = json_string_value(json_object_get(item, "expires"));
+    const char *expires = cli_string(item, "expires");
     struct tm utc = {0};
     long ms = 0;
     long long left = 0;
@@ -253,7 +253,7 @@ static int convert_page(struct convert *convert, const json_t *item, char *next,
     if (code == CLI_DONE && reply.status != 404)
         code = cli_reply_json(&reply, page);
     if (json_is_string(json_object_get(*page, "next")))
-        snprintf(next, CLI_NEXT_MAX, "%s", json_string_value(json_object_get(*page, "next")));
+        snprintf(next, CLI_NEXT_MAX, "%s", cli_string(*page, "next"));
     cli_reply_close(&reply);
     return code;
 }
@@ -322,7 +322,7 @@ static void convert_note_siblings(const json_t *item)
 
 static int convert_key(struct convert *convert, const json_t *item)
 {
-    const char *type = json_string_value(json_object_get(item, "type"));
+    const char *type = cli_string(item, "type");
     char why[128];
 
     if (json_string_length(json_object_get(item, "key")) == 0) {
@@ -331,11 +331,9 @@ static int convert_key(struct convert *convert, const json_t *item)
         return CLI_DONE;
     }
     if (convert->is_source_strong && json_object_get(item, "key_b64") &&
-        slice_has_prefix(slice_text(json_string_value(json_object_get(item, "key"))),
-                         slice_text("%00files/")))
+        slice_has_prefix(slice_text(cli_string(item, "key")), slice_text("%00files/")))
         return CLI_DONE; /* a chunk of a large file, or a setting of the bucket */
-    if ((!type || strcmp(type, "value") == 0) &&
-        json_integer_value(json_object_get(item, "siblings")) > 1)
+    if ((!type || strcmp(type, "value") == 0) && cli_integer(item, "siblings") > 1)
         convert_note_siblings(item);
     if (!type || strcmp(type, "value") == 0)
         return convert_value(convert, item);
@@ -412,7 +410,7 @@ static int convert_keys(struct convert *convert)
         if (code == CLI_DONE)
             code = convert_items(convert, json_object_get(page, "items"));
         if (json_is_string(json_object_get(page, "next")))
-            snprintf(next, sizeof(next), "%s", json_string_value(json_object_get(page, "next")));
+            snprintf(next, sizeof(next), "%s", cli_string(page, "next"));
         json_decref(page);
     } while (code == CLI_DONE && next[0]);
     return code;
@@ -442,24 +440,18 @@ static int convert_all(struct convert *convert)
 /* How many keys there are, near enough for a bar. */
 static unsigned long convert_count(const struct convert *convert)
 {
-    struct cli_request request = {
-        .method = "GET", .path = "/v1/namespaces?sizes=true", .is_quiet = true};
-    struct cli_reply reply;
-    json_t *json = NULL, *row;
+    json_t *json = cli_census_counted(convert->cli), *row;
     unsigned long count = 0;
     size_t at;
 
-    if (cli_ask(convert->cli, &request, &reply) == CLI_DONE && reply.status == 200)
-        json = cli_reply_parse(&reply);
     json_array_foreach(json_object_get(json, "namespaces"), at, row)
     {
-        const char *name = json_string_value(json_object_get(row, "namespace"));
+        const char *name = cli_string(row, "namespace");
 
         if (name && strcmp(name, convert->from) == 0)
-            count = (unsigned long)json_integer_value(json_object_get(row, "keys"));
+            count = (unsigned long)cli_integer(row, "keys");
     }
     json_decref(json);
-    cli_reply_close(&reply);
     return count;
 }
 
@@ -467,7 +459,7 @@ static unsigned long convert_count(const struct convert *convert)
  */
 static uint64_t convert_default_ttl(const json_t *settings)
 {
-    const char *text = json_string_value(json_object_get(settings, "ttl"));
+    const char *text = cli_string(settings, "ttl");
     char *unit, one[8];
     uint64_t count = strtoull(text ? text : "", &unit, 10);
     long ms;
@@ -496,7 +488,7 @@ static int convert_settings(struct convert *convert, const char *ns, char path[C
 
 static bool convert_is_strong(const json_t *settings)
 {
-    const char *conflict = json_string_value(json_object_get(settings, "conflict"));
+    const char *conflict = cli_string(settings, "conflict");
 
     return conflict && strcmp(conflict, "strong") == 0;
 }

@@ -87,7 +87,7 @@ int cli_convert_page(const struct cli *cli, struct cli_converted *job, struct sl
         if (rows.size > 0 && rows.size + row_size(&row) > SCAN_BYTES_MAX)
             code = converted_restore(cli, job, &rows);
         if (code == CLI_DONE && (row.object.size == 0 || !backup_rows_append(&rows, &row)))
-            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+            code = cli_out_of_memory();
     }
     if (code == CLI_DONE && rows.size > 0)
         code = converted_restore(cli, job, &rows);

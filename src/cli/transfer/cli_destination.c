@@ -271,7 +271,7 @@ int destination_print(const struct destination *destination, const struct cli *c
     if (cli->is_json)
         return cli_put_json(json_pack("{s:o}", "backups", rows));
     cli_table_whole(true); /* a shortened name cannot be restored */
-    code = cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]), "no backups");
+    code = cli_list(rows, COLUMNS(columns), "no backups");
     json_decref(rows);
     return code;
 }
@@ -357,7 +357,7 @@ static bool entry_is_misnamed(const struct destination *destination,
                               const struct destination_entry *entry, const uint8_t *key)
 {
     json_t *header = entry_header(destination, entry, key);
-    const char *id = json_string_value(json_object_get(header, "id"));
+    const char *id = cli_string(header, "id");
     bool is_misnamed = header && (!id || strcmp(id, entry->id) != 0);
 
     json_decref(header);
@@ -435,7 +435,7 @@ void destination_note_loss(struct destination *destination, json_t *header, json
 {
     const struct destination_entry *newest = series_newest(destination, &destination->added);
     json_t *previous = newest ? entry_header(destination, newest, key) : NULL;
-    const char *first = json_string_value(json_object_get(previous, "first_after_loss"));
+    const char *first = cli_string(previous, "first_after_loss");
 
     if (!first || !json_equal(json_object_get(previous, "last_loss"), loss) ||
         !name_parse(first, "", &destination->after_loss))

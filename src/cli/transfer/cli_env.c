@@ -119,7 +119,7 @@ static int env_record(struct cli_source *source, size_t *at, struct cli_record *
         return cli_source_fail(source, record->line, ENV_HINT, "the quote is never closed");
     record->value = cli_records_keep(&source->records, slice_of(text.data + end, size - end));
     if (!record->value.data)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     out = writer_over((uint8_t *)(uintptr_t)record->value.data, record->value.size);
     end = env_quoted(text, end, &out);
     record->value = writer_done(&out);
@@ -149,7 +149,7 @@ int cli_env_read(struct cli_source *source)
         if (code != CLI_DONE)
             return code;
         if (!cli_records_add(&source->records, record))
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+            return cli_out_of_memory();
         if (variable == 0 && memmem(record.value.data, record.value.size, "${", 2))
             variable = line;
     }

@@ -128,7 +128,7 @@ static void import_describe(const struct import *import, struct import_transfer 
         return;
     transfer->failure_status = status;
     problem = json_loadb(transfer->said, transfer->said_size, 0, NULL);
-    detail = json_string_value(json_object_get(problem, "detail"));
+    detail = cli_string(problem, "detail");
     snprintf(transfer->failure, sizeof(transfer->failure), "%s/%.*s at %s: %s (%ld)%s%s",
              import->ns, (int)(record->key.size < 100 ? record->key.size : 100),
              (const char *)record->key.data, import_peer(import, transfer)->base, why, status,
@@ -319,7 +319,7 @@ static int import_run(struct import *import)
     int code;
 
     if (!import_transfers(import))
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     if (!import->cli->options[OPTION_NS])
         fprintf(stderr, "note: importing into the namespace %s; choose another with --ns\n",
                 import->ns);
@@ -330,7 +330,7 @@ static int import_run(struct import *import)
     import->is_verify = true;
     start = cli_now_s();
     if (!import_transfers(import))
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     import_pass(import, "verifying");
     return import_tell(import, "verified", cli_now_s() - start);
 }
@@ -382,7 +382,7 @@ int cli_kv_import(struct cli *cli)
     int code;
 
     if (!import)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     buffer_init(&file, IMPORT_FILE_MAX);
     code = import_open(import, cli, &file);
     if (code == CLI_DONE)

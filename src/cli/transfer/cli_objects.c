@@ -143,7 +143,7 @@ static int objects_add(struct objects *objects, struct cli_record record)
     record.key = value_text(records, record.key);
     record.value = value_text(records, record.value);
     if (!record.key.data || !record.value.data)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     if (record.has_binary_key)
         record.key = cli_records_keep_base64(records, record.key);
     if (record.is_binary)
@@ -151,8 +151,7 @@ static int objects_add(struct objects *objects, struct cli_record record)
     if (!record.key.data || !record.value.data)
         return cli_source_fail(objects->source, objects->line, NULL, "%s_b64 is not valid base64",
                                record.key.data ? "value" : "key");
-    return cli_records_add(records, record) ? CLI_DONE
-                                            : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return cli_records_add(records, record) ? CLI_DONE : cli_out_of_memory();
 }
 
 /* Returns whether an object of two fields has the string `encoded` in place of the field `plain`.

@@ -10,11 +10,6 @@
 /* A peer that has just started or rejoined may not know the snapshot yet. */
 #define SNAPSHOT_RETRIES 4
 
-static json_int_t op_count(const struct cli_exchange *exchange, const char *name)
-{
-    return json_integer_value(json_object_get(exchange->json, name));
-}
-
 /* --- OP_SCAN. The cursor of the API stands for both the partition and the row. */
 
 static void op_scan_path(const struct op *op, char path[CLI_URL_MAX])
@@ -47,13 +42,11 @@ static int op_scan_rows(struct cli_exchange *exchange)
         struct result_item item = {.ns = row.ns, .key = row.name, .object = row.object};
 
         if (!buffer_append(&exchange->items, &item, sizeof(item)))
-            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+            return cli_out_of_memory();
         scan->item_count++;
     }
     scan->items = (const void *)exchange->items.data;
-    return status == STATUS_END ? CLI_DONE
-                                : cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                                           "the response contains an invalid row");
+    return status == STATUS_END ? CLI_DONE : cli_not_a_peer("the response contains an invalid row");
 }
 
 static int op_scan(const struct cli *cli, const struct op *op, struct cli_exchange *exchange)
@@ -71,8 +64,7 @@ static int op_scan(const struct cli *cli, const struct op *op, struct cli_exchan
     if (op->scan.is_single_row)
         return op_scan_rows(exchange);
     if (sscanf(reply->partitions, "%u/%u", &scan->partition, &scan->partition_count) != 2)
-        return cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                        "the response is not valid backup data");
+        return cli_not_a_peer("the response is not valid backup data");
     scan->next = slice_text(reply->next);
     scan->is_truncated = scan->next.size > 0;
     if (scan->is_truncated && slice_equal(scan->next, op->scan.after))
@@ -98,9 +90,9 @@ static int op_restore(const struct cli *cli, const struct op *op, struct cli_exc
                  (unsigned long long)op->restore.replace_id);
     code = cli_ask_patiently(cli, &request, &exchange->reply);
     exchange->json = cli_reply_parse(&exchange->reply);
-    exchange->result.restore.row_count = (uint32_t)op_count(exchange, "rows");
-    exchange->result.restore.known_count = (uint32_t)op_count(exchange, "unchanged");
-    exchange->result.restore.kept_count = (uint32_t)op_count(exchange, "kept");
+    exchange->result.restore.row_count = (uint32_t)cli_integer(exchange->json, "rows");
+    exchange->result.restore.known_count = (uint32_t)cli_integer(exchange->json, "unchanged");
+    exchange->result.restore.kept_count = (uint32_t)cli_integer(exchange->json, "kept");
     return code;
 }
 
@@ -202,7 +194,7 @@ int cli_flow_report(const struct backup_flow *flow)
     case BACKUP_NOT_WRITTEN:
         return CLI_FAILURE; /* the driver has printed the cause */
     case BACKUP_NO_MEMORY:
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     case BACKUP_TOO_BUSY:
         return cli_fail(CLI_FAILURE, "try again when the key is written less often",
                         "%s changes faster than it can be read", flow_subject(flow, name));

@@ -40,7 +40,7 @@ int cli_source_preview(struct cli_source *source)
     qsort(records->items, records->count, sizeof(*records->items), preview_order);
     for (uint32_t i = 0; i < records->count && code == CLI_DONE; i++) {
         if (source->cli->is_json && !cli_record_print(&records->items[i]))
-            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+            code = cli_out_of_memory();
         else if (!source->cli->is_json && i < PREVIEW_ROWS)
             json_array_append_new(rows, json_pack("{s:o?,s:o?}", "key",
                                                   preview_text(records->items[i].key), "value",

@@ -134,7 +134,7 @@ bool cli_key_is_text(struct slice key)
     for (size_t i = 0; i < key.size; i++)
         if (key.data[i] < ' ' || key.data[i] == 0x7f)
             return false;
-    return cli_is_utf8(key);
+    return text_is_utf8(key);
 }
 
 static bool records_print_field(const char *name, struct slice bytes, bool is_text)
@@ -164,7 +164,7 @@ bool cli_record_print(const struct cli_record *record)
     putchar(',');
     if (record->is_json)
         printf("\"value\":%.*s", (int)record->value.size, (const char *)record->value.data);
-    else if (!records_print_field("value", record->value, cli_is_utf8(record->value)))
+    else if (!records_print_field("value", record->value, text_is_utf8(record->value)))
         return false;
     puts("}");
     return true;

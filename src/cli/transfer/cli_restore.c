@@ -67,7 +67,7 @@ static void restore_survey_settings(struct restore *restore, struct slice bytes)
 
     json_array_foreach(list, at, space)
     {
-        const char *name = json_string_value(json_object_get(space, "namespace"));
+        const char *name = cli_string(space, "namespace");
 
         if (name)
             (void)json_object_set_new(restore->namespaces, name, json_true());
@@ -213,7 +213,7 @@ static int restore_consul_keys(struct restore *restore, struct slice rows)
             continue;
         count++;
         if (!backup_rows_append(&taken, &row))
-            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+            code = cli_out_of_memory();
     }
     if (code == CLI_DONE)
         code = cli_listeners_copy(listeners, slice_of(taken.data, taken.size),
@@ -246,9 +246,7 @@ static int restore_next_block(struct restore *restore, struct slice rows, const 
 
 static int restore_rows(struct restore *restore, struct chain_reader *chain)
 {
-    const char *ns = restore->ns[0]
-                         ? restore->ns
-                         : json_string_value(json_object_get(restore->source.header, "namespace"));
+    const char *ns = restore->ns[0] ? restore->ns : cli_string(restore->source.header, "namespace");
     /* Replacing some keys does not replace the settings of their namespace. */
     bool replaces_settings = restore->flow.is_replacing && restore->flow.name.size == 0;
     json_t *settings = NULL;
@@ -302,7 +300,7 @@ static void restore_report_kept(const struct restore *restore)
     for (size_t i = 0; !restore->cli->is_json && i < count && i < KEPT_SHOWN; i++) {
         const json_t *key = json_array_get(restore->kept_keys, i);
 
-        fprintf(stderr, "left alone: %s/", cli_text(key, "namespace", text[0]));
+        fprintf(stderr, "left alone: %s/", CLI_TEXT(key, "namespace"));
         cli_plain(stderr, slice_text(cli_text(key, "key", text[1])), false);
         fputc('\n', stderr);
     }

@@ -6,11 +6,6 @@
 
 #include "rows.h"
 
-static const char *listeners_text(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
-
 static bool listeners_was_strong(const struct cli_archived *archived, const char *ns)
 {
     const json_t *space;
@@ -18,8 +13,8 @@ static bool listeners_was_strong(const struct cli_archived *archived, const char
 
     json_array_foreach(archived->settings, at, space)
     {
-        const char *name = listeners_text(space, "namespace");
-        const char *conflict = listeners_text(json_object_get(space, "settings"), "conflict");
+        const char *name = cli_string(space, "namespace");
+        const char *conflict = cli_string(json_object_get(space, "settings"), "conflict");
 
         if (name && conflict && strcmp(name, ns) == 0)
             return strcmp(conflict, "strong") == 0;
@@ -49,12 +44,11 @@ static void listeners_warn(const struct cli_archived *archived, const char *prot
 static void listeners_check(const struct cli_archived *archived, const json_t *current)
 {
     const json_t *saved = json_object_get(archived->header, "listeners");
-    const char *redis = listeners_text(current, "redis"), *etcd = listeners_text(current, "etcd");
-    const char *old_redis = listeners_text(saved, "redis"),
-               *old_etcd = listeners_text(saved, "etcd");
+    const char *redis = cli_string(current, "redis"), *etcd = cli_string(current, "etcd");
+    const char *old_redis = cli_string(saved, "redis"), *old_etcd = cli_string(saved, "etcd");
 
     if (!saved && redis && !json_object_get(archived->namespaces, redis) &&
-        !listeners_text(archived->header, "namespace"))
+        !cli_string(archived->header, "namespace"))
         old_redis = listeners_was_strong(archived, "redis") ? "redis" : "default";
     if (!saved && etcd && !json_object_get(archived->namespaces, etcd))
         old_etcd = "etcd";
@@ -69,19 +63,18 @@ static const char *listeners_consul_source(const struct cli_archived *archived, 
     const json_t *header = archived->header, *saved = json_object_get(header, "listeners");
 
     if (saved)
-        return listeners_text(saved, "consul");
+        return cli_string(saved, "consul");
     if (json_object_get(archived->namespaces, to))
         return to;
     if (listeners_was_strong(archived, CONSUL_KV_NS))
         return CONSUL_KV_NS;
-    return json_object_get(header, "founding_id") && listeners_text(header, "namespace")
-               ? NULL
-               : "default";
+    return json_object_get(header, "founding_id") && cli_string(header, "namespace") ? NULL
+                                                                                     : "default";
 }
 
 static int listeners_is_strong(const struct cli *cli, const char *ns, bool *is_strong)
 {
-    char path[CLI_URL_MAX], text[32];
+    char path[CLI_URL_MAX];
     struct cli_reply reply = {0};
     int code = cli_space_path(ns, path);
     json_t *settings;
@@ -90,7 +83,7 @@ static int listeners_is_strong(const struct cli *cli, const char *ns, bool *is_s
         code = cli_ask_patiently(
             cli, &(struct cli_request){.method = "GET", .path = path, .expected = 404}, &reply);
     settings = cli_reply_parse(&reply);
-    *is_strong = strcmp(cli_text(settings, "conflict", text), "strong") == 0;
+    *is_strong = cli_has_text(settings, "conflict", "strong");
     json_decref(settings);
     cli_reply_close(&reply);
     return code;
@@ -100,13 +93,13 @@ static int listeners_is_strong(const struct cli *cli, const char *ns, bool *is_s
 static int listeners_plan(struct cli_listeners *listeners, const struct cli_archived *archived,
                           const json_t *current)
 {
-    const char *to = current ? listeners_text(current, "consul") : CONSUL_KV_NS;
+    const char *to = current ? cli_string(current, "consul") : CONSUL_KV_NS;
     const char *from = to ? listeners_consul_source(archived, to) : NULL;
     bool is_same = from && strcmp(from, to) == 0, is_strong;
     int code;
 
     if (current && to && !from && listeners_restores(archived, "default") &&
-        !listeners_text(archived->header, "namespace") && strcmp(to, "default") != 0)
+        !cli_string(archived->header, "namespace") && strcmp(to, "default") != 0)
         fprintf(
             stderr,
             "note: the backup was taken through a peer without a Consul listener; if Consul's "

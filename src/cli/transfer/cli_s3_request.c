@@ -224,7 +224,7 @@ static json_t *s3_xml_parse(const struct buffer *body)
 
 const char *cli_s3_text(const struct cli_s3 *s3, const char *name)
 {
-    const char *text = json_string_value(json_object_get(s3->xml, name));
+    const char *text = cli_string(s3->xml, name);
 
     return text ? text : "";
 }
@@ -397,7 +397,7 @@ static void s3_pause(const struct cli_s3 *s3, unsigned count)
         ms = 1000 * (uint32_t)(after_s < RETRY_AFTER_MAX_S ? after_s : RETRY_AFTER_MAX_S);
     if (ms >= 4000)
         fprintf(stderr, "note: %s; trying again in %u s\n", s3->trouble, ms / 1000);
-    (void)nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000L}, NULL);
+    cli_sleep_ms(ms);
 }
 
 bool cli_s3_send(struct cli_s3 *s3, const struct cli_s3_request *request)

@@ -27,14 +27,13 @@ json_t *cli_settings_list(const struct cli *cli, int *code)
     json_decref(json);
     cli_reply_close(&reply);
     if (*code == CLI_DONE && !json_is_array(list))
-        *code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                         "the response is not a list of namespaces");
+        *code = cli_not_a_peer("the response is not a list of namespaces");
     return list;
 }
 
 static bool settings_are_of(const json_t *space, const char *ns)
 {
-    const char *name = json_string_value(json_object_get(space, "namespace"));
+    const char *name = cli_string(space, "namespace");
 
     return name && (!ns || strcmp(name, ns) == 0);
 }
@@ -42,22 +41,20 @@ static bool settings_are_of(const json_t *space, const char *ns)
 /* Returns the settings `history` and `history_bytes` of a namespace, or NULL if history is off. */
 static json_t *settings_history(const json_t *space)
 {
-    const char *history = json_string_value(json_object_get(space, "history"));
+    const char *history = cli_string(space, "history");
 
     if (!history || strcmp(history, "off") == 0)
         return NULL;
     return json_pack("{s:s, s:I}", "history", history, "history_bytes",
-                     json_integer_value(json_object_get(space, "history_bytes")));
+                     cli_integer(space, "history_bytes"));
 }
 
 /* Takes a namespace as a peer shows it, or an entry of an archive, in which older programs have
  * left the placement among the settings. */
 static bool settings_are_together(const json_t *space)
 {
-    char text[32];
-
-    return strcmp(cli_text(space, "placement", text), "together") == 0 ||
-           strcmp(cli_text(json_object_get(space, "settings"), "placement", text), "together") == 0;
+    return cli_has_text(space, "placement", "together") ||
+           cli_has_text(json_object_get(space, "settings"), "placement", "together");
 }
 
 /* Adds what a namespace sets, if it sets anything. */
@@ -81,7 +78,7 @@ bool cli_settings_have_strong(const struct cli *cli, const json_t *list)
 
     json_array_foreach(list, at, space)
     {
-        const char *conflict = json_string_value(json_object_get(space, "conflict"));
+        const char *conflict = cli_string(space, "conflict");
 
         if (settings_are_of(space, cli->options[OPTION_NS]) && conflict &&
             strcmp(conflict, "strong") == 0)
@@ -136,24 +133,21 @@ static bool settings_try(const struct cli *cli, const char *path, const json_t *
 static int settings_send(const struct cli *cli, const char *name, json_t *own, json_t *history,
                          struct cli_reply *reply)
 {
-    char path[CLI_URL_MAX], *text = json_dumps(own, JSON_COMPACT);
-    struct cli_request request = {
-        .method = "PUT", .path = path, .type = "application/json", .expected = 409};
-    int code = text ? cli_space_path(name, path) : CLI_FAILURE;
+    char path[CLI_URL_MAX];
+    const struct cli_request request = {
+        .method = "PUT", .path = path, .json = own, .expected = 409};
+    int code = own ? cli_space_path(name, path) : CLI_FAILURE;
 
     cli_reply_close(reply);
     *reply = (struct cli_reply){0};
-    if (code == CLI_DONE && !(history && settings_try(cli, path, own, history))) {
-        request.body = slice_text(text);
+    if (code == CLI_DONE && !(history && settings_try(cli, path, own, history)))
         code = cli_ask_patiently(cli, &request, reply);
-    }
     if (history && reply->status / 100 == 2)
         fprintf(stderr,
                 "warning: the cluster refused the history setting of %s; to see why, run "
                 "`gossamer namespaces set %s history=%s history_bytes=%lld`\n",
-                name, name, cli_text(history, "history", path),
-                (long long)json_integer_value(json_object_get(history, "history_bytes")));
-    free(text);
+                name, name, CLI_TEXT(history, "history"),
+                (long long)cli_integer(history, "history_bytes"));
     return code;
 }
 
@@ -215,7 +209,7 @@ static void settings_place(const struct cli *cli, const char *name, const json_t
  * history, which a shorter one would erase. */
 static int settings_set(const struct cli *cli, const json_t *space)
 {
-    const char *name = json_string_value(json_object_get(space, "namespace"));
+    const char *name = cli_string(space, "namespace");
     json_t *own = json_deep_copy(json_object_get(space, "settings"));
     json_t *history = json_object_get(space, "history");
     bool has_history, would_resize;
@@ -272,12 +266,11 @@ static bool settings_are_in_use(const struct cli *cli, const char *name)
 static bool settings_evict_more(const json_t *settings, const json_t *others)
 {
     const json_t *policy = json_object_get(settings, "eviction");
-    json_int_t quota = json_integer_value(json_object_get(settings, "quota_bytes"));
-    json_int_t other_quota = json_integer_value(json_object_get(others, "quota_bytes"));
-    char text[32];
+    json_int_t quota = cli_integer(settings, "quota_bytes");
+    json_int_t other_quota = cli_integer(others, "quota_bytes");
 
     return policy && ((!json_equal(policy, json_object_get(others, "eviction")) &&
-                       strcmp(cli_text(others, "eviction", text), "allkeys-lru") != 0) ||
+                       !cli_has_text(others, "eviction", "allkeys-lru")) ||
                       (quota > 0 && (other_quota == 0 || quota < other_quota)));
 }
 
@@ -287,12 +280,11 @@ static bool settings_evict_more(const json_t *settings, const json_t *others)
 static bool settings_stay(const struct cli *cli, const json_t *list, const json_t *wanted,
                           bool is_replacing)
 {
-    const char *name = json_string_value(json_object_get(wanted, "namespace"));
+    const char *name = cli_string(wanted, "namespace");
     const json_t *saved = json_object_get(wanted, "settings"), *space, *current = NULL;
     json_t *own, *history;
     bool are_equal, has_own, has_history, evicts, is_smaller;
     const char *reason = NULL;
-    char text[32];
     size_t at;
 
     json_array_foreach(list, at, space) current = settings_are_of(space, name) ? space : current;
@@ -311,9 +303,8 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
         return are_equal;
     if (evicts && (has_history || settings_are_in_use(cli, name)))
         reason = ", because those of the backup could evict keys";
-    else if (!is_replacing &&
-             (has_own || (strcmp(cli_text(saved, "conflict", text), "strong") != 0 && !evicts &&
-                          settings_are_in_use(cli, name))))
+    else if (!is_replacing && (has_own || (!cli_has_text(saved, "conflict", "strong") && !evicts &&
+                                           settings_are_in_use(cli, name))))
         reason = " (--replace applies those of the backup, except replicas)";
     if (reason)
         fprintf(stderr, "note: kept the current settings of %s%s\n", name, reason);
@@ -350,7 +341,7 @@ int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const 
 
     json_array_foreach(list, at, space)
     {
-        const char *name = json_string_value(json_object_get(space, "namespace"));
+        const char *name = cli_string(space, "namespace");
         bool is_unsaved =
             settings_are_of(space, ns) && json_array_size(json_object_get(space, "set")) > 0;
 

@@ -395,7 +395,7 @@ static int sheet_record(struct sheet *sheet)
         record.value = cli_records_keep(records, cli_sheet_cell(sheet, sheet->value));
     if (code == CLI_DONE &&
         (!record.key.data || !record.value.data || !cli_records_add(records, record)))
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     return code;
 }
 
@@ -440,7 +440,7 @@ int cli_sheet_read(struct cli_source *source, char separator)
     int code;
 
     if (!sheet)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     sheet->source = source;
     if (cli_csv_open(&sheet->csv, source->text, separator))
         code = sheet_rows(sheet);

@@ -189,7 +189,7 @@ static int sheet_infer(struct sheet *sheet)
     struct cli_csv *rows = calloc(1, sizeof(*rows));
 
     if (!rows)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     (void)cli_csv_open(rows, sheet->source->text, sheet->csv.separator);
     rows->is_spaced = sheet->csv.is_spaced;
     while (cli_csv_next(rows)) {
@@ -363,6 +363,6 @@ int cli_sheet_put_field(struct sheet *sheet, unsigned column, struct buffer *obj
         !buffer_append(object, ":", 1) ||
         !(json.size > 0 ? buffer_append(object, json.data, json.size)
                         : jsonscan_quote(object, cell)))
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     return CLI_DONE;
 }

@@ -85,8 +85,8 @@ static bool snapshot_start_keeper(struct cli_snapshot *snapshot)
 static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_reply *reply)
 {
     json_t *body = cli_reply_parse(reply);
-    const char *detail = json_string_value(json_object_get(body, "detail")), *at, *time;
-    const char *type = json_string_value(json_object_get(body, "type"));
+    const char *detail = cli_string(body, "detail"), *at, *time;
+    const char *type = cli_string(body, "type");
     char text[CLI_SAY_MAX];
     int code = CLI_DONE;
 
@@ -104,8 +104,7 @@ static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_r
         snapshot->at = strtoull(at, NULL, 16);
         snprintf(snapshot->time, sizeof(snapshot->time), "%s", time);
     } else {
-        code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                        "the response does not describe a snapshot");
+        code = cli_not_a_peer("the response does not describe a snapshot");
     }
     json_decref(body);
     return code;

@@ -438,8 +438,8 @@ static const char *source_key_fault(const struct cli_record *record)
         return "is longer than 1024 bytes";
     if (record->has_binary_key || cli_key_is_text(record->key))
         return NULL;
-    return cli_is_utf8(record->key) ? "contains a line break, tab or other control character"
-                                    : "is not valid UTF-8";
+    return text_is_utf8(record->key) ? "contains a line break, tab or other control character"
+                                     : "is not valid UTF-8";
 }
 
 /* Finds the first key of the file that cannot be stored, before anything is. */
@@ -588,7 +588,7 @@ int cli_source_read(struct cli_source *source, const struct cli *cli, struct sli
             code = cli_fail(CLI_USAGE, "see --format", "--%s does not apply to the format %s",
                             cli_options[i].name, formats[format].name);
     if (code == CLI_DONE && format == FORMAT_LINES && !wanted && !source_ends(source))
-        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        code = cli_out_of_memory();
     if (code == CLI_DONE && format != FORMAT_LINES && !is_converted)
         code = source_decode(source);
     if (code == CLI_DONE)

@@ -120,7 +120,7 @@ static int typed_document(struct typed *typed)
     }
     if (is_good && (typed->document.size == 0 || buffer_append(&typed->document, "}", 1)))
         return CLI_DONE;
-    return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return cli_out_of_memory();
 }
 
 static struct slice typed_value(struct typed *typed, struct cli_record *record)
@@ -172,7 +172,7 @@ static int typed_record(struct typed *typed)
         return cli_source_fail(typed->source, record.line, NULL, "$%s_b64 is not valid base64",
                                record.key.data ? "value" : "key");
     if (!record.key.data || !record.value.data || !cli_records_add(records, record))
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     return CLI_DONE;
 }
 
@@ -182,7 +182,7 @@ int cli_typed_read(struct cli_source *source, char separator)
     int code = CLI_DONE;
 
     if (!typed)
-        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        return cli_out_of_memory();
     typed->source = source;
     buffer_init(&typed->document, SIZE_MAX / 2);
     (void)cli_csv_open(&typed->csv, source->text, separator);
